@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,35 +15,9 @@ import (
 
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/render"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 )
-
-// openPTY gives the two ends of a new terminal of 80 columns.
-func openPTY(t testing.TB) (master, slave *os.File) {
-	t.Helper()
-	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
-	if err != nil {
-		tier.Lacks(t, "a pseudo-terminal: %v", err)
-	}
-	var number, unlock int32
-	ioctl(t, master, syscall.TIOCSPTLCK, unsafe.Pointer(&unlock))
-	ioctl(t, master, syscall.TIOCGPTN, unsafe.Pointer(&number))
-	slave, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|syscall.O_NOCTTY, 0)
-	if err != nil {
-		tier.Lacks(t, "a pseudo-terminal: %v", err)
-	}
-	size := [4]uint16{24, 80}
-	ioctl(t, slave, syscall.TIOCSWINSZ, unsafe.Pointer(&size))
-	t.Cleanup(func() { master.Close(); slave.Close() })
-	return master, slave
-}
-
-func ioctl(t testing.TB, f *os.File, request uintptr, arg unsafe.Pointer) {
-	t.Helper()
-	if _, _, errno := syscall.Syscall(syscall.SYS_IOCTL, f.Fd(), request, uintptr(arg)); errno != 0 {
-		t.Fatalf("ioctl %#x: %v", request, errno)
-	}
-}
 
 // sitter is parley at a terminal of its own, and a person who types and reads.
 type sitter struct {
@@ -69,7 +42,7 @@ func sitAt(t testing.TB, cmd *exec.Cmd) *sitter {
 	t.Helper()
 	s := &sitter{TB: t}
 	s.more = sync.NewCond(&s.mu)
-	s.master, s.slave = openPTY(t)
+	s.master, s.slave = proctest.OpenPTY(t)
 	s.cmd = cmd
 	s.cmd.Env = append(s.cmd.Env, "NO_COLOR=1")
 	s.cmd.Stdin, s.cmd.Stdout, s.cmd.Stderr = s.slave, s.slave, s.slave
@@ -255,7 +228,7 @@ func TestTerminalCtrlD(t *testing.T) {
 // modes are those of a terminal: whether it echoes, and more.
 func modes(t *testing.T, terminal *os.File) (m syscall.Termios) {
 	t.Helper()
-	ioctl(t, terminal, syscall.TCGETS, unsafe.Pointer(&m))
+	proctest.Ioctl(t, terminal, syscall.TCGETS, unsafe.Pointer(&m))
 	return m
 }
 
@@ -263,7 +236,7 @@ func modes(t *testing.T, terminal *os.File) (m syscall.Termios) {
 func TestTerminalSignals(t *testing.T) {
 	r := newRoom(t, true)
 	r.enter()
-	fresh, _ := openPTY(t)
+	fresh, _ := proctest.OpenPTY(t)
 	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGABRT} {
 		r.ada.press("unfinished")
 		r.ada.see("unfinished")
@@ -316,9 +289,9 @@ func TestTerminalStoppedPassword(t *testing.T) {
 		if _, err := syscall.Wait4(r.ada.cmd.Process.Pid, &status, syscall.WUNTRACED, nil); err != nil || !status.Stopped() {
 			t.Fatalf("it did not stop: %v, %v", status, err)
 		}
-		fresh, _ := openPTY(t)
+		fresh, _ := proctest.OpenPTY(t)
 		shell := modes(t, fresh)
-		ioctl(t, r.ada.slave, syscall.TCSETS, unsafe.Pointer(&shell))
+		proctest.Ioctl(t, r.ada.slave, syscall.TCSETS, unsafe.Pointer(&shell))
 		r.ada.cmd.Process.Signal(syscall.SIGCONT)
 		r.ada.see(prompt)
 		if modes(t, r.ada.slave).Lflag&syscall.ECHO != 0 {

@@ -30,7 +30,7 @@ func BenchmarkTUI(b *testing.B) {
 	for round := 0; b.Loop(); round++ {
 		begun := time.Now()
 		s := sitAt(b, parley(b, home, servers, "tui", fmt.Sprint("#r", round)))
-		ioctl(b, s.slave, syscall.TIOCSWINSZ, unsafe.Pointer(&[4]uint16{36, 120}))
+		proctest.Ioctl(b, s.slave, syscall.TIOCSWINSZ, unsafe.Pointer(&[4]uint16{36, 120}))
 		s.see(string(markOf(round)))
 		starts = append(starts, time.Since(begun).Seconds()*1000)
 		timed := func(keys string, want rune) float64 {

@@ -34,7 +34,7 @@ func TestTUINeedsATerminal(t *testing.T) {
 func TestOtherCommandsDoNotProbeTheTerminal(t *testing.T) {
 	dir := t.TempDir()
 	ok(t, os.WriteFile(filepath.Join(dir, "tmux"), []byte("#!/bin/sh\n: >\"$0.ran\"\n"), 0o755))
-	master, slave := openPTY(t)
+	master, slave := proctest.OpenPTY(t)
 	cmd := parley(t, dir, nil, "version")
 	cmd.Env = append(cmd.Env, "PATH="+dir, "TMUX=made-up", "COLORTERM=")
 	cmd.Stdin, cmd.Stdout = slave, slave

@@ -26,17 +26,23 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
-// A script's upgrade goes on without a server that is down, but warns. It says whether it has changed anything, and
-// backups say on which side of it they were made.
-func TestUpgradeWarnsOfServerThatIsDown(t *testing.T) {
-	tier.Slow(t)
-	t.Parallel()
+// upgradableWithoutN3 starts three servers that know a level above the one in force, and stops the third.
+func upgradableWithoutN3(t *testing.T) *realnettest.Cluster {
 	c := realnettest.Start(t, realnettest.Options{Older: func(int) bool { return false }})
 	c.Leader()
 	for i := range 3 {
 		c.Until("all to know of each other", func() bool { st := c.Status(i); return st != nil && len(st.GetBehind()) == 0 })
 	}
 	c.Stop(2)
+	return c
+}
+
+// A script's upgrade goes on without a server that is down, but warns. It says whether it has changed anything, and
+// backups say on which side of it they were made.
+func TestUpgradeWarnsOfServerThatIsDown(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	c := upgradableWithoutN3(t)
 	o := operator{t: t, dir: c.Dir(c.Leader())}
 	backupHas := func(level uint32) {
 		file := t.TempDir() + "/backup"

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/proctest"
+	"parley/internal/tier"
+)
+
+// At a terminal, an upgrade without a server that is down needs the answer yes, or --yes.
+func TestUpgradeAsksAtATerminal(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	const question = "Type yes to go on"
+	for _, consent := range []struct {
+		answer string
+		flags  []string
+	}{{"yes", nil}, {"no", []string{"--yes"}}} {
+		c := upgradableWithoutN3(t)
+		args := []string{"upgrade", "--data", c.Dir(c.Leader())}
+		code, told := answerAtTerminal(t, "no", args)
+		if code != cli.ExitNo || !strings.Contains(told, question) {
+			t.Fatalf("after a no: exit code %d\n%s", code, told)
+		}
+		code, told = answerAtTerminal(t, consent.answer, append(args, consent.flags...))
+		hasRisen := code == cli.ExitOK && strings.Contains(told, "the level has risen") // so the no has changed nothing
+		if !hasRisen || !strings.Contains(told, "no answer from n3") || strings.Contains(told, question) != (consent.flags == nil) {
+			t.Errorf("%+v: exit code %d\n%s", consent, code, told)
+		}
+	}
+}
+
+// answerAtTerminal runs parleyd at a terminal where one line is typed ahead.
+func answerAtTerminal(t *testing.T, line string, args []string) (code int, stderr string) {
+	t.Helper()
+	keyboard, terminal := proctest.OpenPTY(t)
+	fmt.Fprintln(keyboard, line)
+	var told strings.Builder
+	cmd := parleyd(args...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal, terminal, &told
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		t.Fatal(err)
+	}
+	return cmd.ProcessState.ExitCode(), told.String()
+}
