@@ -26,11 +26,7 @@ func (sp *spec) updateImport(s *state, st *step) string {
 		return "E_BAD_IMPORT"
 	}
 	for _, m := range r.members { // a member without unread messages gets none by this one
-		x := roomStep{st: st, room: r, me: m}
-		if _, unread := x.keptMark(); !m.counted && unread == 0 || m.mark+x.allOwn() == r.last.count() {
-			m.mark, m.marked, m.counted = st.seq, 0, false
-			r.put(m)
-		}
+		r.passNext(st, m)
 	}
 	if r.isDirect() {
 		msg.other = people[0] + people[1] - msg.author

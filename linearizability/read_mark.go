@@ -34,13 +34,28 @@ func (x *roomStep) mark() {
 	if x.seq = from(was); x.me.counted && from(x.me.mark) != x.seq && (x.st.unknown() || ans != x.seq) {
 		x.seq, x.sp.imprecise = from(x.me.mark), x.sp.imprecise || x.st.unknown()
 	}
-	x.me.mark, x.me.marked = x.seq, 0
+	x.me.mark, x.me.marked, x.me.passed = x.seq, 0, 0
 	own := x.own()
 	if len(own) > x.keptOwn() {
 		x.me.marked = own[0]
 	}
 	x.me.counted = x.allOwn() > uint64(min(len(own), x.keptOwn()))
 	x.room.put(x.me)
+}
+
+// passNext moves a member's mark past the message that comes next, by each rule that leaves the member nothing unread.
+func (r *room) passNext(st *step, m member) {
+	x, last := roomStep{st: st, room: *r, me: m}, r.last.count()
+	_, unread := x.keptMark()
+	switch {
+	case !m.counted && unread == 0, m.counted && m.mark+x.allOwn() == last:
+		m.mark, m.marked, m.passed, m.counted = last+1, 0, 0, false
+	case unread == 0:
+		m.passed = last + 1
+	default:
+		return
+	}
+	r.put(m)
 }
 
 // readMark returns the caller's mark and counts the unread, by the rule that explains the answer.
@@ -54,7 +69,7 @@ func (x *roomStep) readMark() (mark, unread uint64) {
 
 // keptMark is readMark by the kept numbers alone. Each own message moves the mark to the own one keptOwn before it.
 func (x *roomStep) keptMark() (mark, unread uint64) {
-	mark, own := x.me.mark, x.own()
+	mark, own := max(x.me.mark, x.me.passed), x.own()
 	if len(own) > x.keptOwn() && own[0] > x.me.marked {
 		mark = own[x.keptOwn()]
 	}
@@ -63,7 +78,7 @@ func (x *roomStep) keptMark() (mark, unread uint64) {
 
 // own lists the caller's messages behind the mark and the join, newest first, up to one more than keptOwn.
 func (x *roomStep) own() (list []uint64) {
-	for m := x.room.last; m.count() > max(x.me.mark, x.me.joined) && len(list) <= x.keptOwn(); m = m.prev {
+	for m := x.room.last; m.count() > max(x.me.mark, x.me.passed, x.me.joined) && len(list) <= x.keptOwn(); m = m.prev {
 		if m.author == x.me.account {
 			list = append(list, m.count())
 		}

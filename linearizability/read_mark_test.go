@@ -36,3 +36,16 @@ func TestReadMarkBeforeImportedMessages(t *testing.T) {
 	}
 	judgeAnswers(t, [][3]string{{wrote + "d2 room mark-unread 22#9", "= 22#0", "= 22#2"}})
 }
+
+// A notice of a new member moves the mark of whoever has nothing unread, and the two rules may disagree about that.
+func TestNoticeAfterMarkBeforeKeptMessages(t *testing.T) {
+	calls := privateRoom + "d1 room invite #ops name=bob = 13#2 uid=12 @15; d1 room send #ops body=unread = 13#3 @16;"
+	for i := range keptOwn + 2 {
+		calls += fmt.Sprintf("d2 room send #ops body=b%d = 13#%d @%d;", i, 4+i, 17+i)
+	}
+	calls += "d2 room mark-unread 13#2 = 13#2 @90; d2 room send #ops body=more = 13#38 @91; d3 signup cat = 92 @92;" +
+		"d1 room invite #ops name=cat = 13#38 uid=92 last=39 @93; d2 room summary #ops"
+	judgeBothWays(t, "phase whole;"+calls+" = 13#2 last=39 unread=2 @99", Pass, "")
+	judgeBothWays(t, "phase whole;"+calls+" = 13#39 last=39 @99", Pass, "") // the mark was put at level 6
+	judgeBothWays(t, "phase whole;"+calls+" = 13#6 last=39 unread=1 @99", Illegal, "")
+}

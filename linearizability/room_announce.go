@@ -45,11 +45,7 @@ func (x *roomStep) announce() {
 		return
 	}
 	for _, m := range r.living(x.s) {
-		reader := roomStep{st: x.st, room: *r, me: m}
-		if _, unread := reader.keptMark(); unread == 0 || m.counted && m.mark+reader.allOwn() == x.seq {
-			m.mark, m.marked, m.counted = x.seq+1, 0, false
-			r.put(m)
-		}
+		r.passNext(x.st, m)
 	}
 	before := x.seq
 	x.say()
