@@ -364,17 +364,18 @@ func (m *Model) hits(a *Account, q replica.Search, authors []chat.UID, entries [
 			hits = append(hits, m.hit(a, v, msg, at))
 		}
 	}
-	return slices.DeleteFunc(hits, func(h replica.Hit) bool { return hasWrongTraits(q, &h.Message) })
+	return slices.DeleteFunc(hits, func(h replica.Hit) bool { return m.hasWrongTraits(q, &h.Message, pos) })
 }
 
 // hasWrongTraits leaves links to the index.
-func hasWrongTraits(q replica.Search, msg *chat.Message) bool {
+func (m *Model) hasWrongTraits(q replica.Search, msg *chat.Message, pos uint64) bool {
 	isWrong := func(trait replica.Traits, has bool) bool {
 		return has && q.Without&trait != 0 || !has && q.With&trait != 0
 	}
 	isReply := msg.Placement == chat.InThread || msg.Placement == chat.InBoth
 	isRoot := msg.Activity != nil && msg.Activity.LastReply != 0
-	return isWrong(replica.HasFile, len(msg.Files.Names()) > 0) || isWrong(replica.IsThread, isReply || isRoot)
+	hasFile := len(m.MessageOf(msg.Index).filesAt(pos)) > 0
+	return isWrong(replica.HasFile, hasFile) || isWrong(replica.IsThread, isReply || isRoot)
 }
 
 func (m *Model) hit(a *Account, v *Conversation, msg chat.Message, at moment) replica.Hit {
