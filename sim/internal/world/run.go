@@ -344,9 +344,16 @@ func (w *World) converged() string {
 
 // old counts the committed entries whose effects nobody has a reason to keep in memory any longer: leases
 // and acknowledgements make new ones as long as a world lives.
+//
+// Busy servers keep effects longer, and may never all write at about the same time. So a long wait allows for BusyDelay.
+// By then, all that was committed before the wait is old in either case.
 func (w *World) old() int {
+	age := time.Duration(w.Plan.Knobs.Effects) + 2*time.Second
+	if w.now-w.waitBegan > 45*time.Second {
+		age += time.Duration(w.Plan.Knobs.BusyDelay)
+	}
 	n := len(w.Checks.CommittedAt)
-	for n > 0 && w.Checks.CommittedAt[n-1] > w.now-time.Duration(w.Plan.Knobs.Effects)-2*time.Second {
+	for n > 0 && w.Checks.CommittedAt[n-1] > w.now-age {
 		n--
 	}
 	return n

@@ -51,6 +51,8 @@ type World struct {
 	queue queue
 	chain raft.Chain
 
+	waitBegan time.Duration // when runUntil was last called
+
 	Servers []*Server
 	views   []*view.Server // of the servers
 	Clients []*Client
