@@ -130,6 +130,18 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	})
 }
 
+// answerRepeats answers the posts that are due and count as stored, because their bot's repeat window has grown while they waited.
+// The leader would drop them.
+func (rs *relays) answerRepeats(m *Machine, out *Output) {
+	rs.answer(m, out, func(w *relayWaiter) (r Reply, decided bool) {
+		if w.Post == nil || w.sendAt > m.now {
+			return r, false
+		}
+		known, stored := m.chat.Posted(w.Post.Hash, w.Post.Key)
+		return postReply(m, known, stored, true), stored != 0
+	})
+}
+
 // countPost begins the pause after a post in the log that another replica has taken. So asking several servers gains nothing.
 func (rs *relays) countPost(m *Machine, post *chat.Post) {
 	own := func(w relayWaiter) bool { return w.Post != nil && w.Post.Hash == post.Hash && w.Post.Key == post.Key }

@@ -113,6 +113,7 @@ func (rs *relays) tend(m *Machine, out *Output) {
 		}
 		return over
 	})
+	rs.answerRepeats(m, out)
 	var due []Relay
 	for i := range rs.waiting {
 		if w := &rs.waiting[i]; w.sendAt <= m.now {
