@@ -46,7 +46,7 @@ func (p *tab) opensEveryPart(text string) {
 	p.clicks("Close", "Mentions")
 	p.sees("*", "Nobody has mentioned you yet")
 	p.clicks("Close", "Search")
-	p.sees("small", "All words must occur")
+	p.sees("small", "from:")
 	p.clicks("Close", "Settings", "Notifications")
 	p.sees("#notify-device", "")
 	p.click("Close")
