@@ -132,6 +132,7 @@ func (c *Client) begin() {
 	c.second, c.places = secondFeed{}, map[uint64]int{}
 	c.numbers, c.shown, c.voids = map[uint64]uint64{}, map[uint64]shownHistory{}, map[uint64]bool{}
 	c.lastID, c.retried, c.stall.calls = 0, nil, nil
+	c.resting = false // the timer that would end a rest belongs to the life before
 	r := w.dice.Roll(clockPurpose, 1<<62|uint64(c.Number)<<32|uint64(c.life))
 	c.clock = clock{start: r.Between(0, time.Hour), since: w.now, ppm: int64(r.UpTo(2*w.Plan.Knobs.DriftPpm+1) - w.Plan.Knobs.DriftPpm)}
 	cfg := session.ClientConfig{Servers: len(w.Servers), Seed: r.Next(), Window: w.Plan.Knobs.Window,
