@@ -130,16 +130,14 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	})
 }
 
-// answerRepeats answers the posts that are due and count as stored, because their bot's repeat window has grown while they waited.
-// The leader would drop them.
-func (rs *relays) answerRepeats(m *Machine, out *Output) {
-	rs.answer(m, out, func(w *relayWaiter) (r Reply, decided bool) {
-		if w.Post == nil || w.sendAt > m.now {
-			return r, false
-		}
-		known, stored := m.chat.Posted(w.Post.Hash, w.Post.Key)
-		return postReply(m, known, stored, true), stored != 0
-	})
+// becameRepeat says that a post is due and counts as stored, because its bot's repeat window has grown while it waited. The leader
+// would drop it. Its answer needs a read, which the caller's next try gets.
+func (w *relayWaiter) becameRepeat(m *Machine) bool {
+	if w.Post == nil || w.sendAt > m.now {
+		return false
+	}
+	_, stored := m.chat.Posted(w.Post.Hash, w.Post.Key)
+	return stored != 0
 }
 
 // countPost begins the pause after a post in the log that another replica has taken. So asking several servers gains nothing.

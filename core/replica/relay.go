@@ -107,13 +107,12 @@ func (rs *relays) tend(m *Machine, out *Output) {
 		return
 	}
 	rs.waiting = slices.DeleteFunc(rs.waiting, func(w relayWaiter) bool {
-		over := m.now >= w.until || m.resigning || m.unfit() || m.comparing.split
+		over := m.now >= w.until || m.resigning || m.unfit() || m.comparing.split || w.becameRepeat(m)
 		if over {
 			m.deliver(Reply{Conn: w.call.Conn, ID: w.call.ID, Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, out)
 		}
 		return over
 	})
-	rs.answerRepeats(m, out)
 	var due []Relay
 	for i := range rs.waiting {
 		if w := &rs.waiting[i]; w.sendAt <= m.now {
