@@ -19,9 +19,10 @@ type generator struct {
 	t      *testing.T
 	draw   func(n int) int // below n
 	leader testLeader
-	erases bool            // in bulk, too
-	said   map[uint64]Said // what the log has
-	raised uint64          // the entry that ended level Rooms
+	erases bool              // in bulk, too
+	said   map[uint64]Said   // what the log has
+	raised uint64            // the entry that ended level Rooms
+	edited map[uint64]uint64 // by message: the entry of its last edit
 
 	// What the next command is about:
 	who *account
@@ -37,7 +38,7 @@ func seeded(seed uint64) func(int) int { return rand.New(rand.NewPCG(seed, 37)).
 func newGenerator(t *testing.T, draw func(int) int, erases bool) *generator {
 	w := newWorld(t, func(s *Settings) { s.MultiLogin, s.MaxQueue = draw(2) == 0, []int{20, 1000, 1000}[draw(3)] })
 	g := &generator{world: w, t: t, draw: draw, leader: testLeader{w: w, draw: draw}, erases: erases, said: map[uint64]Said{}}
-	g.every = 16
+	g.every, g.edited = 16, map[uint64]uint64{}
 	g.raiseToRooms()
 	g.steps(draw(3) * 20)
 	g.internal(Raise{NewestLevel})
@@ -140,6 +141,9 @@ func (g *generator) give(from DeviceID, cmd Command) {
 		g.want(fmt.Sprintf("events and rows of a refused %T", cmd), len(g.out.Events)+len(g.out.Effects), 0)
 	} else if said, ok := SaidIn(cmd, from, g.at.Time, g.at.Date); ok {
 		g.said[g.at.Index] = said
+	}
+	if msg := g.out.Edited; msg != nil {
+		g.edited[msg.Index] = g.at.Index
 	}
 }
 

@@ -143,6 +143,13 @@ func (g *generator) subjectOf(r row.Row, messages []ExportedMessage) *ExportedMe
 	return nil
 }
 
+// isUntracedEdit says that a row logs an edit below level Teams which a later one has replaced. Nothing leads a sweep to such a row,
+// and it has only numbers.
+func (g *generator) isUntracedEdit(r row.Row) bool {
+	entry := uint64(r.Values[0].Int)
+	return r.Table == editLogTable && entry < g.raised && entry < g.edited[uint64(r.Values[1].Int)]
+}
+
 // sweep lets all sweeps end. They must tell nobody, change nothing that is read, and delete exactly the rows about what is erased.
 func (g *generator) sweep(deleted map[*row.Table]bool) {
 	messages, before := g.messages(), maps.Clone(g.store)
@@ -156,6 +163,9 @@ func (g *generator) sweep(deleted map[*row.Table]bool) {
 		}
 		now, stays := g.store[key]
 		msg := g.subjectOf(r, messages)
+		if msg == nil && g.isUntracedEdit(r) {
+			continue
+		}
 		blanked := msg != nil && msg.AuthorErased && slices.Contains([]*row.Table{editTable, editedTable, pinTable, layoutTable}, r.Table)
 		if !blanked || r.Table == pinTable || r.Table == layoutTable {
 			g.want(key+" stays", stays, msg != nil && !blanked)
