@@ -162,9 +162,13 @@ func (w *twins) advance(to time.Duration) error {
 		for w.model.Deadline() <= w.now {
 			w.step(pagerules.Tick{})
 		}
+		if next := w.model.Deadline(); next <= w.now+rounding { // the page would run that timer now
+			w.now = next
+			continue
+		}
 		for w.runTimer(float64(w.now+rounding) / 1e6) {
 		}
-		if err := w.compare(); err != nil || w.now == to {
+		if err := w.compare(); err != nil || w.now >= to {
 			return err
 		}
 		w.now = min(to, w.model.Deadline())
