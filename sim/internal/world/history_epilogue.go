@@ -181,7 +181,8 @@ func (r *epilogueRecorder) addFromLog(k *check.Checks) {
 		}
 	}
 	for _, c := range k.OperatorCommands() {
-		if !inWarningRoom(k, &c.Call) {
+		// A webhook's post names its room only in the result.
+		if !inWarningRoom(k, &c.Call) && !isWarningRoom(k.Ledger.Model.Conversation(c.Result.Conversation)) {
 			answer := transcribe.Answer(c.Call.Op, &replica.Reply{Pos: replica.Pos{Index: c.At}, Result: c.Result})
 			r.add(c.Call, answer, r.committedAt[c.At-1]-1, r.committedAt[c.At-1])
 		}
