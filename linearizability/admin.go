@@ -35,7 +35,7 @@ var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSu
 	AdminErase, AdminDeleteRoom, AdminRetention, AdminRoomRetention, AdminKeepForever, AdminRevokeHook, AdminCreateBot, AdminBotToken,
 	AdminImportMember, AdminImportGuest, AdminImportBot, AdminImportLabel, AdminImportBegin, AdminImportPrivate, AdminImportMessage,
 	AdminImportNotice, AdminImportFinish, AdminImportArchived, AdminOther, AdminAgeByDate, AdminAgeFromImport,
-	AdminOffboard, AdminTakeHook, AdminImportLate, AdminImportEdit, AdminLink, AdminUnlink}
+	AdminOffboard, AdminTakeHook, AdminImportLate, AdminImportEdit, AdminLink, AdminUnlink, RoomAutoJoin, RoomNoAutoJoin}
 
 // adminKindNo is a place in adminKinds, 0 for what is not there.
 func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKinds[:], kind))) }
@@ -89,6 +89,8 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		return sp.endDevices(s, st)
 	case AdminManageRoom:
 		return sp.manageRoom(s, st)
+	case RoomAutoJoin, RoomNoAutoJoin:
+		return sp.operateAutoJoin(s, st)
 	case AdminErase:
 		return sp.eraseUser(s, st)
 	case AdminDeleteRoom:
@@ -181,6 +183,8 @@ func (o *operation) adminDeed() string {
 			return fmt.Sprintf("archives room %d", o.roomID)
 		}
 		return fmt.Sprintf("makes %s an owner of room %d", o.userName(), o.roomID)
+	case RoomAutoJoin, RoomNoAutoJoin:
+		return fmt.Sprintf("sets room %d to %s", o.roomID, o.adminKind())
 	case AdminClean, AdminCleanDeleted, AdminLeaveRooms:
 		return "cleans up after " + quoted(o.userName())
 	}

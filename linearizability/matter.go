@@ -43,7 +43,7 @@ func newMatter(c *reduction) *matter {
 	}
 	for _, st := range c.rest {
 		m.devices[st.dev] = true
-		m.all = m.all || st.op == opRoom || st.cleansRooms() || st.op == opHistory && c.sp.rooms.edited ||
+		m.all = m.all || st.op == opRoom || st.administersRooms() || st.op == opHistory && c.sp.rooms.edited ||
 			len(c.sp.rooms.guests) > 0 || c.sp.rooms.erases || c.sp.rooms.withoutDevice
 		if st.op == opLogin && (st.in.meta.MaxDevices > 0 || c.state.settings.maxDevices > 0) { // it counts the others
 			for _, dev := range c.sp.users[st.key] {
@@ -132,7 +132,7 @@ func (m *matter) made(c *reduction, st *step, out outcome) bool {
 	case opSend:
 		return out.code == "" && m.convs[both(out.author, out.account)]
 	case opSignup, opLogin, opAdmin:
-		return m.keys[st.key] || st.endsDevices() && m.accounts[out.account] || m.devices[st.dev] || st.adminKind() == AdminSet || st.cleansRooms()
+		return m.keys[st.key] || st.endsDevices() && m.accounts[out.account] || m.devices[st.dev] || st.adminKind() == AdminSet || st.administersRooms()
 	}
 	return m.devices[st.dev] || m.accounts[c.state.devices[st.dev].account]
 }

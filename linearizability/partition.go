@@ -62,7 +62,7 @@ func (p *parts) partition(ops []*operation) [][]*operation {
 }
 
 func (o *operation) touchesEverybody() bool {
-	return o.adminKind() == AdminSet || o.cleansRooms() || o.makesGuests() || o.erasesInBulk() || o.withoutDevice()
+	return o.adminKind() == AdminSet || o.administersRooms() || o.makesGuests() || o.erasesInBulk() || o.withoutDevice()
 }
 
 // forget leaves no numbers behind.

@@ -16,7 +16,12 @@ const (
 // cleanBatch is how much one command changes. One that has more to do leaves some of it, and no history says which.
 const cleanBatch = 1000
 
-// cleansRooms says that o is an OpAdmin that changes rooms.
+// administersRooms says that o is an OpAdmin that changes rooms.
+func (o *operation) administersRooms() bool {
+	return o.cleansRooms() || o.isKind(RoomAutoJoin, RoomNoAutoJoin)
+}
+
+// cleansRooms says that o is an OpAdmin that archives rooms, or changes their members.
 func (o *operation) cleansRooms() bool {
 	kind := o.adminKind()
 	return kind == AdminClean || kind == AdminCleanDeleted || kind == AdminLeaveRooms || kind == AdminManageRoom || kind == AdminOffboard

@@ -53,7 +53,7 @@ func (c *roomCommands) addSetting(ev *evidence, o *operation) {
 		c.shares = append(c.shares, o)
 	case o.verb == RoomHide && o.ok():
 		c.hides = append(c.hides, o)
-	case o.is(RoomAutoJoin, RoomNoAutoJoin):
+	case o.is(RoomAutoJoin, RoomNoAutoJoin), o.isKind(RoomAutoJoin, RoomNoAutoJoin):
 		c.autoJoins = append(c.autoJoins, o)
 	case o.verb == RoomUnarchive: // nobody joined #general while it was archived
 		name := ev.rooms.names[o.roomID]

@@ -257,7 +257,7 @@ func (f *roomFacts) noteCertain(o *operation) {
 }
 
 func (o *operation) needsRooms() bool {
-	return o.op == opRoom || o.cleansRooms() || o.makesGuests() || o.root != 0 || o.erasesInBulk() || o.withoutDevice()
+	return o.op == opRoom || o.administersRooms() || o.makesGuests() || o.root != 0 || o.erasesInBulk() || o.withoutDevice()
 }
 
 // rewrites says that a command changes the text of one message, or erases it.

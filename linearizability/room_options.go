@@ -8,6 +8,7 @@ import (
 // The specification of a room's options, written from core/chat/rules/conversations.md.
 
 // More kinds of OpRoom. Their result is Seq, the room's last message. For the first two that is a notice, if anything has changed.
+// An Operator gives the last two as kinds of OpAdmin, with Room.
 const (
 	RoomOwnersOnly = "owners-only"
 	RoomAllWrite   = "all-write"
@@ -35,6 +36,21 @@ func (x *roomStep) setAutoJoin(on bool) string {
 	return ""
 }
 
+// operateAutoJoin is setAutoJoin for an operator.
+func (sp *spec) operateAutoJoin(s *state, st *step) outcome {
+	r, found := sp.byID(s, st)
+	if !found || r.isDirect() || !r.isLive(s) {
+		return outcome{code: codeNoSuchRoom}
+	}
+	x := roomStep{room: r, admin: true}
+	if code := x.setAutoJoin(st.isKind(RoomAutoJoin)); code != "" {
+		return outcome{code: code}
+	}
+	x.room.id = st.roomID
+	s.setRoom(x.room)
+	return outcome{}
+}
+
 // joinAsNewcomer puts a new account into #general, and then into the rooms that newcomers join, by name.
 func (sp *spec) joinAsNewcomer(s *state, acct int32) {
 	var rooms []*room
@@ -55,9 +71,10 @@ func (w *follower) mayBeAutoJoined(id uint64) bool {
 	signup := w.signupOf[w.uid]
 	return slices.ContainsFunc(w.commands.autoJoins, func(on *operation) bool {
 		undoes := func(off *operation) bool {
-			return off.verb == RoomNoAutoJoin && off.ok() && off.ans.Room == id && w.precedes(on, off) && w.precedes(off, signup)
+			turnsOff := off.is(RoomNoAutoJoin) || off.isKind(RoomNoAutoJoin)
+			return turnsOff && off.ok() && w.mayBeIn(off, id) && w.precedes(on, off) && w.precedes(off, signup)
 		}
-		return on.verb == RoomAutoJoin && w.mayBeIn(on, id) &&
+		return (on.is(RoomAutoJoin) || on.isKind(RoomAutoJoin)) && w.mayBeIn(on, id) &&
 			(signup == nil || !w.precedes(signup, on) && !slices.ContainsFunc(w.commands.autoJoins, undoes))
 	})
 }

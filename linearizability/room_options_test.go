@@ -19,6 +19,8 @@ func TestRoomOptions(t *testing.T) {
 		{limited + "d1 room all-write #ops = 13#4 @17; d2 room send #ops body=x", "= 13#5", "! E_NOT_ALLOWED"},
 		{privateRoom + "d1 room auto-join #ops", "! E_NOT_ALLOWED", "= 13#2"},
 		{joining + cat + catSays, "= 13#3", "! E_NOT_MEMBER"},
+		{joining + "operator admin no-auto-join - room=13 = @16;" + cat + catSays, "! E_NOT_MEMBER", "= 13#3"},
+		{publicRoom + "operator admin auto-join - room=13 = @16;" + cat + catSays, "= 13#3", "! E_NOT_MEMBER"},
 		{joining + "d1 room no-auto-join #ops = 13#2 @16;" + cat + catSays, "! E_NOT_MEMBER", "= 13#3"},
 		{doubted + "d3 room create #b ! E_NOT_ALLOWED @18;" + catSays, "! E_NO_SUCH_ROOM", "= 13#3"},
 		{doubted + "d3 room send #general body=y = 2#1 @18;" + catSays, "= 13#3", "! E_NO_SUCH_ROOM"},

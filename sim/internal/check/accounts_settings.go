@@ -32,6 +32,8 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 		}
 		call, result = describe.Call(c), l.outcome.Result
 		call.Dev, call.Dseq = lin.Operator, seq
+	case chat.SetRoomOption:
+		call.Kind, call.Room = describe.Call(c).Kind, uint64(l.outcome.Result.Conversation)
 	case chat.DeleteUser:
 		if uid == 0 {
 			return
