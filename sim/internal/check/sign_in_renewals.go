@@ -31,7 +31,8 @@ func (s *signInCheck) hold(g *proofs.Grant, owner *credentials, told chat.Claims
 	if told.TokenLifeSec != 0 {
 		t.expires = int64(s.entry.Time) + int64(told.TokenLifeSec)*int64(time.Second)
 	}
-	g.Outages, s.tokens[uint64(s.entry.Index)] = nil, t
+	g.Hold(s.entry.Index)
+	s.tokens[uint64(s.entry.Index)] = t
 	return t
 }
 
@@ -118,7 +119,7 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	if len(out.Closed) == 0 {
 		return
 	}
-	outages, expired := len(t.grant.Outages), t.expires != 0 && now >= t.expires
+	outages, expired := t.grant.Outages(), t.expires != 0 && now >= t.expires
 	alone := t.wasAlone && cmd.Failure != chat.TokenRefused
 	s.demand(t.grant.Denied || overdue || outages > 1 || outages == 1 && (alone || expired), "an outage of the provider ends devices")
 	left := s.newestToken(s.k.Ledger.Model.Account(cmd.Account))

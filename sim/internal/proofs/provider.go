@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parley/core/chat"
+	"parley/core/raft"
 	"parley/core/replica"
 )
 
@@ -48,8 +49,10 @@ type Grant struct {
 
 	OldSession bool // the person was not asked to sign in again
 
-	// Outages tells apart those in which its token was wrongly refused: each has the number of renewals that had worked before.
-	Outages []int
+	// outages tells apart those in which its token was wrongly refused: each has the number of renewals that had worked before.
+	// They are listed by the entry that had stored the token last, because checkers read the log again after a rollback.
+	outages map[raft.Index][]int
+	heldBy  raft.Index
 
 	token string // the refresh token that works
 }
@@ -100,12 +103,25 @@ func (p *Provider) Refresh(token string, outage chat.TokenFailure) replica.Refre
 		g.Revoked, g.Denied = true, true
 		return replica.RefreshDone{Failure: cmp.Or(outage, g.Person.Refusal, chat.TokenInvalid), Trouble: "it is dead"}
 	case outage != 0:
-		g.Outages = slices.Compact(append(g.Outages, p.renewals))
+		g.noteOutage(p.renewals)
 		return replica.RefreshDone{Failure: outage, Trouble: "it is wrongly refused"}
 	default:
 		p.renewals++
 		return replica.RefreshDone{Claims: g.tell(i%3 != 0)}
 	}
+}
+
+// Hold notes that an entry stores the grant's token.
+func (g *Grant) Hold(entry raft.Index) { g.heldBy = entry }
+
+// Outages counts those that the token has met since then.
+func (g *Grant) Outages() int { return len(g.outages[g.heldBy]) }
+
+func (g *Grant) noteOutage(renewals int) {
+	if g.outages == nil {
+		g.outages = map[raft.Index][]int{}
+	}
+	g.outages[g.heldBy] = slices.Compact(append(g.outages[g.heldBy], renewals))
 }
 
 // Claims are what the provider would say of the person now.
