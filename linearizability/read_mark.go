@@ -43,7 +43,8 @@ func (x *roomStep) mark() {
 	x.room.put(x.me)
 }
 
-// passNext moves a member's mark past the message that comes next, by each rule that leaves the member nothing unread.
+// passNext moves a member's mark past the message that comes next, if nothing is unread. Where only the kept numbers say so,
+// the mark stays by the other rule.
 func (r *room) passNext(st *step, m member) {
 	x, last := roomStep{st: st, room: *r, me: m}, r.last.count()
 	_, unread := x.keptMark()
