@@ -10,7 +10,7 @@ import (
 	"parley/internal/tier"
 )
 
-// At a terminal, an upgrade without a server that is down needs the answer yes, or --yes.
+// With --ask, an upgrade without a server that is down needs the answer yes. Otherwise it only warns, even at a terminal.
 func TestUpgradeAsksAtATerminal(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -18,16 +18,16 @@ func TestUpgradeAsksAtATerminal(t *testing.T) {
 	for _, consent := range []struct {
 		answer string
 		flags  []string
-	}{{"yes", nil}, {"no", []string{"--yes"}}} {
+	}{{"yes", []string{"--ask"}}, {"no", nil}} {
 		c := upgradableWithoutN3(t)
 		args := []string{"upgrade", "--data", c.Dir(c.Leader())}
-		code, told := answerAtTerminal(t, "no", args)
+		code, told := answerAtTerminal(t, "no", append(args, "--ask"))
 		if code != cli.ExitNo || !strings.Contains(told, question) {
 			t.Fatalf("after a no: exit code %d\n%s", code, told)
 		}
 		code, told = answerAtTerminal(t, consent.answer, append(args, consent.flags...))
 		hasRisen := code == cli.ExitOK && strings.Contains(told, "the level has risen") // so the no has changed nothing
-		if !hasRisen || !strings.Contains(told, "no answer from n3") || strings.Contains(told, question) != (consent.flags == nil) {
+		if !hasRisen || !strings.Contains(told, "no answer from n3") || strings.Contains(told, question) != (consent.flags != nil) {
 			t.Errorf("%+v: exit code %d\n%s", consent, code, told)
 		}
 	}

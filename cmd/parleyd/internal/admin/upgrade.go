@@ -18,25 +18,25 @@ const upgradeErases = "From level 7 on, servers erase texts that were replaced b
 // UpgradeCommand returns parleyd upgrade.
 func UpgradeCommand(io cli.Stdio) *cobra.Command {
 	var data string
-	var yes bool
+	var ask bool
 	cmd := &cobra.Command{
 		Use:   "upgrade --data DIR",
 		Short: "Put the newest features in force, once all servers run the new version",
 		Long: "upgrade puts the newest feature level in force that the server in DIR knows. All servers must have been\n" +
 			"started with a version that knows it. It can be run on any server that runs, and again at any time.\n\n" +
-			"A server that is down counts with the version that it ran last. upgrade warns of it, and at a terminal asks first.\n" +
+			"A server that is down counts with the version that it ran last. upgrade warns of it, and with --ask asks first.\n" +
 			"It exits with 1 if another server is older than the one in DIR. If that one is old itself, upgrade warns and exits\n" +
 			"with 0, so a script should check the level that it prints.\n\n" +
 			"There is no way back: afterwards versions that do not know the level cannot take part, or open the data.\n\n" + upgradeErases,
 		Args: cli.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return upgrade(cmd.Context(), io, data, yes) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return upgrade(cmd.Context(), io, data, ask) },
 	}
 	cli.DataFlag(cmd.Flags(), &data, cli.RunningServer)
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask if a server is down")
+	cmd.Flags().BoolVar(&ask, "ask", false, "if a server is down, ask before going on")
 	return cmd
 }
 
-func upgrade(ctx context.Context, io cli.Stdio, data string, yes bool) error {
+func upgrade(ctx context.Context, io cli.Stdio, data string, ask bool) error {
 	if data == "" {
 		return cli.Usage("upgrade needs --data DIR")
 	}
@@ -46,7 +46,7 @@ func upgrade(ctx context.Context, io cli.Stdio, data string, yes bool) error {
 	}
 	before := status.AskCluster(ctx, data, home)
 	if missed := before.MissedByUpgrade(realnet.NodeName(home.ID)); missed != "" && realnet.Runs(data) {
-		if err := confirmUpgradeWithout(ctx, io, missed, yes); err != nil {
+		if err := confirmUpgradeWithout(ctx, io, missed, ask); err != nil {
 			return err
 		}
 	}
@@ -59,11 +59,11 @@ func upgrade(ctx context.Context, io cli.Stdio, data string, yes bool) error {
 	})
 }
 
-// confirmUpgradeWithout asks a person. A script is only warned, because releases have let it go on.
-func confirmUpgradeWithout(ctx context.Context, io cli.Stdio, missed string, yes bool) error {
+// confirmUpgradeWithout only warns by default, because scripts rely on that, also at a terminal.
+func confirmUpgradeWithout(ctx context.Context, io cli.Stdio, missed string, ask bool) error {
 	fmt.Fprintf(io.Err, "warning: no answer from %s. After the upgrade, a server that returns with an older version "+
 		"is locked out until it runs the new one\n", missed)
-	if _, typed := cli.TerminalOf(io); yes || !typed || !cli.OnScreen(io) {
+	if !ask {
 		return nil
 	}
 	return askForYes(ctx, io, "The upgrade cannot be undone.")
