@@ -30,11 +30,13 @@ func (x *roomStep) mark() {
 		}
 		return max(was, to)
 	}
-	was, _ := x.keptMark()
-	if x.seq = from(was); x.me.counted && from(x.me.mark) != x.seq && (x.st.unknown() || ans != x.seq) {
-		x.seq, x.sp.imprecise = from(x.me.mark), x.sp.imprecise || x.st.unknown()
+	kept, _ := x.keptMark()
+	counted, _ := x.countedMark()
+	x.seq = from(kept)
+	if from(counted) != x.seq && (x.st.unknown() || ans != x.seq) {
+		x.seq, x.sp.imprecise = from(counted), x.sp.imprecise || x.st.unknown()
 	}
-	x.me.mark, x.me.marked, x.me.passed = x.seq, 0, 0
+	x.me.setMark(x.seq)
 	own := x.own()
 	if len(own) > x.keptOwn() {
 		x.me.marked = own[0]
@@ -43,16 +45,23 @@ func (x *roomStep) mark() {
 	x.room.put(x.me)
 }
 
-// passNext moves a member's mark past the message that comes next, if nothing is unread. Where only the kept numbers say so,
-// the mark stays by the other rule.
+// setMark puts the mark to one place by both rules.
+func (m *member) setMark(seq uint64) {
+	m.mark, m.marked, m.passedKept, m.passedCounted, m.counted = seq, 0, 0, 0, false
+}
+
+// passNext moves a member's mark past the message that comes next, by each rule that finds nothing unread.
 func (r *room) passNext(st *step, m member) {
-	x, last := roomStep{st: st, room: *r, me: m}, r.last.count()
-	_, unread := x.keptMark()
+	x, next := roomStep{st: st, room: *r, me: m}, r.last.count()+1
+	_, unreadKept := x.keptMark()
+	_, unreadCounted := x.countedMark()
 	switch {
-	case !m.counted && unread == 0, m.counted && m.mark+x.allOwn() == last:
-		m.mark, m.marked, m.passed, m.counted = last+1, 0, 0, false
-	case unread == 0:
-		m.passed = last + 1
+	case unreadKept == 0 && unreadCounted == 0:
+		m.setMark(next)
+	case unreadKept == 0:
+		m.passedKept = next
+	case unreadCounted == 0:
+		m.passedCounted = next
 	default:
 		return
 	}
@@ -63,14 +72,27 @@ func (r *room) passNext(st *step, m member) {
 func (x *roomStep) readMark() (mark, unread uint64) {
 	mark, unread = x.keptMark()
 	if x.me.counted && (mark != x.st.ans.Seq || unread != x.st.ans.Unread) {
-		return x.me.mark, x.room.last.count() - x.me.mark - x.allOwn()
+		return x.countedMark()
 	}
 	return mark, unread
 }
 
+// countedMark is readMark by the rule of level 7.
+func (x *roomStep) countedMark() (mark, unread uint64) {
+	if !x.me.counted {
+		return x.keptMark()
+	}
+	if x.me.passedCounted == 0 {
+		return x.me.mark, x.room.last.count() - x.me.mark - x.allOwn()
+	}
+	passed := *x // no own message was left to count
+	passed.me.setMark(x.me.passedCounted)
+	return passed.keptMark()
+}
+
 // keptMark is readMark by the kept numbers alone. Each own message moves the mark to the own one keptOwn before it.
 func (x *roomStep) keptMark() (mark, unread uint64) {
-	mark, own := max(x.me.mark, x.me.passed), x.own()
+	mark, own := max(x.me.mark, x.me.passedKept), x.own()
 	if len(own) > x.keptOwn() && own[0] > x.me.marked {
 		mark = own[x.keptOwn()]
 	}
@@ -79,7 +101,7 @@ func (x *roomStep) keptMark() (mark, unread uint64) {
 
 // own lists the caller's messages behind the mark and the join, newest first, up to one more than keptOwn.
 func (x *roomStep) own() (list []uint64) {
-	for m := x.room.last; m.count() > max(x.me.mark, x.me.passed, x.me.joined) && len(list) <= x.keptOwn(); m = m.prev {
+	for m := x.room.last; m.count() > max(x.me.mark, x.me.passedKept, x.me.joined) && len(list) <= x.keptOwn(); m = m.prev {
 		if m.author == x.me.account {
 			list = append(list, m.count())
 		}

@@ -49,3 +49,20 @@ func TestNoticeAfterMarkBeforeKeptMessages(t *testing.T) {
 	judgeBothWays(t, "phase whole;"+calls+" = 13#39 last=39 @99", Pass, "") // the mark was put at level 6
 	judgeBothWays(t, "phase whole;"+calls+" = 13#6 last=39 unread=1 @99", Illegal, "")
 }
+
+// If only own messages are behind such a mark, the notice moves it from level 7 on. At level 6, two of them are unread.
+func TestNoticeAfterMarkBeforeOnlyOwnMessages(t *testing.T) {
+	calls := "phase whole;" + privateRoom + "d1 room invite #ops name=bob = 13#2 uid=12 @15;"
+	for i := range keptOwn + 2 {
+		calls += fmt.Sprintf("d2 room send #ops body=b%d = 13#%d @%d;", i, 3+i, 17+i)
+	}
+	calls += "d2 room mark-unread 13#2 = 13#2 @90; d3 signup cat = 92 @92; d1 room invite #ops name=cat = 13#36 uid=92 last=37 @93;"
+	for _, test := range [][4]string{ // the call; its answer at level 6, at level 7, and at none
+		{"d2 room summary #ops", "= 13#2 last=37 unread=3", "= 13#37 last=37", "= 13#2 last=37 unread=1"},
+		{"d2 room mark-read 13#3", "= 13#3", "= 13#37", "= 13#36"},
+	} {
+		judgeBothWays(t, calls+test[0]+" "+test[1]+" @99", Pass, "")
+		judgeBothWays(t, calls+test[0]+" "+test[2]+" @99", Pass, "")
+		judgeBothWays(t, calls+test[0]+" "+test[3]+" @99", Illegal, "")
+	}
+}

@@ -48,7 +48,9 @@ type member struct {
 	mark    uint64 // as it was set last
 	marked  uint64 // the last own message then, if more than keptOwn were behind the mark
 	counted bool   // own messages that the servers do not keep were behind the mark then
-	passed  uint64 // where passNext has moved a counted mark since, by the kept numbers alone
+
+	// Where passNext has moved a counted mark since, by only one of the rules in read_mark.go.
+	passedKept, passedCounted uint64
 
 	// These two are for the rooms that newcomers join, unless they are guests: see guests.go.
 	doubted bool // the account may be no member
@@ -173,7 +175,8 @@ func (m *message) isNotice() bool {
 
 func (m member) hash() key {
 	return salt.with(uint64(m.account)<<3 | uint64(bit(m.counted)<<2|bit(m.owner)<<1|bit(m.blocks))).with(m.joined).with(m.mark).with(m.marked).
-		with(m.passed).with(m.first).with(uint64(m.inviter)<<3 | uint64(bit(m.doubted)<<2|bit(m.vague)<<1|bit(m.invited)))
+		with(m.passedKept).with(m.passedCounted).with(m.first).
+		with(uint64(m.inviter)<<3 | uint64(bit(m.doubted)<<2|bit(m.vague)<<1|bit(m.invited)))
 }
 
 func (e *edit) hash() key { return salt.with(e.seq).with(uint64(e.body)) }
