@@ -19,6 +19,7 @@ finish_step() {
 }
 
 # run_steps REPEAT [--list | NAME…] runs the named steps, or all. It goes on after a failure, and ends with a table.
+# A name without its number stands for all shards: "race" runs race-1, race-2 and race-3.
 # REPEAT is the command that, followed by a step's name, runs that step again in the same way.
 # shellcheck disable=SC2089,SC2090 # Go reads the quotes in GOFLAGS
 run_steps() {
@@ -29,7 +30,7 @@ run_steps() {
 		return
 	fi
 	for name; do
-		if [[ $name == *' '* || " ${names[*]} " != *" $name "* ]]; then
+		if [[ $name == *' '* || " ${names[*]} ${names[*]%-[0-9]} " != *" $name "* ]]; then
 			echo "$0 has no step '$name'. Give --list, or some of these: ${names[*]}" >&2
 			return 64
 		fi
@@ -42,7 +43,7 @@ run_steps() {
 	trap 'rm -rf "$logs"' EXIT
 	for i in "${!names[@]}"; do
 		name=${names[i]}
-		[[ $# = 0 || " $* " == *" $name "* ]] || continue
+		[[ $# = 0 || " $* " == *" $name "* || " $* " == *" ${name%-[0-9]} "* ]] || continue
 		if [[ -n ${in_background[i]:-} && $# != 1 ]]; then
 			# Without the trap, a background job would ignore Ctrl-C.
 			(trap - INT && exec nice -n 19 bash -euo pipefail -c "${commands[i]}") >"$logs/$i" 2>&1 &
