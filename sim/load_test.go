@@ -137,3 +137,10 @@ func TestLoadCrowdReturnsAfterLongStall(t *testing.T) {
 		t.Errorf("%v\n%s", r.Failure, strings.Join(r.Story, "\n"))
 	}
 }
+
+// Each of these plans has found a fault. With thousands of pages, they take too long for TestRegressions.
+func TestLoadRegressions(t *testing.T) {
+	tier.Nightly(t, "sweeps")
+	t.Parallel()
+	runPlans(t, "testdata/load/*.json")
+}

@@ -75,9 +75,14 @@ func TestPlan(t *testing.T) {
 // TestRegressions runs the plans that once showed a bug.
 func TestRegressions(t *testing.T) {
 	t.Parallel()
-	names, err := filepath.Glob("testdata/regress/*.json")
-	if err != nil {
-		t.Fatal(err)
+	runPlans(t, "testdata/regress/*.json")
+}
+
+func runPlans(t *testing.T, pattern string) {
+	t.Helper()
+	names, err := filepath.Glob(pattern)
+	if len(names) == 0 {
+		t.Fatalf("no plan matches %s: %v", pattern, err)
 	}
 	for _, name := range names {
 		r := Run(readPlan(t, name))

@@ -14,8 +14,12 @@ type Pressure struct {
 }
 
 const (
-	acceptCrowd  = 200 // sessions. With fewer, no connection waits
-	busyRunnable = 4   // for each processor
+	// With fewer sessions, a connection waits only during a flood. A server that has just started has none, and
+	// hundreds of handshakes at once would keep it from its peers for longer than an election timeout.
+	acceptCrowd   = 200
+	floodRunnable = 16 // for each processor
+
+	busyRunnable = 4 // for each processor
 	busyQueued   = 32
 	acceptAgain  = time.Millisecond
 
@@ -28,7 +32,8 @@ const (
 // the queue. The shell pauses, measures and asks again, until the answer is 0.
 func AcceptPause(p Pressure, waited time.Duration) time.Duration {
 	busy := p.Runnable > busyRunnable*p.Processors || p.Queued >= busyQueued
-	if p.Sessions < acceptCrowd || !busy || waited >= acceptWithin {
+	crowded := p.Sessions >= acceptCrowd || p.Runnable > floodRunnable*p.Processors
+	if !crowded || !busy || waited >= acceptWithin {
 		return 0
 	}
 	return min(acceptAgain, acceptWithin-waited)

@@ -44,10 +44,13 @@ func TestDrainWaitsOnlyIfThatHelps(t *testing.T) {
 	}
 }
 
-// Only a crowded and busy server makes a connection wait, and even two of those accept them as fast as hidden pages return.
+// A connection waits only at a crowded and busy server, or in a flood of handshakes.
+// Even two such servers accept connections as fast as hidden pages return.
 func TestAdmissionKeepsUpWithReturns(t *testing.T) {
+	const returning = 2000
 	for p, waits := range map[replica.Pressure]bool{
-		{Sessions: 10, Processors: 2, Runnable: 500}:   false,
+		{Sessions: 10, Processors: 2, Runnable: 32}:    false,
+		{Sessions: 10, Processors: 2, Runnable: 500}:   true,
 		{Sessions: 2000, Processors: 2, Runnable: 8}:   false,
 		{Sessions: 2000, Processors: 2, Runnable: 500}: true,
 		{Sessions: 2000, Processors: 2, Queued: 256}:   true,
@@ -56,7 +59,7 @@ func TestAdmissionKeepsUpWithReturns(t *testing.T) {
 		for replica.AcceptPause(p, waited) > 0 && waited < time.Second {
 			waited += replica.AcceptPause(p, waited)
 		}
-		if waited > 0 != waits || waited*time.Duration(p.Sessions/2) > replica.ReturnWindow(p.Sessions) {
+		if waited > 0 != waits || waited*returning/2 > replica.ReturnWindow(returning) {
 			t.Errorf("%+v: a connection waits %v", p, waited)
 		}
 	}

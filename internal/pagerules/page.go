@@ -207,11 +207,14 @@ func (p *Page) returnDelay() time.Duration {
 	return least + p.watch.spread/5 + p.partOf(p.watch.spread*4/5)
 }
 
-func (p *Page) drop(out *Output) {
+// drop is for a server that has refused the page, or closed its socket.
+func (p *Page) drop(out *Output) { p.dropAndYield(p.Yield()/rushReturns, out) }
+
+func (p *Page) dropAndYield(yield time.Duration, out *Output) {
 	p.endInquiry(out)
 	out.Close = out.Close || p.hasSocket
 	p.hasSocket, p.online, p.busySince = false, false, Never
-	pause := min(100*time.Millisecond<<min(p.failures, 5), 2*time.Second) + p.Yield()
+	pause := min(100*time.Millisecond<<min(p.failures, 5), 2*time.Second) + yield
 	p.failures++
 	p.retryAt, p.toStandby = p.now+pause/2+p.partOf(pause), false
 }
@@ -219,7 +222,7 @@ func (p *Page) drop(out *Output) {
 // abandon is drop for a server that would probably fail again.
 func (p *Page) abandon(out *Output) {
 	p.leaving = true
-	p.drop(out)
+	p.dropAndYield(p.Yield(), out)
 }
 
 func (p *Page) retry(out *Output) {
@@ -262,7 +265,7 @@ func (p *Page) runSearch(out *Output) {
 	p.endSearch(out)
 	if best.verdict == NoAnswer {
 		if !p.hasSocket {
-			p.drop(out)
+			p.dropAndYield(p.Yield(), out)
 		}
 		return
 	}

@@ -5,6 +5,7 @@
 import { base64, utf8 } from '../lib/bytes.js';
 import { emit, forgetVisit, knowsLevel7, position, sleep, state } from '../lib/state.js';
 import {
+  RUSH_RETURNS,
   VISIBLE_BEAT_MS,
   beatHeard,
   expectRush,
@@ -243,7 +244,7 @@ async function reconnect() {
   const found = await findServer(leaving || Boolean(socket), signal, watch ? rushMs(watch) : 0);
   if (signal.aborted) return;
   search = null;
-  if (!found) return socket ? undefined : drop(NO_ANSWER);
+  if (!found) return socket ? undefined : drop(NO_ANSWER, yieldMs());
   const { answer: session, ready, trusted } = found;
   if (!trusted) drop(ready ? 'The servers that know this browser do not answer.' : explain('E_UNAVAILABLE'));
   else if (isSignedOut(session.code)) end(session.code, session.why);
@@ -278,7 +279,9 @@ export function afterRush(action) {
   }
 }
 
-function drop(why = 'The connection is lost.') {
+// drop closes the socket, and searches after a pause. Only silence suggests that servers are overloaded.
+// After a refusal, as from a dead standby, hidden pages just spread over the time that all need to return.
+function drop(why = 'The connection is lost.', extraMs = yieldMs() / RUSH_RETURNS) {
   if (socket) {
     socket.onopen = socket.onmessage = socket.onclose = null;
     socket.close();
@@ -289,7 +292,7 @@ function drop(why = 'The connection is lost.') {
   state.online = false;
   for (const { answer } of calls.values()) answer(LOST);
   if (over) return;
-  after((Math.min(100 * 2 ** failures++, 2000) + yieldMs()) * (0.5 + Math.random()), reconnect);
+  after((Math.min(100 * 2 ** failures++, 2000) + extraMs) * (0.5 + Math.random()), reconnect);
   emit('offline', why);
 }
 
@@ -299,7 +302,7 @@ function drop(why = 'The connection is lost.') {
  */
 function abandon(why) {
   leaving = true;
-  drop(why);
+  drop(why, yieldMs());
 }
 
 /** @param {string} code @param {string} [by] */

@@ -27,7 +27,7 @@ const HIDDEN_RETURN_MS = 4000; // for a server that sends no beats
 // When a server with many pages goes, there is a rush on the others. They are slow for a while, and each search would
 // make them slower. So in a rush a page is more patient, by a multiple of the time that all need to return.
 const RUSH_MS = 20000;
-const RUSH_RETURNS = 4;
+export const RUSH_RETURNS = 4;
 
 /** @typedef {ReturnType<typeof newWatch>} Watch */
 
