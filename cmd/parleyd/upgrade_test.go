@@ -50,6 +50,7 @@ func TestUpgradeWarnsOfServerThatIsDown(t *testing.T) {
 		o.sees("backup verify "+file, cli.ExitOK, fmt.Sprintf("the backup has feature level %d:", level))
 	}
 	backupHas(c.Status(c.Leader()).GetLevel())
+	o.sees("upgrade --ask", cli.ExitNo, "no terminal to ask at")
 	for i, want := range []string{"the level has risen from", "nothing was changed"} {
 		code, out, stderr := outcome(t, "upgrade", "--data", o.dir)
 		if code != cli.ExitOK || out != fmt.Sprintf("feature level %d is in force\n", chat.NewestLevel) {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -65,6 +66,10 @@ func confirmUpgradeWithout(ctx context.Context, io cli.Stdio, missed string, ask
 		"is locked out until it runs the new one\n", missed)
 	if !ask {
 		return nil
+	}
+	if _, typed := cli.TerminalOf(io); !typed {
+		return cli.Fail(cli.ExitNo, errors.New("nothing was changed, because there is no terminal to ask at"),
+			"start "+missed+" first, or leave out --ask to go on")
 	}
 	return askForYes(ctx, io, "The upgrade cannot be undone.")
 }
