@@ -138,7 +138,7 @@ func TestLoadCrowdReturnsAfterLongStall(t *testing.T) {
 	}
 }
 
-// Each of these plans has found a fault. With thousands of pages, they take too long for TestRegressions.
+// Each of these plans has found a bug. With thousands of pages, they take too long for TestRegressions.
 func TestLoadRegressions(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()

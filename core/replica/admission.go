@@ -14,7 +14,7 @@ type Pressure struct {
 }
 
 const (
-	// With fewer sessions, a connection waits only during a flood. A server that has just started has none, and
+	// Below acceptCrowd sessions, a connection waits only during a flood. A server that has just started has none, and
 	// hundreds of handshakes at once would keep it from its peers for longer than an election timeout.
 	acceptCrowd   = 200
 	floodRunnable = 16 // for each processor

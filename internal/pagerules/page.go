@@ -207,7 +207,6 @@ func (p *Page) returnDelay() time.Duration {
 	return least + p.watch.spread/5 + p.partOf(p.watch.spread*4/5)
 }
 
-// drop is for a server that has refused the page, or closed its socket.
 func (p *Page) drop(out *Output) { p.dropAndYield(p.Yield()/rushReturns, out) }
 
 func (p *Page) dropAndYield(yield time.Duration, out *Output) {
@@ -265,7 +264,7 @@ func (p *Page) runSearch(out *Output) {
 	p.endSearch(out)
 	if best.verdict == NoAnswer {
 		if !p.hasSocket {
-			p.dropAndYield(p.Yield(), out)
+			p.drop(out)
 		}
 		return
 	}

@@ -57,6 +57,10 @@ func drawFaults(p *plan.Plan, r *plan.Roll, s scene) {
 	switch s {
 	case kill:
 		add(plan.Crash, anyone(), oneOf(r, forGood, forGood, time.Second))
+		if p.Load.Pages <= 1000 && r.UpTo(4) == 0 { // the only server restarts
+			p.Voters, p.Load.Speeds = 1, p.Load.Speeds[:1]
+			p.Faults[0].On, p.Faults[0].For = plan.TheLeader, plan.Span(r.Between(time.Second, 6*time.Second))
+		}
 	case plannedStop:
 		add(plan.Resign, anyone(), oneOf(r, forGood, time.Second))
 	case freeze:

@@ -244,7 +244,7 @@ async function reconnect() {
   const found = await findServer(leaving || Boolean(socket), signal, watch ? rushMs(watch) : 0);
   if (signal.aborted) return;
   search = null;
-  if (!found) return socket ? undefined : drop(NO_ANSWER, yieldMs());
+  if (!found) return socket ? undefined : drop(NO_ANSWER);
   const { answer: session, ready, trusted } = found;
   if (!trusted) drop(ready ? 'The servers that know this browser do not answer.' : explain('E_UNAVAILABLE'));
   else if (isSignedOut(session.code)) end(session.code, session.why);
@@ -279,8 +279,8 @@ export function afterRush(action) {
   }
 }
 
-// drop closes the socket, and searches after a pause. Only silence suggests that servers are overloaded.
-// After a refusal, as from a dead standby, hidden pages just spread over the time that all need to return.
+// drop closes the socket, and searches after a pause. Hidden pages spread out, but not for the whole rush: a server
+// that refuses them is often just dead or starting, and the others are idle.
 function drop(why = 'The connection is lost.', extraMs = yieldMs() / RUSH_RETURNS) {
   if (socket) {
     socket.onopen = socket.onmessage = socket.onclose = null;
@@ -297,7 +297,7 @@ function drop(why = 'The connection is lost.', extraMs = yieldMs() / RUSH_RETURN
 }
 
 /**
- * abandon is drop for a server that would probably fail again.
+ * abandon is drop for a server that would probably fail again. It may be overloaded, so the pause is longer.
  * @param {string} why
  */
 function abandon(why) {
