@@ -235,6 +235,7 @@ func TestImportAfterErasure(t *testing.T) {
 	reply := ImportMessage{Conversation: id, Seq: 2, Author: bob, Body: "secret", Edited: true, Root: 1, Placement: InThread}
 	w.operated(reply, Retry)
 	(&testLeader{w: w, draw: func(n int) int { return n - 1 }}).finish(func() {})
+	equal(t, "the open thread keeps the reaction", strings.Contains(fmt.Sprint(w.store.all()), "👍"), false)
 	w.operated(reply, OK)
 	equal(t, "messages", w.exportedText(id), "ada at 0: \"root\", 1 replies\nbob (deleted) at 0: \"\", edited, to 1")
 	if rows := fmt.Sprint(w.store.all()); strings.Contains(rows, "secret") || strings.Contains(rows, "👍") {

@@ -113,6 +113,16 @@ func TestASplitOutlastsLaterComparisons(t *testing.T) {
 	}
 }
 
+// A change of members that leaves the voters as they are does not end a split.
+func TestASplitOutlastsAnInvite(t *testing.T) {
+	c := splitTrio(t)
+	c.change(0, replica.Change{Kind: replica.Invite, Ticket: raft.Ticket{Hash: [32]byte{1}, UntilMs: 1000, Uses: 1}})
+	c.pass(30 * time.Second)
+	if m := c.machines[0]; !m.Status().Diverged || m.Members().Index == 0 {
+		t.Errorf("members of entry %d; diverged: %t", m.Members().Index, m.Status().Diverged)
+	}
+}
+
 // An operator ends a split by removing those who differ, even if one server is all that is left.
 func TestRemovalEndsASplit(t *testing.T) {
 	c := splitTrio(t)
