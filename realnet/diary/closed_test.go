@@ -15,8 +15,8 @@ import (
 
 // The newest format that a release writes, and that release's feature level.
 const (
-	releasedFormat format = 6
-	releasedLevel         = chat.Upkeep
+	releasedFormat format = 7
+	releasedLevel         = chat.Continuity
 )
 
 // firstDescribed is the oldest format with a golden file.

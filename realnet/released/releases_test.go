@@ -50,6 +50,14 @@ func named(name string) (r release) {
 			logs:   []inputLog{{4599, 10}, {4575, 76}},
 			people: peopleOf04, commandCount: 217, flagCount: 2248, programs: programsOf04,
 			scheduledFiles: 6, exported: `{"read":59,"imported":59,"files":{"imported":5}}`}
+	case "0.5":
+		r = release{port: 26160, servers: []int{1, 2, 4}, accounts: 80,
+			backupRows: []string{"account 85", "message 76", "room 19", "file 8", "program 6", "choice 3", "room_option 2",
+				"import_note 7", "shared_mention 1", "provider_link 3", "second_factor 2", "passkey 1", "refused_address 1",
+				"provider_token 4", "message_layout 5", "bot 1", "restored_room 3", "restored_member 3"},
+			logs:   []inputLog{{6711, 10}, {12506, 80}},
+			people: peopleOf04, commandCount: 217, flagCount: 2248, programs: programsOf04,
+			scheduledFiles: 6, exported: `{"read":76,"imported":76,"files":{"imported":6}}`}
 	default:
 		panic("release " + name + " needs a case here")
 	}
