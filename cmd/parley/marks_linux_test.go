@@ -11,7 +11,7 @@ import (
 	"parley/realnet"
 )
 
-// Marks that the lists of 0.3 lack go to a terminal and into JSON, and never into a pipe.
+// Marks that only add to what the lists of 0.3 say go to a terminal and into JSON, and never into a pipe.
 func TestListsInPipesHaveNoNewMarks(t *testing.T) {
 	tier.Slow(t)
 	r := newRemote(t, 1, false)
@@ -38,11 +38,9 @@ func TestListsInPipesHaveNoNewMarks(t *testing.T) {
 		{"room list", "(1 guest)", `"guests":1`},
 		{"room list", "only owners", `"owners_only":true`},
 		{"room list --mine", "newcomers", `"auto_join":true`},
-		{"people", "suspended", `"suspended":true`},
 		{"user list", "files", `"file_bytes":`},
 		{"bot list", "token given to ada", `"token_holder":"ada"`},
 		{"reports", "edited before this report", `"edited":`},
-		{"reports", "edited after this report", `"edited_since":true`},
 	} {
 		if piped := as("ada", list.line, ""); strings.Contains(piped, list.mark) {
 			t.Errorf("%s has %q in a pipe:\n%s", list.line, list.mark, piped)

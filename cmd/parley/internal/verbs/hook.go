@@ -245,7 +245,7 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 		var rows [][]string
 		for _, h := range hooks {
 			used, stopped := "never used", ""
-			if why := whyStopped(h); why != "" && s.StdoutIsTerminal() {
+			if why := whyStopped(h); why != "" {
 				stopped = "stopped: " + why
 			}
 			if h.LastDate != 0 {

@@ -281,9 +281,9 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 	}
 	text += fmt.Sprintf("\n  message %d of %s in %s, %s: %s", e.Seq, safe.Text(one.Author), safe.Text(one.In), format.Clock(e.Date), body)
 	switch {
-	case !s.StdoutIsTerminal(): // scripts count on two lines for each report
 	case editedSince(one):
 		text += "\n  " + editedSinceReport
+	case !s.StdoutIsTerminal(): // the text is the reported one, so scripts get their two lines
 	case one.Message.Edited != 0 && !e.Unsent():
 		text += "\n  It was last edited before this report."
 	}

@@ -320,12 +320,12 @@ func (p personJSON) matches(words string) bool {
 	return !slices.ContainsFunc(strings.Fields(accountname.Plain(words)), func(word string) bool { return !strings.Contains(text, word) })
 }
 
-// personState is only online or offline in a pipe, where scripts know no other word.
+// personState tells only a screen who is not here yet, because scripts do not know those words.
 func personState(p chat.Person, onScreen bool) string {
 	if onScreen && p.Unclaimed && !p.Suspended {
 		return notHereYet
 	}
-	return overview.State(chat.Account{Online: p.Online, Suspended: p.Suspended && onScreen})
+	return overview.State(chat.Account{Online: p.Online, Suspended: p.Suspended})
 }
 
 // cells is a row of the directory. What the person cannot choose stands first, so that a display name cannot pose as it.
