@@ -34,12 +34,13 @@ func TestAdministratorOffboards(t *testing.T) {
 	p.prints("bob", 0, "bot list --json", `"token_holder":"ada"`)
 	p.prints("bob", 0, "user suspend ada", `(?s)alerts in #ops, builds in #ops.*no other owner: #ops.*digest`)
 	p.prints("bob", 0, "people ada --json", `"suspended":true`)
+	p.prints("bob", 0, "people ada", `ada +admin\w* +suspended`)
 	p.prints("bob", 0, "room members ops", `ada \(owner\)\n`)
 	p.prints("bob", 0, "room info ops", `owners: +ada\n`)
 	p.prints("bob", 0, "room info ops --json", `"owners":\["ada"\]`)
 	p.prints("bob", 0, "send ada urgent", "ada is suspended, and cannot read this")
 	p.prints("bob", 0, "hook list ops --json", `"state":"stopped".*"why":"maker suspended"`)
-	p.prints("bob", 0, "hook list ops", `never used\n`)
+	p.prints("bob", 0, "hook list ops", `never used +stopped: maker suspended\n`)
 	p.prints("bob", exit.Usage, "user erase ada", "end for good")
 	p.prints("bob", 0, "hook take ops alerts", "is yours, with the same URL")
 	p.prints("bob", 0, "hook take ops alerts --new-url", `^https://chat.example.com/hooks/\w+\n`)
@@ -56,7 +57,7 @@ func TestOffboardingClosesWaysBack(t *testing.T) {
 	p.operator(chat.SetRole{Name: "bob", Admin: true})
 	p.operator(chat.CreateInvite{Hash: chat.InviteHash{0xab}, Uses: 50, LifeNs: chat.MaxInviteLifeNs})
 	p.as("ada", 0, "room create plans")
-	p.prints("bob", 0, "user offboard ada --dry-run", `bob is not a member of .*#plans`)
+	p.prints("bob", 0, "user offboard ada --dry-run --json", `"rooms_without_to":\[[^]]*#plans`)
 	p.as("bob", 0, "room join plans")
 	p.prints("bob", exit.Usage, "user offboard ada", `(?s)#plans +goes to bob\n.*ab000000.*--end-invites`)
 	p.prints("bob", 0, "user suspend ada", `(?s)ab000000.*registration is open`)
@@ -93,4 +94,18 @@ func TestDeletedPartnerStaysReadable(t *testing.T) {
 		p.prints("bob", exit.NoSuch, line, "no such user")
 	}
 	p.prints("bob", exit.Data, "send ada:1 hello", "is not a name")
+}
+
+// If no way back is open, a dry run writes nothing to a standard error that is no terminal.
+func TestDryOffboardingIsSilent(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	p.operator(chat.SetRole{Name: "bob", Admin: true})
+	p.operator(chat.Set{Name: "registration", Value: "closed"})
+	p.as("ada", 0, "room create plans")
+	for _, line := range []string{"user offboard ada --dry-run", "room join plans", "user offboard ada --dry-run"} {
+		if _, errs := p.as("bob", 0, line); errs != "" {
+			t.Errorf("%s tells a pipe %q", line, errs)
+		}
+	}
 }

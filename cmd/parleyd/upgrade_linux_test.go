@@ -26,8 +26,8 @@ func TestUpgradeAsksAtATerminal(t *testing.T) {
 			t.Fatalf("after a no: exit code %d\n%s", code, told)
 		}
 		code, told = answerAtTerminal(t, consent.answer, append(args, consent.flags...))
-		hasRisen := code == cli.ExitOK && strings.Contains(told, "the level has risen") // so the no has changed nothing
-		if !hasRisen || !strings.Contains(told, "no answer from n3") || strings.Contains(told, question) != (consent.flags != nil) {
+		warned := strings.Contains(told, "no answer from n3") // so the no has changed nothing
+		if code != cli.ExitOK || !warned || strings.Contains(told, question) != (consent.flags != nil) {
 			t.Errorf("%+v: exit code %d\n%s", consent, code, told)
 		}
 	}

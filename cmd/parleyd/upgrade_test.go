@@ -37,28 +37,20 @@ func upgradableWithoutN3(t *testing.T) *realnettest.Cluster {
 	return c
 }
 
-// A script's upgrade goes on without a server that is down, but warns. It says whether it has changed anything, and
-// backups say on which side of it they were made.
+// A script's upgrade goes on without a server that is down, but warns.
 func TestUpgradeWarnsOfServerThatIsDown(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	c := upgradableWithoutN3(t)
 	o := operator{t: t, dir: c.Dir(c.Leader())}
-	backupHas := func(level uint32) {
-		file := t.TempDir() + "/backup"
-		o.sees("backup create "+file, cli.ExitOK, "")
-		o.sees("backup verify "+file, cli.ExitOK, fmt.Sprintf("the backup has feature level %d:", level))
-	}
-	backupHas(c.Status(c.Leader()).GetLevel())
 	o.sees("upgrade --ask", cli.ExitNo, "no terminal to ask at")
-	for i, want := range []string{"the level has risen from", "nothing was changed"} {
+	for i := range 2 {
 		code, out, stderr := outcome(t, "upgrade", "--data", o.dir)
 		if code != cli.ExitOK || out != fmt.Sprintf("feature level %d is in force\n", chat.NewestLevel) {
 			t.Fatalf("%d %s%s", code, out, stderr)
 		}
-		if !strings.Contains(stderr, want) || strings.Contains(stderr, "no answer from n3") != (i == 0) {
+		if strings.Contains(stderr, "no answer from n3") != (i == 0) {
 			t.Errorf("run %d says %q", i+1, stderr)
 		}
 	}
-	backupHas(uint32(chat.NewestLevel))
 }

@@ -86,8 +86,7 @@ func (y *year) upgrade() {
 	y.startServer(0)
 	y.await("waits for parleyd upgrade", "status")
 	contains(y.t, y.operator(0, "import", "slack", y.laterExport(), "--dry-run"), "#ops-slack", "run parleyd upgrade first")
-	want := fmt.Sprintf("feature level %d is in force\n"+
-		"the level has risen from 7 to %[1]d: no server can go back to a version without it\n", chat.NewestLevel)
+	want := fmt.Sprintf("feature level %d is in force\n", chat.NewestLevel)
 	if told := y.operator(0, "upgrade"); told != want {
 		y.t.Errorf("the upgrade says %q", told)
 	}

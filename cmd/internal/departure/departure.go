@@ -68,17 +68,11 @@ func (o *Options) Command(b *chat.Belongings) (chat.Offboard, error) {
 	return c, nil
 }
 
-// PlanForPipe is Plan in the words that scripts know. The notes say of which rooms the next owner is a member.
-func PlanForPipe(b *chat.Belongings, c chat.Offboard) (plan, notes []string) {
-	if len(b.WithTo) > 0 {
-		notes = append(notes, c.To+" is a member of "+list(b.WithTo))
-	}
-	if len(b.WithoutTo) > 0 {
-		notes = append(notes, c.To+" is not a member of "+list(b.WithoutTo))
-	}
+// PlanForPipe is Plan in the words that scripts know. They learn from JSON of which rooms the next owner is a member.
+func PlanForPipe(b *chat.Belongings, c chat.Offboard) []string {
 	plain := *b
 	plain.WithTo, plain.WithoutTo = nil, nil
-	return Plan(&plain, c), notes
+	return Plan(&plain, c)
 }
 
 // Plan has a line for each thing that an account has, with what the command does to it.

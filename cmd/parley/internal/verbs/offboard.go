@@ -94,12 +94,12 @@ func showOffboarding(name string, o *departure.Options) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		plan, notes := departure.PlanForPipe(f.before, f.cmd)
+		plan := departure.PlanForPipe(f.before, f.cmd)
 		if s.Painter().People {
-			plan, notes = departure.Plan(f.before, f.cmd), nil
+			plan = departure.Plan(f.before, f.cmd)
 		}
 		r.Add(f.object(), strings.Join(f.lines(plan), "\n"))
-		r.Notes = safeLines(append(notes, f.back.Notes(f.cmd.Name, o.EndInvites, ownCommand)...))
+		r.Notes = safeLines(f.back.Notes(f.cmd.Name, o.EndInvites, ownCommand))
 		return r, nil
 	}
 }

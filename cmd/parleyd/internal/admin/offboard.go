@@ -34,9 +34,8 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	back := f.waysBack(ctx, before)
 	listed, backNotes := departure.Describe(before, ofBots, back), back.Notes(cmd.Name, f.leaving.EndInvites, f.command)
 	if f.leaving.DryRun {
-		plan, members := f.dryPlan(before, cmd)
-		defer f.tell(append(members, backNotes...))
-		return f.printDeparture(listed, strings.Join(append(plan, notes...), "\n"))
+		defer f.tell(backNotes)
+		return f.printDeparture(listed, strings.Join(append(f.dryPlan(before, cmd), notes...), "\n"))
 	}
 	fmt.Fprintln(f.io.Err, strings.Join(slices.Concat(departure.Plan(before, cmd), notes, backNotes), "\n"))
 	if f.leaving.EndInvites && back.Unknown {
@@ -66,10 +65,10 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	return err
 }
 
-// dryPlan gives the plan for standard output, and notes for standard error.
-func (f *userFlags) dryPlan(b *chat.Belongings, cmd chat.Offboard) (plan, notes []string) {
+// dryPlan gives the plan for standard output.
+func (f *userFlags) dryPlan(b *chat.Belongings, cmd chat.Offboard) []string {
 	if cli.OnScreen(f.io) {
-		return departure.Plan(b, cmd), nil
+		return departure.Plan(b, cmd)
 	}
 	return departure.PlanForPipe(b, cmd)
 }

@@ -78,9 +78,10 @@ func confirmUpgradeWithout(ctx context.Context, io cli.Stdio, missed string, ask
 func reportUpgrade(io cli.Stdio, before, level uint32) {
 	fmt.Fprintf(io.Out, "feature level %d is in force\n", level)
 	if before >= level {
-		fmt.Fprintln(io.Err, "nothing was changed: that level was in force already")
+		fmt.Fprintln(cli.Remarks(io), "nothing was changed: that level was in force already")
 	} else if before != 0 {
-		fmt.Fprintf(io.Err, "the level has risen from %d to %d: no server can go back to a version without it\n", before, level)
+		fmt.Fprintf(cli.Remarks(io), "the level has risen from %d to %d: no server can go back to a version without it\n",
+			before, level)
 	}
 	if before < uint32(chat.Teams) {
 		fmt.Fprintln(io.Err, upgradeErases)

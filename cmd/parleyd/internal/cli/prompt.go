@@ -28,6 +28,15 @@ func OnScreen(io Stdio) bool {
 	return isFile && term.IsTerminal(int(out.Fd()))
 }
 
+// Remarks returns standard error if that is a terminal, and otherwise a writer that discards. It is for what a success
+// has to say beside its result, other than warnings: cron mails all that a command writes there.
+func Remarks(io Stdio) goio.Writer {
+	if f, isFile := io.Err.(*os.File); isFile && term.IsTerminal(int(f.Fd())) {
+		return f
+	}
+	return goio.Discard
+}
+
 // PromptLine reads a line of standard input. At a terminal it shows the prompt, and hides a secret.
 func PromptLine(ctx context.Context, io Stdio, prompt string, secret bool) (string, error) {
 	in := textio.NewReader(io.In)

@@ -96,15 +96,19 @@ func (v *View) printLevel(w io.Writer) (err error) {
 	return err
 }
 
-// printUpgradeNotes is for standard error.
-func (v *View) printUpgradeNotes(w io.Writer) {
-	if advice := v.upgradeAdvice(); advice != "" && !v.onScreen {
-		fmt.Fprintln(w, advice)
+// printUpgradeNotes is for standard error. The next step is only a remark, unless a server is locked out.
+func (v *View) printUpgradeNotes(warnings, remarks io.Writer) {
+	switch advice := v.upgradeAdvice(); {
+	case advice == "" || v.onScreen:
+	case v.names((*MemberView).isLockedOut) != "":
+		fmt.Fprintln(warnings, advice)
+	default:
+		fmt.Fprintln(remarks, advice)
 	}
 	with := v.names(func(m *MemberView) bool { return m.PaceLargeRooms })
 	without := v.names(func(m *MemberView) bool { return !m.PaceLargeRooms && m.newestLevel >= uint32(chat.Continuity) })
 	if with != "" && without != "" {
-		fmt.Fprintf(w, "warning: --pace-large-rooms is set on %s, but not on %s. "+
+		fmt.Fprintf(warnings, "warning: --pace-large-rooms is set on %s, but not on %s. "+
 			"Only the leader's flag counts, so give it to all or none\n", with, without)
 	}
 }

@@ -34,7 +34,7 @@ func printed(v *View, onScreen bool) (stdout, stderr string) {
 	var out, notes strings.Builder
 	v.onScreen, v.dir = onScreen, cli.DirOf("here")
 	_ = v.print(&out, false)
-	v.printUpgradeNotes(&notes)
+	v.printUpgradeNotes(&notes, &notes)
 	return out.String(), notes.String()
 }
 

@@ -133,7 +133,7 @@ func (f *statusFlags) run(ctx context.Context, io cli.Stdio) error {
 		if cluster, is := view.(*View); is && !f.json {
 			cluster.printCopies(io.Err)
 			cluster.printPasskeys(io.Err)
-			cluster.printUpgradeNotes(io.Err)
+			cluster.printUpgradeNotes(io.Err, cli.Remarks(io))
 		}
 		if !f.watch {
 			return view.verdict()

@@ -214,9 +214,7 @@ func (c *creation) create(ctx context.Context, io cli.Stdio, home *realnet.Home,
 	if err := deliver(draft, b); err != nil {
 		return err
 	}
-	if cli.OnScreen(io) { // cron would mail the line each night
-		reportLevel(io.Err, b)
-	}
+	reportLevel(cli.Remarks(io), b)
 	fmt.Fprint(io.Err, end)
 	c.reportEncryption(io.Err, b)
 	return nil
@@ -416,7 +414,7 @@ func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sourc
 				return scratchError(err, own, roomToRestore(int64(b.Head.Size)))
 			}
 			describeBackup(io.Out, file, b)
-			reportLevel(io.Err, b)
+			reportLevel(cli.Remarks(io), b)
 			return verifyFiles(ctx, io, file, b, sources)
 		})
 	})
