@@ -78,6 +78,7 @@ type grant struct {
 	name    string
 	request url.Values
 	at      time.Time
+	session string
 }
 
 // Start starts a provider that knows nobody. It panics if it cannot listen.
@@ -109,6 +110,12 @@ func (p *Provider) Add(name string, changes Claims) {
 func (p *Provider) Remove(name string) {
 	defer p.lock()()
 	delete(p.people, name)
+}
+
+// Adopt lets a refresh token work that another provider has issued, for a session of a person.
+func (p *Provider) Adopt(token, name, session string) {
+	defer p.lock()()
+	p.grants[token] = grant{name: name, at: time.Now(), session: session}
 }
 
 // SignInAs makes browsers return at once as this person, or with access_denied if there is no such person.
@@ -245,7 +252,7 @@ func (p *Provider) returnAddress(request url.Values, name string) *url.URL {
 	case p.people[name] == nil:
 		query.Set("error", "access_denied")
 	default:
-		query.Set("code", p.issue(grant{name, request, time.Now()}))
+		query.Set("code", p.issue(grant{name, request, time.Now(), "sid-" + name}))
 	}
 	back := must(url.Parse(request.Get("redirect_uri")))
 	back.RawQuery = query.Encode()
@@ -272,7 +279,7 @@ func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
 		Refuse(http.StatusBadRequest, "invalid_grant", err.Error())(w, r)
 		return
 	}
-	claims := p.envelope().with(Claims{"nonce": g.request.Get("nonce"), "sid": "sid-" + g.name, "auth_time": g.at.Unix()}).with(p.people[g.name])
+	claims := p.envelope().with(Claims{"nonce": g.request.Get("nonce"), "sid": g.session, "auth_time": g.at.Unix()}).with(p.people[g.name])
 	reply(w, http.StatusOK, Claims{"token_type": "Bearer", "expires_in": 3600, "access_token": p.issue(g), "refresh_token": p.issue(g),
 		"id_token": p.sign(claims.with(p.behavior.IDToken))}.with(p.behavior.Tokens))
 }

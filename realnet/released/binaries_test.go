@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/oidctest"
 	"parley/internal/proctest"
 	"parley/realnet/realnettest"
 )
@@ -106,8 +105,12 @@ type servers struct {
 	started   []*proctest.Process // the latest of each server
 	stopped   []bool              // by the test
 
-	expectedError string             // the beginning of one that the test causes
-	company       *oidctest.Provider // of stored servers with company sign-in
+	expectedError string // the beginning of one that the test causes
+
+	// These are for stored servers. The last two need company sign-in.
+	storedLevel uint8 // the feature level of their data
+	company     *storedProvider
+	page        string // of n1, by the name that passkeys and the provider know
 }
 
 func newServers(t testing.TB, dirs, addresses []string) *servers {

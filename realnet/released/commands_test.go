@@ -50,6 +50,12 @@ func TestReleasedScripts(t *testing.T) {
 		if r.Level >= chat.Upkeep {
 			t.Run("upkeep", func(t *testing.T) { compareScript(t, r, upkeepScript, varyingInTeams, settings...) })
 		}
+		if r.Level >= chat.Continuity {
+			t.Run("continuity", func(t *testing.T) {
+				tier.NightlyCase(t, "continuity")
+				compareScript(t, r, continuityScript, varyingInTeams, settings...)
+			})
+		}
 	})
 }
 

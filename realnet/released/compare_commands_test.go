@@ -65,6 +65,12 @@ var readings = []struct {
 		"parleyd user offboard: ada --dry-run --data n1", "parleyd sso: --data n1", "parleyd backup delete: --data n1",
 		"parleyd import slack: slack-later.zip --match match.txt --verify --data n1",
 	}},
+	{since: "0.5", running: []reading{
+		"cleo search: --forgiving is:thread deplo", "cleo search: --forgiving has:file bro",
+		"bob history: #alerts", "cleo history: #board", "bob history: #design", "ada2 history: #parley",
+		"ada2 user offboard: bob --to cleo --end-invites --refuse-address bob@example.com --dry-run",
+		"parleyd found check: --keep SERVERS",
+	}},
 }
 
 // receiving runs last with every release, because it changes what waits for a device.
@@ -93,6 +99,7 @@ var notCompared = map[string]map[string]string{
 		"parleyd bot":     "create revoke set token",
 		"parleyd domain":  "off renew set",
 		"parleyd files":   "import lost",
+		"parleyd found":   "join",
 		"parleyd invite":  "revoke server",
 		"parleyd members": "remove",
 		"parleyd room":    "archive clean delete owner restore",
@@ -102,8 +109,6 @@ var notCompared = map[string]map[string]string{
 	"it writes to the record of actions; TestReleasedScripts compares it": {"parleyd": "export"},
 
 	"it runs servers": {"parley": "demo", "parleyd": "dev found join serve"},
-
-	"no release has it; TestFoundFromOneSecret runs it": {"parleyd found": "check join"},
 
 	"it is a dialogue with somebody who signs in at the provider": {"parleyd sso": "test"},
 

@@ -88,7 +88,7 @@ func (r reading) expects(code int) bool {
 func (rd *reader) command(r reading, flags ...string) *exec.Cmd {
 	var addresses []string
 	for _, n := range rd.release.servers {
-		addresses = append(addresses, "127.0.0.1:"+strconv.Itoa(rd.release.port+n))
+		addresses = append(addresses, rd.release.address(n))
 	}
 	line, _, _ := strings.Cut(string(r), " => ")
 	words := strings.Fields(strings.NewReplacer(": ", " ", "SERVERS", strings.Join(addresses, ",")).Replace(line))
@@ -131,7 +131,7 @@ func (rd *reader) run(r reading, flags ...string) (result proctest.Result) {
 			return rd.position == before && r.expects(result.Code) && !passingState.MatchString(result.Stdout)
 		})
 	case r.command() == "parley search":
-		_, word, _ := strings.Cut(string(r), ": ") // one message has it
+		word := string(r[strings.LastIndex(string(r), " ")+1:]) // one message has it
 		rd.until("the search index", &result, func() bool {
 			result = rd.runOnce(r, flags...)
 			return strings.Contains(result.Stdout, word)
@@ -181,6 +181,7 @@ func (rd *reader) startServers() {
 	rd.servers.start(1, rd.version, rd.serveFlags("off")...)
 	rd.servers.level(rd.version, 2)
 	rd.servers.start(2, rd.version, rd.serveFlags("off")...)
+	rd.servers.awaitEndOfDoubts(rd.version)
 	rd.settle()
 }
 

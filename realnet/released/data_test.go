@@ -31,41 +31,56 @@ func (r release) unpack(t *testing.T) string {
 
 var turnsByPort sync.Map
 
-// storedServers are those in dir, not yet started. Their addresses cannot be chosen, so it waits until no other test on this
-// machine runs them.
-func (r release) storedServers(t *testing.T, dir string) *servers {
+// address is that of the release's stored port+n.
+func (r release) address(n int) string { return fmt.Sprint("127.0.0.1:", r.port+n) }
+
+// takePorts waits until no other test on this machine uses the addresses in the release's data. They cannot be chosen.
+func (r release) takePorts(t *testing.T) {
 	t.Helper()
 	for _, name := range []string{"parley", "parleyd"} { // so that the other test does not wait for a build
 		today.command(t, name)
 	}
-	address := func(n int) string { return fmt.Sprint("127.0.0.1:", r.port+n) }
 	// The tests of this process take turns without a time limit. The port keeps out those of other processes.
 	turn, _ := turnsByPort.LoadOrStore(r.port, new(sync.Mutex))
 	turn.(*sync.Mutex).Lock()
 	t.Cleanup(turn.(*sync.Mutex).Unlock)
-	realnettest.Until(t, "another test that uses "+address(0), func() bool {
-		lock, err := net.Listen("tcp", address(0))
+	realnettest.Until(t, "another test that uses "+r.address(0), func() bool {
+		lock, err := net.Listen("tcp", r.address(0))
 		if err == nil {
 			t.Cleanup(func() { lock.Close() })
 		}
 		return err == nil
 	})
+}
+
+// storedServers are those in dir, not yet started. It takes the release's ports.
+func (r release) storedServers(t *testing.T, dir string) *servers {
+	t.Helper()
+	r.takePorts(t)
 	var dirs, addresses []string
 	for _, n := range r.servers {
-		l, err := net.Listen("tcp", address(n))
+		l, err := net.Listen("tcp", r.address(n))
 		if errors.Is(err, syscall.EADDRINUSE) {
-			t.Fatalf("%s is in use: end the program that listens there. The released servers have this address in their data", address(n))
+			t.Fatalf("%s is in use: end the program that listens there. The released servers have this address in their data", r.address(n))
 		} else if err != nil {
 			t.Fatal(err)
 		}
 		l.Close()
-		dirs, addresses = append(dirs, filepath.Join(dir, fmt.Sprint("n", n))), append(addresses, address(n))
+		dirs = append(dirs, filepath.Join(dir, fmt.Sprint("n", n)))
+		addresses = append(addresses, r.address(n))
 	}
 	s := newServers(t, dirs, addresses)
+	s.storedLevel = r.Level
 	if r.Level >= chat.Upkeep {
-		s.company = startStoredProvider(t, address(12), lineOf(t, dir, "client-secret.txt"))
+		s.company = r.startStoredProvider(t, dir)
+		s.page = fmt.Sprint("http://localhost:", r.port+11)
 	}
 	return s
+}
+
+// storedPerson runs today's parley with a profile in dir.
+func (s *servers) storedPerson(dir, home string) person {
+	return person{t: s.t, version: today, home: filepath.Join(dir, home), servers: s.addresses}
 }
 
 // Servers and people of a release go on with today's commands where they were killed: nothing is missing, twice or out of order.
@@ -79,12 +94,12 @@ func TestReleasedServersAndPeople(t *testing.T) {
 			today.operate(t, "verify", "--data", filepath.Join(r.unpack(t), fmt.Sprint("n", n)))
 		}
 		s.startAll(today)
+		s.leader(today)
+		s.awaitEndOfDoubts(today)
 		if v := s.level(today, 3); v.Health != "ok" || s.accounts() != r.accounts {
 			t.Errorf("the servers are %s with %d accounts, want ok with %d", v.Health, s.accounts(), r.accounts)
 		}
-		who := func(home string) person {
-			return person{t: t, version: today, home: filepath.Join(dir, home), servers: s.addresses}
-		}
+		who := func(home string) person { return s.storedPerson(dir, home) }
 		r.people(t, s, dir, who)
 		contains(t, who("judge").parley("check", filepath.Join(dir, "history.jsonl")), "PASS  412 operations, 0 unknown")
 
@@ -194,10 +209,10 @@ func peopleOf02(t *testing.T, s *servers, dir string, who func(home string) pers
 }
 
 // search returns the JSON of a search whose index had all of the log.
-func (p person) search(words string) (out string) {
+func (p person) search(args ...string) (out string) {
 	p.t.Helper()
 	realnettest.Until(p.t, "the search index", func() bool {
-		out = p.parley("search", words, "--json")
+		out = p.parley(append([]string{"search", "--json"}, args...)...)
 		objects := objectsOf(p.t, out)
 		summary := objects[len(objects)-1]
 		return summary["indexed"].(float64) >= summary["pos"].(float64)

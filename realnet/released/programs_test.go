@@ -37,6 +37,11 @@ var programsOf03 = []program{{name: "team", args: "$SERVER $NEW/echo"}}
 
 var programsOf04 = []program{{name: "team", args: "$SERVER $NEW/echo"}}
 
+var programsOf05 = []program{
+	{name: "team", args: "$SERVER $NEW/echo"},
+	{name: "archive", args: "$DATA"},
+}
+
 // Programs that were written against the packages of a release compile, and do today what they did then.
 func TestReleasedPrograms(t *testing.T) {
 	tier.Slow(t)

@@ -56,8 +56,8 @@ func named(name string) (r release) {
 				"import_note 7", "shared_mention 1", "provider_link 3", "second_factor 2", "passkey 1", "refused_address 1",
 				"provider_token 4", "message_layout 5", "bot 1", "restored_room 3", "restored_member 3"},
 			logs:   []inputLog{{6711, 10}, {12506, 80}},
-			people: peopleOf04, commandCount: 217, flagCount: 2248, programs: programsOf04,
-			scheduledFiles: 6, exported: `{"read":76,"imported":76,"files":{"imported":6}}`}
+			people: peopleOf05, commandCount: 225, flagCount: 2335, programs: programsOf05,
+			scheduledFiles: 8, exported: `{"read":76,"imported":76,"files":{"imported":6}}`}
 	default:
 		panic("release " + name + " needs a case here")
 	}

@@ -42,7 +42,7 @@ func TestReleasedRoutes(t *testing.T) {
 }
 
 var varyingInRoutes = slices.Concat(varying, strings.Fields(`why cluster origin date time level author account edited said lastIndex
-	levelInForce servers check changed lastReplyDate challenge seed uri qr`))
+	levelInForce servers check changed lastReplyDate challenge seed uri qr conversation`))
 
 // visitor makes the requests of a page and of a monitoring system, and keeps the answers.
 type visitor struct {
@@ -93,6 +93,12 @@ func (r release) visitRoutes(t *testing.T, version binaries) *visitor {
 	if r.Level >= chat.Upkeep {
 		v.upkeepRoutes()
 		steps = slices.Concat(steps, upkeepFrames)
+	}
+	if r.Level >= chat.Continuity {
+		v.request(200, "POST", page+"/api/signout", "")
+		v.request(200, "POST", page+"/api/filters", `{"words":"plan -draft has:file is:thread during:2020","forgiving":true}`)
+		version.operate(t, "bot", "create", "echo", "--data", s.dirs[0])
+		steps = slices.Concat(steps, continuityFrames)
 	}
 	v.socket(socket, withLogout(steps))
 	v.request(200, "DELETE", page+"/api/session", "")
@@ -218,6 +224,13 @@ var upkeepFrames = []step{
 	{`{"calls":[{"id":18,"dseq":11,"through":10,"prove":{},"password":"right"}]}`, "replies"},
 	{`{"calls":[{"id":19,"listFactors":{}}]}`, "replies"},
 	{`{"calls":[{"id":20,"dseq":12,"through":11,"setRoomOption":{"room":{"name":"#ops"},"option":2,"on":true}}]}`, "replies"},
+}
+
+// continuityFrames follow upkeepFrames.
+var continuityFrames = []step{
+	{`{"calls":[{"id":21,"dseq":13,"through":12,"markThread":{"in":{"name":"#general"},"root":1,"seq":1,"back":true}}]}`, "replies"},
+	{`{"calls":[{"id":22,"dseq":14,"through":13,"setBotOption":{"name":"echo","option":1,"value":60}}]}`, "replies"},
+	{`{"beats":{"everyMs":700}}`, "beat"},
 }
 
 // withLogout adds a last step, which has the next numbers. The sign-up was the device's first command.

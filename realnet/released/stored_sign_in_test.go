@@ -11,27 +11,38 @@ import (
 	"net/http"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"parley/core/chat"
 	"parley/internal/oidctest"
 	"parley/internal/onetime"
 	"parley/internal/openid"
 	"parley/internal/passkeytest"
+	"parley/realnet/realnettest"
 )
 
-// The functions of this file sign in with what 0.4 has stored.
+// The functions of this file sign in with what releases have stored since 0.4.
 
 // storedBrowser demands that cleo's cookie is still good, and that her account has its choices.
-func storedBrowser(t *testing.T, dir string) {
-	kept := objectsOf(t, textOf(t, dir, "browser-cleo.json"))[0]
-	v := newVisitor(t, pageOf04)
+func storedBrowser(t *testing.T, page, dir string) {
+	choices := askWithStoredCookie(t, page, dir, "cleo", "listChoices")
+	sameObjects(t, choices, `{"choices":`+textOf(t, dir, "expected", "choices.json")+`}`)
+}
+
+// askWithStoredCookie returns the reply to a query of somebody's browser.
+func askWithStoredCookie(t *testing.T, page, dir, name, query string) string {
+	kept := objectsOf(t, textOf(t, dir, "browser-"+name+".json"))[0]
+	v := newVisitor(t, page)
 	v.header.Set("Cookie", kept["cookie"].(string))
-	sameObjects(t, v.ask(kept["device"], "listChoices"), `{"choices":`+textOf(t, dir, "expected", "choices.json")+`}`)
+	return v.ask(kept["device"], query)
 }
 
 // storedCodes signs hal in with his app and with a recovery code, and finds what his ended session has left.
-func storedCodes(t *testing.T, dir string, who func(home string) person) {
+// The app's codes up to lastUsed are spent.
+func storedCodes(t *testing.T, dir string, who func(home string) person, lastUsed time.Time) {
 	contains(t, who("home-hal").parley("outbox"), "left unsent")
 	login := func(home, want string, flags ...string) {
 		t.Helper()
@@ -43,7 +54,6 @@ func storedCodes(t *testing.T, dir string, who func(home string) person) {
 	login("hal-spent", `{"code":"E_BAD_CODE"}`, "--code", recovery[0])
 	login("hal-recovery", `{"name":"hal"}`, "--code", recovery[1])
 
-	lastUsed := time.Date(2026, 12, 31, 19, 45, 0, 0, time.UTC)
 	if time.Now().Before(lastUsed) {
 		t.Logf("hal's app is not tried: its codes up to %v count as used", lastUsed)
 		return
@@ -52,7 +62,7 @@ func storedCodes(t *testing.T, dir string, who func(home string) person) {
 }
 
 // storedPasskey signs kim in with her passkey, and with her rescue link.
-func storedPasskey(t *testing.T, dir string) {
+func storedPasskey(t *testing.T, page, dir string) {
 	decode := func(text string) []byte {
 		b, err := base64.RawURLEncoding.DecodeString(text)
 		check(t, err)
@@ -65,55 +75,98 @@ func storedPasskey(t *testing.T, dir string) {
 	check(t, json.Unmarshal([]byte(textOf(t, dir, "passkey-kim.json")), &kept))
 	key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), decode(kept.Key.D))
 	check(t, err)
-	browser := passkeytest.New(pageOf04, "localhost")
+	browser := passkeytest.New(page, "localhost")
 	browser.ID, browser.Key = decode(kept.ID), key
 
 	var asked struct{ Challenge []byte }
-	v := newVisitor(t, pageOf04)
+	v := newVisitor(t, page)
 	check(t, json.Unmarshal([]byte(v.request(200, "POST", v.page+"/api/challenge", `{}`)), &asked))
 	v.signsIn("kim", fmt.Sprintf(`{"signIn":{},"way":"WAY_PASSKEY","proof":%q}`, browser.Get(asked.Challenge)))
 
 	_, code, _ := strings.Cut(lineOf(t, dir, "rescue-kim.txt"), "#kim.")
 	code = base64.StdEncoding.EncodeToString(decode(code))
-	newVisitor(t, pageOf04).signsIn("kim", fmt.Sprintf(`{"signIn":{"name":"kim","code":%q},"way":"WAY_RESCUE"}`, code))
+	newVisitor(t, page).signsIn("kim", fmt.Sprintf(`{"signIn":{"name":"kim","code":%q},"way":"WAY_RESCUE"}`, code))
 }
 
 // storedCompanyAccounts opens sam's linked account, and claims the imported p07 by its address.
 func storedCompanyAccounts(t *testing.T, s *servers) {
 	before := s.accounts()
 	for _, name := range []string{"sam", "p07"} {
-		s.company.Add(name, nil)
-		v, proof := newVisitor(t, pageOf04), openid.NewProof()
-		begin := fmt.Sprintf(`{"state":%q,"challenge":%[1]q}`, proof.Challenge())
-		address := objectsOf(t, v.request(200, "POST", v.page+"/api/provider", begin))[0]["address"].(string)
-		proof.Code = s.company.Code(address, name)
-		v.signsIn(name, fmt.Sprintf(`{"signIn":{},"way":"WAY_PROVIDER","proof":%q}`, proof.JSON()))
+		v := newVisitor(t, s.page)
+		v.signsIn(name, s.company.signInCall(v, name))
 	}
 	if after := s.accounts(); after != before {
 		t.Errorf("there were %d accounts, and after two company sign-ins there are %d", before, after)
 	}
 }
 
-// startStoredProvider runs a provider at the address that stored servers know, and demands their client secret.
-func startStoredProvider(t *testing.T, address, clientSecret string) *oidctest.Provider {
-	listener, err := net.Listen("tcp", address)
+// storedProvider stands in for the provider that a release's servers know.
+type storedProvider struct {
+	*oidctest.Provider
+	clientSecret string
+
+	renews    bool        // the stored refresh tokens are NAME.SESSION, as they are since 0.5
+	renewed   sync.Map    // those of them that it has accepted
+	slowToUma atomic.Bool // it puts off her renewals, as it did when the data was stored
+}
+
+// startStoredProvider runs a provider at the address that the servers in dir know, and demands their client secret.
+func (r release) startStoredProvider(t *testing.T, dir string) *storedProvider {
+	listener, err := net.Listen("tcp", r.address(12))
 	check(t, err)
-	p := oidctest.Start()
+	p := &storedProvider{Provider: oidctest.Start(), clientSecret: lineOf(t, dir, "client-secret.txt")}
+	p.renews = r.Level >= chat.Continuity
 	t.Cleanup(p.Close)
-	p.Issuer = "http://" + address
-	server := http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.FormValue("refresh_token") != "" { // p would refuse a stored one, and so end that person's sign-in
-			w.WriteHeader(http.StatusServiceUnavailable)
-			return
-		}
-		if _, secret, _ := r.BasicAuth(); cmp.Or(secret, r.FormValue("client_secret")) == clientSecret {
-			r.SetBasicAuth(oidctest.ClientID, oidctest.ClientSecret)
-		}
-		p.Answer(w, r)
-	})}
+	p.Issuer = "http://" + r.address(12)
+	p.Add("sam", nil)
+	p.Add("uma", nil)
+	p.Add("vic", oidctest.Claims{"email": "vic@example.org"})
+	server := http.Server{Handler: p}
 	go server.Serve(listener)
 	t.Cleanup(func() { server.Close() })
 	return p
+}
+
+func (p *storedProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	token := r.FormValue("refresh_token")
+	if token != "" && !p.renews { // a refusal would end that person's sign-in
+		w.WriteHeader(http.StatusServiceUnavailable)
+		return
+	}
+	if _, secret, _ := r.BasicAuth(); cmp.Or(secret, r.FormValue("client_secret")) != p.clientSecret {
+		p.Answer(w, r)
+		return
+	}
+	r.SetBasicAuth(oidctest.ClientID, oidctest.ClientSecret)
+	if name, session, isStored := strings.Cut(token, "."); isStored {
+		if name == "uma" && p.slowToUma.Load() {
+			oidctest.Refuse(http.StatusTooManyRequests, "slow_down", "")(w, r)
+			return
+		}
+		p.Adopt(token, name, session)
+		p.renewed.Store(token, true)
+	}
+	p.Answer(w, r)
+}
+
+// awaitEndOfDoubts waits until the provider has renewed the sign-ins that were stored as in doubt.
+func (s *servers) awaitEndOfDoubts(version binaries) {
+	if s.storedLevel < chat.Continuity {
+		return
+	}
+	realnettest.Until(s.t, "the end of all doubts", func() bool {
+		return !strings.Contains(version.operate(s.t, "user", "list", "--json", "--data", s.dirs[0]), `"in_doubt":true`)
+	})
+}
+
+// signInCall has v go to the provider as a person, and returns the call with which it then signs in.
+func (p *storedProvider) signInCall(v *visitor, name string) string {
+	p.Add(name, nil)
+	proof := openid.NewProof()
+	begin := fmt.Sprintf(`{"state":%q,"challenge":%[1]q}`, proof.Challenge())
+	address := objectsOf(v.t, v.request(200, "POST", v.page+"/api/provider", begin))[0]["address"].(string)
+	proof.Code = p.Code(address, name)
+	return fmt.Sprintf(`{"signIn":{},"way":"WAY_PROVIDER","proof":%q}`, proof.JSON())
 }
 
 // signsIn demands that a call opens the named account.

@@ -18,7 +18,7 @@ func peopleOf03(t *testing.T, s *servers, dir string, who func(home string) pers
 	s.knowsImport(dir, "slack.zip", 4, who("home-bob"))
 }
 
-// storedTeam looks at the conversations, files, profiles, tokens and settings that 0.3 and 0.4 have both stored.
+// storedTeam looks at the conversations, files, profiles, tokens and settings that releases have stored since 0.3.
 func storedTeam(t *testing.T, s *servers, dir string, who func(home string) person) {
 	ada, bob, cleo := who("home-ada"), who("home-bob"), who("home-cleo")
 	password := filepath.Join(dir, "pw")
@@ -37,7 +37,11 @@ func storedTeam(t *testing.T, s *servers, dir string, who func(home string) pers
 	awaitFile(t, s.dirs[2], "files", "*", fmt.Sprintf("*-%x", sha256.Sum256([]byte(textOf(t, dir, "sent", "late.txt")))))
 
 	// Ada is administrator on two devices. Her last message has arrived once, and her profile knows what she has sent under an id.
-	sameObjects(t, bob.parley("history", "ada", "--json"), `{"from":"ada","body":"unsettled"}`)
+	fromAda := `{"from":"ada","body":"unsettled"}`
+	if s.storedLevel >= chat.Continuity {
+		fromAda = `{"from":"ada","body":"one moment"}` + fromAda
+	}
+	sameObjects(t, bob.parley("history", "ada", "--json"), fromAda)
 	ada.parley("send", "bob,cleo", "--id", "plan", "--file", filepath.Join(dir, "sent", "plan.bin"))
 	bob.printsExpected(t, dir, "group", "history", "ada,cleo")
 	sameObjects(t, ada.parley("whoami", "--json")+who("home-ada2").parley("whoami", "--json"), strings.Repeat(`{"name":"ada","role":"admin"}`, 2))

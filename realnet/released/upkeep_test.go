@@ -4,19 +4,25 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
-
-// pageOf04 is the page of the stored n1. Passkeys and the provider know it by this name.
-const pageOf04 = "http://localhost:26151"
 
 // peopleOf04 looks at the team of 0.3, as 0.4 has stored it, and at all that 0.4 has added.
 func peopleOf04(t *testing.T, s *servers, dir string, who func(home string) person) {
+	storedUpkeep(t, s, dir, who)
+	storedCodes(t, dir, who, time.Date(2026, 12, 31, 19, 45, 0, 0, time.UTC))
+	s.knowsImport(dir, "slack-later.zip", 7, who("home-bob"))
+}
+
+// storedUpkeep is storedTeam, with the settings, rooms, ways to sign in and posts that releases have stored since 0.4.
+func storedUpkeep(t *testing.T, s *servers, dir string, who func(home string) person) {
 	storedTeam(t, s, dir, who)
 	s.hasSettings(map[string]string{"team-name": "Müller & Co", "edit": "always", "hide-names": "on",
 		"guest-daily-files": "20MiB", "session-max": "365d", "session-idle": "80d",
-		"backup-recipient": "age1w99nqazav9atr3w77ucmhzyjcjdc80qcgd6p7f867fnc9t28cswsgvz02n"})
+		"backup-recipient": regexp.MustCompile(`age1\w+`).FindString(textOf(t, dir, "backup.key"))})
 	sameObjects(t, today.operate(t, "retention", "--json", "--data", s.dirs[0]), `{"imported":{"by_date":true}}`)
 
 	// Fay has used the invite, so she is in #news. Only its owner begins messages there.
@@ -25,17 +31,15 @@ func peopleOf04(t *testing.T, s *servers, dir string, who func(home string) pers
 	sameObjects(t, fay.try("send", "#news", "hello", "--json").Stdout, `{"code":"E_NOT_ALLOWED"}`)
 	who("home-ada").parley("send", "#news", "welcome")
 
-	storedBrowser(t, dir)
-	storedCodes(t, dir, who)
-	storedPasskey(t, dir)
+	storedBrowser(t, s.page, dir)
+	storedPasskey(t, s.page, dir)
 	storedCompanyAccounts(t, s)
-	storedOffboarding(t, dir, who)
-	storedWebAPI(t, dir)
-	s.knowsImport(dir, "slack-later.zip", 7, who("home-bob"))
+	storedOffboarding(t, s.page, dir, who)
+	storedWebAPI(t, s.page, dir)
 }
 
 // storedOffboarding demands that nothing of lea's lets anybody in, and that her webhook posts for bob.
-func storedOffboarding(t *testing.T, dir string, who func(home string) person) {
+func storedOffboarding(t *testing.T, page, dir string, who func(home string) person) {
 	refused := func(home, code, passwordFile string, args ...string) {
 		t.Helper()
 		args = append(args, "--json", "--password-file", filepath.Join(dir, passwordFile))
@@ -44,7 +48,7 @@ func storedOffboarding(t *testing.T, dir string, who func(home string) person) {
 	who("home-lea").ends(77, "whoami")
 	refused("home-lea", "E_SUSPENDED", "pw", "login", "lea")
 	refused("home-max", "E_NO_SUCH_INVITE", "pw", "join", lineOf(t, dir, "invite-lea.txt"), "--name", "max")
-	bot := newBot(t, pageOf04, lineOf(t, dir, "bot-lea.txt"))
+	bot := newBot(t, page, lineOf(t, dir, "bot-lea.txt"))
 	sameObjects(t, bot.call("auth.test", `{}`), `{"error":"invalid_auth"}`)
 
 	hook := visitor{t: t, header: http.Header{}}
@@ -53,8 +57,8 @@ func storedOffboarding(t *testing.T, dir string, who func(home string) person) {
 }
 
 // storedWebAPI repeats two posts under their keys, and reads their thread by the ids that the release gave.
-func storedWebAPI(t *testing.T, dir string) {
-	bot := newBot(t, pageOf04, lineOf(t, dir, "bot.txt"))
+func storedWebAPI(t *testing.T, page, dir string) {
+	bot := newBot(t, page, lineOf(t, dir, "bot.txt"))
 	root := objectsOf(t, textOf(t, dir, "api-post.json"))[0]
 	thread := linesOf(t, dir, "expected", "api.json")
 	samePost := func(got, want string) {

@@ -1,5 +1,5 @@
-// Team uses threads, files, photos, a webhook, a bot, choices, offboarding and erasure at the server that runs in DIR:
-// team DIR BOT-DIR.
+// Team uses threads, files, photos, a webhook, a bot, search, choices, offboarding and erasure at the server that
+// runs in DIR: team DIR BOT-DIR.
 package main
 
 import (
@@ -65,6 +65,10 @@ func main() {
 	do(ada, chat.SetNotifyLevel{In: ops, Level: chat.NotifyEverything})
 	fmt.Println("notifications:", ask(ada, replica.ShowNotify{}).Notify.Levels[0].Level == chat.NotifyEverything)
 
+	fmt.Println("server:", ada.Server() == invite.Servers[0])
+	markUnread(ada, root)
+	search(ada, "loud is:thread -here")
+	setBot(ada)
 	choose(ada)
 	offboard(ada, cfg, dir)
 
@@ -100,7 +104,7 @@ func askBot(ada *client.Client, invite trust.Invitation) uint64 {
 
 // react waits for its own reaction on a live feed.
 func react(ada *client.Client, root uint64) {
-	feed := must(ada.Watch(ctx, client.WatchFrom{Cursor: true, Level: chat.Upkeep, Live: true}))
+	feed := must(ada.Watch(ctx, client.WatchFrom{Cursor: true, Level: chat.Continuity, Live: true}))
 	defer feed.Close()
 	do(ada, chat.React{In: ops, Seq: root, Emoji: emoji.Typed(":tada:")})
 	for {
@@ -108,6 +112,57 @@ func react(ada *client.Client, root uint64) {
 			fmt.Println("live:", a.Seq, emoji.Code(a.Activity.Reactions[0].Emoji), emoji.Code(a.Activity.Reactions[1].Emoji))
 			return
 		}
+	}
+}
+
+// markUnread moves the mark of a thread forward and back.
+func markUnread(ada *client.Client, root uint64) {
+	for _, mark := range []chat.MarkThread{{In: ops, Root: root, Seq: root + 1}, {In: ops, Root: root, Seq: root, Back: true}} {
+		do(ada, mark)
+		threads := ask(ada, replica.ListMessages{Kind: replica.FollowedThreads, Limit: 10}).Found.Hits
+		fmt.Println("unread replies:", threads[0].Message.Activity.Unread)
+	}
+}
+
+// search asks until the index has all of the log.
+func search(ada *client.Client, text string) {
+	q := must(client.ParseForgivingSearch(text, "ada", time.Now()))
+	q.Limit = 10
+	var r replica.Reply
+	until(func() bool {
+		r = ask(ada, q)
+		return r.Found.Indexed >= r.Pos.Index
+	})
+	for _, hit := range r.Found.Hits {
+		fmt.Printf("found: %s %q, forgiving %t\n", hit.In, hit.Message.Text(), q.Forgiving)
+	}
+}
+
+func setBot(ada *client.Client) {
+	do(ada, chat.SetBotOption{Name: "echo", Option: chat.BotRepeatWindow, Value: chat.BotRepeatWindow.Max()})
+	do(ada, chat.SetBotOption{Name: "echo", Option: chat.BotBacklog, Value: 300})
+	do(ada, chat.SetBotOption{Name: "echo", Option: chat.BotEditEvents, Value: 1})
+	do(ada, chat.SetBotOption{Name: "nobody", Option: chat.BotEditEvents, Value: 1})
+	for _, account := range ask(ada, replica.ListAccounts{}).Accounts.Accounts {
+		if o := account.Options; account.Name == "echo" {
+			fmt.Println("the bot's settings:", o.RepeatSec, o.BacklogSec, o.EditEvents)
+		}
+	}
+}
+
+// receive acknowledges an event by its epoch and number. The next feed then begins behind it.
+func receive(ada, lea *client.Client) {
+	for _, text := range []string{"first", "second"} {
+		do(lea, chat.Send{To: "ada", Body: text})
+		feed := must(ada.Watch(ctx, client.WatchFrom{Cursor: true, Level: chat.Continuity}))
+		p := must(feed.Next(ctx))
+		for p.Message == nil || p.Room != "" {
+			feed.AckIn(p.Pos.Epoch, p.Event.N)
+			p = must(feed.Next(ctx))
+		}
+		fmt.Println("received:", p.Message.Text())
+		must(0, feed.SettleIn(ctx, p.Pos.Epoch, p.Event.N))
+		feed.Close()
 	}
 }
 
@@ -126,6 +181,7 @@ func offboard(ada *client.Client, cfg client.Config, dir string) {
 	lea := must(client.New(cfg))
 	defer lea.Close()
 	must(lea.Do(ctx, chat.Signup{Name: "lea"}, "right"))
+	receive(ada, lea)
 	do(lea, chat.Send{To: "#ops", Body: "only owners may"})
 	builds := chat.Where{Name: "#builds"}
 	do(lea, chat.ChangeRoom{Op: chat.CreateRoom, Room: builds})
@@ -134,7 +190,9 @@ func offboard(ada *client.Client, cfg client.Config, dir string) {
 	must(0, err)
 	has := must(realnet.ReadBelongings(ctx, dir, "lea"))
 	fmt.Println("lea has:", len(has.Rooms), len(has.Hooks), has.Suspended)
-	do(ada, chat.Offboard{Name: "lea", UID: has.UID, To: "ada"})
+	handover := must(realnet.ReadHandover(ctx, dir, "lea", "ada"))
+	fmt.Println("ada is in:", handover.WithTo, handover.WithoutTo)
+	do(ada, chat.Offboard{Name: "lea", UID: has.UID, To: "ada", Refuse: "lea@example.com"})
 	has = ask(ada, replica.ListBelongings{Name: "lea"}).Belongings
 	fmt.Println("lea keeps:", len(has.Hooks), has.Suspended)
 }
