@@ -121,6 +121,8 @@ func TestBotCommands(t *testing.T) {
 	p.prints("ada", 0, "bot set echo edit-events on", "echo: edit-events is on")
 	p.as("ada", exit.Usage, "bot set echo edit-events 2m")
 	p.prints("ada", 0, "bot list --json", `"settings":\{"edit_events":true\}`)
+	p.prints("ada", 0, "bot set echo legacy-api on", "legacy-api is on")
+	p.prints("ada", 0, "bot list --json", `"settings":\{"edit_events":true,"legacy_api":true\}`)
 	p.prints("ada", 0, "bot revoke echo", "revoked")
 	p.prints("ada", 0, "user list", `\necho .* bot without a token\n`)
 	p.as("echo", exit.Refused, "send bob again")

@@ -314,8 +314,8 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		shown.Recreated, shown.Guest = a.recreated, a.isGuest()
 		shown.Bot, shown.HasToken, shown.Unclaimed = a.program, a.program && a.hash != "", s.isUnclaimed(a)
 		shown.TokenHolder = s.tokenHolder(a)
-		bot := s.botRecord(a.uid)
-		shown.Options, shown.LastRefusal = bot.options, bot.refusal
+		shown.Options = s.BotOptions(a.uid)
+		shown.LastRefusal = s.botRecord(a.uid).refusal
 		a.factors().describe(&shown)
 		link, linked := s.linkOf(a)
 		shown.Linked, shown.Removed = linked, link.removed

@@ -221,6 +221,7 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	delete(byName, "second_factor")   // see TestFateOfFactors
 	delete(byName, "passkey")
 	delete(byName, "bot")             // see TestBotRecordEndsWithItsBot
+	delete(byName, "bot_option")      // see TestSetLegacyAPI
 	delete(byName, "restored_member") // see TestRestoredMembersReadNoMore
 	for name, table := range byName {
 		namesAccount := slices.ContainsFunc(table.Columns, func(c row.Column) bool { return c.Name == "account" || c.Name == "maker" || c.Name == "owner" })

@@ -11,6 +11,10 @@ type BotOptions struct {
 	RepeatSec  uint64 `json:"repeat_window_sec,omitempty"` // see DerivedKey; 0: off
 	BacklogSec uint64 `json:"backlog_sec,omitempty"`       // a new socket skips what is older; 0: nothing
 	EditEvents bool   `json:"edit_events,omitempty"`       // sockets tell of edits and deletions
+
+	// LegacyAPI has conversations.history and chat.update work as in release 0.4: a history begins with the newest
+	// message, and an update replaces the whole text. Setting it needs level Everyday.
+	LegacyAPI bool `json:"legacy_api,omitempty"`
 }
 
 // BotOption names a field of BotOptions.
@@ -21,6 +25,7 @@ const (
 	BotRepeatWindow BotOption = iota + 1
 	BotBacklog
 	BotEditEvents
+	BotLegacyAPI
 )
 
 // Max returns the highest value of an option, or 0 if there is no such option.
@@ -30,10 +35,18 @@ func (o BotOption) Max() uint64 {
 		return 3600
 	case BotBacklog:
 		return 30 * daySec
-	case BotEditEvents:
+	case BotEditEvents, BotLegacyAPI:
 		return 1
 	}
 	return 0
+}
+
+// level returns the feature level that has brought an option.
+func (o BotOption) level() uint8 {
+	if o == BotLegacyAPI {
+		return Everyday
+	}
+	return Continuity
 }
 
 // SetBotOption changes one setting of a bot. If it is so already, nothing happens.
@@ -43,8 +56,8 @@ type SetBotOption struct {
 	Value  uint64 // seconds, or 1 for on
 }
 
-func (SetBotOption) info() Info {
-	return Info{Kind: 143, Name: "setbotoption", Level: Continuity, From: FromAdmins | FromOperators, Rate: Unlimited}
+func (c SetBotOption) info() Info {
+	return Info{Kind: 143, Name: "setbotoption", Level: c.Option.level(), From: FromAdmins | FromOperators, Rate: Unlimited}
 }
 
 func (c SetBotOption) appendTo(b []byte) []byte {
@@ -63,6 +76,8 @@ func (c SetBotOption) apply(s *State, x execution) {
 		x.out.Result = Result{Code: NotBot}
 	case c.Option.Max() == 0 || c.Value > c.Option.Max():
 		x.out.Result = Result{Code: BadSetting}
+	case c.Option.level() > Continuity:
+		s.botOptions.change(s, x, a, c)
 	default:
 		b := s.botRecord(a.uid)
 		if changed := c.setIn(b.options); changed != b.options {
@@ -99,9 +114,13 @@ func (c SetBotOption) Words() (name, value string) {
 		return "repeat-window", secondsOr(c.Value, "off")
 	case BotBacklog:
 		return "backlog", secondsOr(c.Value, "all")
+	case BotLegacyAPI:
+		return "legacy-api", onOrOff(c.Value)
 	}
-	return "edit-events", [...]string{"off", "on"}[min(c.Value, 1)]
+	return "edit-events", onOrOff(c.Value)
 }
+
+func onOrOff(value uint64) string { return [...]string{"off", "on"}[min(value, 1)] }
 
 func secondsOr(seconds uint64, ifZero string) string {
 	switch {
@@ -116,12 +135,16 @@ func secondsOr(seconds uint64, ifZero string) string {
 }
 
 // BotOptions returns the settings of a bot. They are zero for any other account.
-func (s *State) BotOptions(bot UID) BotOptions { return s.botRecord(bot).options }
+func (s *State) BotOptions(bot UID) BotOptions {
+	o := s.botRecord(bot).options
+	o.LegacyAPI = s.botOptions.hasLegacyAPI(s, bot)
+	return o
+}
 
 // botRecord is what a living bot has beside its token. It has no row until something is set or refused.
 type botRecord struct {
 	account UID
-	options BotOptions
+	options BotOptions // those of level Continuity
 	refusal BotRefusal // the last
 }
 
@@ -152,7 +175,7 @@ func (b botRecord) row() row.Row {
 }
 
 func (s *State) readBotRecord(v []row.Value) (botRecord, bool) {
-	o := BotOptions{uint64(v[1].Int), uint64(v[2].Int), v[3].Int != 0}
+	o := BotOptions{RepeatSec: uint64(v[1].Int), BacklogSec: uint64(v[2].Int), EditEvents: v[3].Int != 0}
 	b := botRecord{UID(v[0].Int), o, BotRefusal{v[5].Str, v[6].Str, v[7].Str, v[4].Int}.clone()}
 	inRange := o.RepeatSec <= BotRepeatWindow.Max() && o.BacklogSec <= BotBacklog.Max()
 	return b, s.IsProgram(b.account) && inRange && b.refusal.isValid()

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -49,4 +50,52 @@ func TestBotRecordEndsWithItsBot(t *testing.T) {
 	equal(t, "shown", [2]any{shown.Options, shown.LastRefusal}, [2]any{BotOptions{EditEvents: true}, refusal})
 	w.operated(DeleteUser{Name: "robo", UID: shown.UID}, OK)
 	equal(t, "records", len(w.reload().bots), 0)
+}
+
+// A bot has legacy-api from the start if the state tells that it is older than level Continuity. The upgrade keeps that.
+func TestOlderBotsHaveLegacyAPI(t *testing.T) {
+	for _, c := range []struct {
+		made, upgraded uint8
+		want           bool
+	}{
+		{Teams, Upkeep, true}, {Upkeep, Upkeep, true},
+		{Teams, Continuity, true},   // its token has no holder
+		{Upkeep, Continuity, false}, // nothing tells it from the next
+		{Continuity, Continuity, false}, {Everyday, Everyday, false},
+	} {
+		w := administeredAt(t, Teams)
+		raise := func(level uint8) {
+			w.at.Level = level
+			w.internal(Raise{level})
+		}
+		raise(c.made)
+		bot := w.operated(CreateBot{"robo", roboHash}, OK).UID
+		for _, level := range []uint8{c.upgraded, Everyday, Everyday} {
+			raise(level)
+			w.s = w.reload()
+			equal(t, fmt.Sprintf("%+v at level %d", c, level), w.s.Accounts("robo", 1)[0].Options.LegacyAPI, c.want)
+			equal(t, "a person", w.s.Accounts("ada", 1)[0].Options, BotOptions{})
+		}
+		w.operated(SetBotToken{"robo", InviteHash{8}}, OK)
+		equal(t, "with a new token", w.s.BotOptions(bot).LegacyAPI, c.want)
+	}
+}
+
+// From level Everyday on, legacy-api can be switched, and ends with its bot. An older entry knows no such option.
+func TestSetLegacyAPI(t *testing.T) {
+	w := withRobo(t)
+	w.operated(SetRole{Name: "ada", Admin: true}, OK)
+	w.refused(dev("ada"), SetBotOption{"robo", BotLegacyAPI, 1}, BadSetting)
+	w.at.Level = Everyday
+	w.internal(Raise{Everyday})
+	w.operated(SetBotOption{"robo", BotEditEvents, 1}, OK)
+	w.operated(SetBotOption{"robo", BotLegacyAPI, 2}, BadSetting)
+	w.operated(SetBotOption{"ada", BotLegacyAPI, 1}, NotBot)
+	var bot UID
+	for _, value := range []uint64{1, 1, 0, 0, 1} {
+		bot = w.operated(SetBotOption{"robo", BotLegacyAPI, value}, OK).UID
+		equal(t, "options", w.reload().BotOptions(bot), BotOptions{EditEvents: true, LegacyAPI: value == 1})
+	}
+	w.operated(DeleteUser{Name: "robo", UID: bot}, OK)
+	equal(t, "rows", len(w.reload().botOptions.rows), 0)
 }

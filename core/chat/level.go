@@ -35,9 +35,11 @@ const (
 	Upkeep uint8 = 8
 	// Continuity: who has left stays out, and an outage locks nobody out. docs/operating/upgrades.md has the list.
 	Continuity uint8 = 9
+	// Everyday: what a team and its bots rely on from day to day. docs/operating/upgrades.md has the list.
+	Everyday uint8 = 10
 
 	// NewestLevel is the highest level that this program knows.
-	NewestLevel = Continuity
+	NewestLevel = Everyday
 )
 
 // LevelOf is the level that a command needs: see Info.Level.
@@ -77,6 +79,9 @@ func (s *State) raise(at Stamp, level uint8) {
 	}
 	if level >= Teams && s.level < Teams && s.anyEdited() { // what was replaced or taken back is still in the servers' files
 		s.beginWalk(at)
+	}
+	if level >= Everyday && s.level < Everyday {
+		s.botOptions.storeLegacyAPI(s)
 	}
 	if level > s.Level() {
 		s.level, s.changed.level = level, true

@@ -57,7 +57,9 @@ type State struct {
 
 	programs programs
 	bots     rowSet[botRecord]
-	imports  imports
+
+	botOptions laterBotOptions
+	imports    imports
 
 	provider  Provider
 	links     rowSet[providerLink]

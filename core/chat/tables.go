@@ -35,6 +35,7 @@ var tables = []*table{
 	sessionTokenState,
 	layoutState,
 	botState, restoredRoomState, restoredMemberState,
+	botOptionState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -30,7 +30,7 @@ var (
 // format is the number in a diary's title. Formats differ in which fields a type has: later ones come last.
 type format int
 
-const newest format = 7
+const newest format = 8
 
 // formerly is how many fields a type has in format 1, 2 and so on, as far as it has more now.
 var formerly = map[reflect.Type][]int{
@@ -87,6 +87,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.Offboard]():             {6, 6, 6, 6, 6, 6},
 	reflect.TypeFor[chat.Belongings]():           {16, 16, 16, 16, 16, 16},
 	reflect.TypeFor[replica.ListBelongings]():    {1, 1, 1, 1, 1, 1},
+	reflect.TypeFor[chat.BotOptions]():           {3, 3, 3, 3, 3, 3, 3},
 }
 
 // fields is how many of a type's fields are in a diary.

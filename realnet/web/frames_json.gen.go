@@ -790,6 +790,7 @@ func appendAccountJSON(b []byte, m *wire.Account) []byte {
 	if v := m.GetLastRefusal(); v != nil {
 		b = append(appendBotRefusalJSON(append(b, `"lastRefusal":`...), v), ',')
 	}
+	b = append(strconv.AppendBool(append(b, `"legacyApi":`...), m.GetLegacyApi()), ',')
 	return closeJSON(b, '}')
 }
 

@@ -1083,6 +1083,7 @@ declare namespace Received {
     backlogSec: number;
     editEvents: boolean;
     lastRefusal?: BotRefusal;
+    legacyApi: boolean;
   };
 
   type BotRefusal = {

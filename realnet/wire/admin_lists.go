@@ -87,6 +87,7 @@ func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 			Devices: uint32(a.Devices), Online: a.Online, Queued: a.Queued, Recreated: a.Recreated, Guest: a.Guest,
 			Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed, TokenHolder: a.TokenHolder, Linked: a.Linked, Removed: a.Removed,
 			RepeatSec: a.Options.RepeatSec, BacklogSec: a.Options.BacklogSec, EditEvents: a.Options.EditEvents,
+			LegacyApi:    a.Options.LegacyAPI,
 			LastRefusal:  encodeBotRefusal(a.LastRefusal),
 			OutsideRules: a.OutsideRules, InDoubt: a.InDoubt, App: a.App, Passkeys: uint32(a.Passkeys), PasskeyHost: a.PasskeyHost})
 	}
@@ -102,7 +103,9 @@ func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 			Bot: a.GetBot(), HasToken: a.GetHasToken(), Unclaimed: a.GetUnclaimed(), TokenHolder: a.GetTokenHolder(),
 			Linked: a.GetLinked(), Removed: a.GetRemoved(), App: a.GetApp(), Passkeys: limit(a.GetPasskeys()), PasskeyHost: a.GetPasskeyHost(),
 			OutsideRules: a.GetOutsideRules(), InDoubt: a.GetInDoubt(), LastRefusal: refusal,
-			Options: chat.BotOptions{RepeatSec: a.GetRepeatSec(), BacklogSec: a.GetBacklogSec(), EditEvents: a.GetEditEvents()},
+			Options: chat.BotOptions{
+				RepeatSec: a.GetRepeatSec(), BacklogSec: a.GetBacklogSec(), EditEvents: a.GetEditEvents(), LegacyAPI: a.GetLegacyApi(),
+			},
 		}, errors.Join(err, text("name", a.GetName()), text("holder of a token", a.GetTokenHolder()), text("host", a.GetPasskeyHost()))
 	})
 	return &replica.AccountList{Accounts: list, Next: w.GetNext()}, errors.Join(err, text("name", w.GetNext()))

@@ -2509,6 +2509,7 @@ type Account struct {
 	BacklogSec    uint64      `protobuf:"varint,881,opt,name=backlog_sec,json=backlogSec,proto3" json:"backlog_sec,omitempty"`
 	EditEvents    bool        `protobuf:"varint,882,opt,name=edit_events,json=editEvents,proto3" json:"edit_events,omitempty"`
 	LastRefusal   *BotRefusal `protobuf:"bytes,883,opt,name=last_refusal,json=lastRefusal,proto3" json:"last_refusal,omitempty"`
+	LegacyApi     bool        `protobuf:"varint,884,opt,name=legacy_api,json=legacyApi,proto3" json:"legacy_api,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2716,6 +2717,13 @@ func (x *Account) GetLastRefusal() *BotRefusal {
 		return x.LastRefusal
 	}
 	return nil
+}
+
+func (x *Account) GetLegacyApi() bool {
+	if x != nil {
+		return x.LegacyApi
+	}
+	return false
 }
 
 // Missing asks for entries that are damaged, from this one on.
@@ -19174,7 +19182,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xdd\x05\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xfd\x05\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -19204,7 +19212,9 @@ const file_parley_proto_rawDesc = "" +
 	"backlogSec\x12 \n" +
 	"\vedit_events\x18\xf2\x06 \x01(\bR\n" +
 	"editEvents\x129\n" +
-	"\flast_refusal\x18\xf3\x06 \x01(\v2\x15.parley.v1.BotRefusalR\vlastRefusal\"\x1d\n" +
+	"\flast_refusal\x18\xf3\x06 \x01(\v2\x15.parley.v1.BotRefusalR\vlastRefusal\x12\x1e\n" +
+	"\n" +
+	"legacy_api\x18\xf4\x06 \x01(\bR\tlegacyApi\"\x1d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\"K\n" +
 	"\aEntries\x12\x12\n" +

@@ -16,6 +16,8 @@ const BotSettingsHelp = `Change a setting of a bot that uses the Web API. It nee
                           unless it has a key. That also swallows one that was meant twice. At first: off.
   backlog TIME|all        A new socket skips the events that are older than this, up to 30d. At first: all.
   edit-events on|off      Sockets also tell of edited and deleted messages. At first: off.
+  legacy-api on|off       As in Parley 0.4, conversations.history always begins with the newest message, and
+                          chat.update replaces the whole text. It needs feature level 10. For a new bot: off.
 
 A TIME is written like 90s, 2m, 1h or 7d. See docs/programming/bots.md.`
 
@@ -27,9 +29,9 @@ func ParseBotSetting(bot, setting, value string) (chat.SetBotOption, error) {
 		case name != setting:
 			continue
 		case value == zero:
-		case c.Option == chat.BotEditEvents && value == "on":
+		case c.Option.Max() == 1 && value == "on":
 			c.Value = 1
-		case c.Option == chat.BotEditEvents:
+		case c.Option.Max() == 1:
 			return c, fmt.Errorf("%s is on or off, not %.40q", name, value)
 		default:
 			if c.Value = wholeSeconds(value); c.Value == 0 || c.Value > c.Option.Max() {
@@ -39,7 +41,8 @@ func ParseBotSetting(bot, setting, value string) (chat.SetBotOption, error) {
 		}
 		return c, nil
 	}
-	return chat.SetBotOption{}, fmt.Errorf("a bot has the settings repeat-window, backlog and edit-events, not %.40q", setting)
+	return chat.SetBotOption{},
+		fmt.Errorf("a bot has the settings repeat-window, backlog, edit-events and legacy-api, not %.40q", setting)
 }
 
 // wholeSeconds reads a time such as 90s or 7d. It returns 0 for anything else.
@@ -72,6 +75,9 @@ func BotDetails(a chat.Account) (lines []string) {
 	add(chat.BotBacklog, a.Options.BacklogSec)
 	if a.Options.EditEvents {
 		add(chat.BotEditEvents, 1)
+	}
+	if a.Options.LegacyAPI {
+		add(chat.BotLegacyAPI, 1)
 	}
 	if changed != nil {
 		lines = append(lines, "  settings: "+strings.Join(changed, ", "))

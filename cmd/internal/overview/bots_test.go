@@ -10,7 +10,7 @@ import (
 // A setting that is taken is within its range, and is printed in a form that is taken again.
 func FuzzParseBotSetting(f *testing.F) {
 	for _, value := range strings.Fields("on off all 90s 2m 1h 61m 7d 31d 0s -1s 1.5s 5 d") {
-		for _, setting := range strings.Fields("repeat-window backlog edit-events other") {
+		for _, setting := range strings.Fields("repeat-window backlog edit-events legacy-api other") {
 			f.Add(setting, value)
 		}
 	}
@@ -28,10 +28,10 @@ func FuzzParseBotSetting(f *testing.F) {
 
 func TestBotDetails(t *testing.T) {
 	got := strings.Join(BotDetails(chat.Account{
-		Options:     chat.BotOptions{RepeatSec: 120, EditEvents: true},
+		Options:     chat.BotOptions{RepeatSec: 120, EditEvents: true, LegacyAPI: true},
 		LastRefusal: chat.BotRefusal{Error: "not_in_channel", Method: "chat.postMessage", Channel: "#ops", Date: 1e12},
 	}), "\n")
-	want := "  settings: repeat-window 2m, edit-events on\n  last refusal: not_in_channel, for chat.postMessage in #ops, 2001-09-0"
+	want := "  settings: repeat-window 2m, edit-events on, legacy-api on\n  last refusal: not_in_channel, for chat.postMessage in #ops, 2001-09-0"
 	if !strings.HasPrefix(got, want) || BotDetails(chat.Account{}) != nil {
 		t.Errorf("got %q", got)
 	}

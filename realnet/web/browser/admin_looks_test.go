@@ -13,7 +13,7 @@ import (
 )
 
 // troubledCluster is what /api/cluster says of files, backups and certificates in trouble. The dates are filled in.
-const troubledCluster = `{"health": "degraded", "up": 2, "size": 3, "leader": "n1", "feature_level": 9, "problems": ["n3 does not answer at 10.0.0.3:2056"],
+const troubledCluster = `{"health": "degraded", "up": 2, "size": 3, "leader": "n1", "feature_level": 10, "problems": ["n3 does not answer at 10.0.0.3:2056"],
 	"members": [
 		{"id": "n1", "address": "10.0.0.1:2056", "role": "voter", "state": "leader", "applied": 1204551, "behind": 0, "space": "ok", "free_bytes": 4e10,
 			"backups": {"every_ms": 86400000, "age_ms": 11000000}, "files": {"held": 1200, "held_bytes": 5e9, "bucket_error": "access denied"}},

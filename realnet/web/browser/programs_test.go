@@ -140,6 +140,7 @@ func TestBotRefusalAndSettings(t *testing.T) {
 	ada.clickAmong("button.row", "deploy bot")
 	ada.sees("dialog p", "for webhook in #general")
 	ada.clicks("Bot settings")
+	ada.clickAmong("dialog label", "As in Parley 0.4")
 	ada.submit("repeat", "600")
 	ada.until("!document.querySelector('dialog[open]')")
 	for _, text := range []string{"one", "one", "two"} {
@@ -150,4 +151,8 @@ func TestBotRefusalAndSettings(t *testing.T) {
 	}
 	ada.clickAmong("#people a", "deploy (bot)")
 	ada.shows("one", "two")
+	ada.clicks("Administration")
+	ada.clickAmong("button.row", "deploy bot")
+	ada.clicks("Bot settings")
+	ada.until("document.querySelector('dialog[open] [name=legacy]')?.checked")
 }

@@ -25,6 +25,8 @@ func (m *Model) setBotOption(c chat.SetBotOption) chat.Result {
 		o.BacklogSec = c.Value
 	case c.Option == chat.BotEditEvents && c.Value <= 1:
 		o.EditEvents = c.Value == 1
+	case c.Option == chat.BotLegacyAPI && c.Value <= 1 && m.at.Level >= chat.Everyday:
+		o.LegacyAPI = c.Value == 1
 	default:
 		return refusal(chat.BadSetting)
 	}
@@ -45,10 +47,32 @@ func (m *Model) noteRefusal(c chat.NoteRefusal) chat.Result {
 	return chat.Result{}
 }
 
-// show takes a program that may be nil.
-func (p *Program) show(shown *chat.Account, pos uint64) {
+// showBot takes a program that may be nil.
+func (m *Model) showBot(shown *chat.Account, p *Program, pos uint64) {
 	if p != nil {
-		shown.Options, shown.LastRefusal = p.options.at(pos), p.refusal.at(pos)
+		shown.Options = m.botOptions(p, pos)
+		shown.LastRefusal = p.refusal.at(pos)
+	}
+}
+
+// botOptions has legacy-api follow a bot's age, until it can be set.
+func (m *Model) botOptions(p *Program, pos uint64) chat.BotOptions {
+	o := p.options.at(pos)
+	switch level := m.level.at(pos); {
+	case level < chat.Continuity:
+		o.LegacyAPI = true
+	case level == chat.Continuity:
+		o.LegacyAPI = p.hasToken(pos) && p.maker.at(pos) == nil
+	}
+	return o
+}
+
+// keepLegacyAPI comes just before level Everyday.
+func (m *Model) keepLegacyAPI() {
+	for _, p := range m.programs {
+		if p.Account.has(m.at.Index) {
+			p.options.set(m.at.Index, m.botOptions(p, Now))
+		}
 	}
 }
 

@@ -415,6 +415,9 @@ func (m *Model) raise(level uint8) {
 	if m.Level() < chat.Rooms && level >= chat.Rooms {
 		m.beginRooms()
 	}
+	if m.Level() < chat.Everyday && level >= chat.Everyday {
+		m.keepLegacyAPI()
+	}
 	m.level.set(m.at.Index, max(level, m.Level()))
 }
 

@@ -193,7 +193,7 @@ func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, p
 			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsProgram(), HasToken: a.program.hasToken(pos), Unclaimed: m.Unclaimed(a, pos),
 			Suspended: a.suspended.at(pos), TokenHolder: a.tokenHolder(pos)})
 		m.showSignIn(&want[len(want)-1], a, pos)
-		a.program.show(&want[len(want)-1], pos)
+		m.showBot(&want[len(want)-1], a.program, pos)
 		for _, f := range m.files {
 			want[len(want)-1].FileBytes += when(f.has(pos) && f.ownerAt(pos) == a, f.file.Size)
 		}

@@ -96,7 +96,7 @@ func (c *crowd) configureBot(name, bot string) {
 	}
 	token := c.model.TokenOf(c.account(bot))
 	c.operate(chat.SetBotOption{Name: bot, Option: chat.BotRepeatWindow, Value: uint64(c.upTo(3))})
-	c.administer(name, chat.SetBotOption{Name: pick(c, bot, bot, c.somebody(), "nobody"), Option: chat.BotOption(1 + c.upTo(4)),
+	c.administer(name, chat.SetBotOption{Name: pick(c, bot, bot, c.somebody(), "nobody"), Option: chat.BotOption(1 + c.upTo(5)),
 		Value: pick[uint64](c, 0, 1, 3601)})
 	c.operate(chat.NoteRefusal{Hash: pick(c, token, c.recentToken(), chat.InviteHash{}),
 		Refusal: chat.BotRefusal{Error: pick(c, "", "no_text", "is_archived"), Method: "m", Date: int64(c.next())}})
@@ -108,6 +108,20 @@ func (c *crowd) configureBot(name, bot string) {
 		c.commit()
 	}
 	c.ask(name, replica.ListAccounts{})
+}
+
+// upgradeWithBots puts the newest level in force. If there are programs, it sometimes stops at level Continuity, because
+// the way there decides which bots have legacy-api.
+func (c *crowd) upgradeWithBots() {
+	if len(c.model.Tokens()) == 0 {
+		c.require(chat.NewestLevel)
+		return
+	}
+	for _, level := range []uint8{pick(c, chat.Upkeep, chat.Continuity), chat.NewestLevel} {
+		c.require(level)
+		c.ask(c.administrator(), replica.ListAccounts{})
+		c.commit()
+	}
 }
 
 // readByToken asks with a token what a person would ask, so the program often has no right to it.

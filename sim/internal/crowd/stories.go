@@ -427,7 +427,7 @@ func (c *crowd) cleanUp() {
 		c.do(name, chat.ChangeRoom{Op: chat.CreateRoom, Room: in}, chat.ChangeRoom{Op: pick(c, chat.LeaveRoom, chat.LeaveRoom, chat.ArchiveRoom), Room: in})
 	}
 	c.commit()
-	c.require(chat.NewestLevel)
+	c.upgradeWithBots()
 	if c.oneIn(2) {
 		c.set("max-rooms", pick(c, "1", "2", "1000")) // a deletion archives the excess
 		c.do(maker, chat.DeleteAccount{})

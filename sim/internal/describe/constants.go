@@ -31,7 +31,8 @@ func constantNames(t reflect.Type) []string {
 			chat.AdjustArchive: "archive", chat.AdjustReopen: "reopen", chat.AdjustName: "name",
 			chat.AdjustTopic: "topic", chat.AdjustRecordRestore: "record restore"}
 	case reflect.TypeFor[chat.BotOption]():
-		return []string{chat.BotRepeatWindow: "repeat window", chat.BotBacklog: "backlog", chat.BotEditEvents: "edit events"}
+		return []string{chat.BotRepeatWindow: "repeat window", chat.BotBacklog: "backlog", chat.BotEditEvents: "edit events",
+			chat.BotLegacyAPI: "legacy API"}
 	case reflect.TypeFor[chat.Reach]():
 		return []string{chat.ReachesNamed: "named", chat.ReachesOnline: "online", chat.ReachesEveryone: "everyone"}
 	case reflect.TypeFor[chat.NotifyLevel]():

@@ -160,7 +160,7 @@ func (w *World) joinOlder(f plan.Fault) {
 	w.request(f, token, func(*raft.Members) {
 		join := w.newMachine(token)
 		older := join
-		older.Level -= 1 + uint8(f.Arg%3) + uint8(f.ID%3)
+		older.Level = olderLevel(uint8(f.Arg%3)+uint8(f.ID%3), f.ID%6 == 3)
 		w.After(0, "change", f.ID, func() {
 			if lead := w.leader(); f.Arg >= 3 && !w.healed && lead != nil && !lead.Older {
 				lead.ask(replica.Call{Query: replica.Require{Level: chat.NewestLevel}})

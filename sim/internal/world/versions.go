@@ -27,10 +27,19 @@ func Downgrades() Feature {
 		{plan.FaultSpec{Kind: plan.Downgrade, Chance: 200_000, Aim: someServer}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); s.Up && !s.Older {
 				w.kill(s, time.Duration(f.For))
-				w.installOlder(s, 1+uint8(f.ID%3))
+				w.installOlder(s, chat.NewestLevel-olderLevel(uint8(f.ID%3), f.ID%6 == 3))
 			}
 		}},
 	}}
+}
+
+// olderLevel returns a level that is so many steps below chat.Upkeep. With previous, the level before the newest takes
+// the place of chat.Upkeep itself. So a new level changes few of the worlds in which planted bugs are found.
+func olderLevel(steps uint8, previous bool) uint8 {
+	if steps == 0 && previous {
+		return chat.NewestLevel - 1
+	}
+	return chat.Upkeep - steps
 }
 
 // retireOlder has some plans replace or remove their only older server, which needs no upgrade first.
@@ -156,7 +165,7 @@ func (w *World) demand(nth uint64) {
 }
 
 // raiseAtBirth asks for the newest level until it is in force, as the shells of a new cluster do. A fifth of these clusters
-// begin one or two levels lower, so that those rules are tried, and upgrades meet what they have stored.
+// begin at an older level, so that those rules are tried, and upgrades meet what they have stored.
 func (w *World) raiseAtBirth(nth uint64) {
 	w.After(200*time.Millisecond, "raise", 0, func() {
 		if w.healed || w.Checks.Ledger.Chat.Level() == chat.NewestLevel {
@@ -165,7 +174,7 @@ func (w *World) raiseAtBirth(nth uint64) {
 		r := w.dice.Roll(lifePurpose, 1<<45|nth)
 		level := chat.NewestLevel
 		if founder := w.dice.Roll(lifePurpose, plan.HashText("founder")); founder.UpTo(5) == 0 && nth < uint64(founder.UpTo(200)) {
-			level -= 1 + uint8(founder.UpTo(2))
+			level = olderLevel(uint8(founder.UpTo(2)), founder.UpTo(2) == 0)
 		}
 		w.Servers[r.UpTo(w.Plan.Voters)].Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: level}})
 		w.raiseAtBirth(nth + 1)

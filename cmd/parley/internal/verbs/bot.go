@@ -27,7 +27,7 @@ The bot logs in with it, in the place of a password. It begins in no room: parle
 
 After exit code 75 the token is printed all the same, and works once parley outbox retry has succeeded.`)},
 	{use: "bot list", short: "Print the bots, who got their tokens, and their last refusals", command: listBotsCommand},
-	{use: "bot set NAME SETTING VALUE", short: "Change a bot's repeat-window, backlog or edit-events", arguments: []argument{argPerson},
+	{use: "bot set NAME SETTING VALUE", short: "Change a bot's setting, such as repeat-window", arguments: []argument{argPerson},
 		command: setBotCommand},
 	{use: "bot token NAME", short: "Print a new token for a bot; the old one ends", arguments: []argument{argPerson}, command: botCommand(replaceToken,
 		"Give a bot a new token, and print it. The old one stops working, and the bot is logged out everywhere.")},

@@ -48,7 +48,7 @@ func BotCommand(io cli.Stdio) *cobra.Command {
 	add("create NAME", "Make a bot, and print its token", f.create)
 	add("list", "Show the bots, and their last refusals", f.list)
 	bot.AddCommand(&cobra.Command{
-		Use: "set NAME SETTING VALUE --data DIR", Short: "Change a bot's repeat-window, backlog or edit-events",
+		Use: "set NAME SETTING VALUE --data DIR", Short: "Change a bot's setting, such as repeat-window",
 		Long: overview.BotSettingsHelp, RunE: f.set,
 	})
 	add("token NAME", "Print a new token for a bot; the old one ends", f.token)

@@ -112,6 +112,7 @@ type apiCall struct {
 	level   uint8
 	maxBody int
 	maxPage int  // the setting page-messages
+	legacy  bool // the bot has the setting legacy-api
 	current bool // this server has applied all that was acknowledged before the request
 }
 
@@ -235,6 +236,7 @@ func (c *apiCall) lookAt(current bool, read func(botView)) error {
 	code := c.cfg.Gateway.LookAsBot(c.ctx, httpbase.ConnOf(c.r), c.hash, current, func(m *replica.Machine, bot chat.UID) {
 		c.bot, c.botName, c.maxBody, c.current = bot, m.Chat().ShownName(bot), m.Settings().MaxBody, c.current || current
 		c.level, c.maxPage = m.Chat().Level(), m.Settings().PageMessages
+		c.legacy = m.Chat().BotOptions(bot).LegacyAPI
 		read(botView{m.Chat(), m.Sessions(), c.API, bot})
 	})
 	return errorOfReply(replica.Reply{Code: code})

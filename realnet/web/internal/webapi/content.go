@@ -67,10 +67,10 @@ func (c *apiCall) fit(text slack.Post, in apiChannel, most int) (string, error) 
 	return chat.Disarm(text.Text, text.Literals, most, mentions), nil
 }
 
-// withHeading puts a line above a text.
+// withHeading puts lines above a text.
 func withHeading(heading string, text slack.Post) slack.Post {
 	text.Text = heading + "\n" + text.Text
-	text.AttachmentsLine++
+	text.AttachmentsLine += 1 + strings.Count(heading, "\n")
 	for i := range text.Literals {
 		text.Literals[i] += len(heading) + 1
 	}
@@ -114,11 +114,12 @@ func (p textParts) attachmentsLine() int {
 
 var errOvertaken = busy("other calls keep changing this message")
 
-// keepUnnamedParts completes the parts of an update with the one that its arguments do not name.
+// keepUnnamedParts completes the parts of an update with the one that its arguments do not name. A bot with
+// legacy-api keeps none.
 func (c *apiCall) keepUnnamedParts(m chat.Message, parts textParts) (textParts, error) {
 	_, namesText := c.args["text"]
 	namesOwn := namesText || parts.own != ""
-	if namesOwn == c.args.hasList("attachments") {
+	if c.legacy || namesOwn == c.args.hasList("attachments") {
 		return parts, nil
 	}
 	r, err := c.ask(replica.FindAttachments{Conversation: m.Conversation, Seq: m.Seq, Written: max(m.Index, m.Edited)})

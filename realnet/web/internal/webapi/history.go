@@ -183,13 +183,13 @@ func (c *apiCall) span() (s apiSpan, err error) {
 	return s, err
 }
 
-// history lists the newest first. With only oldest, its pages begin there and go forward.
+// history lists the newest first. With only oldest, its pages begin there and go forward, except for a bot with legacy-api.
 func (c *apiCall) history() (object, error) {
 	s, err := c.span()
 	if err != nil {
 		return nil, err
 	}
-	s.forward = s.from != s.start() && s.to == s.end()
+	s.forward = s.from != s.start() && s.to == s.end() && !c.legacy
 	if s.cursor != 0 {
 		s.forward = strings.HasPrefix(s.after, forwardMark)
 		if err := s.pass(s.cursor); err != nil {

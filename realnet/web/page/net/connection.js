@@ -78,7 +78,7 @@ const OLDER = /** @type {Received.Reply} */ ({
 const TEMPORARY = ['E_UNAVAILABLE', 'E_NOT_LEADER', 'E_BUSY', 'E_RATE'];
 // The newest feature level whose events the page knows.
 // A page that is open during an upgrade gets later ones as messages.
-export const LEVEL = 9;
+export const LEVEL = 10;
 // The page acts on these events. It skips and acknowledges all others, also those of later versions.
 /** @type {Received.EventKind[]} */
 const EVENTS = [

@@ -5,7 +5,7 @@ import { state } from '../../lib/state.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
 
-const [REPEAT_WINDOW, BACKLOG, EDIT_EVENTS] = [1, 2, 3]; // chat.BotOption
+const [REPEAT_WINDOW, BACKLOG, EDIT_EVENTS, LEGACY_API] = [1, 2, 3, 4]; // chat.BotOption
 
 const REMEDIES = new Map([
   ['not_in_channel', 'A bot must be added to a room before it can post there.'],
@@ -25,7 +25,7 @@ export function renderRefusal({ lastRefusal: r }) {
 export const offerSettings = (bot) => state.hello.levelInForce >= 9 && button('Bot settings', () => showSettings(bot));
 
 /** @param {Received.Account} bot */
-function showSettings({ name, uid, repeatSec, backlogSec, editEvents }) {
+function showSettings({ name, uid, repeatSec, backlogSec, editEvents, legacyApi }) {
   /** @param {number} value @param {number} max */
   const seconds = (value, max) => ({
     type: 'number',
@@ -49,12 +49,18 @@ function showSettings({ name, uid, repeatSec, backlogSec, editEvents }) {
     ),
     checkbox('Tell it of edited and deleted messages', 'edits', { checked: editEvents }),
   ];
+  const offersLegacy = state.hello.levelInForce >= 10;
+  if (offersLegacy) {
+    const label = 'As in Parley 0.4: a history begins with the newest message, and an update replaces the whole text';
+    fields.push(checkbox(label, 'legacy', { checked: legacyApi }));
+  }
   formDialog(`Settings of ${name}`, fields, 'Save', async (values) => {
     await checkSame(name, uid);
     for (const [option, was, value] of [
       [REPEAT_WINDOW, repeatSec, Number(values.repeat)],
       [BACKLOG, backlogSec, Number(values.backlog)],
       [EDIT_EVENTS, Number(editEvents), Number('edits' in values)],
+      [LEGACY_API, Number(legacyApi), Number(offersLegacy ? 'legacy' in values : legacyApi)],
     ])
       if (value !== was) await runNow({ setBotOption: { name, option, value } });
     toast(`The settings of ${name} are saved.`);
