@@ -250,3 +250,21 @@ func TestSocketModeSkipsABacklog(t *testing.T) {
 	room.do(chat.Send{To: "#ops", Body: "new"})
 	s.next().has(eventText, "new")
 }
+
+// Readers get both the comment and the blocks of an upload. A comment that only stands in for the blocks is not doubled.
+func TestAPIUploadShowsCommentAndBlocks(t *testing.T) {
+	_, b := botInOps(t, 1)
+	const failed = `[{"type": "section", "text": {"type": "plain_text", "text": "3 jobs of @ada failed"}}]`
+	for _, c := range []struct{ comment, blocks, want, warning string }{
+		{"Nightly\nreport", failed, "Nightly\nreport\n3 jobs of ＠ada failed\nx", ""},
+		{"", failed, "3 jobs of ＠ada failed\nx", ""},
+		{"Done", `["Done"]`, "Done\nx", ""},
+		{"Report", `[]`, "Report\nx", ""},
+		{"Report", `[{"type": `, "Report\nx", "argument_ignored"},
+	} {
+		b.ok("files.completeUploadExternal", "files", `[{"id":"`+b.sendsBytes("a.csv")+`"}]`, "channel_id", "ops",
+			"initial_comment", c.comment, "blocks", c.blocks, "attachments", `[{"text": "x"}]`).has("warning", c.warning)
+		ts := b.ok("conversations.history", "channel", "ops").has("messages.0.text", c.want).get("messages.0.ts")
+		b.ok("chat.update", "channel", "ops", "ts", ts, "text", "new").has("text", "new\nx")
+	}
+}

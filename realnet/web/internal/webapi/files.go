@@ -229,12 +229,36 @@ func (c *apiCall) channelsOfUpload(text string) (list []apiChannel, _ error) {
 func (c *apiCall) commentOfUpload(titles string) (slack.Post, error) {
 	content := apiArguments{"text": c.args["initial_comment"], "blocks": c.args["blocks"],
 		"markdown_text": c.args["markdown_text"], "attachments": c.args["attachments"]}
-	if content["text"] != "" && content.hasList("blocks") {
-		delete(content, "blocks")
-		c.warn("argument_ignored", "blocks is ignored beside initial_comment")
+	convert := c.convertContent
+	if content["text"] != "" && content.hasList("blocks") && content["markdown_text"] == "" {
+		convert = c.commentAboveBlocks
 	}
-	text, err := c.convertContent(content)
+	text, err := convert(content)
 	return withLiteralLines(text, titles), err
+}
+
+// commentAboveBlocks shows both, although Slack shows only the comment. Programs rely on either of them. Broken blocks
+// cost only themselves, since Slack does not read them here.
+func (c *apiCall) commentAboveBlocks(content apiArguments) (slack.Post, error) {
+	comment, err := c.convertContent(apiArguments{"text": content["text"]})
+	if err != nil {
+		return comment, err
+	}
+	delete(content, "text")
+	rest, err := c.convertContent(content)
+	if hasWord(err, "invalid_blocks") {
+		c.warn("argument_ignored", "blocks is ignored, because its JSON is broken or nested too deeply")
+		delete(content, "blocks")
+		rest, err = c.convertContent(content)
+	}
+	saysTheSame := splitText(rest.Text, rest.AttachmentsLine).own == comment.Text && len(rest.Literals) == 0
+	switch {
+	case err != nil || comment.Text == "" || saysTheSame:
+		return rest, err
+	case rest.Text == "":
+		return comment, nil
+	}
+	return withHeading(comment.Text, rest), nil
 }
 
 // copyFiles uploads files again that still wait. The same purpose gives the same copies, so a repeat goes on with them.
