@@ -27,9 +27,11 @@ var allowances = []struct {
 		{releases: "0.4", commands: "parley room members", was: ` \((guest|suspended)\)$`},
 		{releases: "0.4", commands: roomLists, was: ` \(1 guest\)`},
 		{releases: "0.4", commands: roomLists, was: `, only owners begin messages, newcomers join`},
-		{releases: "0.4", commands: "parley people", was: `suspended$`, with: "PRESENCE "},
 		{releases: "0.4", commands: "parley user list", was: `(, |  )` + remarksOf04},
 		{releases: "0.4", commands: "parleyd user list, parley bot list", was: `(, )?` + remarksOf04},
+	}},
+	{"0.3 and 0.5 call a suspended person offline. 0.4 corrected that, and a correction also holds in a pipe", []allowance{
+		{releases: "0.3 0.5", commands: "parley people", is: `suspended$`, with: "PRESENCE "},
 	}},
 	{"the next release added a last column, which its own scripts may read. The others keep their places", []allowance{
 		{releases: "0.2", commands: "parleyd user list", is: ` +(REMARK)?$`},
@@ -55,7 +57,7 @@ var allowances = []struct {
 		{releases: "0.1 0.2", commands: strangersStatus, is: `^versions, free disk, erasure and reasons are hid.*\n`},
 	}},
 	{"status has gained notes for the operator below its table", []allowance{
-		{releases: "0.1 0.2 0.3 0.4", commands: "parleyd status", is: `^feature level \d+ is in force\. .*\n`},
+		{releases: "0.1 0.2 0.3 0.4 0.5", commands: "parleyd status", is: `^feature level \d+ is in force\. .*\n`},
 		{releases: "0.1 0.2", commands: "parleyd status", is: `^no server makes backups; .*\n`},
 		{releases: "0.1", commands: "parleyd status", is: `^administrators: none can sign in, .*\n`},
 		{releases: "0.1", commands: "parleyd status", is: `^keys: n1 .*\n`},
