@@ -31,7 +31,7 @@ func TestReleasedWebAPI(t *testing.T) {
 
 // varyingInWebAPI are dates, addresses, and the ids that withoutIDs does not know. 0.4 had a wrong mimetype.
 var varyingInWebAPI = strings.Fields(`ts thread_ts event_ts latest_reply created updated timestamp event_time
-	event_id envelope_id file_id url upload_url url_private url_private_download permalink mimetype`)
+	event_id envelope_id file_id url upload_url url_private url_private_download permalink mimetype host`)
 
 func newBot(t *testing.T, page, token string) *visitor {
 	header := http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
