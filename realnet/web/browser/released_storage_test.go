@@ -1,0 +1,106 @@
+//go:build slow || nightly
+
+package browser
+
+import (
+	"compress/gzip"
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/chromedp/cdproto/network"
+
+	"parley/internal/proctest"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// What noa's browser has stored with the page of 0.5 opens with today's page and the servers of that release's archive.
+// She is signed in, her pending message reaches bob once, and her draft is there.
+func TestReleasedBrowserStorage(t *testing.T) {
+	tier.Nightly(t, "promises")
+	needBrowser(t)
+	dir := startStoredServers(t, proctest.Named("0.5"), "127.0.0.1:26160")
+	noa := openWithStorage(t, filepath.Join(dir, "page-noa.json"))
+	hasAll := func() {
+		noa.sees("#account", "noa")
+		noa.openConversation("bob")
+		noa.sees(".body", "written in a tunnel")
+		noa.allAnswered()
+		noa.shows("are you there", "written in a tunnel")
+		noa.until("all('textarea')[0].value === 'halftyped'")
+	}
+	hasAll()
+	noa.reloadAndWait()
+	hasAll()
+}
+
+// startStoredServers runs today's servers on a release's data, and returns the directory with all that it has stored.
+// Their addresses cannot be chosen. So it first takes the address that the tests of realnet/released hold as a lock.
+func startStoredServers(t *testing.T, r proctest.Release, lockAddress string) (dir string) {
+	program(t, "parleyd") // so that no other test waits for the build
+	file, err := os.Open(filepath.Join("../../released/testdata", r.Commit, "data.tar.gz"))
+	check(t, err)
+	defer file.Close()
+	archive, err := gzip.NewReader(file)
+	check(t, err)
+	dir = t.TempDir()
+	proctest.Untar(t, archive, dir)
+
+	realnettest.Until(t, "another test that uses "+lockAddress, func() bool {
+		lock, err := net.Listen("tcp", lockAddress)
+		if err == nil {
+			t.Cleanup(func() { lock.Close() })
+		}
+		return err == nil
+	})
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("BROKEN PROMISE of %s (%s): data stored by it opens whole", r.Name, r.Commit)
+		}
+	})
+	serve := func(name string) *process {
+		return startProcess(t, "serve", "--data", filepath.Join(dir, name), "--ballast", "0")
+	}
+	serve("n2")
+	serve("n4")
+	serve("n1").says("(in a browser)")
+	return dir
+}
+
+// openWithStorage opens the page in a browser with the cookies and the storage of a file in Playwright's format storageState.
+func openWithStorage(t *testing.T, path string) *tab {
+	var state struct {
+		Cookies []json.RawMessage
+		Origins []map[string]any
+	}
+	text, err := os.ReadFile(path)
+	check(t, err)
+	check(t, json.Unmarshal(text, &state))
+	origin := fmt.Sprint(state.Origins[0]["origin"])
+
+	p := open(t, origin+"/manifest.json") // a document of that origin without the page's scripts
+	devtools(p, network.SetCookies, `{"cookies":[%s]}`, state.Cookies[0])
+	value[bool](p, "await ("+fillStorage+")($[0])", state.Origins[0])
+	check(t, p.window.navigate(origin))
+	return p
+}
+
+const fillStorage = `async (stored) => {
+	for (const { name, value } of stored.localStorage) localStorage.setItem(name, value);
+	for (const { name, version, stores } of stored.indexedDB) {
+		const request = indexedDB.open(name, version);
+		request.onupgradeneeded = () => {
+			for (const { name, autoIncrement, records } of stores) {
+				const store = request.result.createObjectStore(name, { autoIncrement });
+				for (const { key, value } of records) store.put(value, key);
+			}
+		};
+		await new Promise((onsuccess, onerror) => Object.assign(request, { onsuccess, onerror }));
+		request.result.close();
+	}
+	return true;
+}`
