@@ -5,17 +5,19 @@ package browser
 import (
 	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/chromedp/cdproto/network"
 
 	"parley/internal/proctest"
 	"parley/internal/tier"
-	"parley/realnet/realnettest"
 )
 
 // What noa's browser has stored with the page of 0.5 opens with today's page and the servers of that release's archive.
@@ -50,13 +52,12 @@ func startStoredServers(t *testing.T, r proctest.Release, lockAddress string) (d
 	dir = t.TempDir()
 	proctest.Untar(t, archive, dir)
 
-	realnettest.Until(t, "another test that uses "+lockAddress, func() bool {
-		lock, err := net.Listen("tcp", lockAddress)
-		if err == nil {
-			t.Cleanup(func() { lock.Close() })
-		}
-		return err == nil
-	})
+	lock, err := net.Listen("tcp", lockAddress)
+	for tick := time.Tick(100 * time.Millisecond); errors.Is(err, syscall.EADDRINUSE); <-tick {
+		lock, err = net.Listen("tcp", lockAddress) // those tests hand it on among themselves, for longer than realnettest.Until waits
+	}
+	check(t, err)
+	t.Cleanup(func() { lock.Close() })
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("BROKEN PROMISE of %s (%s): data stored by it opens whole", r.Name, r.Commit)
