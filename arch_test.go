@@ -177,7 +177,7 @@ var rooms = []room{
 	// Tests only: they run the commands as processes.
 	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/internal/webpush/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 " + examples + " " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "core/raft core/replica realnet/wire", modules: "github.com/prometheus/client_golang golang.org/x/net", tests: "internal/refpage"},
-	{name: "realnet/released", tests: "core/chat core/replica internal/onetime internal/openid internal/passkeytest " +
+	{name: "realnet/released", tests: "core/chat core/replica core/session sim/plan internal/onetime internal/openid internal/passkeytest " +
 		"realnet/trust realnet/wire linearizability realnet realnet/backup realnet/diary realnet/internal/webpush/pushtest " +
 		"realnet/realnettest github.com/johannesboyne/gofakes3 filippo.io/age " + websocket},
 
