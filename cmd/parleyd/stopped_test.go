@@ -46,7 +46,9 @@ func TestABackupOfAStoppedServerHasTheWholeLog(t *testing.T) {
 			t.Errorf("something is left beside the backup: %v", left)
 		}
 
-		says(t, cli.ExitOK, "the log of n1 ends with entry", "verify", "--data", s.dirs[0])
+		if code, _, stderr := outcome(t, "verify", "--data", s.dirs[0]); code != cli.ExitOK || stderr != "" {
+			t.Errorf("verify exits with %d, and tells a pipe %q", code, stderr)
+		}
 		says(t, cli.ExitOK, "the log of n1 ends with entry", "log", "inspect", "--data", s.dirs[0])
 		follows(t, s.dirs[0], "an empty cluster", "--deep")
 		follows(t, s.dirs[0], "the backup", "--since", file)

@@ -96,7 +96,7 @@ func (v roomVerb) command(a *app.App) *cobra.Command {
 	}
 	if v.op == chat.InviteMember { // for everybody, so that it gives no block away
 		cmd.PostRun = func(_ *cobra.Command, list []string) {
-			if !a.Settings.JSON {
+			if !a.Settings.JSON && a.StdoutIsTerminal() { // a script's success stays silent
 				a.Note("an invitation adds nobody who blocks you; parley room members '%s' shows who is in", format.Room(list[0]))
 			}
 		}

@@ -72,7 +72,7 @@ func (v *verification) run(ctx context.Context, io cli.Stdio) error {
 	if n := end.Index - rec.Raft.Applied; n > 0 {
 		fmt.Fprintf(io.Out, "its log has %d more entries than its rows; the server applies them when it starts\n", n)
 	}
-	fmt.Fprint(io.Err, describeEnd(home, end, rec.Raft.Hard.Commit, "in its log"))
+	fmt.Fprint(cli.Remarks(io), describeEnd(home, end, rec.Raft.Hard.Commit, "in its log"))
 	if err := v.checkFiles(ctx, io, home); err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (v *verification) inDepth(ctx context.Context, io cli.Stdio) error {
 			if err := v.rows(ctx, io, w.Store, own); err != nil {
 				return err
 			}
-			fmt.Fprint(io.Err, describeEnd(w.Home, realnet.LogEnd(w.Found), w.Committed, "applied here"))
+			fmt.Fprint(cli.Remarks(io), describeEnd(w.Home, realnet.LogEnd(w.Found), w.Committed, "applied here"))
 			if err := v.history(ctx, io, w, own); err != nil {
 				return err
 			}
