@@ -1,28 +1,7 @@
 package released
 
-import (
-	"regexp"
-	"slices"
-	"strings"
-	"testing"
-
-	"parley/core/chat"
-	"parley/internal/proctest"
-)
-
-// An allowance is an intended difference between some releases and today. It rewrites a part of an output, after
-// the masks, and the rest must still agree. Each of its commands must need it with each of its releases.
-type allowance struct {
-	releases      string // with spaces
-	commands      string // or single readings, with commas
-	was, is, both string // one regular expression: for the release's output, for today's, or for both
-	with          string // replaces what it matches
-}
-
-var allowances = []struct {
-	reason string
-	list   []allowance
-}{
+// allowances are the intended differences of the readings.
+var allowances = allowanceTable{
 	{"0.4 added marks to lists in a pipe, which broke scripts of 0.3. Only terminals and JSON keep them", []allowance{
 		{releases: "0.4", commands: "parley room members", was: ` \((guest|suspended)\)$`},
 		{releases: "0.4", commands: roomLists, was: ` \(1 guest\)`},
@@ -80,6 +59,13 @@ var allowances = []struct {
 		{releases: "0.1", commands: "bob history => 64", both: `("(msg|hint)":")[^"]+`, with: "$1"},
 		{releases: "0.3", commands: "bob reports => 77", both: `("hint":")[^":]+`, with: "$1"},
 	}},
+	{"real warnings: somebody who leaves has a way back in, and a stopped server may lack what others have", []allowance{
+		{releases: "0.4", commands: offboarding, stderr: waysBackIn},
+		{releases: "0.1", commands: "parleyd backup create", stderr: `^the log of n2 ends .*\nn2 does not run, .*\n.*\n.*\n`},
+	}},
+	{"since 0.2, the steps of a recovery choose a server by this line, also where there is no terminal", []allowance{
+		{releases: "0.1", commands: "parleyd log inspect", stderr: `^the log of n2 ends with .*\n`},
+	}},
 }
 
 const (
@@ -87,32 +73,6 @@ const (
 	strangersStatus = "parleyd status: --server SERVERS"
 	remarksOf04     = `(files [\d.]+ \w+|token given to ada|authenticator app|passkey|company sign-in)$`
 )
-
-func allowedFor(name string) (list []allowance) {
-	for _, group := range allowances {
-		for _, a := range group.list {
-			if slices.Contains(strings.Fields(a.releases), name) {
-				list = append(list, a)
-			}
-		}
-	}
-	return list
-}
-
-// No allowance escapes the check that it is needed by naming no release, or one that does not exist.
-func TestAllowancesNameReleases(t *testing.T) {
-	var names []string
-	for _, r := range proctest.Releases(chat.FirstLevel) {
-		names = append(names, r.Name)
-	}
-	for _, group := range allowances {
-		for _, a := range group.list {
-			for _, name := range without(strings.Split(a.releases, " "), names) {
-				t.Errorf("%s: %q is no release", group.reason, name)
-			}
-		}
-	}
-}
 
 const (
 	serverLists  = "parley status, parleyd status, parleyd members"
@@ -124,7 +84,7 @@ const (
 
 // masks hide what differs between two runs or two builds of the same source. A masked field must still be there,
 // with its type.
-var masks = []struct{ commands, pattern, with string }{
+var masks = []mask{
 	// The name of the build.
 	{"parley version, parleyd version, " + serverLists, `\(devel\)|\b(devel|v\d+\.\d+\.\d+|0\.1\.0)[\w.+-]*`, "BUILD"},
 
@@ -156,27 +116,4 @@ var masks = []struct{ commands, pattern, with string }{
 	{"parleyd backup create", ` at \S+Z$`, " at TIME"},
 	{"parleyd backup create", `, backup \w{12}$`, ", backup CHECKSUM"},
 	{"parleyd backup schedule", `^(parley-\w+-n1-)\d{8}T\d{6}Z`, "${1}TIME"},
-}
-
-func masked(outputs []output) (list []output) {
-	for _, o := range outputs {
-		for _, m := range masks {
-			o = o.replace(m.commands, m.pattern, m.with)
-		}
-		list = append(list, o)
-	}
-	return list
-}
-
-// replace rewrites the output if it is of one of the commands. In the pattern, ^ and $ match at each line.
-func (o output) replace(commands, pattern, with string) output {
-	if pattern != "" && o.isOf(commands) {
-		o.text = regexp.MustCompile("(?m)"+pattern).ReplaceAllString(o.text, with)
-	}
-	return o
-}
-
-func (o output) isOf(commands string) bool {
-	list := strings.Split(commands, ", ")
-	return slices.Contains(list, o.reading.command()) || slices.Contains(list, string(o.reading))
 }

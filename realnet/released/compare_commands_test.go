@@ -78,37 +78,11 @@ var receiving = []reading{"cleo read: --peek", "cleo watch => 130"}
 
 const membersWithGuest reading = "gil room members: client"
 
-// notCompared has all other commands: by the reason, and then by the command above them.
+// notCompared has the commands that are neither among the readings nor in the story: by the reason, and then by the command above them.
 var notCompared = map[string]map[string]string{
-	"it writes": {
-		"parley": `delete-account edit follow invite join login logout mute passwd pause pin react remove report reset
-			resume send signup tui unblock unfollow unmute unpin unsend`,
-		"parley bot":     "create revoke set token",
-		"parley device":  "end",
-		"parley factor":  "add recovery-codes remove",
-		"parley hook":    "create revoke take",
-		"parley invite":  "revoke",
-		"parley mark":    "all-read read unread",
-		"parley outbox":  "resend retry void",
-		"parley reports": "dismiss remove",
-		"parley room": `archive auto-join clean create delete free invite join leave leave-all owners-only remove rename
-			role share unarchive unshare`,
-		"parley user":     "erase logout passwd reset reset-factors resume role suspend unlink",
-		"parleyd":         "condemn confirm-restore init invite lead recover upgrade",
-		"parleyd backup":  "restore",
-		"parleyd bot":     "create revoke set token",
-		"parleyd domain":  "off renew set",
-		"parleyd files":   "import lost",
-		"parleyd found":   "join",
-		"parleyd invite":  "revoke server",
-		"parleyd members": "remove",
-		"parleyd room":    "archive clean delete owner restore",
-		"parleyd sso":     "off set",
-		"parleyd user":    "delete logout passwd rescue reset reset-factors resume role suspend unlink",
-	},
-	"it writes to the record of actions; TestReleasedScripts compares it": {"parleyd": "export"},
+	"it runs servers": {"parley": "demo", "parleyd": "dev found serve"},
 
-	"it runs servers": {"parley": "demo", "parleyd": "dev found join serve"},
+	"it needs a terminal, and no script reads it": {"parley": "tui"},
 
 	"it is a dialogue with somebody who signs in at the provider": {"parleyd sso": "test"},
 
@@ -144,13 +118,22 @@ func allReadings() (list []reading) {
 	return append(list, receiving...)
 }
 
-// command returns, for example, "parley room members".
+// split returns the parts of "WHO COMMAND: ARGUMENTS => OUTCOME".
+func (r reading) split() (who, command, arguments, outcome string) {
+	line, outcome, _ := strings.Cut(string(r), " => ")
+	line, arguments, _ = strings.Cut(line, ": ")
+	who, command, _ = strings.Cut(line, " ")
+	return who, command, arguments, outcome
+}
+
+// command returns, for example, "parley room members", or "chat.update" for a request of the story.
 func (r reading) command() string {
-	line, _, _ := strings.Cut(string(r), " => ")
-	line, _, _ = strings.Cut(line, ":")
-	who, command, _ := strings.Cut(line, " ")
-	if who == "parleyd" {
-		return line
+	who, command, _, _ := r.split()
+	switch {
+	case r.isRequest():
+		return command
+	case who == "parleyd":
+		return "parleyd " + command
 	}
 	return "parley " + command
 }
@@ -181,11 +164,13 @@ func (b binaries) has(t *testing.T, command string) bool {
 	return last < 0 || b.has(t, command[:last]) && slices.Contains(b.commandsBelow(t, command[:last]), command)
 }
 
-// Each command of today's programs is either compared with the releases, or has a reason why it is not.
-func TestEveryReadingCommandIsCompared(t *testing.T) {
+// Each command of today's programs is compared with the releases, as a reading or in the story, or has a reason why it is not.
+// A command that is only in the story must succeed there once.
+func TestEveryCommandIsCompared(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	listed := commandsOf(allReadings())
+	succeeding := slices.DeleteFunc(comparedLines(chapter.steps), func(r reading) bool { return !r.expects(0) })
+	listed := storyCommands(slices.Concat(allReadings(), succeeding))
 	for reason, parents := range notCompared {
 		for parent, names := range parents {
 			for name := range strings.FieldsSeq(names) {
@@ -202,7 +187,7 @@ func TestEveryReadingCommandIsCompared(t *testing.T) {
 		commands = append(commands, next...)
 	}
 	for _, command := range without(commands, listed) {
-		t.Errorf("%s: add it to readings if it has a form that only reads, and else to notCompared", command)
+		t.Errorf("%s: add it to readings if it only reads, to the story if it writes, or else to notCompared", command)
 	}
 	for _, command := range without(listed, commands) {
 		t.Errorf("%s is listed, but the help has no such command", command)

@@ -17,14 +17,6 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// output is what a script sees of a reading. Standard error is for people.
-type output struct {
-	reading reading
-	asJSON  bool
-	code    int
-	text    string
-}
-
 // reader runs readings with the client and the servers of one version, on its own copy of a release's data.
 type reader struct {
 	t       *testing.T
@@ -37,7 +29,7 @@ type reader struct {
 	position [2]any // the term and the index at which settle last found the servers idle
 }
 
-// read returns what a version prints for readings. The subtest frees the stored servers' ports when it ends.
+// read returns the masked outputs of a version for readings. The subtest frees the stored servers' ports when it ends.
 func (r release) read(t *testing.T, name string, version binaries, stopped, running []reading) []output {
 	rd := reader{release: r, version: version}
 	finished := false
@@ -51,7 +43,7 @@ func (r release) read(t *testing.T, name string, version binaries, stopped, runn
 	if !finished {
 		t.Fatalf("nothing is compared, because the subtest %s has not run to its end", name)
 	}
-	return rd.outputs
+	return masked(rd.outputs, masks)
 }
 
 func (rd *reader) readAll(list []reading) {
@@ -77,7 +69,8 @@ func (rd *reader) keep(r reading, asJSON bool, result proctest.Result) {
 	if !r.expects(result.Code) {
 		rd.t.Errorf("%s: exit code %d\n%s%s", r, result.Code, result.Stdout, result.Stderr)
 	}
-	rd.outputs = append(rd.outputs, output{r, asJSON, result.Code, strings.ReplaceAll(result.Stdout, rd.dir, "DIR")})
+	text := strings.ReplaceAll(result.Stdout, rd.dir, "DIR")
+	rd.outputs = append(rd.outputs, output{reading: r, asJSON: asJSON, code: result.Code, text: text, stderr: result.Stderr})
 }
 
 func (r reading) expects(code int) bool {
@@ -121,7 +114,7 @@ var passingState = regexp.MustCompile(`\b(down|candidate|leaving|nobody leads)\b
 func (rd *reader) run(r reading, flags ...string) (result proctest.Result) {
 	switch {
 	case rd.servers != nil && slices.Contains(aboutServers, r.command()):
-		rd.until(string(r), &result, func() bool {
+		awaitResult(rd.t, string(r), &result, func() bool {
 			before := rd.position
 			result = rd.runOnce(r, flags...)
 			if lacksJSON(result) {
@@ -132,7 +125,7 @@ func (rd *reader) run(r reading, flags ...string) (result proctest.Result) {
 		})
 	case r.command() == "parley search":
 		word := string(r[strings.LastIndex(string(r), " ")+1:]) // one message has it
-		rd.until("the search index", &result, func() bool {
+		awaitResult(rd.t, "the search index", &result, func() bool {
 			result = rd.runOnce(r, flags...)
 			return strings.Contains(result.Stdout, word)
 		})
@@ -142,15 +135,15 @@ func (rd *reader) run(r reading, flags ...string) (result proctest.Result) {
 	return result
 }
 
-// until waits for a fact, and shows the last result if it waits in vain.
-func (rd *reader) until(what string, last *proctest.Result, fact func() bool) {
+// awaitResult waits for a fact, and shows the last result if it waits in vain.
+func awaitResult(t *testing.T, what string, last *proctest.Result, fact func() bool) {
 	reached := false
 	defer func() {
 		if !reached {
-			rd.t.Logf("%s: exit code %d\n%s%s", what, last.Code, last.Stdout, last.Stderr)
+			t.Logf("%s: exit code %d\n%s%s", what, last.Code, last.Stdout, last.Stderr)
 		}
 	}()
-	realnettest.Until(rd.t, what, fact)
+	realnettest.Until(t, what, fact)
 	reached = true
 }
 
@@ -202,7 +195,7 @@ var backgroundWork = regexp.MustCompile(`"(behind|lacking)":[1-9]|"scanning":tru
 // settle waits until n1 leads and no server has work left.
 func (rd *reader) settle() {
 	var result proctest.Result
-	rd.until("idle servers that n1 leads", &result, func() bool {
+	awaitResult(rd.t, "idle servers that n1 leads", &result, func() bool {
 		result = rd.runOnce("parleyd status: --data n1", "--json")
 		if result.Code != 0 || backgroundWork.MatchString(result.Stdout) {
 			return false
