@@ -9,7 +9,7 @@ var storyAllowances = allowanceTable{
 		{releases: "0.3 0.5", commands: "parley reports", is: `^  It was edited after this report, .*\n`},
 	}},
 	{"of an upload with a comment and blocks, 0.4 lost the comment and 0.5 the blocks. Readers get both", []allowance{
-		{releases: "0.4", commands: "parley history", is: `Nightly report(\n    |\\n)`},
+		{releases: "0.4", commands: "parley history", is: `Nightly report(\n    |\\n)(3 of 40)`, with: "$2"},
 		{releases: "0.5", commands: "parley history", is: `(Nightly report)(\n    |\\n)3 of 40 jobs have \*failed\*`, with: "$1"},
 		{releases: "0.5", commands: "files.completeUploadExternal",
 			was: `,"response_metadata":.*blocks is ignored.*_ignored"`},
@@ -33,7 +33,7 @@ var storyAllowances = allowanceTable{
 		{releases: "0.1", commands: backupRows, both: `^rows: setting \d+`},
 		{releases: "0.1", commands: backupRows, is: ` room 1, membership 1,`},
 		{releases: "0.1 0.2", commands: backupRows, is: ` stretch 1,`},
-		{releases: "0.3", commands: "parleyd backup create", is: ` imported_message 1,`},
+		{releases: "0.3", commands: "parleyd backup create", is: ` import_note 2, imported_message 1,`},
 		{releases: "0.1 0.2", commands: "parleyd verify", both: `^sound: \d+`},
 	}},
 	{"the next release added a last column, which its own scripts may read. The others keep their places", []allowance{

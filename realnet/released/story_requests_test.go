@@ -50,9 +50,11 @@ func (s *storyRun) request(r reading) proctest.Result {
 	return proctest.Result{Code: response.StatusCode, Stdout: s.linesOfResponse(response)}
 }
 
+var comparedHeaders = []string{"Allow", "Content-Disposition", "Content-Type", "Parley-Warning", "Retry-After", "X-Oauth-Scopes"}
+
 func (s *storyRun) linesOfResponse(response *http.Response) string {
 	headers := map[string]string{}
-	for _, name := range []string{"Allow", "Content-Disposition", "Content-Type", "Parley-Warning", "Retry-After", "X-Oauth-Scopes"} {
+	for _, name := range comparedHeaders {
 		if value := response.Header.Get(name); value != "" {
 			headers[name] = value
 		}

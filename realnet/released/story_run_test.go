@@ -150,7 +150,8 @@ func (s *storyRun) expand(text string) string {
 
 // record also checks the outcome, because two versions would agree on a mistyped step.
 func (s *storyRun) record(step storyStep, compare bool) {
-	if who, _, _, _ := step.line.split(); step.line.isUnsettled(s.last) {
+	if step.line.isUnsettled(s.last) {
+		who, _, _, _ := step.line.split()
 		s.t.Logf("step %d is not compared: %s", step.number, s.last.Stderr)
 		check(s.t, os.RemoveAll(s.homeOf(who))) // or the login would wait in its outbox
 	} else if !step.line.endsAsWritten(s.last) {
@@ -269,8 +270,9 @@ func (b binaries) quietFlags(t *testing.T) []string {
 		return slices.Clone(flags.([]string))
 	}
 	flags := []string{"--ballast", "0"}
+	serve := parseHelp(b.operate(t, "serve", "--help"))
 	for _, name := range []string{"--web", "--metrics"} {
-		if _, has := parseHelp(b.operate(t, "serve", "--help")).flags[name]; has {
+		if _, has := serve.flags[name]; has {
 			flags = append(flags, name, "off")
 		}
 	}

@@ -19,7 +19,7 @@ package released
 // Other lines prepare a step, and are not compared:
 //
 //	! serve n1                  an action: see storyRun.act
-//	since 0.3                   what follows is for that release and later ones
+//	since 0.3                   what follows is for that release and later ones; a new command names the next
 //	today after 0.4             what follows is for today's programs alone, when they are compared with that release
 //
 // $NAME is a variable. $N1 to $N4 and $PAGE are free addresses, and the action "keep" sets others.

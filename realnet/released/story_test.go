@@ -117,7 +117,13 @@ func loadTranscript(t *testing.T, old binaries) (told transcript) {
 	return told
 }
 
+// saveTranscript replaces those of earlier stories.
 func saveTranscript(t *testing.T, old binaries, told transcript) {
+	earlier, err := filepath.Glob(filepath.Join(string(old), "story-*.json"))
+	check(t, err)
+	for _, file := range earlier {
+		check(t, os.RemoveAll(file))
+	}
 	text, err := json.Marshal(told)
 	check(t, err)
 	check(t, os.WriteFile(transcriptFile(t, old), text, 0o644))
@@ -132,12 +138,15 @@ func storyCommands(lines []reading) []string {
 }
 
 func storyMethods(lines []reading) []string {
-	return commandsOf(slices.DeleteFunc(slices.Clone(lines), func(r reading) bool { return !r.callsMethod() }))
+	return commandsOf(slices.DeleteFunc(slices.Clone(lines), func(r reading) bool {
+		return !r.callsMethod() || strings.HasSuffix(string(r), " => unknown_method")
+	}))
 }
 
 // lacksLaterSteps demands that the release has no command or method that only the steps of later releases use.
 func (r release) lacksLaterSteps(t *testing.T, old binaries) {
-	all, own := comparedLines(chapter.steps), r.storyLines()
+	all := comparedLines(chapter.steps)
+	own := r.storyLines()
 	stopped, running := readingsOf(r)
 	compared := slices.Concat(commandsOf(stopped), commandsOf(running), storyCommands(own), []string{lateJoin})
 	for _, command := range without(storyCommands(all), compared) {
@@ -165,11 +174,9 @@ const lateJoin = "parleyd join"
 func TestStoryCallsEveryMethod(t *testing.T) {
 	var succeed, refused []reading
 	for _, line := range comparedLines(chapter.steps) {
-		switch _, _, _, outcome := line.split(); outcome {
-		case "":
+		if _, _, _, outcome := line.split(); outcome == "" {
 			succeed = append(succeed, line)
-		case "unknown_method":
-		default:
+		} else {
 			refused = append(refused, line)
 		}
 	}
@@ -183,6 +190,22 @@ func TestStoryCallsEveryMethod(t *testing.T) {
 	}
 	for _, method := range without(storyMethods(slices.Concat(succeed, refused)), methods) {
 		t.Errorf("the story calls %s, but the table has no such method", method)
+	}
+}
+
+// No step escapes all comparisons by naming a release that does not exist. That of a new command names the next release.
+func TestStoryNamesReleases(t *testing.T) {
+	names := releaseNames()
+	var major, minor int
+	_, err := fmt.Sscanf(names[len(names)-1], "%d.%d", &major, &minor)
+	check(t, err)
+	names = append(names, fmt.Sprintf("%d.%d", major, minor+1))
+	for _, c := range story {
+		for _, step := range c.steps() {
+			for _, name := range without([]string{c.since, step.since}, names) {
+				t.Errorf("%s, step %d: %q is no release", c.name, step.number, name)
+			}
+		}
 	}
 }
 
