@@ -1,10 +1,11 @@
-// Effects prints the statements that hide in the head of an if or a switch, and exits with 1 if there are any: effects FILE…
+// Effects prints the lines of Go that a reader must parse twice, and exits with 1 if there are any: effects FILE…
 //
-// A reader takes the whole head for the condition, and overlooks what it changes:
+// It refuses these four, and passes over generated files:
 //
-//	if s.dropToken(id); issuer == next {
-//
-// A head may declare variables, and may set what its condition tests, as in "if n, err = f(); err != nil".
+//	if s.dropToken(id); issuer == next {      // a statement hides in the head
+//	c.Open, c.Token, c.HoldNs = false, "", 0  // several assignments share a line
+//	if isNew || refused && first {            // && stands bare inside ||
+//	if a && b && !c && !d && !e {             // a condition has five terms
 package main
 
 import (
@@ -12,11 +13,20 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"go/types"
 	"log"
 	"os"
-	"slices"
 )
+
+// rules say how to find each kind of offender, and what to write in its place.
+var rules = []struct {
+	find   func(ast.Node) []ast.Node
+	advice string
+}{
+	{hiddenEffects, "the condition does not test this statement: put it on a line of its own"},
+	{joinedAssignments, "several assignments share this line: give each a line of its own"},
+	{bareConjunctions, "&& stands inside ||: put it in parentheses"},
+	{longConditions, fmt.Sprintf("this condition has more than %d terms: give a part of it a name", maxTerms)},
+}
 
 func main() {
 	log.SetFlags(0)
@@ -24,78 +34,23 @@ func main() {
 		log.Fatal("usage: effects FILE…")
 	}
 	files := token.NewFileSet()
-	var found []ast.Stmt
+	offenders := 0
 	for _, name := range os.Args[1:] {
-		file, err := parser.ParseFile(files, name, nil, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(files, name, nil, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			log.Fatal(err)
 		}
-		found = append(found, hiddenEffects(file)...)
+		if ast.IsGenerated(file) {
+			continue
+		}
+		for _, rule := range rules {
+			for _, n := range rule.find(file) {
+				fmt.Printf("%s: %s\n", files.Position(n.Pos()), rule.advice)
+				offenders++
+			}
+		}
 	}
-	for _, s := range found {
-		fmt.Printf("%s: the condition does not test this statement: put it on a line of its own\n", files.Position(s.Pos()))
-	}
-	if len(found) > 0 {
+	if offenders > 0 {
 		os.Exit(1)
 	}
-}
-
-func hiddenEffects(root ast.Node) (found []ast.Stmt) {
-	for n := range ast.Preorder(root) {
-		if first, conditions := head(n); first != nil && isHidden(first, conditions) {
-			found = append(found, first)
-		}
-	}
-	return found
-}
-
-// head returns the statement with which an if or a switch begins, and all that it then tests.
-func head(n ast.Node) (first ast.Stmt, conditions []ast.Node) {
-	switch n := n.(type) {
-	case *ast.IfStmt:
-		return n.Init, []ast.Node{n.Cond}
-	case *ast.TypeSwitchStmt:
-		return n.Init, []ast.Node{n.Assign}
-	case *ast.SwitchStmt:
-		if n.Tag != nil {
-			conditions = append(conditions, n.Tag)
-		}
-		for _, clause := range n.Body.List {
-			for _, value := range clause.(*ast.CaseClause).List {
-				conditions = append(conditions, value)
-			}
-		}
-		return n.Init, conditions
-	}
-	return nil, nil
-}
-
-func isHidden(first ast.Stmt, conditions []ast.Node) bool {
-	isTested := func(target ast.Expr) bool { return names(conditions, target) }
-	switch s := first.(type) {
-	case *ast.IncDecStmt:
-		return !isTested(s.X)
-	case *ast.AssignStmt:
-		if s.Tok == token.DEFINE {
-			return false
-		}
-		if len(s.Rhs) == 1 { // one effect, even if it has several results
-			return !slices.ContainsFunc(s.Lhs, isTested)
-		}
-		return slices.ContainsFunc(s.Lhs, func(target ast.Expr) bool { return !isTested(target) })
-	}
-	return true
-}
-
-// names reports whether target is a part of one of the conditions.
-func names(conditions []ast.Node, target ast.Expr) bool {
-	want := types.ExprString(target)
-	for _, condition := range conditions {
-		for n := range ast.Preorder(condition) {
-			if e, ok := n.(ast.Expr); ok && types.ExprString(e) == want {
-				return true
-			}
-		}
-	}
-	return false
 }

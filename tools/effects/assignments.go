@@ -1,0 +1,58 @@
+package main
+
+import (
+	"go/ast"
+	"go/token"
+	"slices"
+)
+
+// pairs are the names of two values that a reader takes as one thing.
+var pairs = [][2]string{{"from", "to"}, {"lo", "hi"}, {"i", "j"}, {"x", "y"}, {"width", "height"}, {"got", "want"}}
+
+// joinedAssignments returns the statements that assign several values at once.
+// Two values may share a statement if they are swapped, if they are one of the pairs, or if a head has room for only one statement.
+func joinedAssignments(root ast.Node) (found []ast.Node) {
+	ast.PreorderStack(root, nil, func(n ast.Node, parents []ast.Node) bool {
+		s, ok := n.(*ast.AssignStmt)
+		if !ok || len(s.Rhs) == 1 {
+			return true
+		}
+		mayStay := isSwap(s) || isPair(s) || belongsInHead(s, parents[len(parents)-1])
+		if len(s.Rhs) > 2 || !mayStay {
+			found = append(found, s)
+		}
+		return true
+	})
+	return found
+}
+
+// isSwap reports whether each of the first two values reads the other's target, so that neither can be assigned first.
+func isSwap(s *ast.AssignStmt) bool {
+	return names([]ast.Node{s.Rhs[0]}, s.Lhs[1]) && names([]ast.Node{s.Rhs[1]}, s.Lhs[0])
+}
+
+func isPair(s *ast.AssignStmt) bool {
+	return slices.Contains(pairs, [2]string{lastName(s.Lhs[0]), lastName(s.Lhs[1])})
+}
+
+// lastName returns "to" for both to and span.to, and "" for a target without a name.
+func lastName(target ast.Expr) string {
+	switch e := target.(type) {
+	case *ast.Ident:
+		return e.Name
+	case *ast.SelectorExpr:
+		return e.Sel.Name
+	}
+	return ""
+}
+
+// belongsInHead reports whether s drives a loop, or declares variables that only an if or a switch may see.
+func belongsInHead(s *ast.AssignStmt, parent ast.Node) bool {
+	switch parent.(type) {
+	case *ast.ForStmt:
+		return true
+	case *ast.IfStmt, *ast.SwitchStmt:
+		return s.Tok == token.DEFINE
+	}
+	return false
+}
