@@ -16,7 +16,8 @@ func TestDependencies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	product, tools := goMod(t, "go.mod"), goMod(t, "tools/go.mod")
+	product := goMod(t, "go.mod")
+	tools := goMod(t, "tools/go.mod")
 	compare := goMod(t, "cmd/parleybench/compare/go.mod")
 	for _, f := range product.faults() {
 		t.Errorf("go.mod: %s", f)

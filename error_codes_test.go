@@ -48,7 +48,7 @@ func readErrorCodes(t *testing.T, tree fs.FS) errorCodes {
 			return err
 		case e.IsDir() && (e.Name() == "testdata" || e.Name() == "node_modules" || !slices.Contains([]string{".", "cmd", "core", "realnet"}, top)):
 			return fs.SkipDir
-		case strings.HasSuffix(name, "_test.go") || path.Ext(name) != ".go" && path.Ext(name) != ".js":
+		case strings.HasSuffix(name, "_test.go") || (path.Ext(name) != ".go" && path.Ext(name) != ".js"):
 			return nil
 		}
 		source, err := fs.ReadFile(tree, name)
@@ -97,7 +97,8 @@ func (c *errorCodes) readFile(name, source string) error {
 			continue
 		}
 		// A comment belongs to a constant. For a code that only the page's scripts have, it stands alone and names the code itself.
-		code, goName := m[1], ""
+		code := m[1]
+		goName := ""
 		if k, ok := constants[comment]; ok && k.name == m[1] {
 			code = k.code
 			if token.IsExported(k.name) && !strings.Contains(name, "/internal/") {

@@ -75,7 +75,7 @@ func linksIn(page, text string) (links []link) {
 // brokenLinks lists the relative links in a page's text that lead nowhere.
 func brokenLinks(page, text string) (broken []string) {
 	for _, l := range linksIn(page, text) {
-		if _, err := os.Stat(l.path); err != nil || l.anchor != "" && !hasAnchor(l.path, l.anchor) {
+		if _, err := os.Stat(l.path); err != nil || (l.anchor != "" && !hasAnchor(l.path, l.anchor)) {
 			broken = append(broken, l.written)
 		}
 	}

@@ -59,7 +59,8 @@ type replicaCode struct {
 // loadReplica appends the planted code to the files that it is listed for.
 func loadReplica(t *testing.T, planted map[string]string) replicaCode {
 	t.Helper()
-	c, p := replicaCode{fset: token.NewFileSet(), uses: map[*ast.Ident]types.Object{}}, goList(t, "./core/replica")[0]
+	c := replicaCode{fset: token.NewFileSet(), uses: map[*ast.Ident]types.Object{}}
+	p := goList(t, "./core/replica")[0]
 	var files []*ast.File
 	for _, name := range p.GoFiles {
 		text, err := os.ReadFile(filepath.Join(p.Dir, name))
@@ -120,14 +121,17 @@ func (c replicaCode) faults(doc string) (faults []string) {
 
 func (c replicaCode) faultsOfPart(state, section string, common []string) (faults []string) {
 	report := func(format string, args ...any) { faults = append(faults, fmt.Sprintf(format, args...)) }
-	files, entries, fields := filesNamedIn(section), listedAs("Entry points", section), listedAs("Uses", section)
+	files := filesNamedIn(section)
+	entries := listedAs("Entry points", section)
+	fields := listedAs("Uses", section)
 	inside := func(pos token.Pos) bool { return slices.Contains(files, c.fileAt(pos)) }
 	for method := range c.pkg.Scope().Lookup("Machine").Type().(*types.Named).Methods() {
 		if inside(method.Pos()) {
 			report("%s declares Machine.%s: make it a method of %s", c.fileAt(method.Pos()), method.Name(), state)
 		}
 	}
-	declared, used := c.fset.Position(c.field("Machine", state).Pos()), map[string]bool{}
+	declared := c.fset.Position(c.field("Machine", state).Pos())
+	used := map[string]bool{}
 	for id, obj := range c.uses {
 		switch at := c.fset.Position(id.Pos()); {
 		case obj.Pkg() != c.pkg || obj.Exported(), at.Filename == declared.Filename && at.Line == declared.Line:

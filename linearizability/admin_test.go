@@ -35,7 +35,9 @@ func TestAdministration(t *testing.T) {
 		{"d3 login bob ! E_SUSPENDED @15; phase whole", Illegal},
 	} {
 		timed := never0
-		timed.Clock, timed.LeaseMs, timed.Rules.Expiry = ClockMono, 30_000, ExpiryAny
+		timed.Clock = ClockMono
+		timed.LeaseMs = 30_000
+		timed.Rules.Expiry = ExpiryAny
 		for _, meta := range []Meta{never0, withoutPositions(never0), timed} {
 			if r := checkFile(t, meta, annAndBob+test.text); r.Verdict != test.want {
 				t.Errorf("%s, %+v: want %v, got %v", test.text, meta, test.want, r)

@@ -33,8 +33,8 @@ func (ev *evidence) mayFollowSuspension(o *operation) bool {
 		return false
 	}
 	return !slices.ContainsFunc(ev.ops, func(p *operation) bool {
-		changesOwners := p.is(RoomPromote, RoomDemote) || p.is(RoomLeave) && p.device == created.device
-		return p.ok() && (changesOwners && p.ans.Room == o.ans.Room && before(p, o) || p.device == created.device && before(o, p))
+		changesOwners := p.is(RoomPromote, RoomDemote) || (p.is(RoomLeave) && p.device == created.device)
+		return p.ok() && ((changesOwners && p.ans.Room == o.ans.Room && before(p, o)) || (p.device == created.device && before(o, p)))
 	})
 }
 
@@ -114,15 +114,17 @@ func (sp *spec) handOverPrograms(s *state, st *step, from, to int32) {
 }
 
 func (sp *spec) takeHook(s *state, st *step) outcome {
-	hook, me := sp.managedHook(s, st), s.devices[st.dev].account
+	hook := sp.managedHook(s, st)
+	me := s.devices[st.dev].account
 	if hook == nobody {
 		return outcome{code: codeNoSuchHook}
 	}
 	a := s.accounts[hook]
-	if _, isMember := s.room(a.room).member(me); st.byOperator() || st.body != 0 && s.room(a.room).private && !isMember {
+	if _, isMember := s.room(a.room).member(me); st.byOperator() || (st.body != 0 && s.room(a.room).private && !isMember) {
 		return outcome{code: codeNotAllowed}
 	}
-	a.maker, a.token = me, cmp.Or(st.body, a.token)
+	a.maker = me
+	a.token = cmp.Or(st.body, a.token)
 	s.setAccount(hook, a)
 	return outcome{}
 }

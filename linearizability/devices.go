@@ -64,10 +64,11 @@ func (w *ledgerWriter) endSessions(o *operation, account int32, at uint64) {
 
 func (sp *spec) manageRoom(s *state, st *step) outcome {
 	r, found := sp.byID(s, st)
-	appoints, live := st.userName() != "", found && r.isLive(s)
+	appoints := st.userName() != ""
+	live := found && r.isLive(s)
 	m, isMember := r.member(s.names[st.key])
 	switch {
-	case !found || r.isDirect() || r.isGroup() || appoints && !live:
+	case !found || r.isDirect() || r.isGroup() || (appoints && !live):
 		return outcome{code: codeNoSuchRoom}
 	case appoints && s.names[st.key] == nobody:
 		return outcome{code: codeNoSuchUser}

@@ -45,7 +45,7 @@ func (o *operation) modelsErasure() bool {
 // hasNoText says that a message was taken back or removed, or that its author is erased.
 func (r *room) hasNoText(s *state, m *message) bool {
 	e := r.edited(m.count())
-	return s.author(m.author).erased || e != nil && e.body == 0
+	return s.author(m.author).erased || (e != nil && e.body == 0)
 }
 
 // A report lets administrators remove a message that they cannot read.
@@ -65,7 +65,8 @@ func (r *room) isReported(s *state, seq uint64) bool {
 
 func (r *room) addReport(p report) {
 	if !slices.Contains(r.reports, p) {
-		r.reports, r.details = append(slices.Clip(r.reports), p), r.details.xor(p.hash())
+		r.reports = append(slices.Clip(r.reports), p)
+		r.details = r.details.xor(p.hash())
 	}
 }
 
@@ -80,11 +81,12 @@ func (r *room) closeReports(seq uint64) {
 
 // moderate executes a command that moderates.
 func (x *roomStep) moderate() string {
-	r, st := &x.room, x.st
+	r := &x.room
+	st := x.st
 	x.seq = st.seq
 	code := x.find()
-	seesReports := x.admin && st.verb == RoomRemoveMessage || st.verb == RoomDismiss // E_NOT_ADMIN is outside the specification
-	reported := seesReports && (code == "" && r.isReported(x.s, st.seq) || x.findReported())
+	seesReports := (x.admin && st.verb == RoomRemoveMessage) || st.verb == RoomDismiss // E_NOT_ADMIN is outside the specification
+	reported := seesReports && ((code == "" && r.isReported(x.s, st.seq)) || x.findReported())
 	switch {
 	case st.verb == RoomDismiss:
 		return x.dismiss(reported)
@@ -93,7 +95,7 @@ func (x *roomStep) moderate() string {
 		return code
 	case !r.has(x.me, st.seq):
 		return codeNoSuchMessage
-	case st.verb == RoomRemoveMessage && (r.isDirect() || r.isGroup() || !x.admin && !x.me.owner):
+	case st.verb == RoomRemoveMessage && (r.isDirect() || r.isGroup() || (!x.admin && !x.me.owner)):
 		return codeNotAllowed
 	}
 	switch m := r.last.at(st.seq); {
@@ -120,7 +122,7 @@ func (x *roomStep) findReported() bool {
 		if r.isDirect() {
 			r = x.sp.direct(x.s, r.reports[0].author, r.reports[0].by)
 		}
-		if r.id == x.st.roomID || r.id == 0 && x.st.ok() && x.sp.rooms.began[x.st.roomID] == nil {
+		if r.id == x.st.roomID || (r.id == 0 && x.st.ok() && x.sp.rooms.began[x.st.roomID] == nil) {
 			x.room = r
 			return true
 		}
@@ -129,7 +131,7 @@ func (x *roomStep) findReported() bool {
 }
 
 func (x *roomStep) dismiss(reported bool) string {
-	if !reported || x.st.code() == codeNoSuchReport && x.sp.expireThrough(x.s, x.st, &x.room, x.st.seq) {
+	if !reported || (x.st.code() == codeNoSuchReport && x.sp.expireThrough(x.s, x.st, &x.room, x.st.seq)) {
 		return codeNoSuchReport
 	}
 	x.room.closeReports(x.st.seq)
@@ -151,7 +153,10 @@ func (sp *spec) deleteRoom(s *state, st *step) outcome {
 	for _, m := range r.members {
 		r.remove(m.account)
 	}
-	r.id, r.archived, r.deleted, r.erased = st.roomID, true, true, r.last.count()
+	r.id = st.roomID
+	r.archived = true
+	r.deleted = true
+	r.erased = r.last.count()
 	s.setRoom(r)
 	return outcome{}
 }

@@ -29,13 +29,13 @@ func (c *feedCheck) mayBeDeleted(id, t uint64) bool {
 // mayBeErased says whether the account with that uid may have been erased by a time.
 func (c *feedCheck) mayBeErased(uid, t uint64) bool {
 	return c.anyErasure(t, func(o *operation) bool {
-		return o.erase && (c.deviceUID[o.device] == uid || c.deviceUID[o.device] == 0) || o.adminKind() == AdminErase && o.uid == uid
+		return (o.erase && (c.deviceUID[o.device] == uid || c.deviceUID[o.device] == 0)) || (o.adminKind() == AdminErase && o.uid == uid)
 	})
 }
 
 // withholds says that a push has no text of the author's, for a reason other than the edit that it may tell of.
 func (w *follower) withholds(f *feed, e *push) bool {
-	return e.Edited && (f.body(e) == ReplacedBody || e.body == 0 && w.mayBeErased(e.From, w.later(e.T)))
+	return e.Edited && (f.body(e) == ReplacedBody || (e.body == 0 && w.mayBeErased(e.From, w.later(e.T))))
 }
 
 // erasedShown demands that the room of an erased message was deleted, or that the message may have expired.
@@ -52,7 +52,7 @@ func (w *follower) erasedShown(f *feed, e *push) {
 	}
 	now := instant{t: w.later(e.T)}
 	expires := func(o *operation) bool {
-		covers := o.adminKind() == AdminRetention || o.adminKind() == AdminRoomRetention && w.rooms.mayHaveRetentionOf(e.Room, o.roomID)
+		covers := o.adminKind() == AdminRetention || (o.adminKind() == AdminRoomRetention && w.rooms.mayHaveRetentionOf(e.Room, o.roomID))
 		return covers && o.seconds != 0 && (sent == nil || w.mayHavePassed(o.seconds, instant{t: sent.call}, now))
 	}
 	if !w.mayBeDeleted(e.Room, now.t) && (!w.anyErasure(now.t, expires) || w.logKeeps(e, now)) {
@@ -96,7 +96,7 @@ func (w *follower) passErased(f *feed, e *push) {
 // mayBeLeftOut says that a direct message may have expired, and may thus be missing from the feed of a client below feature level 7.
 // Such a client gets words in place of an erased message, and a catch-up without the erased ones.
 func (w *follower) mayBeLeftOut(o *operation) bool {
-	mayBeOlder := w.upgraded || len(w.deferred) > 0 && w.deviceUID[o.device] == w.uid
+	mayBeOlder := w.upgraded || (len(w.deferred) > 0 && w.deviceUID[o.device] == w.uid)
 	return mayBeOlder && w.anyErasure(forever, func(set *operation) bool { return set.adminKind() == AdminRetention && set.seconds != 0 })
 }
 
@@ -120,7 +120,8 @@ func (w *follower) staysErased(f *feed, e *push, seen *seenErased) {
 	}
 	at := streamPlace{roomPlace{e.Room, e.Seq}, e.conv}
 	if first := w.rooms.began[e.Room]; first != nil && first.op == opSend {
-		at.room, at.conv = 0, first.ans.conv
+		at.room = 0
+		at.conv = first.ans.conv
 	}
 	in := streamPlace{roomPlace{room: at.room}, at.conv}
 	switch {

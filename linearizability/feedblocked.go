@@ -13,9 +13,10 @@ type blocking struct {
 // noteBlocks finds out who blocked whom. Of whoever may have done so without an answer, or without a position, nothing is
 // demanded.
 func (c *feedCheck) noteBlocks() {
-	c.blocked, c.unsure = map[[2]uint64][]blocking{}, map[uint64]bool{}
+	c.blocked = map[[2]uint64][]blocking{}
+	c.unsure = map[uint64]bool{}
 	for _, o := range c.ops {
-		if o.op != opBlock && o.op != opUnblock || o.code() != "" {
+		if (o.op != opBlock && o.op != opUnblock) || o.code() != "" {
 			continue
 		}
 		by := c.deviceUID[o.device]
@@ -38,7 +39,7 @@ func (c *feedCheck) hears(uid uint64, o *operation) (must, mustNot bool) {
 	switch {
 	case from == uid:
 		return true, false
-	case c.unsure[uid] || c.unsure[0] || len(list) > 0 && o.place() == 0 || o.posted && from == 0:
+	case c.unsure[uid] || c.unsure[0] || (len(list) > 0 && o.place() == 0) || (o.posted && from == 0):
 		return false, false
 	}
 	on := false

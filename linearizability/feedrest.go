@@ -19,7 +19,8 @@ func (c *feedCheck) atRest(f *feed) bool {
 
 // changes are by uid the last times at which something may have ended a session; by 0, of anybody.
 func (c *feedCheck) changes() map[uint64]uint64 {
-	last, named := map[uint64]uint64{}, map[int32][]uint64{}
+	last := map[uint64]uint64{}
+	named := map[int32][]uint64{}
 	for uid, o := range c.signupOf {
 		named[o.key] = append(named[o.key], uid)
 	}
@@ -52,7 +53,7 @@ func (c *feedCheck) mayEndSession(o *operation) bool {
 	}
 	switch o.op {
 	case opLogin:
-		return c.mayBe(LoginExclusive) || o.usesReset() || o.replaces() || o.mayReplace() && c.mayBeAtLimit(o)
+		return c.mayBe(LoginExclusive) || o.usesReset() || o.replaces() || (o.mayReplace() && c.mayBeAtLimit(o))
 	case opAdmin:
 		return o.closesNamed() || o.endsDevices() || o.adminKind() == AdminSet
 	case opLogout, opDelete, opPasswd:
@@ -76,7 +77,7 @@ func (w *follower) unshown(t uint64, underWay bool) (*operation, string) {
 		if at.round != w.round {
 			at.seq = 0
 		}
-		if (o.ret < t || underWay && o.call < t) && o.ans.Seq > at.seq && (at.round == w.round || w.whole) && !w.mayYetCome(o) &&
+		if (o.ret < t || (underWay && o.call < t)) && o.ans.Seq > at.seq && (at.round == w.round || w.whole) && !w.mayYetCome(o) &&
 			w.nextDue(w.convs[o.ans.conv], o.ans.Seq) == o.ans.Seq {
 			return o, quoted(o.text())
 		}
@@ -89,7 +90,8 @@ func (c *feedCheck) answered() {
 	if c.messages != nil {
 		return
 	}
-	c.messages, c.places = map[uint64][]*operation{}, map[placeNo]*operation{}
+	c.messages = map[uint64][]*operation{}
+	c.places = map[placeNo]*operation{}
 	known, _ := c.resolve()
 	for _, o := range known {
 		if o.op == opSend && o.ok() {

@@ -57,10 +57,10 @@ func (sp *spec) sees(s *state, st *step, other int32, answered bool) (sees bool)
 	for r := range s.eachRoom {
 		mine, in := r.member(me)
 		if theirs, too := r.member(other); in && too && s.accounts[other].life == alive {
-			sees = sees || answered || !mine.doubted && !theirs.doubted
+			sees = sees || answered || (!mine.doubted && !theirs.doubted)
 		}
 	}
-	return sees || answered && sp.mayBeWarned(s, me) && sp.mayBeWarned(s, other)
+	return sees || (answered && sp.mayBeWarned(s, me) && sp.mayBeWarned(s, other))
 }
 
 // mayBeWarned says whether an account may be in the warningRoom. Below feature level 9, an administrator who is made a
@@ -90,10 +90,12 @@ type doubt struct {
 // settle answers the question, unless it is answered. While nothing has changed the role or a membership, each tells the others.
 func (d doubt) settle(s *state, yes bool) {
 	a := s.accounts[d.account]
-	linked, isGuest := a.role == maybeGuest, yes
+	linked := a.role == maybeGuest
+	isGuest := yes
 	if d.room != nobody {
 		m, _ := s.room(d.room).member(d.account)
-		linked, isGuest = m.doubted && !m.vague, !yes
+		linked = m.doubted && !m.vague
+		isGuest = !yes
 	}
 	if a.role == maybeGuest && linked {
 		a.role = noGuest
@@ -103,7 +105,7 @@ func (d doubt) settle(s *state, yes bool) {
 	}
 	for r := range s.eachRoom {
 		m, _ := r.member(d.account)
-		if !m.doubted || r.no != d.room && (!linked || m.vague) {
+		if !m.doubted || (r.no != d.room && (!linked || m.vague)) {
 			continue
 		}
 		m.doubted = false
@@ -121,7 +123,7 @@ func (d doubt) settle(s *state, yes bool) {
 // roomDoubts are the open questions about an account's place in #general, and in the room that a step may name.
 func (s *state) roomDoubts(acct int32, st *step) (list []doubt) {
 	for r := range s.eachRoom {
-		if r.name == general || r.isCalled(st.where) || st.roomID != 0 && (r.id == st.roomID || r.id == 0) {
+		if r.name == general || r.isCalled(st.where) || (st.roomID != 0 && (r.id == st.roomID || r.id == 0)) {
 			if m, _ := r.member(acct); m.doubted {
 				list = append(list, doubt{acct, r.no})
 			}
@@ -198,12 +200,12 @@ func (w *follower) isOutsider() bool {
 func (ev *evidence) mayBeGuest(uid uint64) bool {
 	signup := ev.signupOf[uid]
 	return slices.ContainsFunc(ev.rooms.guests, func(o *operation) bool {
-		return signup == nil || o.key == signup.key || o.adminKind() == AdminInviteGuest && !before(signup, o)
+		return signup == nil || o.key == signup.key || (o.adminKind() == AdminInviteGuest && !before(signup, o))
 	})
 }
 
 // mayList says that the answer to a list has a name, or leaves it to the next page.
 func (o *operation) mayList(name string) bool {
 	names := o.ans.Names
-	return slices.Contains(names, name) || o.ans.More && len(names) > 0 && fold(name) > fold(names[len(names)-1])
+	return slices.Contains(names, name) || (o.ans.More && len(names) > 0 && fold(name) > fold(names[len(names)-1]))
 }

@@ -22,7 +22,7 @@ func (sp *spec) updateImport(s *state, st *step) string {
 		return ""
 	}
 	msg := message{pos: st.at, author: sp.withUID(s, st, func(acct int32) bool { return s.accounts[acct].life != unborn }), op: st.operation}
-	if msg.author == nobody && st.uid != 0 || st.seq != r.last.count()+1 {
+	if (msg.author == nobody && st.uid != 0) || st.seq != r.last.count()+1 {
 		return "E_BAD_IMPORT"
 	}
 	for _, m := range r.members { // a member without unread messages gets none by this one

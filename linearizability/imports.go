@@ -94,7 +94,7 @@ func (sp *spec) importConversation(s *state, st *step) outcome {
 		return outcome{code: sp.finishImport(s, st, r)}
 	}
 	author := sp.withUID(s, st, func(acct int32) bool { return s.accounts[acct].life != unborn })
-	if author == nobody && st.uid != 0 || st.seq != r.last.count()+1 {
+	if (author == nobody && st.uid != 0) || st.seq != r.last.count()+1 {
 		return outcome{code: "E_BAD_IMPORT"}
 	}
 	r.last = r.last.then(sp.message(message{pos: st.at, author: author, op: st.operation}))
@@ -110,7 +110,8 @@ func (sp *spec) finishImport(s *state, st *step, r room) string {
 	if pair := r.importing.Conv; st.spelt == "" && len(pair) > 0 {
 		return sp.finishDirect(s, r, sp.find(s, pair[0]), sp.find(s, pair[len(pair)-1]))
 	}
-	isGroup, last := st.spelt == "", r.last.count()
+	isGroup := st.spelt == ""
+	last := r.last.count()
 	var people []int32
 	shares := true
 	for uid, part := range st.eachMember {
@@ -124,8 +125,11 @@ func (sp *spec) finishImport(s *state, st *step, r room) string {
 			r.put(member{account: acct, inviter: acct, owner: part.owner && !isGroup, first: part.first, joined: last, mark: last})
 		}
 	}
-	r.importing, r.archived, r.private = nil, st.adminKind() == AdminImportArchived, r.private || isGroup
-	r.shared, r.archived = r.private && shares, r.archived || r.private && len(r.living(s)) == 0
+	r.importing = nil
+	r.archived = st.adminKind() == AdminImportArchived
+	r.private = r.private || isGroup
+	r.shared = r.private && shares
+	r.archived = r.archived || (r.private && len(r.living(s)) == 0)
 	r.setNames(st.spelt, nil)
 	if isGroup {
 		r.setNames(sp.groupName(people), nil)
@@ -146,12 +150,16 @@ func (sp *spec) finishImport(s *state, st *step, r room) string {
 func (sp *spec) replaceGeneral(s *state, old room, r *room) {
 	for _, m := range old.members {
 		if _, listed := r.member(m.account); !listed {
-			m.joined, m.mark, m.owner = r.last.count(), r.last.count(), false
+			m.joined = r.last.count()
+			m.mark = r.last.count()
+			m.owner = false
 			r.put(m)
 		}
 		old.remove(m.account)
 	}
-	r.retention, old.archived, old.deleted = cmp.Or(r.retention, old.retention), true, true
+	r.retention = cmp.Or(r.retention, old.retention)
+	old.archived = true
+	old.deleted = true
 	s.setRoom(old)
 }
 
@@ -171,10 +179,13 @@ func (sp *spec) finishDirect(s *state, hidden room, a, b int32) string {
 		}
 		r.last = r.last.then(sp.message(message{pos: m.pos, author: m.author, other: a + b - m.author, op: m.op}))
 	}
-	r.id, r.edits, r.details = hidden.id, hidden.edits, r.details.xor(hidden.details)
+	r.id = hidden.id
+	r.edits = hidden.edits
+	r.details = r.details.xor(hidden.details)
 	for _, acct := range []int32{a, b} {
 		m, _ := r.member(acct)
-		m.joined, m.mark = r.last.count(), r.last.count()
+		m.joined = r.last.count()
+		m.mark = r.last.count()
 		r.put(m)
 	}
 	s.replaceRoom(hidden.no, nil)
@@ -203,7 +214,7 @@ func (c imported) isGeneral() bool { return c.finish != nil && fold(c.finish.spe
 // the #general which it replaces.
 func (f *roomFacts) mayHaveRetentionOf(id, other uint64) bool {
 	name := f.names[other]
-	return id == other || f.imports[id].isGeneral() && (name == "" || f.mayNameOne(name, general))
+	return id == other || (f.imports[id].isGeneral() && (name == "" || f.mayNameOne(name, general)))
 }
 
 // lists says that the account with a uid was a member when the conversation appeared.
@@ -223,7 +234,8 @@ func (f *roomFacts) noteImport(o *operation) {
 	c := f.imports[o.roomID]
 	switch {
 	case o.beginsImport() && o.ok() && o.ans.Room != 0:
-		f.imports[o.ans.Room], f.began[o.ans.Room] = imported{begin: o}, o
+		f.imports[o.ans.Room] = imported{begin: o}
+		f.began[o.ans.Room] = o
 		return
 	case o.updatesImport():
 		f.edited = true
@@ -234,13 +246,15 @@ func (f *roomFacts) noteImport(o *operation) {
 	case c.begin == nil || c.finish != nil:
 		return
 	case o.importsMessage():
-		c.last, f.edited = max(c.last, o.seq), true
+		c.last = max(c.last, o.seq)
+		f.edited = true
 	default:
 		c.finish = o
 		if name := fold(o.spelt); c.isDirect() {
 			f.importedDirect[convOf(c.begin.Conv)] = c.last
 		} else if name != "" {
-			f.names[o.roomID], f.private[name] = name, f.private[name] || c.isPrivate()
+			f.names[o.roomID] = name
+			f.private[name] = f.private[name] || c.isPrivate()
 		}
 	}
 	f.imports[o.roomID] = c

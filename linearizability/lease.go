@@ -97,7 +97,7 @@ func (ev *evidence) lastRenewals() []renewal {
 		}
 	}
 	for _, n := range ev.renewals {
-		outdates := func(o *operation) bool { return o.unknown() || o.pos() < n.pos && o.ans.Epoch > n.epoch }
+		outdates := func(o *operation) bool { return o.unknown() || (o.pos() < n.pos && o.ans.Epoch > n.epoch) }
 		if !slices.ContainsFunc(logins[n.device], outdates) {
 			note(n)
 		}

@@ -33,7 +33,7 @@ func checkLease(t *testing.T, meta Meta, text, want string) {
 	}
 	meta.LeaseMs = 30_000
 	r := checkFile(t, meta, annAndBob+text)
-	if !strings.Contains(r.String(), want) || want != "PASS" && (r.Verdict != Illegal || r.Core.Rule != RuleLease) {
+	if !strings.Contains(r.String(), want) || (want != "PASS" && (r.Verdict != Illegal || r.Core.Rule != RuleLease)) {
 		t.Errorf("%s: want %q, got %v", text, want, r)
 	}
 }

@@ -50,7 +50,8 @@ func (v settings) hash() key {
 
 func (s *state) setSettings(v settings) {
 	s.note(change{cell: settingsCell, settings: s.settings})
-	s.hash, s.settings = s.hash.xor(s.settings.hash()).xor(v.hash()), v
+	s.hash = s.hash.xor(s.settings.hash()).xor(v.hash())
+	s.settings = v
 }
 
 func (sp *spec) isExclusive(s *state) bool { return sp.exclusive != s.settings.otherLogin }
@@ -125,7 +126,8 @@ func (sp *spec) allowSeveral(s *state, acct int32) {
 
 // allowOne fences all devices of an account that has several.
 func (sp *spec) allowOne(s *state, acct int32) {
-	a, open := s.accounts[acct], sp.openDevices(s, acct)
+	a := s.accounts[acct]
+	open := sp.openDevices(s, acct)
 	if a.life != alive {
 		return
 	}

@@ -30,7 +30,9 @@ func TestOperatorsAndSettings(t *testing.T) {
 		"operator admin delete bob = @13; d1 send bob m1 = 11,12#1 @14":                                 Illegal,
 	} {
 		timed := never0
-		timed.Clock, timed.LeaseMs, timed.Rules.Expiry = ClockMono, 30_000, ExpiryAny
+		timed.Clock = ClockMono
+		timed.LeaseMs = 30_000
+		timed.Rules.Expiry = ExpiryAny
 		for _, meta := range []Meta{never0, withoutPositions(never0), timed, withoutPositions(timed)} {
 			if r := checkFile(t, meta, annAndBob+text); r.Verdict != want {
 				t.Errorf("%s, %+v: want %v, got %v", text, meta, want, r)

@@ -52,7 +52,8 @@ func newCensus(ev *evidence) *census {
 		c.add(o)
 	}
 	for _, device := range ev.tokenDevices {
-		c.opened[device], c.begun[device] = true, true
+		c.opened[device] = true
+		c.begun[device] = true
 	}
 	return c
 }
@@ -112,7 +113,7 @@ func (c *census) missingInCall(o *operation) string {
 
 // findsNameTaken says that a refusal shows an account with the name in o. Rooms are refused with the same code.
 func (o *operation) findsNameTaken() bool {
-	return o.code() == codeElsewhere || o.code() == codeNameTaken && o.op != opRoom && !o.finishesImport()
+	return o.code() == codeElsewhere || (o.code() == codeNameTaken && o.op != opRoom && !o.finishesImport())
 }
 
 // refusedInSession says that the specification knows why o was refused, and that it was not for lack of a session.

@@ -87,7 +87,7 @@ func (sp *spec) makeAccount(s *state, st *step, p program) outcome {
 		return outcome{}
 	case bearer != nobody && !st.makesLabel():
 		return outcome{code: codeNameTaken}
-	case !st.makesAccount() || st.ok() && st.at != 0 && st.at != st.ans.UID:
+	case !st.makesAccount() || (st.ok() && st.at != 0 && st.at != st.ans.UID):
 		return outcome{code: "a new uid, which is its position"}
 	}
 	uid, fresh := sp.newUID(s, st)
@@ -99,7 +99,8 @@ func (sp *spec) makeAccount(s *state, st *step, p program) outcome {
 		a.role = guest
 	}
 	if !st.makesLabel() {
-		a.life, a.epoch = alive, 1
+		a.life = alive
+		a.epoch = 1
 		s.setName(st.key, st.account)
 	}
 	s.setAccount(st.account, a)
@@ -212,7 +213,8 @@ func (r *record) foldPosts() {
 		*operation
 		no int // among the token's keys
 	}
-	firsts, keys := map[request]first{}, map[int32]int{}
+	firsts := map[request]first{}
+	keys := map[int32]int{}
 	r.ops = slices.DeleteFunc(r.ops, func(o *operation) bool {
 		if !o.posted || o.code() != "" {
 			return false
@@ -227,7 +229,9 @@ func (r *record) foldPosts() {
 			r.twice = append(r.twice, [2]*operation{f.operation, o})
 			return false
 		case o.ok() && o.ret < f.ret:
-			f.ans, f.ret, f.settled = o.ans, o.ret, o.settled
+			f.ans = o.ans
+			f.ret = o.ret
+			f.settled = o.settled
 		}
 		delete(r.process, f.operation) // it may have been answered to another
 		return true
@@ -237,7 +241,8 @@ func (r *record) foldPosts() {
 // onceForKey: posts with one token and key are one message.
 func (ev *evidence) onceForKey(r *Report) {
 	for _, pair := range ev.twice {
-		a, b := pair[0], pair[1]
+		a := pair[0]
+		b := pair[1]
 		illegal(r, RuleDuplicate, b.pos(), ids(a, b), "%s was answered %s, and its repeat %s", a.name(), a.answer(), b.answer())
 	}
 }
@@ -268,7 +273,7 @@ func (ev *evidence) noteTokens() {
 	for o, device := range ev.tokenDevices {
 		uids := []uint64{ev.deviceUID[device], o.uid}
 		for _, made := range ev.ops {
-			if made.makesAccount() && made.code() == "" && (made == o || !o.makesAccount() && made.createsBot() && made.key == o.key) {
+			if made.makesAccount() && made.code() == "" && (made == o || (!o.makesAccount() && made.createsBot() && made.key == o.key)) {
 				doubted[device] = doubted[device] || !made.ok()
 				if made.ok() {
 					uids = append(uids, made.ans.UID)

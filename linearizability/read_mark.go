@@ -19,7 +19,8 @@ func (x *roomStep) keptOwn() int {
 }
 
 func (x *roomStep) mark() {
-	ans, last := x.st.ans.Seq, x.room.last.count()
+	ans := x.st.ans.Seq
+	last := x.room.last.count()
 	to := min(max(x.st.seq, x.room.leastMark(x.me)), last)
 	if x.st.ok() && to < ans && ans+cmp.Or(x.st.in.meta.Counted, maxCounted) <= last {
 		to = ans
@@ -34,7 +35,8 @@ func (x *roomStep) mark() {
 	counted, _ := x.countedMark()
 	x.seq = from(kept)
 	if from(counted) != x.seq && (x.st.unknown() || ans != x.seq) {
-		x.seq, x.sp.imprecise = from(counted), x.sp.imprecise || x.st.unknown()
+		x.seq = from(counted)
+		x.sp.imprecise = x.sp.imprecise || x.st.unknown()
 	}
 	x.me.setMark(x.seq)
 	own := x.own()
@@ -47,12 +49,17 @@ func (x *roomStep) mark() {
 
 // setMark puts the mark to one place by both rules.
 func (m *member) setMark(seq uint64) {
-	m.mark, m.marked, m.passedKept, m.passedCounted, m.counted = seq, 0, 0, 0, false
+	m.mark = seq
+	m.marked = 0
+	m.passedKept = 0
+	m.passedCounted = 0
+	m.counted = false
 }
 
 // passNext moves a member's mark past the message that comes next, by each rule that finds nothing unread.
 func (r *room) passNext(st *step, m member) {
-	x, next := roomStep{st: st, room: *r, me: m}, r.last.count()+1
+	x := roomStep{st: st, room: *r, me: m}
+	next := r.last.count() + 1
 	_, unreadKept := x.keptMark()
 	_, unreadCounted := x.countedMark()
 	switch {
@@ -92,7 +99,8 @@ func (x *roomStep) countedMark() (mark, unread uint64) {
 
 // keptMark is readMark by the kept numbers alone. Each own message moves the mark to the own one keptOwn before it.
 func (x *roomStep) keptMark() (mark, unread uint64) {
-	mark, own := max(x.me.mark, x.me.passedKept), x.own()
+	mark = max(x.me.mark, x.me.passedKept)
+	own := x.own()
 	if len(own) > x.keptOwn() && own[0] > x.me.marked {
 		mark = own[x.keptOwn()]
 	}

@@ -45,7 +45,8 @@ func (sp *spec) setRetention(s *state, st *step) outcome {
 		return outcome{code: codeNoSuchRoom}
 	}
 	r.endRetention(s, st)
-	r.id, r.retention = st.roomID, st.seconds
+	r.id = st.roomID
+	r.retention = st.seconds
 	if st.adminKind() == AdminKeepForever {
 		r.retention = keepForever
 	}
@@ -96,7 +97,7 @@ func (r *room) retentionIn(s *state) uint64 {
 // isOld says that a retention is in force, and that a message may have reached that age.
 func (r *room) isOld(s *state, m *message, by instant) bool {
 	seconds := r.retentionIn(s)
-	return seconds != 0 && (s.settings.importsByDate && m.op.importsMessage() || m.op.in.mayHavePassed(seconds, instant{m.op.call, m.pos}, by))
+	return seconds != 0 && ((s.settings.importsByDate && m.op.importsMessage()) || m.op.in.mayHavePassed(seconds, instant{m.op.call, m.pos}, by))
 }
 
 // mayBeExpired says whether retention may have erased the messages up to seq.
@@ -130,7 +131,7 @@ func (sp *spec) noteExpired(s *state, st *step, r *room, m member) {
 
 // firstFits compares the first number in an answer. Older clients record none, and their servers erase nothing.
 func (r *room) firstFits(m member, first uint64) bool {
-	return first == r.hidden(m)+1 || first == 0 && r.erased <= r.beforeJoin(m)
+	return first == r.hidden(m)+1 || (first == 0 && r.erased <= r.beforeJoin(m))
 }
 
 // An instant is a time on the recorder's clock, and a position if one is known.

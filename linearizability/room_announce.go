@@ -21,8 +21,10 @@ func (ev *evidence) raises() (list []*operation) {
 	}
 	for _, o := range ev.ops {
 		if o.mayAnnounce() && o.unknown() && ev.rooms.mayBePrivate(o) {
-			raise, call := *o, *o.callDetails
-			call.verb, call.Pos = roomRaise, 0
+			raise := *o
+			call := *o.callDetails
+			call.verb = roomRaise
+			call.Pos = 0
 			raise.callDetails = &call
 			list = append(list, &raise)
 		}
@@ -34,14 +36,14 @@ func (f *roomFacts) mayBePrivate(o *operation) bool {
 	if began := f.began[o.roomID]; began != nil {
 		return began.verb == RoomCreatePrivate || f.imports[o.roomID].isPrivate()
 	}
-	return f.private[o.where] || (o.roomID != 0 || f.renamed[o.where]) && len(f.private) > 0
+	return f.private[o.where] || ((o.roomID != 0 || f.renamed[o.where]) && len(f.private) > 0)
 }
 
 // announce follows a change of the members. Who had nothing unread has read the notice, too.
 func (x *roomStep) announce() {
 	r := &x.room
 	isThird := func(m member) bool { return m.account != x.me.account && m.account != x.concerned }
-	if !r.private || !r.isLive(x.s) || !slices.ContainsFunc(r.living(x.s), isThird) || !r.announces && !x.st.announced() {
+	if !r.private || !r.isLive(x.s) || !slices.ContainsFunc(r.living(x.s), isThird) || (!r.announces && !x.st.announced()) {
 		return
 	}
 	for _, m := range r.living(x.s) {
@@ -49,5 +51,7 @@ func (x *roomStep) announce() {
 	}
 	before := x.seq
 	x.say()
-	r.announces, x.seq, x.notice = true, before, x.seq
+	r.announces = true
+	x.notice = x.seq
+	x.seq = before
 }

@@ -51,7 +51,7 @@ func (sp *spec) meant(s *state, st *step) (list []int32) {
 		return []int32{living}
 	}
 	for acct, a := range s.accounts {
-		if sp.signups[acct].key == st.key && !sp.signups[acct].makesLabel() && (a.life == dead || a.life == alive && st.adminKind() == AdminLeaveRooms) {
+		if sp.signups[acct].key == st.key && !sp.signups[acct].makesLabel() && (a.life == dead || (a.life == alive && st.adminKind() == AdminLeaveRooms)) {
 			list = append(list, int32(acct))
 		}
 	}
@@ -87,13 +87,14 @@ func (c *cleanup) caller() int32    { return c.s.devices[c.st.dev].account }
 
 // clean changes one room. It asks spares only where the answer matters, because asking may make the verdict imprecise.
 func (c *cleanup) clean(sp *spec, r room) {
-	live, archives := r.isLive(c.s), c.archives(&r)
+	live := r.isLive(c.s)
+	archives := c.archives(&r)
 	leavers := c.leavers(&r, live, archives)
 	closesGroup := r.isGroup() && live && (archives || len(leavers) > 0)
 	if closesGroup && sp.spares(c.st) {
 		return
 	}
-	hasPrivateHistory := r.isGroup() || r.private && r.last.count() > 1
+	hasPrivateHistory := r.isGroup() || (r.private && r.last.count() > 1)
 	if archives && len(leavers) > 0 && hasPrivateHistory && sp.spares(c.st) {
 		leavers = nil
 	}
@@ -124,7 +125,7 @@ func (c *cleanup) leavers(r *room, live, archives bool) []member {
 		invited := m.invited && slices.Contains(c.meant, m.inviter)
 		goes := c.named && archives && invited
 		if c.onlyLeaves() {
-			goes = m.account == c.caller() && (invited || !c.named && !live)
+			goes = m.account == c.caller() && (invited || (!c.named && !live))
 		}
 		return !goes || r.hasMessageOf(m)
 	})

@@ -64,14 +64,16 @@ func (x *roomStep) refusesName() bool {
 		return beyondASCII(r) && (!unicode.In(r, unicode.L, unicode.N) || unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r))
 	}
 	needsTeams := length > maxOldRoomName || strings.ContainsFunc(name, beyondASCII)
-	return x.st.code() == codeBadName && (strings.ContainsFunc(name, doubtful) || needsTeams && x.st.creates() && x.sp.mayBeOlder(x.st))
+	return x.st.code() == codeBadName && (strings.ContainsFunc(name, doubtful) || (needsTeams && x.st.creates() && x.sp.mayBeOlder(x.st)))
 }
 
 // isCalled says that a folded name leads to the room while it is not archived.
 func (r *room) isCalled(name string) bool { return r.name == name || slices.Contains(r.oldNames, name) }
 
 func (r *room) setNames(spelt string, old []string) {
-	r.name, r.spelt, r.oldNames = fold(spelt), spelt, old
+	r.name = fold(spelt)
+	r.spelt = spelt
+	r.oldNames = old
 	r.naming = salt.with(maphash.String(seed, spelt))
 	for _, name := range old {
 		r.naming = r.naming.xor(key{}.with(maphash.String(seed, name)))
@@ -84,7 +86,8 @@ func (r *room) oldNamesWithout(name string) []string {
 
 // configure executes a manager's command that configures.
 func (x *roomStep) configure() string {
-	r, st := &x.room, x.st
+	r := &x.room
+	st := x.st
 	x.seq = r.last.count()
 	switch shares := st.verb == RoomShare; {
 	case x.isGuest():
@@ -107,7 +110,8 @@ func (x *roomStep) configure() string {
 }
 
 func (x *roomStep) rename() string {
-	r, name := &x.room, fold(x.st.spelt)
+	r := &x.room
+	name := fold(x.st.spelt)
 	switch bearer := x.s.roomNamed(name); {
 	case x.st.spelt == r.spelt:
 		return ""
@@ -148,7 +152,7 @@ func (x *roomStep) unarchive() string {
 
 // mayNameOne says whether two folded names may lead to the same conversation, each at some time.
 func (f *roomFacts) mayNameOne(a, b string) bool {
-	return a == b || isGroupName(a) && isGroupName(b) || isRoomName(a) && isRoomName(b) && (f.renamed[a] || f.renamed[b])
+	return a == b || (isGroupName(a) && isGroupName(b)) || (isRoomName(a) && isRoomName(b) && (f.renamed[a] || f.renamed[b]))
 }
 
 // mayShowPast says that a shared history may explain the push of an edit to a member who joined after the message. The history must
@@ -161,8 +165,8 @@ func (w *follower) mayShowPast(f *feed, e *push) bool {
 		}
 		shares := w.sharesAfterHides(e, o)
 		mayBeEvent := w.l == nil || o.pos() == 0 || o.pos() == e.Pos
-		event = event || mayBeEvent && slices.ContainsFunc(shares, func(share *operation) bool { return !w.precedes(o, share) })
-		text = text || o.body == e.body && len(shares) > 0
+		event = event || (mayBeEvent && slices.ContainsFunc(shares, func(share *operation) bool { return !w.precedes(o, share) }))
+		text = text || (o.body == e.body && len(shares) > 0)
 	}
 	return event && text
 }

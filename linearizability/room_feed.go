@@ -123,7 +123,7 @@ type roomProgress struct {
 
 // precedes says that a surely took effect before b: by the clock or, if they are certified, by the positions.
 func (w *follower) precedes(a, b *operation) bool {
-	return before(a, b) || w.l != nil && a.pos() != 0 && a.pos() < b.pos()
+	return before(a, b) || (w.l != nil && a.pos() != 0 && a.pos() < b.pos())
 }
 
 // mayBeBy says whether the caller of o may have that uid.
@@ -139,14 +139,14 @@ func (w *follower) mayBeIn(o *operation, id uint64) bool {
 	case o.roomID != 0:
 		return o.roomID == id
 	default:
-		return name == "" || o.posted && o.where == "" || w.rooms.mayNameOne(name, o.where)
+		return name == "" || (o.posted && o.where == "") || w.rooms.mayNameOne(name, o.where)
 	}
 }
 
 // mayHave says whether an unanswered command may have made the account join a room, or leave it.
 func (w *follower) mayHave(does func(roomCall) bool, id uint64) bool {
 	signup := w.signupOf[w.uid]
-	return w.uid == 0 || w.commands.cleaned && does(roomCall{verb: RoomLeave}) || slices.ContainsFunc(w.commands.unanswered, func(o *operation) bool {
+	return w.uid == 0 || (w.commands.cleaned && does(roomCall{verb: RoomLeave})) || slices.ContainsFunc(w.commands.unanswered, func(o *operation) bool {
 		mine := w.mayBeBy(o, w.uid)
 		if o.namesMember() {
 			mine = signup == nil || signup.key == o.key
@@ -165,7 +165,7 @@ func (w *follower) mayBeFounder(id uint64) bool {
 		return w.uid == 0 || c.lists(w.uid) || c.isGeneral()
 	}
 	if o := w.rooms.began[id]; o != nil {
-		return w.mayBeBy(o, w.uid) || o.namesGroup() && w.mayBeNamed(o)
+		return w.mayBeBy(o, w.uid) || (o.namesGroup() && w.mayBeNamed(o))
 	}
 	return w.mayHave(roomCall.creates, id) ||
 		slices.ContainsFunc(w.commands.unanswered, func(o *operation) bool { return o.mayOpenGroup() && w.mayBeIn(o, id) && w.mayBeNamed(o) })
@@ -176,7 +176,7 @@ func (w *follower) mayBeGeneral(id uint64) bool {
 }
 
 func (w *follower) isPrivate(id uint64) bool {
-	return w.rooms.began[id] != nil && w.rooms.began[id].verb == RoomCreatePrivate || isGroupName(w.rooms.names[id]) || w.rooms.imports[id].isPrivate()
+	return (w.rooms.began[id] != nil && w.rooms.began[id].verb == RoomCreatePrivate) || isGroupName(w.rooms.names[id]) || w.rooms.imports[id].isPrivate()
 }
 
 // wrong reports a push that no server may show. o, unless nil, stands against it.
@@ -234,7 +234,7 @@ func (w *follower) memberAt(f *feed, e *push, seq uint64) {
 		}
 	}
 	joined := slices.ContainsFunc(w.membership(e.Room), func(o *operation) bool {
-		return o.joins() && o.ans.Seq < seq && (left == nil || o.ans.Seq >= left.ans.Seq && !w.precedes(o, left))
+		return o.joins() && o.ans.Seq < seq && (left == nil || (o.ans.Seq >= left.ans.Seq && !w.precedes(o, left)))
 	})
 	switch {
 	case joined || w.mayHave(roomCall.joins, e.Room):
@@ -248,13 +248,14 @@ func (w *follower) memberAt(f *feed, e *push, seq uint64) {
 // roomMessage demands that message seq was sent, and is the same for everybody.
 func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 	late := w.rooms.late.inRoom[roomPlace{e.Room, seq}]
-	if c := w.rooms.imports[e.Room]; e.Seq <= c.last && !e.isEdit() && !e.isErased() || late && e.Kind == PushRoomMessage {
+	if c := w.rooms.imports[e.Room]; (e.Seq <= c.last && !e.isEdit() && !e.isErased()) || (late && e.Kind == PushRoomMessage) {
 		w.wrong(RuleFeedAgreement, f, e, c.finish, "event %d has message %d of %s, which was imported", e.N, e.Seq, w.roomName(e.Room))
 		return
 	} else if seq <= c.last || late {
 		return
 	}
-	at, hasText := roomPlace{e.Room, seq}, e.Kind != PushRoomCatchUp && !e.Edited && !e.isErased()
+	at := roomPlace{e.Room, seq}
+	hasText := e.Kind != PushRoomCatchUp && !e.Edited && !e.isErased()
 	sent := func(o *operation) bool {
 		return o.mayHaveSaid() && w.mayBeIn(o, e.Room) && w.mayBeBy(o, e.From) && (!hasText || o.said(e.body))
 	}
@@ -285,13 +286,13 @@ func (w *follower) editShown(f *feed, e *push) {
 		return
 	}
 	for _, o := range w.commands.edits[e.Seq] {
-		if e.Edited && !withheld && o.body != e.body || o.edits() && !w.mayBeBy(o, e.From) || o.call > w.later(e.T) || e.Room != 0 && !w.mayBeIn(o, e.Room) {
+		if (e.Edited && !withheld && o.body != e.body) || (o.edits() && !w.mayBeBy(o, e.From)) || o.call > w.later(e.T) || (e.Room != 0 && !w.mayBeIn(o, e.Room)) {
 			continue
 		}
 		i := slices.IndexFunc(w.membership(e.Room), func(l *operation) bool {
 			return l.leaves() && l.ans.Seq >= e.Seq && w.precedes(l, o) && !w.mayBeBack(e, l, o)
 		})
-		if i < 0 || o.verb != RoomEdit || withheld && !e.isEdit() || !w.isPrivate(e.Room) {
+		if i < 0 || o.verb != RoomEdit || (withheld && !e.isEdit()) || !w.isPrivate(e.Room) {
 			return
 		}
 		left = w.membership(e.Room)[i]
@@ -377,8 +378,9 @@ func (w *follower) roomsComplete() {
 	for _, id := range slices.Sorted(maps.Keys(w.commands.newest)) {
 		last := w.commands.newest[id]
 		at, known := w.progressIn(id)
-		behind, known := w.rooms.late.past(id, at.seq) < last.saidSeq(), known && !at.vague
-		if behind && (known && (at.member || w.stays(id, last.saidSeq())) || !known && w.owedSinceSignup(last)) {
+		behind := w.rooms.late.past(id, at.seq) < last.saidSeq()
+		known = known && !at.vague
+		if behind && ((known && (at.member || w.stays(id, last.saidSeq()))) || (!known && w.owedSinceSignup(last))) {
 			w.wrong(RuleFeedComplete, w.rest, nil, last, "message %d of %s never came, nor a word that the account is out", last.saidSeq(), w.roomName(id))
 		}
 	}
@@ -386,9 +388,10 @@ func (w *follower) roomsComplete() {
 
 // stays says that by the answers the account surely joined a room before message seq, and never left it.
 func (w *follower) stays(id, seq uint64) bool {
-	list, blocks := w.membership(id), w.commands.blocks[w.uid] || w.commands.blocks[0]
+	list := w.membership(id)
+	blocks := w.commands.blocks[w.uid] || w.commands.blocks[0]
 	return !w.mayHave(roomCall.leaves, id) && !w.mayBeDeleted(id, forever) && slices.ContainsFunc(list, func(o *operation) bool {
-		return o.ans.Seq < seq && (o.verb == RoomJoin || o.verb == RoomInvite && !blocks) &&
+		return o.ans.Seq < seq && (o.verb == RoomJoin || (o.verb == RoomInvite && !blocks)) &&
 			!slices.ContainsFunc(list, func(l *operation) bool { return l.leaves() && l.ans.Seq >= o.ans.Seq })
 	})
 }

@@ -21,7 +21,7 @@ func (r *room) isGroup() bool       { return isGroupName(r.name) }
 
 // mayOpenGroup says that o may be the first message of a group.
 func (o *operation) mayOpenGroup() bool {
-	return o.verb == RoomSend && o.namesGroup() && o.root == 0 && (o.unknown() || o.ok() && o.ans.Seq == 1)
+	return o.verb == RoomSend && o.namesGroup() && o.root == 0 && (o.unknown() || (o.ok() && o.ans.Seq == 1))
 }
 
 // findGroup looks up the group that a call names. If its people have none yet, a plain message makes it.
@@ -31,7 +31,7 @@ func (x *roomStep) findGroup() string {
 	name := x.sp.groupName(people)
 	group := x.s.roomNamed(name)
 	switch {
-	case st.verb != RoomSend && !st.worksInDirect() && (group == nil || st.verb != RoomMembers && name != st.where && st.code() == codeNoSuchRoom):
+	case st.verb != RoomSend && !st.worksInDirect() && (group == nil || (st.verb != RoomMembers && name != st.where && st.code() == codeNoSuchRoom)):
 		return codeNoSuchRoom // a change, which no group allows, need not find it by the names in any order
 	case st.code() == codeNoSuchUser && x.sp.mayBeOlder(st): // below level 7 the names are taken for one
 		return codeNoSuchUser
@@ -96,7 +96,7 @@ func (x *roomStep) openGroup(name string, people []int32) string {
 // mayBeNamed says whether the account of the feed may be one of the people of a message to a group.
 func (w *follower) mayBeNamed(o *operation) bool {
 	signup := w.signupOf[w.uid]
-	return w.mayBeBy(o, w.uid) || signup == nil || o.lists(signup) && !w.precedes(o, signup)
+	return w.mayBeBy(o, w.uid) || signup == nil || (o.lists(signup) && !w.precedes(o, signup))
 }
 
 // isNamed says that it surely is, unless the account was deleted by then.

@@ -66,7 +66,7 @@ const (
 
 // IsRead says whether a call only reads, and thus has no Dseq.
 func (e *Event) IsRead() bool {
-	return e.Op == OpHistory || e.Op == OpList || e.Op == OpRoom && roomCall{verb: e.Kind}.reads()
+	return e.Op == OpHistory || e.Op == OpList || (e.Op == OpRoom && roomCall{verb: e.Kind}.reads())
 }
 
 func isRoomName(name string) bool { return strings.HasPrefix(name, "#") }
@@ -103,7 +103,7 @@ func (c roomCall) manages() bool {
 
 // mayHaveSaid says that o has made a message, or may have and no answer says so.
 func (o *operation) mayHaveSaid() bool {
-	return (o.makesMessage() || o.mayNotify()) && o.code() == "" || o.announced() || o.mayAnnounce() && o.unknown()
+	return ((o.makesMessage() || o.mayNotify()) && o.code() == "") || o.announced() || (o.mayAnnounce() && o.unknown())
 }
 
 func (c roomCall) worksInDirect() bool {
@@ -155,12 +155,15 @@ func (w *recordWriter) roomCall(o *operation, l *line) {
 	case call.is(RoomSend, RoomThread) || call.follows():
 		call.placement = placement{l.Root, l.Both && l.Root != 0}
 	}
-	o.callDetails, o.body = &callDetails{roomCall: call, After: l.After, Limit: l.Limit, in: w.r}, l.no[cBody]
+	o.callDetails = &callDetails{roomCall: call, After: l.After, Limit: l.Limit, in: w.r}
+	o.body = l.no[cBody]
 	switch {
 	case call.namesMember(), o.createsHook():
-		o.user, o.key = l.no[cName], w.key(l.no[cName])
+		o.user = l.no[cName]
+		o.key = w.key(l.no[cName])
 	case call.namesPartner():
-		o.user, o.key = l.no[cTo], w.key(l.no[cTo])
+		o.user = l.no[cTo]
+		o.key = w.key(l.no[cTo])
 	}
 }
 
@@ -217,7 +220,7 @@ func (f *roomFacts) notePossible(o *operation) {
 	f.expires = f.expires || o.setsRetention()
 	f.edited = f.edited || f.erases || o.rewrites()
 	f.warns = f.warns || o.verb == RoomReport || o.isKind(AdminLink) // the provider may remove a linked account
-	f.warns = f.warns || o.isKind(AdminOther) && o.text() == warningRoom
+	f.warns = f.warns || (o.isKind(AdminOther) && o.text() == warningRoom)
 	if o.importsConversation() {
 		f.noteImport(o)
 	}
@@ -353,9 +356,9 @@ func (c *roomCensus) missingInCall(o *operation) string {
 // meetsStranger says that a call or its answer has a name that nobody signed up.
 func (c *roomCensus) meetsStranger(o *operation) bool {
 	stranger := func(name string) bool { return !c.made[fold(strings.TrimPrefix(name, "@"))] } // "@" marks an owner
-	return o.key != nobody && stranger(o.userName()) ||
+	return (o.key != nobody && stranger(o.userName())) ||
 		slices.ContainsFunc(o.ans.Names, stranger) ||
-		o.namesGroup() && slices.ContainsFunc(strings.Split(o.where, ","), stranger)
+		(o.namesGroup() && slices.ContainsFunc(strings.Split(o.where, ","), stranger))
 }
 
 func (r *record) roomName(id uint64) string {

@@ -61,7 +61,7 @@ func (o *operation) setsLimit(places ...int) bool {
 
 // modelsLimit says that o was refused by a limit, in a history that sets limits. Other histories may be of an older level.
 func (o *operation) modelsLimit() bool {
-	return o.ans.Code == codeTooManyRooms && (o.creates() || o.joins() || o.verb == RoomUnarchive || o.verb == RoomSend && o.namesGroup()) && o.in.setsLimits
+	return o.ans.Code == codeTooManyRooms && (o.creates() || o.joins() || o.verb == RoomUnarchive || (o.verb == RoomSend && o.namesGroup())) && o.in.setsLimits
 }
 
 // refusedByLimit says that the call was refused for putting acct into its room, and that a limit explains it. For an
@@ -74,7 +74,8 @@ func (x *roomStep) refusedByLimit(acct int32) bool {
 	caller := x.me.account
 	switch {
 	case x.st.verb == RoomUnarchive:
-		places, caller = []int{ofRooms, ofClusterRooms}, acct
+		places = []int{ofRooms, ofClusterRooms}
+		caller = acct
 	case acct != caller:
 	case x.st.joins():
 		places = []int{ofMemberships, ofJoined}
@@ -96,7 +97,8 @@ func (x *roomStep) refusedByLimit(acct int32) bool {
 func (s *state) countFor(caller, acct, no int32) (have [limitCount]int) {
 	add := func(place int, counts bool) { have[place] += int(bit(counts)) }
 	for r := range s.eachRoom {
-		live, made := r.isLive(s), r.name != general && r.creator == caller
+		live := r.isLive(s)
+		made := r.name != general && r.creator == caller
 		add(ofClusterRooms, live)
 		add(ofCreated, made)
 		add(ofRooms, made && live)

@@ -81,7 +81,9 @@ func (x *roomStep) execute() string {
 
 // find looks up the conversation and the caller's rights in it.
 func (x *roomStep) find() string {
-	st, r, found := x.st, &x.room, true
+	st := x.st
+	r := &x.room
+	found := true
 	switch {
 	case st.namesPartner():
 		if x.sp.seen(x.s, st, st.key) == nobody {
@@ -105,7 +107,7 @@ func (x *roomStep) find() string {
 	}
 	x.me, x.isMember = r.member(x.me.account)
 	if st.manages() || st.verb == RoomMembers || x.needsOwner() {
-		x.manager = x.me.owner || x.admin && !r.isGroup() && !r.hasOwner(x.s)
+		x.manager = x.me.owner || (x.admin && !r.isGroup() && !r.hasOwner(x.s))
 	}
 	findsArchived := st.reads() || st.worksInDirect() || st.is(RoomLeave, RoomUnarchive)
 	switch {
@@ -188,11 +190,15 @@ func (x *roomStep) say() {
 
 // add makes an account a member. If that blocks the caller, nothing happens and nothing says so.
 func (x *roomStep) add(acct int32) string {
-	x.concerned, x.seq = acct, x.room.last.count()
+	x.concerned = acct
+	x.seq = x.room.last.count()
 	blocked := x.sp.blocks(x.s, acct, x.me.account)
 	switch m, already := x.room.member(acct); {
 	case m.doubted && !blocked:
-		m.doubted, m.vague, m.invited, m.inviter = false, true, acct != x.me.account, x.me.account
+		m.doubted = false
+		m.vague = true
+		m.invited = acct != x.me.account
+		m.inviter = x.me.account
 		x.room.put(m)
 	case already:
 	case x.room.isFull(x.s, x.st.code() == codeRoomFull):
@@ -226,7 +232,7 @@ func (sp *spec) joinIfOpen(s *state, named *room, acct int32) {
 		return
 	}
 	r, last, mayBeFull := *named, named.last.count(), named.isFull(s, true) || s.hasAllMemberships(true)
-	mayBeFull = mayBeFull || sp.rooms.warns && s.settings.limits[ofMemberships] != 0 // those of the warningRoom count
+	mayBeFull = mayBeFull || (sp.rooms.warns && s.settings.limits[ofMemberships] != 0) // those of the warningRoom count
 	r.put(member{account: acct, inviter: acct, joined: last, mark: last, doubted: s.accounts[acct].role == maybeGuest || mayBeFull, vague: mayBeFull})
 	s.setRoom(r)
 }
@@ -262,7 +268,8 @@ func (sp *spec) block(s *state, st *step) {
 }
 
 func (x *roomStep) changeMember(acct int32) string {
-	x.concerned, x.seq = acct, x.room.last.count()
+	x.concerned = acct
+	x.seq = x.room.last.count()
 	switch m, isMember := x.room.member(acct); {
 	case !isMember:
 		return codeNotMember
@@ -298,7 +305,9 @@ func (x *roomStep) edit() string {
 
 // fits compares the outcome with the recorded answer.
 func (x *roomStep) fits() bool {
-	st, ans, last := x.st, &x.st.ans, x.room.last.count()
+	st := x.st
+	ans := &x.st.ans
+	last := x.room.last.count()
 	showsMark := st.marks() || st.verb == RoomSummary
 	switch {
 	case st.roomID != 0 && st.roomID != ans.Room:
@@ -315,7 +324,7 @@ func (x *roomStep) fits() bool {
 		return slices.Equal(ans.Names, x.names())
 	case st.verb == RoomSummary && ans.Last != last, st.mayAnnounce() && ans.Last != x.notice:
 		return false
-	case showsMark && (x.me.vague || x.isMember && x.room.mayBeExpired(x.s, 1, st.latest())): // expiry moves marks, and nobody knows when
+	case showsMark && (x.me.vague || (x.isMember && x.room.mayBeExpired(x.s, 1, st.latest()))): // expiry moves marks, and nobody knows when
 		return ans.Seq >= x.room.erased && ans.Seq+ans.Unread <= last
 	case showsMark && x.room.isDirect() && x.room.last.at(1).op.call <= x.sp.rooms.since:
 		// What was said before the cluster had read marks counts as read, and no history says when that was.
@@ -343,17 +352,20 @@ func (x *roomStep) names() (names []string) {
 // answer is the outcome as an event, with the first rows only. Ids that nothing has shown are 0.
 func (x *roomStep) answer() Event {
 	e := Event{Room: x.room.id, Seq: x.seq, Unread: x.unread}
-	if x.st.showsFirst() && (x.room.erased > 0 || x.st.ok() && x.st.ans.First > 0) {
+	if x.st.showsFirst() && (x.room.erased > 0 || (x.st.ok() && x.st.ans.First > 0)) {
 		e.First = x.room.hidden(x.me) + 1
 	}
 	switch {
 	case x.concerned != nobody:
-		e.UID, e.Last = x.s.accounts[x.concerned].uid, x.notice
+		e.UID = x.s.accounts[x.concerned].uid
+		e.Last = x.notice
 	case x.st.hasGaps():
 		e.Last = x.room.last.count()
 		e.Rows, e.More = x.gapsExpected()
 	case x.st.reads():
-		e.Last, e.Names, e.Rows = x.room.last.count(), x.names(), rowsExpected(x.s, &x.room, x.after())
+		e.Last = x.room.last.count()
+		e.Names = x.names()
+		e.Rows = rowsExpected(x.s, &x.room, x.after())
 	}
 	return e
 }

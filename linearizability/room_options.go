@@ -29,10 +29,11 @@ func (x *roomStep) needsOwner() bool {
 }
 
 func (x *roomStep) setAutoJoin(on bool) string {
-	if !x.admin || x.room.private || x.room.name == general && !on {
+	if !x.admin || x.room.private || (x.room.name == general && !on) {
 		return codeNotAllowed
 	}
-	x.room.autoJoin, x.seq = on && x.room.name != general, x.room.last.count()
+	x.room.autoJoin = on && x.room.name != general
+	x.seq = x.room.last.count()
 	return ""
 }
 
@@ -75,6 +76,6 @@ func (w *follower) mayBeAutoJoined(id uint64) bool {
 			return turnsOff && off.ok() && w.mayBeIn(off, id) && w.precedes(on, off) && w.precedes(off, signup)
 		}
 		return (on.is(RoomAutoJoin) || on.isKind(RoomAutoJoin)) && w.mayBeIn(on, id) &&
-			(signup == nil || !w.precedes(signup, on) && !slices.ContainsFunc(w.commands.autoJoins, undoes))
+			(signup == nil || (!w.precedes(signup, on) && !slices.ContainsFunc(w.commands.autoJoins, undoes)))
 	})
 }

@@ -81,7 +81,8 @@ func (r *room) member(acct int32) (member, bool) {
 func (r *room) put(m member) {
 	r.remove(m.account)
 	i, _ := r.find(m.account)
-	r.members, r.details = slices.Insert(slices.Clip(r.members), i, m), r.details.xor(m.hash())
+	r.members = slices.Insert(slices.Clip(r.members), i, m)
+	r.details = r.details.xor(m.hash())
 }
 
 func (r *room) remove(acct int32) {
@@ -100,7 +101,7 @@ func (r *room) isLive(s *state) bool {
 	has := func(life life) bool {
 		return slices.ContainsFunc(r.members, func(m member) bool { return s.accounts[m.account].life == life })
 	}
-	return !r.archived && (!r.private || has(alive) && !(r.isGroup() && has(dead)))
+	return !r.archived && (!r.private || (has(alive) && !(r.isGroup() && has(dead))))
 }
 
 // hidden is the last number that a member may not read.
@@ -166,11 +167,11 @@ func (o *operation) said(body uint32) bool {
 	if o.mayAnnounce() {
 		return o.verb != RoomInvite || strings.HasSuffix(fold(o.in.words.at(body)), fold(o.userName()))
 	}
-	return o.body == body || o.creates() || o.makesNotice() && strings.HasSuffix(o.in.words.at(body), o.text())
+	return o.body == body || o.creates() || (o.makesNotice() && strings.HasSuffix(o.in.words.at(body), o.text()))
 }
 
 func (m *message) isNotice() bool {
-	return m.op.op == opRoom && m.op.verb != RoomSend || m.op.adminKind() == AdminImportNotice
+	return (m.op.op == opRoom && m.op.verb != RoomSend) || m.op.adminKind() == AdminImportNotice
 }
 
 func (m member) hash() key {
@@ -287,12 +288,13 @@ func (sp *spec) byID(s *state, st *step) (found room, ok bool) {
 			}
 		}
 	}
-	denied := st.code() == codeNoSuchRoom || st.readsPage() && st.ok() && st.ans.Last == 0
+	denied := st.code() == codeNoSuchRoom || (st.readsPage() && st.ok() && st.ans.Last == 0)
 	if len(unknown) == 0 || denied || sp.rooms.began[st.roomID] != nil {
 		return room{}, false
 	}
 	if len(unknown) > 1 {
-		sp.imprecise, sp.guessedID = true, true
+		sp.imprecise = true
+		sp.guessedID = true
 	}
 	return unknown[len(unknown)-1], true
 }

@@ -35,7 +35,8 @@ func roomFields(e *Event, words []string) {
 			e.Rows = append(e.Rows, Row{Seq: num(part[0]), From: num(part[1]), Body: body, Edited: edited, Root: num(root), Both: both})
 		default:
 			id, seq := message1(w)
-			e.Room, e.Seq = id[0], seq
+			e.Room = id[0]
+			e.Seq = seq
 		}
 	}
 }
@@ -230,7 +231,7 @@ func fuzzFile(f *testing.F, text string, step int) {
 		changed[at%uint(len(changed))] = c
 		if h, err := Read(bytes.NewReader(changed)); err == nil {
 			r := Check(h, Options{Certificate: true, Search: true})
-			if strings.Contains(r.String(), "a bug in the judge") || bytes.Equal(changed, file.Bytes()) && r.Verdict != Pass {
+			if strings.Contains(r.String(), "a bug in the judge") || (bytes.Equal(changed, file.Bytes()) && r.Verdict != Pass) {
 				t.Errorf("%v%s", r, changed)
 			}
 		}

@@ -100,8 +100,11 @@ func (x *roomStep) attach() string {
 // pageWithGaps gives up to most messages of a read that hasGaps, in order, and says whether there are more in its direction.
 // The root of a thread is not among them.
 func (x *roomStep) pageWithGaps(most int) (page []*message, more bool) {
-	st, last := x.st, x.room.last
-	after, to, backwards := max(x.room.hidden(x.me), st.root), last.count(), st.before != 0
+	st := x.st
+	last := x.room.last
+	after := max(x.room.hidden(x.me), st.root)
+	to := last.count()
+	backwards := st.before != 0
 	if backwards {
 		to = min(to, st.before-1)
 	} else {
@@ -136,7 +139,8 @@ func (x *roomStep) shownRoot() []*message {
 
 // gapsFit compares a page with gaps with the recorded one.
 func (x *roomStep) gapsFit() bool {
-	st, root := x.st, x.shownRoot()
+	st := x.st
+	root := x.shownRoot()
 	n := max(len(st.ans.Rows)-len(root), 0)
 	page, more := x.pageWithGaps(n)
 	page = append(root, page...)

@@ -35,7 +35,8 @@ func (r *record) nameSignIns() {
 		}
 		for _, made := range r.ops {
 			if made.makesAccount() && made.ok() && made.ans.UID == o.ans.UID {
-				o.user, o.key = made.user, made.key
+				o.user = made.user
+				o.key = made.key
 			}
 		}
 	}
@@ -44,7 +45,8 @@ func (r *record) nameSignIns() {
 // missingSignIns names something that no client records, and that may explain an answer. That is the account of a sign-in that has
 // no name and did not succeed, or the end of a device by the provider or a time limit.
 func (ev *evidence) missingSignIns() string {
-	opened, lastUsed := make([]*operation, len(ev.devices)), make([]uint64, len(ev.devices))
+	opened := make([]*operation, len(ev.devices))
+	lastUsed := make([]uint64, len(ev.devices))
 	var causes, closings []*operation
 	for _, o := range ev.ops {
 		switch _, limits := o.sessionLimit(); {
@@ -69,7 +71,7 @@ func (ev *evidence) missingSignIns() string {
 		}
 		mayEnd := func(cause *operation) bool { return ev.mayEndDevice(cause, login, o) }
 		hasClosed := func(c *operation) bool {
-			return before(login, c) && before(c, o) && (c.op != opAdmin && c.device == o.device || c.op == opAdmin && c.key == login.key)
+			return before(login, c) && before(c, o) && ((c.op != opAdmin && c.device == o.device) || (c.op == opAdmin && c.key == login.key))
 		}
 		if slices.ContainsFunc(causes, mayEnd) && !slices.ContainsFunc(closings, hasClosed) {
 			return fmt.Sprintf("device %s has ended, perhaps by the company's provider or a time limit", o.who())
@@ -84,7 +86,8 @@ func (ev *evidence) mayEndDevice(cause, login, refusal *operation) bool {
 	case before(refusal, cause):
 		return false
 	case cause.isKind(AdminLink):
-		linked, own := ev.deviceUID[cause.device], ev.deviceUID[login.device]
+		linked := ev.deviceUID[cause.device]
+		own := ev.deviceUID[login.device]
 		return linked == own || linked == 0 || own == 0
 	case cause.isKind(AdminUnlink): // the page may have linked the account, and records nothing
 		return cause.key == login.key && !before(cause, login)
@@ -96,7 +99,7 @@ func (ev *evidence) mayEndDevice(cause, login, refusal *operation) bool {
 // sessionLimit says whether o turns on a time limit for sessions. seconds is 0 if the judge cannot read the value.
 func (o *operation) sessionLimit() (seconds uint64, limits bool) {
 	name, value, _ := o.setting()
-	if name != "session-max" && name != "session-idle" || value == "off" {
+	if (name != "session-max" && name != "session-idle") || value == "off" {
 		return 0, false
 	}
 	if days, inDays := strings.CutSuffix(value, "d"); inDays {

@@ -46,7 +46,7 @@ func (sp *spec) replace(s *state, st *step, open []int32) bool {
 
 // inferReplaced chooses a device that is not used after the takeover: the first to be refused, or else the first to fall silent.
 func (sp *spec) inferReplaced(st *step, open []int32) int32 {
-	usedLater := func(u deviceUse) bool { return u.call > st.ret || st.at != 0 && u.pos >= st.at }
+	usedLater := func(u deviceUse) bool { return u.call > st.ret || (st.at != 0 && u.pos >= st.at) }
 	return slices.MinFunc(open, func(a, b int32) int {
 		x, y := st.in.uses[sp.devices[a]], st.in.uses[sp.devices[b]]
 		return cmp.Or(
@@ -71,13 +71,15 @@ func (r *record) deviceUses() map[string]deviceUse {
 	if !r.mayBe(LoginMulti) || !slices.ContainsFunc(r.ops, (*operation).mayReplace) {
 		return nil
 	}
-	list, ended := make([]deviceUse, len(r.devices)), map[string]bool{}
+	list := make([]deviceUse, len(r.devices))
+	ended := map[string]bool{}
 	for _, o := range r.ops {
 		switch u := &list[o.device]; {
 		case o.code() == codeNoSession:
 			u.refused = min(cmp.Or(u.refused, forever), o.ret)
 		case !o.unknown() && !o.outside():
-			u.call, u.pos = max(u.call, o.call), max(u.pos, o.pos())
+			u.call = max(u.call, o.call)
+			u.pos = max(u.pos, o.pos())
 		}
 		if o.ok() && o.adminKind() == AdminEndDevice {
 			ended[o.text()] = true
@@ -85,7 +87,8 @@ func (r *record) deviceUses() map[string]deviceUse {
 	}
 	for _, f := range r.feeds {
 		u := &list[f.device]
-		u.pos, u.feedEnd = max(u.pos, f.last.Pos), max(u.feedEnd, f.closed)
+		u.pos = max(u.pos, f.last.Pos)
+		u.feedEnd = max(u.feedEnd, f.closed)
 	}
 	uses := make(map[string]deviceUse, len(list))
 	for i, name := range r.devices {

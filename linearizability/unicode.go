@@ -56,7 +56,7 @@ func (u fromUTF16) Transform(dst, src []byte, atEOF bool) (written, read int, er
 		if len(dst)-written < utf8.UTFMax {
 			return written, read, transform.ErrShortDst
 		}
-		if len(rest) < 2 || len(rest) < 4 && utf16.IsSurrogate(rune(u.order.Uint16(rest))) {
+		if len(rest) < 2 || (len(rest) < 4 && utf16.IsSurrogate(rune(u.order.Uint16(rest)))) {
 			if atEOF {
 				return written, len(src), nil
 			}
@@ -64,11 +64,14 @@ func (u fromUTF16) Transform(dst, src []byte, atEOF bool) (written, read int, er
 		}
 		r := rune(u.order.Uint16(rest))
 		if !utf16.IsSurrogate(r) {
-			written, read = written+utf8.EncodeRune(dst[written:], r), read+2
+			written = written + utf8.EncodeRune(dst[written:], r)
+			read = read + 2
 		} else if r = utf16.DecodeRune(r, rune(u.order.Uint16(rest[2:]))); r != utf8.RuneError {
-			written, read = written+utf8.EncodeRune(dst[written:], r), read+4
+			written = written + utf8.EncodeRune(dst[written:], r)
+			read = read + 4
 		} else {
-			written, read = written+copy(dst[written:], halfAPair), read+2
+			written = written + copy(dst[written:], halfAPair)
+			read = read + 2
 		}
 	}
 	return written, read, nil

@@ -161,7 +161,8 @@ func startGuarded(t *testing.T) *guarded {
 
 func (g *guarded) device(name string) *realnettest.Person {
 	p := realnettest.NewPerson(name, "password", g.Addresses())
-	p.Secrets.NewPassword, p.Secrets.Invite = "password", string(g.Birth.FirstInvite())
+	p.Secrets.Invite = string(g.Birth.FirstInvite())
+	p.Secrets.NewPassword = "password"
 	g.t.Cleanup(p.Close)
 	return p
 }
@@ -263,7 +264,9 @@ func TestCallsWithAnothersDevice(t *testing.T) {
 	for _, secret := range [][32]byte{g.victim.Secrets.Device, wire.TokenOf(g.root.Secrets.Device)} {
 		for dseq := range g.root.DSeq + 1 {
 			p := g.device("impostor")
-			p.Device, p.Secrets.Device, p.DSeq = g.root.Device, secret, dseq
+			p.Device = g.root.Device
+			p.Secrets.Device = secret
+			p.DSeq = dseq
 			g.refusesAll(p, "E_NO_SESSION")
 		}
 	}
@@ -306,7 +309,8 @@ func TestCallsOfAClosedDevice(t *testing.T) {
 // Members, former administrators included, are refused every call that an administrator may make.
 func TestAdministratorsCallsByAMember(t *testing.T) {
 	g := startGuarded(t)
-	member, former := g.member("member"), g.admin("former")
+	member := g.member("member")
+	former := g.admin("former")
 	g.want(g.root, chat.SetRole{Name: "former"}, "")
 	for _, c := range everyCall {
 		if c.admin && c.query != nil {

@@ -77,7 +77,8 @@ func (s *Server) watchLinks(ctx context.Context) {
 
 // noteLinks takes and gives the times since which links have been one-way.
 func (s *Server) noteLinks(before map[*peer]time.Duration, now time.Duration) map[*peer]time.Duration {
-	since, reached := map[*peer]time.Duration{}, false
+	since := map[*peer]time.Duration{}
+	reached := false
 	var cutOff []string
 	for _, m := range s.roster.now().Servers {
 		p := s.roster.peer(m.ID)
@@ -86,7 +87,8 @@ func (s *Server) noteLinks(before map[*peer]time.Duration, now time.Duration) ma
 		}
 		within := linkBackWithin
 		if p.heard.Load() != 0 {
-			within, reached = linkAgainWithin, true
+			within = linkAgainWithin
+			reached = true
 		}
 		if !p.oneWay() {
 			continue

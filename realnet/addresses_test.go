@@ -19,13 +19,14 @@ func TestOneWayLinkIsAWarning(t *testing.T) {
 	birth := must(NewBirth("test", []Member{{1, "192.0.2.1:2056"}, {2, "192.0.2.2:2056"}, {3, "192.0.2.3:2056"}}, chat.DefaultSettings()))
 	s := newServer(ServerConfig{Logger: slog.New(slog.DiscardHandler)}, &Home{Birth: birth, ID: 1})
 	s.listener = testport.Listen(t)
-	n2, n3 := s.roster.peer(2), s.roster.peer(3)
+	n2 := s.roster.peer(2)
+	n3 := s.roster.peer(3)
 	var since map[*peer]time.Duration
 	at := func(now time.Duration, want string) {
 		t.Helper()
 		since = s.noteLinks(since, now)
 		_, texts := s.warnings.list()
-		if got := strings.Join(texts, "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
+		if got := strings.Join(texts, "\n"); !strings.HasPrefix(got, want) || (want == "" && got != "") {
 			t.Errorf("at %v: %q, want %q", now, got, want)
 		}
 	}
@@ -57,7 +58,7 @@ func TestOwnNameIsLoopback(t *testing.T) {
 		{ownAddress{"LocalHost.:2056", "LocalHost.:2056", "127.0.0.1:2056"}, false, false},
 		{ownAddress{"127.0.0.1:2056", "127.0.0.1:2056", "127.0.0.1:2056"}, false, false},
 	} {
-		if got := c.own.loopbackWarning(c.reached); strings.Contains(got, "--advertise chat-a:2056 --listen :2056") != c.warns || !c.warns && got != "" {
+		if got := c.own.loopbackWarning(c.reached); strings.Contains(got, "--advertise chat-a:2056 --listen :2056") != c.warns || (!c.warns && got != "") {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}
@@ -78,7 +79,8 @@ func TestMoveToOldAddressOfPeer(t *testing.T) {
 // A newcomer that has run out of time before it reached a server can tell that from a refusal, and try for longer.
 func TestJoinSaysThatTimeRanOut(t *testing.T) {
 	t.Parallel()
-	silent, cert := testport.Listen(t), certificate(Birth{}, 2)
+	silent := testport.Listen(t)
+	cert := certificate(Birth{}, 2)
 	token := JoinToken{Servers: []string{silent.Addr().String()}, Keys: []Key{{1}}}
 	ctx, stop := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer stop()

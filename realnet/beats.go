@@ -89,7 +89,8 @@ func (l *loop) announceLost() {
 // tickBeats does not wait for its probe, because an election must not look like a frozen server.
 func (l *loop) tickBeats(now time.Duration) {
 	b := &l.beats
-	b.due, b.ticks = 0, b.ticks+1
+	b.due = 0
+	b.ticks = b.ticks + 1
 	beat := l.newBeat(b.current.Swap(false))
 	for _, c := range l.conns {
 		s := &c.beats
@@ -99,7 +100,7 @@ func (l *loop) tickBeats(now time.Duration) {
 		b.due = now + beatTick
 		s.quiet++
 		hasTurn := (b.ticks+uint64(c.conn))%s.every == 0 // so that news does not go to all at once
-		if s.quiet >= s.every || hasTurn && isNews(beat, s.last) {
+		if s.quiet >= s.every || (hasTurn && isNews(beat, s.last)) {
 			c.beat(beat)
 		}
 	}
@@ -126,7 +127,8 @@ func (c *chatSession) beat(beat *wire.Beat) {
 	if !c.known.Load() {
 		beat = &wire.Beat{Current: beat.Current, Lost: beat.Lost}
 	}
-	c.beats.quiet, c.beats.last = 0, beat
+	c.beats.quiet = 0
+	c.beats.last = beat
 	c.out.beat(beat)
 	c.send()
 }
@@ -137,7 +139,8 @@ func (o *outbox) beat(w *wire.Beat) {
 	defer o.mu.Unlock()
 	if n := len(o.frames); n == 0 || o.frames[n-1].long != nil {
 		o.frames = append(o.frames, outFrame{ServerFrame: &wire.ServerFrame{}})
-		o.rank, o.parts = helloRank, 0
+		o.rank = helloRank
+		o.parts = 0
 	}
 	o.frames[len(o.frames)-1].Beat = w
 }

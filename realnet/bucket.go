@@ -71,7 +71,8 @@ func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.Outs
 		r.PushInherited = a.server.machine.Status().WebPush.Unconfirmed
 		r.ProviderInherited = s.Provider().Issuer != "" && s.Provider().Epoch != a.server.home.Epoch
 		if d := s.Domain(); d != nil {
-			r.Domain, r.DomainInherited = d.Name, d.Inherited(a.server.home.fork())
+			r.Domain = d.Name
+			r.DomainInherited = d.Inherited(a.server.home.fork())
 		}
 		return r
 	})
@@ -175,7 +176,8 @@ const (
 )
 
 func (w *bucketWatch) init() {
-	w.changed, w.failed = make(chan chat.Bucket, 1), make(chan struct{}, 1)
+	w.changed = make(chan chat.Bucket, 1)
+	w.failed = make(chan struct{}, 1)
 	w.latest.Store(&bucketTrial{})
 }
 
@@ -234,7 +236,8 @@ func (s *Server) watchBucket(ctx context.Context) {
 		case ctx.Err() != nil:
 			return
 		case problem == "":
-			write, again = false, time.After(tryBucketEvery)
+			write = false
+			again = time.After(tryBucketEvery)
 		case s.bucket.problem(b, "") == "":
 			s.log.Warn("this server cannot use the bucket for files", "err", problem)
 			fallthrough

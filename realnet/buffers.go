@@ -97,7 +97,10 @@ func (c *guestConn) Read(b []byte) (int, error) {
 	}
 	n, err := c.data.Read(b)
 	if bytes, pieces := c.frames.scan(b[:n]); bytes+pieces > 0 {
-		c.account(func(b *buffered) { b.unread, b.pieces = b.unread+bytes, b.pieces+pieces })
+		c.account(func(b *buffered) {
+			b.unread = b.unread + bytes
+			b.pieces = b.pieces + pieces
+		})
 	}
 	return n, err
 }
@@ -124,7 +127,8 @@ func (s *frameScanner) scan(b []byte) (bytes, pieces int) {
 		if n == 0 {
 			n = copy(s.head[s.have:], b)
 			if s.have += n; s.have == len(s.head) {
-				s.have, s.left = 0, int(s.head[0])<<16|int(s.head[1])<<8|int(s.head[2])
+				s.have = 0
+				s.left = int(s.head[0])<<16 | int(s.head[1])<<8 | int(s.head[2])
 				if s.head[3] == dataFrame && s.left < tinyPiece {
 					pieces++
 				}
@@ -142,14 +146,18 @@ func (s *frameScanner) scan(b []byte) (bytes, pieces int) {
 
 // countStream counts a stream from its headers to its end.
 func countStream(ctx context.Context, info *tap.Info) {
-	c, headers := connOf(ctx), 0
+	c := connOf(ctx)
+	headers := 0
 	for name, values := range info.Header {
 		for _, v := range values {
 			headers += len(name) + len(v) + pieceCost
 		}
 	}
 	cost := streamCost + max(0, headers-freeHeaders)
-	c.account(func(b *buffered) { b.streams, b.other = b.streams+1, b.other+cost })
+	c.account(func(b *buffered) {
+		b.streams = b.streams + 1
+		b.other = b.other + cost
+	})
 	context.AfterFunc(ctx, func() {
 		c.account(func(b *buffered) {
 			b.other -= cost
@@ -173,6 +181,9 @@ func (c *guestConn) receive(stream grpc.ServerStream) (f *wire.ClientFrame, held
 	if in.Err != nil {
 		return nil, 0, status.Error(codes.InvalidArgument, in.Err.Error())
 	}
-	c.account(func(b *buffered) { b.unread, b.other = b.unread-messageHead-in.Bytes, b.other+in.Memory })
+	c.account(func(b *buffered) {
+		b.unread = b.unread - messageHead - in.Bytes
+		b.other = b.other + in.Memory
+	})
 	return f, in.Memory, nil
 }

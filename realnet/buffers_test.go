@@ -48,7 +48,8 @@ func TestBuffersAreBounded(t *testing.T) {
 	defer ada.Close()
 	ada.Signup(t)
 	ada.Say(t, "ada", strings.Repeat("x", 8000))
-	page, bystander := replica.History{With: "ada", Latest: true}, dialed(t, address)
+	page := replica.History{With: "ada", Latest: true}
+	bystander := dialed(t, address)
 	for name, stream := range map[string]func(*realnettest.Raw){
 		"frames without an end": func(r *realnettest.Raw) {
 			r.Session(&wire.ClientFrame{})
@@ -89,7 +90,8 @@ func TestClientThatDoesNotReadIsCut(t *testing.T) {
 	for range 20 {
 		ada.Say(t, "ada", strings.Repeat("x", 16<<10))
 	}
-	page, r := replica.History{With: "ada", Latest: true, Limit: 20}, dialedRaw(t, c.Addresses()[0])
+	page := replica.History{With: "ada", Latest: true, Limit: 20}
+	r := dialedRaw(t, c.Addresses()[0])
 	r.Session(ada.Asking(30, page))
 	awaitClosed(t, r)
 	if _, err := ada.Query(patient(t), page); err != nil {

@@ -99,7 +99,7 @@ func sourceIn(t *testing.T, paths string) string {
 	module := os.DirFS("..")
 	for root := range strings.FieldsSeq(paths) {
 		err := fs.WalkDir(module, root, func(path string, _ fs.DirEntry, err error) error {
-			if ext := filepath.Ext(path); err != nil || ext != ".go" && ext != ".js" || path != root && strings.HasSuffix(path, "_test.go") {
+			if ext := filepath.Ext(path); err != nil || (ext != ".go" && ext != ".js") || (path != root && strings.HasSuffix(path, "_test.go")) {
 				return err
 			}
 			text, err := fs.ReadFile(module, path)
@@ -127,7 +127,8 @@ func wantJudged(t *testing.T, cmd chat.Command) {
 		return
 	}
 	for field := range reflect.TypeOf(cmd).Fields() {
-		less, name := reflect.New(reflect.TypeOf(cmd)).Elem(), typeName(cmd)+"."+field.Name
+		less := reflect.New(reflect.TypeOf(cmd)).Elem()
+		name := typeName(cmd) + "." + field.Name
 		less.Set(reflect.ValueOf(cmd))
 		less.FieldByIndex(field.Index).SetZero()
 		excused := call.Kind == lin.AdminOther || slices.Contains(unjudged, name) || slices.Contains(unjudged, typeName(cmd))
@@ -135,9 +136,15 @@ func wantJudged(t *testing.T, cmd chat.Command) {
 			t.Errorf("histories lack %s: add it to linearizability/transcribe, or to unjudged in this test", name)
 		}
 	}
-	call.E, call.ID, call.P, call.T, call.Dev, call.Dseq = lin.Inv, 1, 1, 1, "d1", 1
+	call.E = lin.Inv
+	call.ID = 1
+	call.P = 1
+	call.T = 1
+	call.Dev = "d1"
+	call.Dseq = 1
 	meta := lin.Meta{Clock: lin.ClockEvent, Positions: lin.PositionsEvery, Rules: lin.Rules{Login: lin.LoginMulti, Expiry: lin.ExpiryNever}}
-	written, file := lin.History{Meta: meta, Events: []lin.Event{call}}, new(bytes.Buffer)
+	written := lin.History{Meta: meta, Events: []lin.Event{call}}
+	file := new(bytes.Buffer)
 	written.End(2)
 	if err := written.Write(file); err != nil {
 		t.Fatal(err)

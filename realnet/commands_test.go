@@ -108,7 +108,7 @@ func wantInfo(t *testing.T, cmd chat.Command) {
 	if info.Name != "" && info.Name != strings.ToLower(strings.TrimPrefix(typeName(cmd), "Record")) {
 		t.Errorf("Info.Name is %q, want the name of the type in lower case, or of what it records", info.Name)
 	}
-	if info.Level > chat.NewestLevel || info.Level <= chat.Rooms && !slices.Contains(released, typeName(cmd)) {
+	if info.Level > chat.NewestLevel || (info.Level <= chat.Rooms && !slices.Contains(released, typeName(cmd))) {
 		t.Errorf("Info.Level is %d: a new command needs a level above %d, which released servers know, and at most NewestLevel", info.Level, chat.Rooms)
 	}
 	if info.Kind != 0 && (64 <= info.Kind && info.Kind < 128) != (info.From == chat.FromLeader) {
@@ -211,7 +211,7 @@ func wantDecided(t *testing.T) {
 		return p
 	}
 	decided := func(what any, r replica.Reply, err error) {
-		if err != nil || r.Class != session.Applied && r.Class != session.Rejected {
+		if err != nil || (r.Class != session.Applied && r.Class != session.Rejected) {
 			t.Fatalf("%T is not decided: %s %s, %v", what, r.Code, r.Why, err)
 		}
 	}
@@ -238,7 +238,8 @@ func wantDecided(t *testing.T) {
 			if _, err := realnet.Operate(ctx, c.Dir(0), create); err != nil {
 				t.Fatal(err)
 			}
-			own.Name, member.Secrets.Invite = member.Name, string(code)
+			own.Name = member.Name
+			member.Secrets.Invite = string(code)
 			cmd = own
 		}
 		r, err := member.Command(ctx, cmd)
@@ -303,12 +304,14 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 	for _, cmd := range list {
 		switch c := cmd.(type) {
 		case chat.Send:
-			c.Placement, c.Files = chat.InConversation, ""
+			c.Placement = chat.InConversation
+			c.Files = ""
 			older = append(older, c)
 		case chat.Post:
 			c.AttachmentsLine = 0
 			older = append(older, c)
-			c.Command, c.Evidence = "", ""
+			c.Command = ""
+			c.Evidence = ""
 			older = append(older, c)
 		case chat.SetNotify:
 			c.Settings.QuietDays = 0
@@ -330,7 +333,9 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 		case chat.DeleteAccount:
 			older = append(older, chat.DeleteAccount{})
 		case chat.ImportMessage:
-			c.Note, c.Time, c.Late = "", 0, chat.LateImport{}
+			c.Note = ""
+			c.Time = 0
+			c.Late = chat.LateImport{}
 			older = append(older, c)
 		case chat.ByOperator:
 			c.Date = 0

@@ -34,7 +34,10 @@ func (s *Server) watchContact(ctx context.Context) {
 	for writeAt, ended := time.Duration(0), false; ; {
 		var cutOff time.Duration
 		var why string
-		s.look(func(m *replica.Machine) { cutOff, why = m.CutOff(s.now()), m.TooStale(s.now()) })
+		s.look(func(m *replica.Machine) {
+			cutOff = m.CutOff(s.now())
+			why = m.TooStale(s.now())
+		})
 		s.warn("stale reads", why)
 		if ended || s.now() >= writeAt {
 			writeAt = s.now() + s.staleFor()/100

@@ -72,7 +72,7 @@ func makeDir(dir string) (made []string, err error) {
 	switch info, err := os.Stat(dir); {
 	case err == nil && !info.IsDir():
 		return nil, fmt.Errorf("%s is a file, not a directory", dir)
-	case err == nil || !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR): // of which a parent tells more
+	case err == nil || (!errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR)): // of which a parent tells more
 		return nil, err
 	}
 	if to, err := os.Readlink(dir); err == nil {
@@ -196,7 +196,8 @@ func fill(dir string, h *Home, makeStore func(dir string, h *Home) error) error 
 	if err := os.Mkdir(draft, 0o700); err != nil {
 		return err
 	}
-	moved, prepared := []string{datadir.StoreName, datadir.FilesName, homeName}, !lacks(dir, datadir.FilesName)
+	moved := []string{datadir.StoreName, datadir.FilesName, homeName}
+	prepared := !lacks(dir, datadir.FilesName)
 	if prepared {
 		if err := usePreparedFiles(dir); err != nil {
 			return err

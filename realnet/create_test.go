@@ -38,7 +38,8 @@ func namesIn(t *testing.T, dir string) (names []string) {
 // A directory that is there is filled, not replaced: a link stays one, and mode and what a file system keeps there stay.
 func TestCreateHomeFillsADirectory(t *testing.T) {
 	root := t.TempDir()
-	disk, dir := filepath.Join(root, "disk"), filepath.Join(root, "n1")
+	disk := filepath.Join(root, "disk")
+	dir := filepath.Join(root, "n1")
 	if err := errors.Join(os.MkdirAll(filepath.Join(disk, "lost+found"), 0o700), os.Chmod(disk, 0o750), os.Symlink(disk, dir)); err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +62,8 @@ func TestCreateHomeFillsADirectory(t *testing.T) {
 
 // Wherever making a server ends, it is named and can be done again; a server that is whole is never touched.
 func TestCreateHomeAgain(t *testing.T) {
-	dir, h := filepath.Join(t.TempDir(), "n1"), newHome(t)
+	dir := filepath.Join(t.TempDir(), "n1")
+	h := newHome(t)
 	if err := realnet.CreateHome(dir, h, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +114,8 @@ func TestCreateHomeAgain(t *testing.T) {
 // What cannot become a server's directory is refused by name, and nothing is left of the attempt.
 func TestCreateHomeElsewhere(t *testing.T) {
 	root := t.TempDir()
-	file, link := filepath.Join(root, "file"), filepath.Join(root, "link")
+	file := filepath.Join(root, "file")
+	link := filepath.Join(root, "link")
 	if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Symlink(filepath.Join(root, "unmounted"), link)); err != nil {
 		t.Fatal(err)
 	}
@@ -134,8 +137,10 @@ func TestCreateHomeElsewhere(t *testing.T) {
 
 // The files of a restore reach their place with the store. An attempt that did not finish takes away its own files, and no others.
 func TestCreateHomeWithFiles(t *testing.T) {
-	dir, h := t.TempDir(), newHome(t)
-	files, draft := filepath.Join(dir, "files"), filepath.Join(dir, ".init")
+	dir := t.TempDir()
+	h := newHome(t)
+	files := filepath.Join(dir, "files")
+	draft := filepath.Join(dir, ".init")
 	restore := func(store string, _ *realnet.Home) error {
 		return os.MkdirAll(filepath.Join(filepath.Dir(store), "files", "01"), 0o700)
 	}
@@ -154,7 +159,10 @@ func TestCreateHomeWithFiles(t *testing.T) {
 // An empty folder of files may be prepared on another disk. An attempt that fails or is interrupted leaves it empty, and one that has
 // finished makes it this directory's.
 func TestCreateHomeWithPreparedFiles(t *testing.T) {
-	dir, other, disk, h := t.TempDir(), t.TempDir(), t.TempDir(), newHome(t)
+	dir := t.TempDir()
+	other := t.TempDir()
+	disk := t.TempDir()
+	h := newHome(t)
 	if err := errors.Join(os.Symlink(disk, filepath.Join(dir, "files")), os.Symlink(disk, filepath.Join(other, "files"))); err != nil {
 		tier.Lacks(t, "symbolic links: %v", err)
 	}

@@ -80,10 +80,13 @@ func standing(left *sqlite.Remains) (at raft.Mark, known bool) {
 	}
 	for i := range left.Entries {
 		if e := &left.Entries[i]; e.Index <= at.Index {
-			at.Term, at.Chain, at.Time = e.Term, e.Chain, max(at.Time, e.Time)
+			at.Term = e.Term
+			at.Chain = e.Chain
+			at.Time = max(at.Time, e.Time)
 		}
 	}
-	at.Index, at.Term = max(at.Index, 1), max(at.Term, 1)
+	at.Index = max(at.Index, 1)
+	at.Term = max(at.Term, 1)
 	return at, left.Known
 }
 
@@ -120,7 +123,8 @@ func writeSnapshot(path string, at raft.Mark, rows []row.Row) (snap replica.Snap
 	for _, t := range replica.Catalogue() {
 		w.Table(t)
 		for len(rows) > 0 && rows[0].Table == t && err == nil {
-			err, rows = w.Row(rows[0]), rows[1:]
+			err = w.Row(rows[0])
+			rows = rows[1:]
 		}
 	}
 	if err == nil {
@@ -149,7 +153,9 @@ func goOn(ctx context.Context, h *Home, path string, from Origin, log []raft.Ent
 	}
 	hard := raft.Hard{Term: log[len(log)-1].Term, Commit: rec.Raft.Applied}
 	if _, err = s.Save(replica.Save{Seq: rec.Seq + 1, Hard: &hard, Append: log}); err == nil {
-		w.Found.Seq, w.Found.Raft.Hard, w.Found.Raft.Entries = rec.Seq+1, hard, log
+		w.Found.Seq = rec.Seq + 1
+		w.Found.Raft.Hard = hard
+		w.Found.Raft.Entries = log
 		err = w.applyLog(ctx)
 	}
 	if err != nil {

@@ -75,7 +75,8 @@ func (b *memoryBucket) List(_ context.Context, prefix string) (map[string]int64,
 // the bucket, and a file of another room stays.
 func TestErasedFilesLeaveCacheAndBucket(t *testing.T) {
 	tier.Nightly(t, "servers")
-	bucket, tuning := &memoryBucket{objects: map[string][]byte{}}, soonPurged
+	bucket := &memoryBucket{objects: map[string][]byte{}}
+	tuning := soonPurged
 	tuning.FileGrace = 100 * time.Millisecond // the bucket is listed every 72 times that
 	c := startForFiles(t, realnettest.Options{Size: 1, Tuning: tuning, OpenBucket: func(string) (realnet.Bucket, error) { return bucket, nil }})
 	s := &erasureScene{fileCluster: c}

@@ -93,7 +93,9 @@ func (f finding) left() (list []string) {
 
 // search reads every byte of a server's directory. The log is read from a copy, which may be torn if the server runs.
 func (s *erasureScene) search(i int) (found finding, logErr error) {
-	pieces, files, found := map[string]*mark{}, readTree(s.Dir(i)), finding{}
+	pieces := map[string]*mark{}
+	files := readTree(s.Dir(i))
+	found = finding{}
 	for _, m := range s.marks {
 		for _, piece := range m.pieces() {
 			pieces[piece] = m

@@ -126,10 +126,12 @@ func (s *erasureScene) say(p *realnettest.Person, to, kind, what string, erased 
 		send.Body = strings.Repeat(m.text()+" ", 600) + "."
 	case withFile:
 		m.file, m.data = s.uploadMarked(p, m.text()+".txt", what+": file", erased)
-		send.Body, send.Files = chat.WithFiles("", m.file.Name), chat.FileIDsOf(m.file.ID)
+		send.Body = chat.WithFiles("", m.file.Name)
+		send.Files = chat.FileIDsOf(m.file.ID)
 	}
 	r := s.do(p, send).Result
-	m.in, m.body = r.Conversation, send.Body
+	m.in = r.Conversation
+	m.body = send.Body
 	s.said = append(s.said, m)
 	return chat.Where{ID: r.Conversation}, r.Seq
 }
@@ -256,13 +258,14 @@ func (s *erasureScene) awaitIndex(i int) { s.hits(s.adaAt(i), "anything") }
 // checkAnswers demands that a server shows, finds and hands out all that stays, and nothing that is erased.
 func (s *erasureScene) checkAnswers(i int) {
 	s.t.Helper()
-	ada, shown := s.adaAt(i), map[chat.ConversationID][]chat.Message{}
+	ada := s.adaAt(i)
+	shown := map[chat.ConversationID][]chat.Message{}
 	for _, m := range s.said {
 		if shown[m.in] == nil {
 			shown[m.in] = s.history(ada, m.in)
 		}
 		isShown := slices.ContainsFunc(shown[m.in], func(o chat.Message) bool {
-			return o.Body == m.body || m.erased && strings.Contains(fmt.Sprint(o.Body, o.Files), m.text())
+			return o.Body == m.body || (m.erased && strings.Contains(fmt.Sprint(o.Body, o.Files), m.text()))
 		})
 		if isFound := len(s.hits(ada, m.word)) > 0; isShown == m.erased || isFound == m.erased {
 			s.t.Errorf("n%d: %s: shown %v, found %v", i+1, m.what, isShown, isFound)

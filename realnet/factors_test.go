@@ -33,7 +33,8 @@ func startForFactors(t *testing.T, o realnettest.Options) factorCluster {
 
 func (c factorCluster) device(way chat.Way, proof string) *realnettest.Person {
 	p := realnettest.NewPerson("ada", "secret", c.Addresses())
-	p.Secrets.Way, p.Secrets.Proof = way, proof
+	p.Secrets.Way = way
+	p.Secrets.Proof = proof
 	c.t.Cleanup(p.Close)
 	return p
 }
@@ -70,7 +71,8 @@ var signupAda, loginAda = chat.Signup{Name: "ada"}, chat.Login{Name: "ada"}
 // Of several devices with one code, exactly one gets in, although the leader dies among them. Wrong codes add up across leaders.
 func TestCodeWorksOnceWhicheverServerDies(t *testing.T) {
 	tier.Slow(t)
-	c, app := startForFactors(t, realnettest.Options{}), onetime.New("", "ada")
+	c := startForFactors(t, realnettest.Options{})
+	app := onetime.New("", "ada")
 	c.want(c.device(chat.ByNewFactor, app.Proof("wrong")), signupAda, chat.BadCode)
 	blank := c.device(chat.ByNewFactor, app.Proof(onetime.Code(app.Seed, time.Now())))
 	blank.Secrets.Password = ""
@@ -83,7 +85,8 @@ func TestCodeWorksOnceWhicheverServerDies(t *testing.T) {
 		thief.Secrets.Password = "guess"
 		c.want(thief, loginAda, chat.Code(replica.BadPassword))
 		var racing sync.WaitGroup
-		devices, got := make([]*realnettest.Person, 4), make([]chat.Code, 4)
+		devices := make([]*realnettest.Person, 4)
+		got := make([]chat.Code, 4)
 		for j := range devices {
 			devices[j] = c.device(onetime.WayOf(code), code)
 			racing.Go(func() { got[j] = c.begins(devices[j], loginAda) })
@@ -138,7 +141,8 @@ func TestPasskeyWhileTheLeaderDies(t *testing.T) {
 // The codes of another implementation enrol an app and sign in, once, and only around their time.
 func TestCodesOfOathtool(t *testing.T) {
 	tier.Nightly(t, "signin")
-	c, app := startForFactors(t, realnettest.Options{Size: 1}), onetime.New("", "ada")
+	c := startForFactors(t, realnettest.Options{Size: 1})
+	app := onetime.New("", "ada")
 	oathtool := func(when string) string {
 		code, err := exec.Command("oathtool", "--totp", "--base32", "--now", when, app.Seed).Output()
 		if err != nil {

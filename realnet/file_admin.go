@@ -81,7 +81,8 @@ func checkFiles(ctx context.Context, dir string, request *wire.CheckFilesRequest
 
 // CheckFiles implements the wire's Admin.
 func (a *admin) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStreamingServer[wire.CheckedFile]) error {
-	f, ctx := a.server.files, stream.Context()
+	f := a.server.files
+	ctx := stream.Context()
 	select {
 	case <-f.scanned: // the replica takes the first list as it is
 	case <-ctx.Done():
@@ -121,7 +122,8 @@ func (a *admin) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStreamin
 // suspectMissing tells the replica of the files that have a row and no copy, because it may still count on one. It gives those of them
 // that belong on every disk.
 func (f *files) suspectMissing(found []blob.Copy) (missing []blob.Copy) {
-	s, here := f.server, make(map[chat.FileKey]bool, len(found))
+	s := f.server
+	here := make(map[chat.FileKey]bool, len(found))
 	for _, c := range found {
 		here[c.Key] = true
 	}

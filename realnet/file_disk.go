@@ -155,8 +155,13 @@ func writeRemedy(err error) string {
 
 // describeDisk completes a status. The leader warns of the quota for all, once nine tenths of it are used.
 func (f *files) describeDisk(reply *wire.StatusReply, quota int64) {
-	d, s := &f.disk, reply.Files
-	s.DiskFree, s.DiskLow, s.DiskAway, s.DiskFailing, s.Quota = d.free.Load(), d.low.Load(), d.away.Load(), d.failing.Load(), quota
+	d := &f.disk
+	s := reply.Files
+	s.DiskFree = d.free.Load()
+	s.DiskLow = d.low.Load()
+	s.DiskAway = d.away.Load()
+	s.DiskFailing = d.failing.Load()
+	s.Quota = quota
 	if used := s.GetAll().GetBytes(); reply.Role == wire.Role_ROLE_LEADER && quota > 0 && used >= quota-quota/10 {
 		reply.WarningTopics = append(reply.WarningTopics, "cluster file quota")
 		reply.Warnings = append(reply.Warnings, fmt.Sprintf("the files take %s of their quota of %s, and uploads beyond it are refused. "+

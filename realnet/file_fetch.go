@@ -147,7 +147,8 @@ func (c *fileConn) get(p *peer) (cc *grpc.ClientConn, err error) {
 	if c.cc != nil {
 		_ = c.cc.Close()
 	}
-	c.cc, c.dialed = cc, to
+	c.cc = cc
+	c.dialed = to
 	return cc, nil
 }
 

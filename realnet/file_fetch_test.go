@@ -21,8 +21,11 @@ import (
 // A server gives files only to who shows a member's key, and a member takes them only from the key that it expects.
 func TestFetchFileIsForMembers(t *testing.T) {
 	t.Parallel()
-	p, data := newPair(t, true), []byte("minutes of the board")
-	key, size, n1 := chat.FileKey{ID: 1 << 40, Sum: sha256.Sum256(data)}, int64(len(data)), p.n1.keys.of(1)
+	p := newPair(t, true)
+	data := []byte("minutes of the board")
+	key := chat.FileKey{ID: 1 << 40, Sum: sha256.Sum256(data)}
+	size := int64(len(data))
+	n1 := p.n1.keys.of(1)
 	if err := p.n1.files.store.Put(t.Context(), key, size, bytes.NewReader(data)); err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +67,8 @@ func TestFetchFileIsForMembers(t *testing.T) {
 		t.Errorf("of a damaged copy a member gets %q, %v", got, err)
 	}
 	without := raft.Founders([]raft.ID{1})
-	without.Index, without.Next = 9, 3
+	without.Index = 9
+	without.Next = 3
 	p.n1.roster.adopt(without)
 	_, err = fetch(n1, p.n2)
 	refused("a server that was removed", err)

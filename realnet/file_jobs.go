@@ -123,7 +123,8 @@ func (f *files) start(job replica.FileJob) {
 		done := replica.FileDone{ID: job.ID}
 		var err error
 		if done.Listed, err = f.do(f.ctx, &job); err != nil {
-			done.Failure, done.Why = failureOf(err), plainly(err)
+			done.Failure = failureOf(err)
+			done.Why = plainly(err)
 			f.doubt(err)
 			f.logFailure(&job, done.Failure, err)
 		} else if job.Kind == replica.KeepFile || job.Kind == replica.PullFile {
@@ -331,7 +332,8 @@ func (r *roomyReader) Read(b []byte) (int, error) {
 		}
 	}
 	n, err := r.from.Read(b)
-	r.left, r.unchecked = r.left-int64(n), r.unchecked-n
+	r.left = r.left - int64(n)
+	r.unchecked = r.unchecked - n
 	if r.count != nil {
 		r.count.Add(-int64(n))
 	}

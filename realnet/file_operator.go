@@ -41,7 +41,8 @@ func sendUpload(dir string, stream grpc.BidiStreamingClient[wire.UploadPart, wir
 	_ = stream.Send(&wire.UploadPart{Head: head}) // Recv has the error, here and below
 	answer, err := stream.Recv()
 	if err == nil && answer.GetRefusal() == nil {
-		sum, ended := sha256.New(), errors.New("the server has ended the upload")
+		sum := sha256.New()
+		ended := errors.New("the server has ended the upload")
 		err = sendParts(io.TeeReader(body, sum), func(data []byte) error {
 			if stream.Send(&wire.UploadPart{Data: data}) != nil {
 				return ended

@@ -49,7 +49,7 @@ func MayUseFiles(dir string) error {
 		return fmt.Errorf("read %s: %w. Delete it, if no other server uses %s", record, err, folder)
 	}
 	// The roots of all disks of a kind have one inode, so the path counts too.
-	if owner.Inode != contact.Inode(dir) || !sameFile(owner.Dir, dir) && sameFile(datadir.FilesPath(owner.Dir), folder) {
+	if owner.Inode != contact.Inode(dir) || (!sameFile(owner.Dir, dir) && sameFile(datadir.FilesPath(owner.Dir), folder)) {
 		return &ForeignFilesError{folder, owner.Dir, record}
 	}
 	return nil
@@ -72,7 +72,8 @@ func claimFiles(dir string) error {
 	if err == nil {
 		path, err = filepath.EvalSymlinks(path)
 	}
-	record, owner := filepath.Join(datadir.FilesPath(dir), fileOwnerName), fileOwner{path, contact.Inode(dir)}
+	record := filepath.Join(datadir.FilesPath(dir), fileOwnerName)
+	owner := fileOwner{path, contact.Inode(dir)}
 	if before, _ := readFileOwner(record); err != nil || before == owner { // a damaged record is replaced
 		return err
 	}

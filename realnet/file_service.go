@@ -69,7 +69,8 @@ func encodeRefusal(err error) *wire.Reply {
 	}
 	r := replica.Reply{Class: session.NotApplied, Code: refusal.Code, Why: refusal.Why}
 	if !refusal.Again && r.Code != transfer.Stalled && r.Code != string(replica.NoSpace) {
-		r.Class, r.Result = session.Rejected, chat.Result{Code: chat.Code(r.Code), Label: refusal.Label}
+		r.Class = session.Rejected
+		r.Result = chat.Result{Code: chat.Code(r.Code), Label: refusal.Label}
 	}
 	return wire.EncodeReply(&r, "")
 }

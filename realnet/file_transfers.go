@@ -111,7 +111,8 @@ func (f *files) takeSlot(ctx context.Context, slots *transfer.Slots, uid chat.UI
 	}
 	most, ofOne := slots.Most()
 	if errors.Is(err, transfer.ErrPersonBusy) {
-		most, what = ofOne, what+" of one person"
+		most = ofOne
+		what = what + " of one person"
 	}
 	return nil, &transfer.Refusal{Code: string(replica.Busy), Again: true,
 		Why: fmt.Sprintf("%s serves no more than %d %s at once", NodeName(f.server.home.ID), most, what)}
@@ -208,7 +209,8 @@ func (f *files) openAs(ctx context.Context, c fileClient, q replica.OpenFile) (*
 // ask repeats a query for a client until the replica has applied it, or refused it for good, or the time is up.
 func (f *files) ask(ctx context.Context, c fileClient, q replica.Query, within time.Duration) (replica.Reply, error) {
 	s := f.server
-	until, lastBusy := s.now()+within, s.now()
+	until := s.now() + within
+	lastBusy := s.now()
 	for {
 		asked := s.now()
 		r, ok := s.askFor(ctx, replica.Call{Device: c.Device, Token: c.Token, Bot: c.Bot, Query: q})
@@ -228,14 +230,16 @@ func (f *files) ask(ctx context.Context, c fileClient, q replica.Query, within t
 		refusal := &transfer.Refusal{Code: r.Code, Label: r.Result.Label, Why: r.Why, Again: true}
 		switch replica.Code(r.Code) {
 		case replica.Busy:
-			lastBusy, refusal.Why = s.now(), cmp.Or(r.Why, "the servers have not passed the file on in time")
+			lastBusy = s.now()
+			refusal.Why = cmp.Or(r.Why, "the servers have not passed the file on in time")
 		case replica.Unavailable, replica.NotLeader:
-			refusal.Code, refusal.Why = string(replica.Unavailable), cmp.Or(r.Why, NodeName(s.home.ID)+" does not reach a majority of the servers")
+			refusal.Code = string(replica.Unavailable)
+			refusal.Why = cmp.Or(r.Why, NodeName(s.home.ID)+" does not reach a majority of the servers")
 		default:
 			refusal.Again = r.Code == string(replica.Rate) || r.Code == string(replica.Differ)
 			return r, refusal
 		}
-		if s.now() >= until || s.now() >= lastBusy+leaderWithin && !c.byOperator {
+		if s.now() >= until || (s.now() >= lastBusy+leaderWithin && !c.byOperator) {
 			return r, refusal
 		}
 		if !rest(ctx, asked+askAgain-s.now()) { // no pause if the replica has waited

@@ -88,7 +88,7 @@ func (c *fileCluster) wantFile(p *realnettest.Person, i int, file chat.File, dat
 	c.t.Helper()
 	c.Until("the download", func() bool {
 		got, err := p.Download(patient(c.t), c.Addresses()[i], file.Key(), 0)
-		if !bytes.HasPrefix(data, got) || err == nil && len(got) < len(data) || err != nil && !mayRepeat(err) {
+		if !bytes.HasPrefix(data, got) || (err == nil && len(got) < len(data)) || (err != nil && !mayRepeat(err)) {
 			c.t.Fatalf("n%d gives %d bytes of %d, right ones: %v; then %v", i+1, len(got), len(data), bytes.HasPrefix(data, got), err)
 		}
 		return err == nil
@@ -140,9 +140,10 @@ func wantRefusal(t *testing.T, err error, code, text string) {
 // A file that is acknowledged is on a majority, and reaches all servers. A copy that changes is replaced while somebody reads it.
 func TestFileIsReplicatedAndHealed(t *testing.T) {
 	c := startForFiles(t, realnettest.Options{})
-	bob, data := c.person("bob"), someBytes(300_000)
+	bob := c.person("bob")
+	data := someBytes(300_000)
 	file := c.upload(1, uint64(len(data)), data)
-	if !c.holds(1, file, data) || !c.holds(0, file, data) && !c.holds(2, file, data) {
+	if !c.holds(1, file, data) || (!c.holds(0, file, data) && !c.holds(2, file, data)) {
 		t.Fatal("the file is acknowledged, and no majority holds it")
 	}
 	if again, _ := c.share(2, "bob", data); again != file {
@@ -166,7 +167,9 @@ func TestFileIsReplicatedAndHealed(t *testing.T) {
 // A file has the rights of its message, at each request. Its key opens nothing, and its id alone does not either.
 func TestFileRights(t *testing.T) {
 	c := startForFiles(t, realnettest.Options{Size: 1})
-	bob, cy, data := c.person("bob"), c.person("cy"), someBytes(100)
+	bob := c.person("bob")
+	cy := c.person("cy")
+	data := someBytes(100)
 	refused := func(p *realnettest.Person, key chat.FileKey, offset int64, code string) {
 		t.Helper()
 		got, err := p.Download(patient(t), c.Addresses()[0], key, offset)
@@ -192,7 +195,8 @@ func TestFileRights(t *testing.T) {
 // A bad upload gets a clear answer, and leaves nothing behind.
 func TestBadUploadsLeaveNothing(t *testing.T) {
 	c := startForFiles(t, realnettest.Options{Size: 1})
-	address, data := c.Addresses()[0], someBytes(100_000)
+	address := c.Addresses()[0]
+	data := someBytes(100_000)
 	c.Until("the scan", func() bool { return c.Status(0).GetFiles().GetScanned() })
 	_, err := c.ada.BeginUpload(patient(t), address, 1, "empty", 0)
 	wantRefusal(t, err, "E_EMPTY", "")
@@ -261,7 +265,9 @@ func TestStalledUploadEnds(t *testing.T) {
 func TestUploadsInProgress(t *testing.T) {
 	tier.Slow(t)
 	c := startForFiles(t, realnettest.Options{Size: 1, Limits: realnet.Limits{Uploads: 2}})
-	bob, cy, address := c.person("bob"), c.person("cy"), c.Addresses()[0]
+	bob := c.person("bob")
+	cy := c.person("cy")
+	address := c.Addresses()[0]
 	first, end := context.WithCancel(patient(t))
 	defer end()
 	_, err := c.ada.BeginUpload(first, address, 1, "first", 10)
@@ -402,7 +408,9 @@ func TestHelloFollowsLargestFile(t *testing.T) {
 func TestFilesOutliveTheLeader(t *testing.T) {
 	tier.Slow(t)
 	c := startForFiles(t, realnettest.Options{})
-	leader, before, during := c.Leader(), someBytes(200_000), someBytes(3_000_000)
+	leader := c.Leader()
+	before := someBytes(200_000)
+	during := someBytes(3_000_000)
 	other := (leader + 1) % 3
 	first, _ := c.share(leader, "ada", before)
 	u, err := c.ada.BeginUpload(patient(t), c.Addresses()[leader], uint64(len(during)), "notes.txt", len(during))

@@ -11,9 +11,11 @@ func FuzzFrameScanner(f *testing.F) {
 		f.Add([]byte{4, 0, 0, 5, 1, 90, 0, 0, 0, 255, 8, 4, 0, 1}, piece)
 	}
 	f.Fuzz(func(t *testing.T, frames []byte, piece uint8) {
-		b, want := make([]byte, prefaceLen), 0
+		b := make([]byte, prefaceLen)
+		want := 0
 		for ; len(frames) >= 2; frames = frames[2:] {
-			kind, size := frames[0], 3*int(frames[1])
+			kind := frames[0]
+			size := 3 * int(frames[1])
 			b = append(append(b, 0, byte(size>>8), byte(size), kind, 0, 0, 0, 0, 1), make([]byte, size)...)
 			if kind == dataFrame {
 				want += size

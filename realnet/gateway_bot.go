@@ -57,7 +57,8 @@ func (s *Server) holdsNow(test func(*chat.State) bool) bool {
 // attempt can still take effect. All but a Post are answered from this server's state, however old: call LookAsBot first.
 func (g *Gateway) AskAsBot(ctx context.Context, hash chat.InviteHash, q replica.Query) replica.Reply {
 	// An attempt runs to its end: a post's outcome would be unknown, and a long answer holds memory until it is taken.
-	s, attempt := g.server, context.WithoutCancel(ctx)
+	s := g.server
+	attempt := context.WithoutCancel(ctx)
 	_, posts := q.(replica.Post)
 	unknown := replica.Reply{Class: session.Unknown, Code: string(replica.Unavailable)}
 	for underWay := false; ; {

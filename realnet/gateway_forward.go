@@ -116,7 +116,8 @@ func (g *Gateway) connTo(to memberTarget) (*grpc.ClientConn, error) {
 	if l.cc != nil {
 		_ = l.cc.Close()
 	}
-	l.cc, l.dialed = cc, to
+	l.cc = cc
+	l.dialed = to
 	return cc, nil
 }
 
@@ -180,10 +181,12 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 			return &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.OlderServer), Why: why}, nil
 		}
 	}
-	own, answer := transport.Copy(call), make(chan *wire.Reply, 1)
+	own := transport.Copy(call)
+	answer := make(chan *wire.Reply, 1)
 	s.mu.Lock()
 	s.lastID++
-	own.Id, s.waiting[s.lastID] = s.lastID, answer
+	own.Id = s.lastID
+	s.waiting[s.lastID] = answer
 	s.mu.Unlock()
 	defer s.forget(own.GetId())
 	s.send(ctx, own)
@@ -256,7 +259,8 @@ func (s *Server) awaitOtherLeader(ctx context.Context, leader uint64) {
 
 // forwardedOrigin is the leader's side: for whom a session counts that comes from origin. Only a member can name somebody else.
 func (s *Server) forwardedOrigin(ctx context.Context, origin string) string {
-	c, named := connOf(ctx), metadata.ValueFromIncomingContext(ctx, originHeader)
+	c := connOf(ctx)
+	named := metadata.ValueFromIncomingContext(ctx, originHeader)
 	if c == nil || len(named) != 1 {
 		return origin
 	}

@@ -95,8 +95,9 @@ func (s *Server) situation(ctx context.Context) (now certs.Situation, ok bool) {
 	}
 	now.Level = uint8(s.level.Load())
 	for _, m := range s.roster.now().Servers {
-		p, note := s.roster.peer(m.ID), s.pages.View().Notes[uint64(m.ID)]
-		up := m.ID == s.home.ID || p != nil && p.linked.Load() > 0
+		p := s.roster.peer(m.ID)
+		note := s.pages.View().Notes[uint64(m.ID)]
+		up := m.ID == s.home.ID || (p != nil && p.linked.Load() > 0)
 		now.Members = append(now.Members, certs.Member{ID: uint64(m.ID), Address: m.Address, Up: up, Shared: note.GetShared()})
 	}
 	return now, true

@@ -55,7 +55,8 @@ func (q *refusalQueue) take() (c chat.NoteRefusal, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if ok = len(q.waiting) > 0; ok {
-		c, q.waiting = q.waiting[0], q.waiting[1:]
+		c = q.waiting[0]
+		q.waiting = q.waiting[1:]
 	}
 	return c, ok
 }

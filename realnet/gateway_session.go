@@ -84,19 +84,22 @@ func (s *GatewaySession) sendNow() bool {
 }
 
 func (s *GatewaySession) unwritten() bool {
-	return s.delivering.Load() || s.served.Load() && s.conn.Behind()
+	return s.delivering.Load() || (s.served.Load() && s.conn.Behind())
 }
 
 // Send waits until the server takes a frame. It adds the hello to the first one. If the session has ended, Receive says why.
 // A Whoami with the id 0 becomes a probe, which counts for no account: see transport.NewProbe.
 func (s *GatewaySession) Send(f *wire.ClientFrame) error {
-	c, size := s.session, transport.Size(f)
+	c := s.session
+	size := transport.Size(f)
 	if !s.served.Load() {
 		f = transport.Copy(f)
 	}
 	handle := c.frame
 	if !s.greeted {
-		s.greeted, f.Hello, handle = true, gatewayHello(nil), c.greet
+		handle = c.greet
+		f.Hello = gatewayHello(nil)
+		s.greeted = true
 		f.Hello.FollowMembers = true // a later hello brings a new feature level
 	}
 	for i, call := range f.GetCalls() {
@@ -153,7 +156,8 @@ func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 		s.frames = s.session.out.take()
 	}
 	next := s.frames[0]
-	s.frames[0], s.frames = outFrame{}, s.frames[1:]
+	s.frames[0] = outFrame{}
+	s.frames = s.frames[1:]
 	s.delivering.Store(true)
 	defer s.delivering.Store(false)
 	return s.hand(next, func(f *wire.ServerFrame) error { return deliver(transport.Copy(f)) })
@@ -282,5 +286,6 @@ func (s *GatewaySession) Close() {
 	for _, c := range s.commands {
 		s.session.socket.hold(-c.bytes)
 	}
-	s.leave, s.commands = nil, nil
+	s.leave = nil
+	s.commands = nil
 }

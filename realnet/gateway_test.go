@@ -19,7 +19,8 @@ import (
 
 // startGateway runs a cluster of one server.
 func startGateway(t *testing.T) *Gateway {
-	dir, gateway := filepath.Join(t.TempDir(), "n1"), make(chan *Gateway, 1)
+	dir := filepath.Join(t.TempDir(), "n1")
+	gateway := make(chan *Gateway, 1)
 	birth, err := NewBirth("test", []Member{{ID: 1, Address: "127.0.0.1:2056"}}, chat.DefaultSettings())
 	if err = errors.Join(err, CreateHome(dir, Home{Birth: birth, ID: 1, Listen: "127.0.0.1:2056"}, nil)); err != nil {
 		t.Fatal(err)

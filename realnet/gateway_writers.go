@@ -18,7 +18,8 @@ func (w *frameWriters) add(s *GatewaySession) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !s.queued && !w.closed {
-		s.queued, w.queue = true, append(w.queue, s)
+		s.queued = true
+		w.queue = append(w.queue, s)
 		w.more.Signal()
 	}
 }
@@ -41,7 +42,9 @@ func (w *frameWriters) next() *GatewaySession {
 		w.more.Wait()
 	}
 	s := w.queue[0]
-	w.queue[0], w.queue, s.queued = nil, w.queue[1:], false
+	w.queue[0] = nil
+	w.queue = w.queue[1:]
+	s.queued = false
 	return s
 }
 

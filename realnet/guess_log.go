@@ -25,18 +25,22 @@ type guessLog struct {
 }
 
 func (g *guessLog) note(log *slog.Logger, now time.Duration, n replica.Note) {
-	write, text := log.Info, "wrong password"
+	write := log.Info
+	text := "wrong password"
 	switch n.Kind {
 	case replica.GuessRefused:
-		write, text = log.Warn, "too many wrong passwords: further ones have to wait"
+		write = log.Warn
+		text = "too many wrong passwords: further ones have to wait"
 		g.refused++
 	case replica.WrongCode:
-		text, n.Origin = "code refused after a right password or reset link", cmp.Or(n.Origin, "(a signed-in device)")
+		text = "code refused after a right password or reset link"
+		n.Origin = cmp.Or(n.Origin, "(a signed-in device)")
 	default:
 		g.wrong++
 	}
 	if now-g.since >= guessPeriod {
-		g.since, g.logged = now, nil
+		g.since = now
+		g.logged = nil
 	}
 	alike := 0
 	for _, other := range g.logged {

@@ -23,7 +23,8 @@ func TestGuessLogIsBounded(t *testing.T) {
 		g.note(log, 0, replica.Note{Kind: replica.WrongGuess, Name: fmt.Sprint(i)})
 	}
 	g.note(log, guessPeriod, ada)
-	lines, hers := strings.Count(text.String(), "\n"), strings.Count(text.String(), "name=ada from=192.0.2.1")
+	lines := strings.Count(text.String(), "\n")
+	hers := strings.Count(text.String(), "name=ada from=192.0.2.1")
 	if lines != guessLines+1 || hers != 2 || g.wrong != 2000 || g.refused != 1001 {
 		t.Errorf("%d lines, %d of ada; %d wrong, %d refused", lines, hers, g.wrong, g.refused)
 	}

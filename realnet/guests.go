@@ -47,9 +47,12 @@ type (
 func newGuests(s *Server) *guests {
 	limits, knocks := s.cfg.Limits.within(fdlimit.Current(), len(s.roster.now().Servers)-1)
 	g := &guests{server: s, limits: limits, open: map[*guestConn]struct{}{}, exposed: map[string]int{}}
-	g.sessions.Most, g.sessions.MostOfOne = limits.Connections, limits.OfOne
-	g.conns.Most, g.conns.MostOfOne = limits.Connections+knocks, limits.OfOne+knocks
-	g.links.Most, g.links.MostOfOne = mostKnocks, mostKnocks
+	g.sessions.Most = limits.Connections
+	g.sessions.MostOfOne = limits.OfOne
+	g.conns.Most = limits.Connections + knocks
+	g.conns.MostOfOne = limits.OfOne + knocks
+	g.links.Most = mostKnocks
+	g.links.MostOfOne = mostKnocks
 	if want := s.cfg.Limits.Connections; want > limits.Connections {
 		s.log.Warn("too few file descriptors for --max-connections. Raise the limit: ulimit -n, or LimitNOFILE= in its systemd unit",
 			"connections", limits.Connections, "descriptors", fdlimit.Current())

@@ -51,10 +51,12 @@ func TestHungDiskWithAPeer(t *testing.T) {
 		}
 		servers = append(servers, s)
 	}
-	first, second := servers[0], servers[1]
+	first := servers[0]
+	second := servers[1]
 	second.roster.move(members[0].ID, first.Addr())
 	first.witness.writing.Lock() // as a write does for as long as the disk hangs
-	ended, other := make(chan error, 1), make(chan error, 1)
+	ended := make(chan error, 1)
+	other := make(chan error, 1)
 	ctx, stop := context.WithCancel(context.Background())
 	go func() { ended <- first.Serve(context.Background()) }()
 	go func() { other <- second.Serve(ctx) }()

@@ -106,7 +106,8 @@ func (im *Import) Read(ctx context.Context, id chat.ConversationID, ordinals []u
 // ReadImported implements the wire's Admin.
 func (a *admin) ReadImported(ctx context.Context, w *wire.ReadImportedRequest) (*wire.ReadImportedReply, error) {
 	const attempts, most = 20, 4096
-	s, id := a.server, chat.ConversationID(w.GetConversation())
+	s := a.server
+	id := chat.ConversationID(w.GetConversation())
 	if n := len(w.GetOrdinals()); n > most {
 		return nil, status.Errorf(codes.InvalidArgument, "read %d imported messages: at most %d at once", n, most)
 	}

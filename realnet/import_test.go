@@ -75,7 +75,8 @@ func TestImportOutlastsTheLeader(t *testing.T) {
 	defer cancel()
 	c := realnettest.Start(t, memory(realnettest.Options{NoSearch: true})).Upgraded()
 	leader := c.Leader()
-	im, orphan := beginImport(ctx, t, c.Dir((leader+1)%3)), beginImport(ctx, t, c.Dir(leader))
+	im := beginImport(ctx, t, c.Dir((leader+1)%3))
+	orphan := beginImport(ctx, t, c.Dir(leader))
 	var calls sync.WaitGroup
 	var file chat.File
 	var batchErr, uploadErr error
@@ -118,7 +119,8 @@ func TestImportOfAFile(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
 	c := realnettest.Start(t, memory(realnettest.Options{Size: 1, NoSearch: true}))
-	im, ada := beginImport(ctx, t, c.Dir(0)), realnettest.NewPerson("ada", "password", c.Addresses())
+	im := beginImport(ctx, t, c.Dir(0))
+	ada := realnettest.NewPerson("ada", "password", c.Addresses())
 	defer ada.Close()
 	ada.Signup(t)
 	data := bytes.Repeat([]byte("0123456789"), 20_000)
@@ -129,7 +131,7 @@ func TestImportOfAFile(t *testing.T) {
 		t.Fatalf("%+v, %v; again: %+v, %v", file, err, again, errAgain)
 	}
 	for claimed, want := range map[int64]chat.Code{0: chat.Empty, 1 << 50: chat.TooLarge, size + 1: chat.BadFile, size - 1: chat.BadFile} {
-		if _, err := im.Upload(ctx, 8, "bad", claimed, bytes.NewReader(data)); refusalOf(err) != want || want == chat.TooLarge && !strings.Contains(err.Error(), "max-file=") {
+		if _, err := im.Upload(ctx, 8, "bad", claimed, bytes.NewReader(data)); refusalOf(err) != want || (want == chat.TooLarge && !strings.Contains(err.Error(), "max-file=")) {
 			t.Errorf("%d bytes given as %d: %v, want %s", size, claimed, err, want)
 		}
 	}
@@ -138,7 +140,8 @@ func TestImportOfAFile(t *testing.T) {
 	}
 
 	list := im.batch(1, 1)
-	list[0].Body, list[0].Files = chat.WithFiles("look", file.Name), chat.FileIDsOf(file.ID)
+	list[0].Body = chat.WithFiles("look", file.Name)
+	list[0].Files = chat.FileIDsOf(file.ID)
 	if _, err := im.Messages(ctx, list); err != nil {
 		t.Fatal(err)
 	}
@@ -162,7 +165,8 @@ func TestImportOfAFile(t *testing.T) {
 // BenchmarkImport gives full batches to a follower among three servers with real stores, while somebody chats.
 func BenchmarkImport(b *testing.B) {
 	c := realnettest.Start(b, realnettest.Options{Tuning: realnettest.Patient}).Upgraded()
-	im, ada := beginImport(b.Context(), b, c.Dir(2)), realnettest.NewPerson("ada", "password", c.Addresses())
+	im := beginImport(b.Context(), b, c.Dir(2))
+	ada := realnettest.NewPerson("ada", "password", c.Addresses())
 	defer ada.Close()
 	ada.Signup(b)
 	chatting, stop := context.WithCancel(b.Context())

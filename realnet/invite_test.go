@@ -77,7 +77,8 @@ func TestInviteOnlyCluster(t *testing.T) {
 	hash := wire.HashInvite(first)
 	signUpWith(t, c, "eve", nil, chat.InviteNeeded)
 	signUpWith(t, c, "eve", hash[:wire.InviteLen], chat.NoSuchInvite)
-	ada, bob := signUpWith(t, c, "ada", first, chat.OK), signUpWith(t, c, "bob", first, chat.OK)
+	ada := signUpWith(t, c, "ada", first, chat.OK)
+	bob := signUpWith(t, c, "bob", first, chat.OK)
 	ada.isAdmin(true)
 	bob.isAdmin(false)
 	if s, err := ada.AnyStatus(ctx); err != nil || !s.Policy.InviteOnly {

@@ -197,7 +197,8 @@ var ErrNoMember = errors.New("no server of the cluster can take a new member")
 
 // ask tries the servers in turn, until one decides or ctx ends.
 func (t JoinToken) ask(ctx context.Context, cert tls.Certificate, request *wire.JoinRequest) (*wire.JoinReply, error) {
-	troubles, reached := make([]error, len(t.Keys)), false
+	troubles := make([]error, len(t.Keys))
+	reached := false
 	ctx = transport.WithGrowingDeadline(ctx)
 	for i, again := 0, true; again; i = (i + 1) % len(t.Keys) {
 		reply, err := askToJoin(ctx, t.Servers[i], t.Keys[i], cert, request)
@@ -210,7 +211,8 @@ func (t JoinToken) ask(ctx context.Context, cert tls.Certificate, request *wire.
 		case ctx.Err() != nil:
 			troubles[i] = cmp.Or(troubles[i], fmt.Errorf("  %s: no answer: %w", t.Servers[i], ctx.Err()))
 		case called:
-			troubles[i], reached = fmt.Errorf("  %s: %s", t.Servers[i], answer.Message()), true
+			troubles[i] = fmt.Errorf("  %s: %s", t.Servers[i], answer.Message())
+			reached = true
 		default:
 			troubles[i] = fmt.Errorf("  %s: %w", t.Servers[i], err)
 		}

@@ -49,7 +49,8 @@ func openKeys(dir string, h *Home) (*serverKeys, error) {
 	if err != nil {
 		return nil, err
 	}
-	path, had := filepath.Join(dir, keyName), k.of(h.ID)
+	path := filepath.Join(dir, keyName)
+	had := k.of(h.ID)
 	if h.joined != nil {
 		_ = os.Rename(filepath.Join(dir, joinKeyName), path) // if it is still there
 	}
@@ -71,7 +72,8 @@ func openKeys(dir string, h *Home) (*serverKeys, error) {
 
 // readKeys reads the members' keys only.
 func readKeys(dir string, h *Home) (*serverKeys, error) {
-	k, members := &serverKeys{dir: dir, home: h, roster: h.Configuration}, map[string]trust.Key{}
+	k := &serverKeys{dir: dir, home: h, roster: h.Configuration}
+	members := map[string]trust.Key{}
 	text, err := os.ReadFile(filepath.Join(dir, keysName))
 	if err == nil {
 		err = json.Unmarshal(text, &members)

@@ -42,12 +42,15 @@ const (
 // within fills in the defaults, for a process that may have so many files open (0: nobody knows), in a cluster with so many
 // peers. It says how many may knock.
 func (l Limits) within(files, peers int) (_ Limits, knocks int) {
-	room, knocks := cmp.Or(l.Connections, mostConnections), mostKnocks
-	l.Uploads, l.Downloads = cmp.Or(l.Uploads, mostUploads), cmp.Or(l.Downloads, mostDownloads)
+	room := cmp.Or(l.Connections, mostConnections)
+	knocks = mostKnocks
+	l.Uploads = cmp.Or(l.Uploads, mostUploads)
+	l.Downloads = cmp.Or(l.Downloads, mostDownloads)
 	if files > 0 {
 		wanted := l.Uploads + l.Downloads + jobFiles
 		transfers := min(wanted, files/8)
-		l.Uploads, l.Downloads = max(1, l.Uploads*transfers/wanted), max(1, l.Downloads*transfers/wanted)
+		l.Uploads = max(1, l.Uploads*transfers/wanted)
+		l.Downloads = max(1, l.Downloads*transfers/wanted)
 		knocks = min(knocks, files/16)
 		room = min(room, max(files-ownFiles-peerFiles*peers-knocks-transfers, files/8))
 	}

@@ -19,7 +19,7 @@ func TestLimitsFollowDescriptors(t *testing.T) {
 	} {
 		got, knocks := c.want.within(c.files, 2)
 		if got.Connections != c.conns || got.OfOne != c.ofOne || min(knocks, got.Uploads, got.Downloads) < 1 ||
-			c.files > 0 && got.Connections+knocks+got.Uploads+got.Downloads > c.files-40 { // a server at rest has 27
+			(c.files > 0 && got.Connections+knocks+got.Uploads+got.Downloads > c.files-40) { // a server at rest has 27
 			t.Errorf("%s: %d connections, %d of one address, %d knock", c.name, got.Connections, got.OfOne, knocks)
 		}
 	}

@@ -25,11 +25,13 @@ func (l *loop) noteCommit() {
 
 // noteRound is called at the end of a round.
 func (l *loop) noteRound() {
-	w, now := &l.waits, l.now()
+	w := &l.waits
+	now := l.now()
 	if w.round != 0 {
 		l.noteWait("a round of the state machines", now-w.round)
 	}
-	w.round, w.pending = 0, l.pending()
+	w.round = 0
+	w.pending = l.pending()
 	if w.pending == 0 {
 		w.commit = 0
 	} else if w.commit == 0 {

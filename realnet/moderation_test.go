@@ -25,7 +25,9 @@ type moderated struct {
 func startModerated(t *testing.T) moderated {
 	t.Parallel()
 	m := moderated{Cluster: realnettest.Start(t, memory(realnettest.Options{Size: 1, NoSearch: true})), t: t, ctx: patient(t)}
-	m.root, m.ada, m.eve = signUpWith(t, m.Cluster, "root", nil, chat.OK), signUpWith(t, m.Cluster, "ada", nil, chat.OK), signUpWith(t, m.Cluster, "eve", nil, chat.OK)
+	m.root = signUpWith(t, m.Cluster, "root", nil, chat.OK)
+	m.ada = signUpWith(t, m.Cluster, "ada", nil, chat.OK)
+	m.eve = signUpWith(t, m.Cluster, "eve", nil, chat.OK)
 	m.operate(chat.SetRole{Name: "root", Admin: true})
 	return m
 }
@@ -76,7 +78,8 @@ func (m moderated) wantActions(want ...string) {
 		if len(page.Actions) != 1 || page.Actions[0].Date == 0 {
 			m.t.Fatalf("after %q: %+v", got, page)
 		}
-		got, q.Before = append(got, page.Actions[0].By+" "+page.Actions[0].Kind), page.Next
+		got = append(got, page.Actions[0].By+" "+page.Actions[0].Kind)
+		q.Before = page.Next
 	}
 	if !slices.Equal(got, want) {
 		m.t.Errorf("the actions are %q, want %q", got, want)
@@ -86,7 +89,8 @@ func (m moderated) wantActions(want ...string) {
 // An administrator sees a direct message only through its report, and removes it or dismisses the report.
 func TestReportAndRemoveThroughTheClient(t *testing.T) {
 	m := startModerated(t)
-	withEve, feed := chat.Where{Name: "eve"}, m.watch(m.ada)
+	withEve := chat.Where{Name: "eve"}
+	feed := m.watch(m.ada)
 	m.eve.must(chat.Send{To: "ada", Body: "rude"})
 	m.eve.must(chat.Send{To: "ada", Body: "harmless"})
 	m.refused(m.ada, chat.ReportMessage{In: withEve, Seq: 1, Reason: strings.Repeat("x", 2000)}, chat.TooLarge)
@@ -121,7 +125,8 @@ func TestDeleteRoomThroughTheClient(t *testing.T) {
 	m.ada.must(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#ärger"}, Private: true})
 	m.ada.must(chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: "#ärger"}, User: "eve"})
 	m.ada.must(chat.Send{To: "#ärger", Body: "waits for eve"})
-	feed, before := m.watch(m.ada), m.ada.ask(replica.ListErased{})
+	feed := m.watch(m.ada)
+	before := m.ada.ask(replica.ListErased{})
 
 	q := replica.PreviewErasure{Kind: replica.PreviewRoom, Name: "#ÄRGER"}
 	p := m.root.ask(q).Preview

@@ -54,7 +54,8 @@ func (s *Server) ownKey(proof []byte) *wire.PeerKey {
 
 // takeKey checks and keeps the key that a peer names in a hello or welcome whose proof is right. shown is its key in TLS.
 func (p *peer) takeKey(named *wire.PeerKey, proof []byte, encrypted bool, shown trust.Key) error {
-	s, key := p.server, fingerprint.From(named.GetKey())
+	s := p.server
+	key := fingerprint.From(named.GetKey())
 	switch {
 	case named != nil && !hmac.Equal(named.GetProof(), wire.ProveKey(s.home.Secret, proof, named.GetKey())):
 		return fmt.Errorf("the key of %s was changed on its way here", NodeName(p.id))

@@ -32,7 +32,8 @@ func startPosting(t *testing.T, o realnettest.Options) *posting {
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	t.Cleanup(cancel)
 	p := &posting{t: t, ctx: ctx}
-	o.NoSearch, o.Web = true, func(_ context.Context, g *realnet.Gateway) { p.gateways.Store(int(g.Hello().GetId())-1, g) }
+	o.NoSearch = true
+	o.Web = func(_ context.Context, g *realnet.Gateway) { p.gateways.Store(int(g.Hello().GetId())-1, g) }
 	p.Cluster = realnettest.Start(t, memory(o)).Upgraded()
 	p.ada = p.person("ada", "password")
 	p.ada.Signup(t)
@@ -86,7 +87,10 @@ func (p *posting) poster(i int) func(context.Context, replica.Post) (replica.Rep
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	p.t.Cleanup(func() { _, _ = sender.Close(), conn.Close() })
+	p.t.Cleanup(func() {
+		_ = sender.Close()
+		_ = conn.Close()
+	})
 	return func(ctx context.Context, q replica.Post) (replica.Reply, error) {
 		return g.Post(ctx, conn.(*realnet.GatewayConn), netip.MustParseAddr("127.0.0.1"), q)
 	}
@@ -115,8 +119,11 @@ func TestPostRepeatedAfterTheLeaderDies(t *testing.T) {
 	_, hash := trust.NewToken()
 	p.want(p.ada, chat.CreateHook{Room: alertsRoom, Name: "alerts", Hash: hash}, "")
 	leader := max(int(p.Status(0).GetLeader())-1, 0)
-	atLeader, atSecond, atThird := p.poster(leader), p.poster((leader+1)%3), p.poster((leader+2)%3)
-	answered, open := replica.Post{Hash: hash, Key: [16]byte{1}, Body: "answered"}, replica.Post{Hash: hash, Key: [16]byte{2}, Body: "open"}
+	atLeader := p.poster(leader)
+	atSecond := p.poster((leader + 1) % 3)
+	atThird := p.poster((leader + 2) % 3)
+	answered := replica.Post{Hash: hash, Key: [16]byte{1}, Body: "answered"}
+	open := replica.Post{Hash: hash, Key: [16]byte{2}, Body: "open"}
 	first, err := atLeader(p.ctx, answered)
 	if err != nil || first.Code != "" {
 		t.Fatal(first.Code, err)
@@ -154,7 +161,8 @@ func TestRevokingABotsToken(t *testing.T) {
 	p := startPosting(t, realnettest.Options{Size: 1})
 	token, hash := trust.NewToken()
 	p.operate(chat.CreateBot{Name: "robot", Hash: hash})
-	login, post := chat.Login{Name: "robot", Takeover: true}, p.poster(0)
+	login := chat.Login{Name: "robot", Takeover: true}
+	post := p.poster(0)
 	posts := func(key byte, code string) {
 		t.Helper()
 		if r, err := post(p.ctx, replica.Post{Hash: hash, Key: [16]byte{key}, To: alertsRoom.Name, Body: "beep"}); err != nil || r.Code != code {

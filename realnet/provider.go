@@ -198,7 +198,8 @@ func (w *providerWorkers) refresh(job replica.Refresh) replica.RefreshDone {
 	default:
 		w.log("a company sign-in could not be renewed, and goes on", "subject", job.Subject, "reason", err)
 	}
-	done.Failure, done.Trouble = failure, err.Error()
+	done.Failure = failure
+	done.Trouble = err.Error()
 	return done
 }
 
@@ -258,7 +259,8 @@ func (l *loop) describeProvider(reply *wire.StatusReply) {
 		return
 	}
 	warn := func(topic, text string) {
-		reply.WarningTopics, reply.Warnings = append(reply.WarningTopics, "cluster "+topic), append(reply.Warnings, text)
+		reply.WarningTopics = append(reply.WarningTopics, "cluster "+topic)
+		reply.Warnings = append(reply.Warnings, text)
 	}
 	if trouble := l.machine.ProviderTrouble(); trouble != "" {
 		warn("provider", trouble)

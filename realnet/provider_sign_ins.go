@@ -58,7 +58,8 @@ func (e *exchangedCodes) reuse(job replica.CheckProof, proof openid.Proof, now t
 	for i := range e.list {
 		c := &e.list[i]
 		if c.awaitsName && c.proof == proof && now < c.until && c.job.Provider.Version == job.Provider.Version {
-			c.job, c.awaitsName = job, false
+			c.job = job
+			c.awaitsName = false
 			return chat.Proof{Claims: c.person.Claims}
 		}
 	}

@@ -20,7 +20,7 @@ func (w *providerWorkers) checkGapOfSignIn(ctx context.Context, person openid.Pe
 	}
 	needed, err := readChat(ctx, w.server, func(s *chat.State) bool {
 		refused := !invited && s.Verdict(person.Claims).Code != chat.OK
-		return gap.MayAdmit && refused || s.NeedsAddress(person.Claims, gap.Unverified, invited)
+		return (gap.MayAdmit && refused) || s.NeedsAddress(person.Claims, gap.Unverified, invited)
 	})
 	if needed || err != nil {
 		return gap.Cause

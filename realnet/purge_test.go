@@ -45,7 +45,8 @@ func (s *scriptedPurge) Purge(ctx context.Context, _ raft.Index) error {
 func TestFailedPurgeIsTriedAgain(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder // read when the server has ended
-	store, inputs := new(scriptedPurge), t.TempDir()
+	store := new(scriptedPurge)
+	inputs := t.TempDir()
 	store.fails.Store(true)
 	o := memory(realnettest.Options{Size: 1, NoSearch: true, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 		Tuning: replica.Config{PurgeAfter: 8 * time.Millisecond, EffectDelay: 1}, Diary: func(int) realnet.Diary { return diary.New(inputs) }})

@@ -67,7 +67,7 @@ func ReplaceHome(dir string, create func(next, scratch string, hold func() error
 
 // halfReplaced tells whether ReplaceHome was interrupted after it began to move files.
 func halfReplaced(dir string) bool {
-	return lacks(dir, homeName) && !lacks(dir, replacingName, "new", homeName) || !lacks(dir, replacingName, "old", homeName)
+	return (lacks(dir, homeName) && !lacks(dir, replacingName, "new", homeName)) || !lacks(dir, replacingName, "old", homeName)
 }
 
 func lacks(path ...string) bool {
@@ -140,7 +140,8 @@ func (m fileMove) do() error {
 
 // movesLeft lists what remains of steps 2 to 4.
 func movesLeft(dir string) (kept string, moves []fileMove, err error) {
-	old, next := filepath.Join(dir, replacingName, "old"), filepath.Join(dir, replacingName, "new")
+	old := filepath.Join(dir, replacingName, "old")
+	next := filepath.Join(dir, replacingName, "new")
 	h, err := LoadHome(next)
 	if err != nil {
 		return "", nil, err

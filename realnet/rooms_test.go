@@ -35,7 +35,8 @@ func TestRoomSurvivesCrashes(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
 	awaitRooms(c)
-	ada, bob := signUpWith(t, c, "ada", nil, chat.OK), signUpWith(t, c, "bob", nil, chat.OK)
+	ada := signUpWith(t, c, "ada", nil, chat.OK)
+	bob := signUpWith(t, c, "bob", nil, chat.OK)
 	ops := chat.Where{Name: "#ops"}
 	ada.must(chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Topic: "on call", Private: true})
 	ada.must(chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"})
@@ -118,7 +119,8 @@ func benchmarkRoomDelivery(b *testing.B, connected int) {
 		}
 		feed, err := device.Watch(b.Context(), client.WatchFrom{Rooms: true})
 		must(err)
-		clients, feeds = append(clients, device), append(feeds, feed)
+		clients = append(clients, device)
+		feeds = append(feeds, feed)
 	}
 	var took []float64
 	pace := time.Tick(time.Second / 20)

@@ -64,11 +64,13 @@ func (r *roster) adopt(c *raft.Members) {
 	c.Tickets = nil
 	for i := range c.Servers {
 		s := &c.Servers[i]
-		known, p := before.Server(s.ID), r.peer(s.ID)
-		if s.ID == r.server.home.ID || p != nil && p.linked.Load() > 0 {
+		known := before.Server(s.ID)
+		p := r.peer(s.ID)
+		if s.ID == r.server.home.ID || (p != nil && p.linked.Load() > 0) {
 			s.Address = known.Address
 		}
-		s.Address, s.Key = cmp.Or(s.Address, known.Address), cmp.Or(s.Key, known.Key)
+		s.Address = cmp.Or(s.Address, known.Address)
+		s.Key = cmp.Or(s.Key, known.Key)
 	}
 	if c.String() != before.String() {
 		r.server.log.Info("members changed", "members", c.String(), "index", c.Index)
@@ -88,7 +90,8 @@ func (r *roster) move(id raft.ID, address string) {
 
 // set links with those who have come or moved, and no more with those who have gone.
 func (r *roster) set(c *raft.Members) {
-	before, peers := r.members.Swap(c), map[raft.ID]*peer{}
+	before := r.members.Swap(c)
+	peers := map[raft.ID]*peer{}
 	for _, s := range c.Servers {
 		switch p := r.peer(s.ID); {
 		case s.ID == r.server.home.ID:
@@ -220,9 +223,13 @@ func (l *loop) noteMembers() {
 
 // helloAgain tells a client that wants to hear of changes of new members, of a new feature level, or of another limit on files.
 func (c *chatSession) helloAgain() {
-	members, level, live := c.server.roster.now(), c.server.level.Load(), c.server.liveSettings()
+	members := c.server.roster.now()
+	level := c.server.level.Load()
+	live := c.server.liveSettings()
 	if c.membersTold != nil && (c.membersTold != members || c.levelTold != level || c.liveTold != live) {
-		c.membersTold, c.levelTold, c.liveTold = members, level, live
+		c.membersTold = members
+		c.levelTold = level
+		c.liveTold = live
 		c.out.hello(c.server.publicHello())
 	}
 }

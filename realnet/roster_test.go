@@ -24,7 +24,8 @@ func tells(as raft.ID, cert tls.Certificate, voucher []byte, ids ...raft.ID) dia
 	c.Index = 100
 	c.Servers[c.Place(as)] = raft.Server{ID: as, Address: "127.0.0.1:1", Key: raft.Key(fingerprint.Of(cert.Leaf))}
 	d := showing(cert)
-	d.as, d.alter = as, func(h *wire.PeerHello) { h.Roster = &wire.Roster{Members: c.Encode(), Voucher: voucher} }
+	d.as = as
+	d.alter = func(h *wire.PeerHello) { h.Roster = &wire.Roster{Members: c.Encode(), Voucher: voucher} }
 	return d
 }
 
@@ -39,7 +40,8 @@ const noMember = "is not another member"
 func TestLinkOfNewcomer(t *testing.T) {
 	p := newPair(t, false)
 	p.link(showing(p.n2), accepted)
-	n3, n4 := certificate(p.birth, 3), certificate(p.birth, 4)
+	n3 := certificate(p.birth, 3)
+	n4 := certificate(p.birth, 4)
 	ofN3 := p.voucher(2, p.n2, nil, 3, n3)
 	p.link(tells(4, n4, nil, 1, 4), noMember)
 	p.link(tells(4, n4, ofN3, 1, 4), noMember)
@@ -53,10 +55,12 @@ func TestLinkOfRemovedServer(t *testing.T) {
 	tier.Slow(t)
 	p := newPair(t, false)
 	p.link(showing(p.n2), accepted)
-	n3, n4 := certificate(p.birth, 3), certificate(p.birth, 4)
+	n3 := certificate(p.birth, 3)
+	n4 := certificate(p.birth, 4)
 	ofN3 := p.voucher(2, p.n2, nil, 3, n3)
 	without := raft.Founders([]raft.ID{1, 2})
-	without.Index, without.Next = 9, 4
+	without.Index = 9
+	without.Next = 4
 	p.n1.roster.adopt(without)
 	p.stop()
 	p.start()
@@ -113,11 +117,13 @@ func TestListenFollowsAddress(t *testing.T) {
 			t.Errorf("from %s to %s, want %s", listen, got, want)
 		}
 	}
-	p, there := newPair(t, false), testport.Listen(t)
+	p := newPair(t, false)
+	there := testport.Listen(t)
 	_ = there.Close()
 	for _, cfg := range []ServerConfig{{Advertise: "127.0.0.1:1", Listen: there.Addr().String()}, {}} {
 		p.stop()
-		p.cfg.Advertise, p.cfg.Listen = cfg.Advertise, cfg.Listen
+		p.cfg.Advertise = cfg.Advertise
+		p.cfg.Listen = cfg.Listen
 		p.start()
 		if p.n1.Addr() != there.Addr().String() {
 			t.Errorf("n1 listens at %s, want %s", p.n1.Addr(), there.Addr())
@@ -129,7 +135,8 @@ func TestListenFollowsAddress(t *testing.T) {
 func TestTwinLinksWithNobody(t *testing.T) {
 	p := newPair(t, false)
 	three := raft.Founders([]raft.ID{1, 2, 3})
-	three.Index, three.Servers[2].Address = 9, testport.Listen(t).Addr().String()
+	three.Servers[2].Address = testport.Listen(t).Addr().String()
+	three.Index = 9
 	p.n1.roster.adopt(three)
 	p.n1.roster.peer(3).twinUntil.Store(int64(time.Hour))
 	p.link(showing(p.n2), "n3 has a link from another n1")
@@ -147,7 +154,8 @@ func FuzzJoinToken(f *testing.F) {
 
 // A new address is saved even if the server is stopped right after its start.
 func TestRosterIsSavedAtTheEnd(t *testing.T) {
-	p, moved := newPair(t, false), testport.FreeAddress(t)
+	p := newPair(t, false)
+	moved := testport.FreeAddress(t)
 	p.stop()
 	home := must(LoadHome(p.cfg.Dir))
 	p.cfg.Advertise = moved

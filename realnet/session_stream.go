@@ -27,7 +27,8 @@ type streamSession struct {
 
 // Session serves one stream of clients.
 func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.ServerFrame]) error {
-	ctx, origin := stream.Context(), ""
+	ctx := stream.Context()
+	origin := ""
 	if p, ok := grpcpeer.FromContext(ctx); ok {
 		origin = s.forwardedOrigin(ctx, networkOf(p.Addr))
 	}

@@ -19,7 +19,8 @@ func TestStatusDetailsNeedADirectory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	invited, other := own.Invitation(nil).ClusterKeys(), own
+	invited := own.Invitation(nil).ClusterKeys()
+	other := own
 	other.StatusKey = wire.StatusKey([]byte("of another cluster"))
 	for name, c := range map[string]struct {
 		keys     realnet.ClusterKeys

@@ -86,13 +86,14 @@ func (h *Home) BackupClaim() string { return h.claim(false, &succession.Grant{})
 // another address that needs proof: a wrong yes would stop a healthy cluster for good.
 func (h *Home) InPlace(address string) bool {
 	last, _ := contact.Read(h.dir) // without it, nothing is known
-	return last.Original(h.dir) || !last.Copied(h.dir) && replica.SameAddress(address, h.Address(h.ID))
+	return last.Original(h.dir) || (!last.Copied(h.dir) && replica.SameAddress(address, h.Address(h.ID)))
 }
 
 // RecoveryClaim is the Ancestor.Claim of the cluster that is recovered at an address. answering are the members that run: if
 // they are a majority, or this server is among them, the claim stops nobody, and stops is false.
 func (w *Whole) RecoveryClaim(address string, answering []raft.ID) (claim string, stops bool) {
-	h, runs := w.Home, func(id raft.ID) bool { return slices.Contains(answering, id) }
+	h := w.Home
+	runs := func(id raft.ID) bool { return slices.Contains(answering, id) }
 	inPlace := h.InPlace(address) && !runs(h.ID)
 	switch {
 	case runs(h.ID) || h.Configuration().Quorum(runs):
@@ -120,7 +121,9 @@ func (h *Home) claim(inPlace bool, grant *succession.Grant) string {
 		c.Servers = append(c.Servers, succession.Server{ID: m.ID, Address: m.Address, Key: keys.of(m.ID)})
 	}
 	if private, err := readPrivateKey(filepath.Join(h.dir, keyName)); err == nil && grant != nil {
-		grant.Cluster, grant.Signer, grant.Voucher = h.id(), h.ID, h.voucher()[:min(len(h.voucher()), claimVoucher)]
+		grant.Cluster = h.id()
+		grant.Signer = h.ID
+		grant.Voucher = h.voucher()[:min(len(h.voucher()), claimVoucher)]
 		c.Sign(*grant, private)
 	}
 	return c.Encode()
@@ -161,7 +164,8 @@ func meet(ctx context.Context, address string, own tls.Certificate, want trust.K
 	defer stop()
 	var m met
 	cc, hangUp, err := dialOnce(ctx, address, own, func(certs []*x509.Certificate) error {
-		m.cluster, m.key = certs[0].Subject.SerialNumber, fingerprint.Of(certs[0])
+		m.cluster = certs[0].Subject.SerialNumber
+		m.key = fingerprint.Of(certs[0])
 		if fingerprint.Known(want) && m.key != want {
 			return wrongKey(address, certs[0], want, "")
 		}
@@ -322,7 +326,9 @@ func (l *lineage) untilTick() time.Duration {
 
 // watchMembers ticks the machine, and asks who is at the addresses of members that have no link.
 func (l *lineage) watchMembers(ctx context.Context, calls *sync.WaitGroup) {
-	answers, leaders, asking := make(chan successor.Met), make(chan successor.Leader, 1), map[raft.ID]bool{}
+	answers := make(chan successor.Met)
+	leaders := make(chan successor.Leader, 1)
+	asking := map[raft.ID]bool{}
 	for {
 		select {
 		case m := <-answers:
@@ -343,7 +349,7 @@ func (l *lineage) watchMembers(ctx context.Context, calls *sync.WaitGroup) {
 			l.askLeader(leaders)
 		}
 		for id, p := range peers {
-			if asking[id] || p.main.linked.Load() != nil || l.isChecked() && p.trouble() == "" {
+			if asking[id] || p.main.linked.Load() != nil || (l.isChecked() && p.trouble() == "") {
 				continue
 			}
 			asking[id] = true
@@ -414,7 +420,7 @@ func (l *lineage) askMember(ctx context.Context, p *peer) successor.Met {
 // describe adds to a proof what this server knows of its signer.
 func (l *lineage) describe(p *succession.Proof, atMember bool) successor.Proof {
 	g := &p.Grant
-	member := l.roster.now().Has(g.Signer) && l.keys.of(g.Signer) == g.SignerKey() || l.keys.vouched(g.Voucher, g.Signer, g.SignerKey())
+	member := (l.roster.now().Has(g.Signer) && l.keys.of(g.Signer) == g.SignerKey()) || l.keys.vouched(g.Voucher, g.Signer, g.SignerKey())
 	return successor.Proof{Of: g.Cluster, By: p.Successor.Cluster, Signer: g.Signer, InPlace: g.InPlace.Kept(),
 		Member: member, Seen: l.witness.of(g.Signer), AtMember: atMember}
 }
@@ -490,9 +496,11 @@ func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succ
 	ours := func(s succession.Server) bool {
 		return slices.ContainsFunc(l.roster.now().Servers, func(m raft.Server) bool { return m.Address == s.Address })
 	}
-	proof, topic := l.prove(claim), topicOf(ancestor, old.ID)
+	proof := l.prove(claim)
+	topic := topicOf(ancestor, old.ID)
 	for ctx.Err() == nil {
-		pause, m := callAgain, met{}
+		pause := callAgain
+		m := met{}
 		if !ours(old) && (claim.InPlace || slices.ContainsFunc(claim.Servers, ours)) {
 			if m = meet(ctx, old.Address, l.keys.cert, old.Key, &wire.MeetRequest{Cluster: l.home.Cluster[:], Proof: proof}); m.cluster == "" {
 				pause = callEvery

@@ -54,7 +54,8 @@ const (
 )
 
 func (p portCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	c, first := conn.(*guestConn), make([]byte, 1)
+	c := conn.(*guestConn)
+	first := make([]byte, 1)
 	if _, err := io.ReadFull(c.Conn, first); err != nil {
 		return nil, nil, err
 	}
@@ -65,7 +66,8 @@ func (p portCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.A
 		if err := encrypted.Handshake(); err != nil {
 			return nil, nil, err
 		}
-		c.data, c.encrypted = encrypted, true
+		c.data = encrypted
+		c.encrypted = true
 		if certs := encrypted.ConnectionState().PeerCertificates; len(certs) > 0 {
 			c.key = fingerprint.Of(certs[0])
 		}

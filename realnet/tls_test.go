@@ -68,7 +68,8 @@ func dialClear(address string) (*grpc.ClientConn, error) {
 }
 
 func newPair(t *testing.T, insecure bool) *pair {
-	p, own := &pair{T: t, port: testport.Listen(t)}, testport.Listen(t)
+	p := &pair{T: t, port: testport.Listen(t)}
+	own := testport.Listen(t)
 	p.birth = must(NewBirth("test", []Member{{1, testport.Far(own.Addr().String())}, {2, testport.Far(p.port.Addr().String())}}, chat.DefaultSettings()))
 	p.n2 = certificate(p.birth, 2)
 	p.cfg = ServerConfig{Dir: filepath.Join(t.TempDir(), "n1"), Insecure: insecure, Logger: slog.New(slog.DiscardHandler)}
@@ -84,7 +85,8 @@ func (p *pair) start() {
 	n1.listener = farListener{n1.listener}
 	var running sync.WaitGroup
 	running.Go(func() { _ = n1.Serve(context.Background()) })
-	p.n1, p.stop = n1, func() { n1.Abort(); running.Wait() }
+	p.n1 = n1
+	p.stop = func() { n1.Abort(); running.Wait() }
 	p.Cleanup(p.stop)
 }
 
@@ -156,7 +158,8 @@ func TestLinkWithAnotherKey(t *testing.T) {
 // Who passes on a member's handshake does not have its key; nor can the key in it be exchanged.
 func TestLinkThroughSomebodyElse(t *testing.T) {
 	p := newPair(t, true)
-	key, other := fingerprint.Of(p.n2.Leaf), certificate(p.birth, 2)
+	key := fingerprint.Of(p.n2.Leaf)
+	other := certificate(p.birth, 2)
 	p.link(dialer{shows: []tls.Certificate{other}, names: key}, "does not show the key")
 	p.link(dialer{shows: []tls.Certificate{}, names: key}, "does not show the key")
 	p.link(dialer{shows: []tls.Certificate{}}, "does not show the key")
@@ -169,12 +172,17 @@ func TestLinkThroughSomebodyElse(t *testing.T) {
 // A server of another cluster is refused, and so is a handshake that was recorded and is played again.
 func TestLinkOfAnotherClusterOrReplayed(t *testing.T) {
 	p := newPair(t, false)
-	d, recorded := showing(p.n2), &wire.PeerHello{}
+	d := showing(p.n2)
+	recorded := &wire.PeerHello{}
 	d.alter = func(h *wire.PeerHello) { h.Cluster = make([]byte, 16) }
 	p.link(d, "another cluster's address")
 	d.alter = func(h *wire.PeerHello) { recorded = h }
 	p.link(d, accepted)
-	d.alter = func(h *wire.PeerHello) { h.Nonce, h.Proof, h.Key = recorded.Nonce, recorded.Proof, recorded.Key }
+	d.alter = func(h *wire.PeerHello) {
+		h.Nonce = recorded.Nonce
+		h.Proof = recorded.Proof
+		h.Key = recorded.Key
+	}
 	p.link(d, "does not know the secret")
 }
 
@@ -205,7 +213,8 @@ func (s *clearStream) SendMsg(any) error {
 
 // In clear text a server neither believes the address of a page, nor tells the key for its own tickets.
 func TestPageNotesNeedTLS(t *testing.T) {
-	p, note := newPair(t, true), &wire.PageNote{Address: "https://n2.chat.test"}
+	p := newPair(t, true)
+	note := &wire.PageNote{Address: "https://n2.chat.test"}
 	p.link(dialer{page: note}, accepted)
 	if p.n1.pages.View().Notes[2] != nil {
 		t.Error("n1 believes clear text")
@@ -240,7 +249,8 @@ func TestPeerWithAnotherKey(t *testing.T) {
 
 // Founders dial each other with TLS from the first byte on.
 func TestFoundersBeginWithTLS(t *testing.T) {
-	conn, first := must(newPair(t, true).port.Accept()), make([]byte, 1)
+	conn := must(newPair(t, true).port.Accept())
+	first := make([]byte, 1)
 	defer conn.Close()
 	must(conn.Read(first))
 	if first[0] != handshakeRecord {
@@ -259,7 +269,7 @@ func TestClearTextFromAnotherMachine(t *testing.T) {
 		_, session := stream.Recv()
 		_, status := wire.NewChatClient(cc).Status(t.Context(), &wire.StatusRequest{})
 		for _, err := range []error{session, status} {
-			if insecure != (err == nil) || err != nil && !strings.Contains(err.Error(), "wants TLS") {
+			if insecure != (err == nil) || (err != nil && !strings.Contains(err.Error(), "wants TLS")) {
 				t.Errorf("insecure %t: %v", insecure, err)
 			}
 		}
@@ -281,7 +291,8 @@ func TestOldTLSIsRefused(t *testing.T) {
 // A client that is shown a key which it does not know learns it from a server that it knows.
 func TestClientLearnsKeys(t *testing.T) {
 	p := newPair(t, false)
-	n2, saves := p.birth.Address(2), make(chan trust.ClusterKeys, 1)
+	n2 := p.birth.Address(2)
+	saves := make(chan trust.ClusterKeys, 1)
 	ring := trust.NewKeyring(must(ReadKeys(p.cfg.Dir)), func(k trust.ClusterKeys) { saves <- k })
 	p.link(showing(p.n2), accepted)
 	testport.Answer(t, p.port, p.n2)

@@ -93,7 +93,8 @@ func (p *peer) noteLife(life []byte, from string, now time.Duration) {
 		if p.sighted.beside != linked {
 			p.sighted = sighting{beside: linked, first: now}
 		}
-		p.sighted.from, p.sighted.last = from, now
+		p.sighted.from = from
+		p.sighted.last = now
 	}
 }
 

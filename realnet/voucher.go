@@ -40,7 +40,8 @@ func (k *serverKeys) vouched(voucher []byte, id raft.ID, key trust.Key) bool {
 		if !ed25519.Verify(signer, voucherText(k.home.Cluster, id, key), voucher[8+len(signer):voucherStep]) {
 			return false
 		}
-		id, key = raft.ID(binary.BigEndian.Uint64(voucher)), fingerprint.OfPublic(signer)
+		id = raft.ID(binary.BigEndian.Uint64(voucher))
+		key = fingerprint.OfPublic(signer)
 		if c.Has(id) {
 			return k.of(id) == key
 		}

@@ -101,7 +101,8 @@ func describeWebPush(reply *wire.StatusReply, st *replica.WebPushStatus) {
 		return
 	}
 	warn := func(topic, text string) {
-		reply.WarningTopics, reply.Warnings = append(reply.WarningTopics, "cluster "+topic), append(reply.Warnings, text)
+		reply.WarningTopics = append(reply.WarningTopics, "cluster "+topic)
+		reply.Warnings = append(reply.Warnings, text)
 	}
 	for _, s := range st.Services {
 		switch {

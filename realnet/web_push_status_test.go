@@ -37,7 +37,8 @@ func TestWebPushWarnings(t *testing.T) {
 
 // A service that fails and works by turns gets two lines a minute in the log, and hides no other service's failure.
 func TestPushFailuresDoNotFloodTheLog(t *testing.T) {
-	n, lines := &notifier{logged: map[string]loggedFailure{}}, 0
+	n := &notifier{logged: map[string]loggedFailure{}}
+	lines := 0
 	for now := time.Duration(0); now < 3*time.Minute; now += time.Second {
 		for _, outcome := range []replica.NotificationOutcome{replica.Failed, replica.Gone, replica.Accepted} {
 			if n.isNews("Apple", outcome, now) {

@@ -44,7 +44,8 @@ func startPush(t *testing.T, o realnettest.Options) *pushCluster {
 	t.Parallel()
 	settings := realnettest.Settings()
 	settings.MultiLogin = true
-	o.Settings, o.NoSearch = &settings, true
+	o.Settings = &settings
+	o.NoSearch = true
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	t.Cleanup(cancel)
 	c := &pushCluster{t: t, ctx: ctx, service: pushtest.Start(t)}
@@ -134,7 +135,8 @@ func (c *pushCluster) settle() {
 
 // A subscription with a bad part is refused with the name of that part, and the server contacts nobody for it.
 func TestBadSubscriptionsAreRefused(t *testing.T) {
-	c, other := startPush(t, memory(realnettest.Options{Size: 1})), pushtest.Start(t)
+	c := startPush(t, memory(realnettest.Options{Size: 1}))
+	other := pushtest.Start(t)
 	_, good := c.browser(c.bob, c.service)
 	otherHost := strings.TrimPrefix(other.Origin, "http://")
 	for _, bad := range []struct {
@@ -170,10 +172,12 @@ func TestPushFailuresShowNoSecrets(t *testing.T) {
 	inputs := t.TempDir()
 	c := startPush(t, memory(realnettest.Options{Size: 1, Diary: func(int) realnet.Diary { return diary.New(inputs) },
 		Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))}))
-	d, other := c.subscribe(c.bob), pushtest.Start(t)
+	d := c.subscribe(c.bob)
+	other := pushtest.Start(t)
 	c.service.AnswerAll(pushtest.Answer{Status: http.StatusTemporaryRedirect, Header: http.Header{"Location": {other.Origin}}, Body: d.Endpoint})
 	c.ask(c.bob, replica.TryNotify{}, string(replica.PushFailed))
-	why, status := c.ask(c.bob, replica.TryNotify{}, string(replica.PushFailed)).Why, c.Status(0)
+	why := c.ask(c.bob, replica.TryNotify{}, string(replica.PushFailed)).Why
+	status := c.Status(0)
 	if s := status.GetWebPush().GetServices(); len(s) != 1 || s[0].Name != c.service.Origin || s[0].Subscriptions != 1 || s[0].Failed < 2 ||
 		s[0].Failure != why || !strings.Contains(why, "307") || other.Connections() != 0 {
 		t.Errorf("the test says %q, and the status %v. The redirect's target has %d connections", why, s, other.Connections())
@@ -298,8 +302,10 @@ func TestPushSurvivesLeaders(t *testing.T) {
 func TestPushSkipsReadMessagesAndEndedDevices(t *testing.T) {
 	tier.Slow(t)
 	c := startPush(t, realnettest.Options{Size: 1})
-	laptop, lost := c.device(chat.Login{Name: "bob"}, "bob"), c.device(chat.Login{Name: "bob"}, "bob")
-	phone, ended := c.subscribe(c.bob), c.subscribe(lost)
+	laptop := c.device(chat.Login{Name: "bob"}, "bob")
+	lost := c.device(chat.Login{Name: "bob"}, "bob")
+	phone := c.subscribe(c.bob)
+	ended := c.subscribe(lost)
 	read := c.ada.Say(t, "bob", "read on the laptop").Result
 	c.ada.Say(t, chat.General, "@bob unread")
 	c.do(laptop, chat.MarkRead{In: chat.Where{Name: "ada"}, Seq: read.Seq}, chat.OK)
@@ -334,7 +340,8 @@ func TestPushOff(t *testing.T) {
 func TestPushWaitsInQuietHours(t *testing.T) {
 	tier.Slow(t)
 	c := startPush(t, realnettest.Options{Size: 1})
-	quiet, awake := c.subscribe(c.bob), c.subscribe(c.ada)
+	quiet := c.subscribe(c.bob)
+	awake := c.subscribe(c.ada)
 	there := time.Now().UTC().Add(5*time.Hour + 45*time.Minute)
 	hours := chat.NotifySettings{QuietFrom: (there.Hour() + 23) % 24 * 60, QuietTo: (there.Hour() + 2) % 24 * 60, Zone: "Asia/Kathmandu"}
 	c.do(c.bob, chat.SetNotify{Parts: chat.NotifyQuiet, Settings: hours}, chat.OK)
@@ -364,7 +371,9 @@ func TestPushAfterARestore(t *testing.T) {
 	epoch := c.restore()
 	c.release(0)
 
-	want.Unconfirmed, want.DelayMs, c.bob.Pos = true, 1000, replica.Pos{}
+	want.Unconfirmed = true
+	want.DelayMs = 1000
+	c.bob.Pos = replica.Pos{}
 	if got := *c.ask(c.bob, replica.ShowNotify{}, "").Notify; fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("restored is %+v, want %+v", got, want)
 	}

@@ -65,7 +65,8 @@ func readWhole(ctx context.Context, dir, scratch string, copyStore func(ctx cont
 	if h.joined != nil && w.Found.Raft.Applied == 0 {
 		return errNoDataYet
 	}
-	w.Rows, w.Committed = w.Found.Raft.Applied, w.Found.Raft.Hard.Commit
+	w.Rows = w.Found.Raft.Applied
+	w.Committed = w.Found.Raft.Hard.Commit
 	if err := w.applyLog(ctx); err != nil {
 		return fmt.Errorf("apply the log to a copy of %s: %w", dir, err)
 	}
@@ -83,9 +84,11 @@ func (w *Whole) applyLog(ctx context.Context) (err error) {
 	if _, err := w.Store.Save(replica.Save{Seq: w.Found.Seq + 1, Hard: &hard}); err != nil {
 		return err
 	}
-	w.Found.Seq, r.Hard = w.Found.Seq+1, hard
+	w.Found.Seq = w.Found.Seq + 1
+	r.Hard = hard
 	w.Found.Digest, err = follow(ctx, w.Home, w.Store, w.Found)
-	r.Applied, w.Found.Hot = last, nil
+	r.Applied = last
+	w.Found.Hot = nil
 	return err
 }
 

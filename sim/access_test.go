@@ -31,7 +31,8 @@ func TestTakeoversAndGuestUploads(t *testing.T) {
 			if p := Generate(seed, Std); fits(&p) {
 				r := Run(p)
 				judge(t, fmt.Sprint("-run TestTakeoversAndGuestUploads # seed ", seed), &r)
-				met, left = met+r.Stats.Marks[mark], left-1
+				met = met + r.Stats.Marks[mark]
+				left = left - 1
 			}
 		}
 		t.Logf("%d times: %s", met, mark)

@@ -15,7 +15,8 @@ var deviceWorlds = flag.Int("device-worlds", 1, "how many worlds TestDevicesUnde
 //
 //	go test ./sim -run TestDevicesUnderFaults -count=1 -v -timeout 2h -profile=std -device-worlds=1000
 func TestDevicesUnderFaults(t *testing.T) {
-	met, vacuous := map[Mark]int{}, 0
+	met := map[Mark]int{}
+	vacuous := 0
 	seed, _ := seedRange(t, 1)
 	for n := 0; n < *deviceWorlds; seed++ {
 		p := Generate(seed, Profile(*profileFlag))

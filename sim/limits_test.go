@@ -12,7 +12,8 @@ var limitWorlds = flag.Int("limit-worlds", 2, "how many worlds TestLimitsUnderFa
 //
 //	go test ./sim -run TestLimitsUnderFaults -count=1 -v -timeout 2h -limit-worlds=1000
 func TestLimitsUnderFaults(t *testing.T) {
-	met, vacuous := map[Mark]int{}, 0
+	met := map[Mark]int{}
+	vacuous := 0
 	seed, _ := seedRange(t, 1)
 	for n := 0; n < *limitWorlds; seed++ {
 		p := Generate(seed, Profile(*profileFlag))

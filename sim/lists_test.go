@@ -65,7 +65,8 @@ func sourceOf(e ast.Expr) string {
 // Whatever is declared is also listed, once. A feature or a checker that is not would never run.
 func TestEverythingDeclaredIsListed(t *testing.T) {
 	t.Parallel()
-	declared, catalog := declarations(t), Options{}.catalog()
+	declared := declarations(t)
+	catalog := Options{}.catalog()
 	for kind, list := range map[string]string{"Feature": "internal/workload/list.go", "Checker": "internal/check/list.go"} {
 		text, err := os.ReadFile(list)
 		if err != nil || len(declared[kind]) == 0 {

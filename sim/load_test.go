@@ -26,7 +26,9 @@ func TestLoadScenes(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(7) {
 		p := Generate(seed, UnderLoad)
-		p.Load.Pages, p.Load.Messages, p.Load.BusyRoom = 105, 2, 0
+		p.Load.Pages = 105
+		p.Load.Messages = 2
+		p.Load.BusyRoom = 0
 		r := Run(p)
 		if r.Failure != nil || len(r.Pinned.Faults) != len(p.Faults) || r.Stats.Pushed == 0 {
 			t.Errorf("%v: %v\n%s", r.String(), r.Failure, strings.Join(r.Story, "\n"))
@@ -54,7 +56,8 @@ func TestLoadKillMovesOnlyItsPages(t *testing.T) {
 func TestLoadSlowElectionKeepsPages(t *testing.T) {
 	t.Parallel()
 	p := loadPlan(t, `"pages": 30, "processors": 1`, `{"at": "5.1s", "for": "10m", "kind": "pause", "on": "leader"}`)
-	p.Knobs.SaveMin, p.Knobs.SaveMax = Span(110*time.Millisecond), Span(110*time.Millisecond)
+	p.Knobs.SaveMin = Span(110 * time.Millisecond)
+	p.Knobs.SaveMax = Span(110 * time.Millisecond)
 	if r := Run(p); r.Failure != nil {
 		t.Errorf("%v\n%s", r.Failure, strings.Join(r.Story, "\n"))
 	}
@@ -64,7 +67,8 @@ func TestLoadSlowElectionKeepsPages(t *testing.T) {
 func TestLoadFailureIsToldAndShrunk(t *testing.T) {
 	t.Parallel()
 	p := loadPlan(t, `"pages": 40, "messages": 1, "processors": 1`, leaderDies)
-	p.Knobs.SaveMin, p.Knobs.SaveMax = Span(3*time.Second), Span(3*time.Second)
+	p.Knobs.SaveMin = Span(3 * time.Second)
+	p.Knobs.SaveMax = Span(3 * time.Second)
 	small := Shrink(ShrinkOptions{Plan: p})
 	if small.Signature == "" || small.Now.Plan.Load.Pages > 10 {
 		t.Fatalf("%q with %d pages, want a failure with few", small.Signature, small.Now.Plan.Load.Pages)

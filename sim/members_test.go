@@ -14,14 +14,16 @@ import (
 func TestTheLowestVoterTakesOver(t *testing.T) {
 	from, to := seedRange(t, 6)
 	for _, prefer := range []bool{false, true} {
-		lowest, others := 0, 0
+		lowest := 0
+		others := 0
 		for seed := from; seed <= to; seed++ {
 			r := Run(Plan{Format: 1, Seed: seed, Voters: 3 + 2*int(seed%2), Clients: 1, Chaos: Span(5 * timing.ElectionBase),
 				Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []Op{{ID: 1, Kind: DoList}}, Failovers: true, Prefer: prefer})
 			if r.Failure != nil {
 				t.Fatalf("seed %d: %v", seed, r.Failure)
 			}
-			lowest, others = lowest+r.Stats.Marks[LowestLeads], others+r.Stats.Marks[HigherLeads]
+			lowest = lowest + r.Stats.Marks[LowestLeads]
+			others = others + r.Stats.Marks[HigherLeads]
 		}
 		t.Logf("prefer: %t; the lowest took over %d times of %d", prefer, lowest, lowest+others)
 		if lowest == 0 || (others == 0) != prefer {

@@ -14,7 +14,8 @@ func TestATapeChangesNothing(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(8) {
 		p := Generate(seed, Lite)
-		plain, c := runSeed(seed, Lite), NewCase(p)
+		plain := runSeed(seed, Lite)
+		c := NewCase(p)
 		if plain.Trace != c.Result.Trace {
 			t.Errorf("seed %d: trace %016x, recorded %016x", seed, plain.Trace, c.Result.Trace)
 		}

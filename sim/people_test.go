@@ -17,8 +17,10 @@ var peopleWorlds = flag.Uint64("people-worlds", 0, "how many worlds TestRulesWit
 // peoplePlan is a short rulesPlan with tiny sizes and old values. The seeds take the five kinds of crowds in turn.
 func peoplePlan(seed uint64) Plan {
 	p := rulesPlan(seed / 5)
-	p.Seed, p.Knobs.Sizes = seed, workload.TinySizes(plan.Dice(seed).Roll(0, 0))
-	p.Faults, p.Ops = []Fault{{ID: 1, Kind: "old-values"}}, nil
+	p.Seed = seed
+	p.Knobs.Sizes = workload.TinySizes(plan.Dice(seed).Roll(0, 0))
+	p.Faults = []Fault{{ID: 1, Kind: "old-values"}}
+	p.Ops = nil
 	kind := []string{"one-account", "one-room", "one-message", "crowd", "sign-in-crowd"}[seed%5]
 	if strings.HasPrefix(kind, "one-") {
 		p.Faults = append(p.Faults, Fault{ID: 2, Kind: FaultKind(kind), Arg: 600})
@@ -35,9 +37,11 @@ func TestRulesWithTinySizesAndOldValues(t *testing.T) {
 	t.Parallel()
 	for seed := range cmp.Or(*peopleWorlds, tier.Size[uint64](5, 100)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			p, o := peoplePlan(seed), Options{}
+			p := peoplePlan(seed)
+			o := Options{}
 			if seed%4 == 3 { // the judge has no rule for which rooms a cleanup leaves for later
-				p.Knobs.Sizes.Cleaned, o.Without = 1+int(seed%3), []string{"history"}
+				p.Knobs.Sizes.Cleaned = 1 + int(seed%3)
+				o.Without = []string{"history"}
 			}
 			r := RunWith(p, o)
 			judge(t, fmt.Sprintf("-run 'TestRulesWithTiny/^%d$' -people-worlds=%d", seed, seed+1), &r)

@@ -57,8 +57,15 @@ func ClientPoints(p Plan) []Point { return Options{}.newWorld(p).ClientPoints() 
 // that nothing else can be what is found.
 func Canary(seed uint64) Plan {
 	p := Generate(seed, Lite)
-	p.Note, p.Beyond, p.Older, p.Failovers, p.Newest = "a canary: it must fail", false, nil, false, false
-	p.Voters, p.Knobs.DriftPpm, p.Knobs.SnapshotChunk, p.Liveness = 3, 0, 0, Liveness{}
+	p.Note = "a canary: it must fail"
+	p.Beyond = false
+	p.Older = nil
+	p.Failovers = false
+	p.Newest = false
+	p.Voters = 3
+	p.Knobs.DriftPpm = 0
+	p.Knobs.SnapshotChunk = 0
+	p.Liveness = Liveness{}
 	p.Knobs.MaxInflight, p.Knobs.MaxUncommitted, p.Knobs.DigestEvery, p.Prefer = 0, 0, 0, false // a comparison writes rows
 	p.Knobs.Effects = Span(3 * time.Second)                                                     // rows stay in memory, where nobody misses what the disk has not
 	if p.HasErasure() {                                                                         // a purge would miss it, too
@@ -73,7 +80,11 @@ func Canary(seed uint64) Plan {
 // commands, reads, feeds, snapshots, a restart. Its crash points are few enough to try them all.
 func Short(seed uint64) Plan {
 	p := Generate(seed, Lite)
-	p.Voters, p.Clients, p.Beyond, p.Failovers, p.Liveness = 3, 2, false, false, Liveness{}
+	p.Voters = 3
+	p.Clients = 2
+	p.Beyond = false
+	p.Failovers = false
+	p.Liveness = Liveness{}
 	p.Chaos = Span(1200 * time.Millisecond)
 	p.Knobs.Effects = min(p.Knobs.Effects, Span(20*time.Millisecond))
 	p.Knobs.KeepEntries = min(p.Knobs.KeepEntries, 4)

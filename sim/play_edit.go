@@ -97,7 +97,8 @@ func (e *edit) addFault(p *Plan) error {
 	case PowerCut:
 		f.On = ""
 	case Rot: // while the server runs. Damage has no duration
-		f.For, f.Arg = 0, 2*uint64(slices.IndexFunc(disk.Rots(), func(r disk.Rot) bool { return r.Name == "row changed" }))
+		f.For = 0
+		f.Arg = 2 * uint64(slices.IndexFunc(disk.Rots(), func(r disk.Rot) bool { return r.Name == "row changed" }))
 	case CutLink:
 		_, from := e.On.Place()
 		kind, to := e.To.Place()

@@ -140,7 +140,8 @@ func TestClicksTakeEffect(t *testing.T) {
 
 // A click that cannot be carried out, and a plan that is wrong or too large, are refused with the reason.
 func TestPlayExplainsRefusals(t *testing.T) {
-	calm, crash := lesson("calm"), `{"do":"crash","at":"2s","for":"1s","on":"n1"} `
+	calm := lesson("calm")
+	crash := `{"do":"crash","at":"2s","for":"1s","on":"n1"} `
 	for _, c := range []struct{ plan, edits, want string }{
 		{calm, crash + crash, "n1 is not running"},
 		{calm, crash + `{"do":"pause","at":"2.5s","for":"1s","on":"n1"}`, "n1 is down"},
@@ -191,7 +192,8 @@ func TestEditKeepsThePast(t *testing.T) {
 		plans = append(plans, Generate(seed, Lite))
 	}
 	for i, p := range plans {
-		r, before := plan.Dice(p.Seed).Roll(0, uint64(i)), NewCase(p)
+		r := plan.Dice(p.Seed).Roll(0, uint64(i))
+		before := NewCase(p)
 		for k := range 3 {
 			e := randomEdit(r, &p, actions[(3*i+k)%len(actions)])
 			text, _ := json.Marshal(e)
@@ -218,7 +220,8 @@ func randomEdit(r *plan.Roll, p *Plan, action string) edit {
 	e := edit{Do: action, At: Span(r.Between(time.Second/2, time.Duration(p.Chaos)-1)), For: Span(r.Between(1, 2*time.Second)),
 		On: Target(fmt.Sprint("n", n+1)), To: Target(fmt.Sprint("n", (n+1)%p.Machines()+1)), Text: "Hello"}
 	if e.isSend() {
-		e.On, e.To = Target(fmt.Sprint("c", r.UpTo(p.Clients))), Target(fmt.Sprint("c", r.UpTo(p.Clients)))
+		e.On = Target(fmt.Sprint("c", r.UpTo(p.Clients)))
+		e.To = Target(fmt.Sprint("c", r.UpTo(p.Clients)))
 	}
 	return e
 }
@@ -258,7 +261,7 @@ func TestEveryFaultIsExplained(t *testing.T) {
 	p := Generate(1, Lite)
 	for _, spec := range (Options{}).catalog().Faults {
 		family, text := report.ExplainFault(spec.Kind, "@")
-		if family == "" || strings.Contains(text, "@") && spec.SampleTarget(&p) == "" {
+		if family == "" || (strings.Contains(text, "@") && spec.SampleTarget(&p) == "") {
 			t.Errorf("%s needs a sentence in sim/internal/report/fault_words.go, with @ only for a victim", spec.Kind)
 		}
 	}
@@ -268,7 +271,8 @@ func TestEveryFaultIsExplained(t *testing.T) {
 func TestSummaryGivesBothVerdicts(t *testing.T) {
 	p := readPlan(t, "lessons/power-cut.json")
 	nobody := p
-	nobody.Clients, nobody.Ops = 0, nil
+	nobody.Clients = 0
+	nobody.Ops = nil
 	for word, p := range map[string]Plan{"Pass": p, "Unknown": nobody} {
 		r := Run(p)
 		text := report.Summary(&r, "how")
@@ -283,7 +287,8 @@ func TestSummaryGivesBothVerdicts(t *testing.T) {
 // The summary says how much of the epilogue was checked, and how much was not.
 func TestSummaryCountsTheEpilogue(t *testing.T) {
 	r := Result{Stats: Stats{EpilogueCalls: 30, EpilogueUnjudged: 10}}
-	r.Stats.EpiloguePorcupine.Checked, r.Stats.EpiloguePorcupine.Unknown = 40, 5
+	r.Stats.EpiloguePorcupine.Checked = 40
+	r.Stats.EpiloguePorcupine.Unknown = 5
 	want := "the judge passed 20 of 30 later calls, and Porcupine 40 operations (it gave up on 5)"
 	if text := report.Summary(&r, "how"); !strings.Contains(text, want) {
 		t.Errorf("nothing says %q:\n%s", want, text)

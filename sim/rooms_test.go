@@ -15,7 +15,9 @@ var roomWorlds = flag.Int("room-worlds", 4, "how many worlds TestRoomsUnderFault
 //
 //	go test ./sim -run TestRoomsUnderFaults -count=1 -v -timeout 2h -profile=std -room-worlds=1000
 func TestRoomsUnderFaults(t *testing.T) {
-	met, undecided, mixed := map[Mark]int{}, 0, 0
+	met := map[Mark]int{}
+	undecided := 0
+	mixed := 0
 	seed, _ := seedRange(t, 1)
 	for n := 0; n < *roomWorlds; seed++ {
 		p := Generate(seed, Profile(*profileFlag))

@@ -42,10 +42,11 @@ func rulesPlan(seed uint64) Plan {
 func TestRules(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
-	met, least := map[string]int{}, cmp.Or(*ruleWorlds, tier.Size[uint64](20, 200))
+	met := map[string]int{}
+	least := cmp.Or(*ruleWorlds, tier.Size[uint64](20, 200))
 	var seed, ran uint64
 	lacksSome := func() bool { return ran == seed && *ruleWorlds == 0 && !t.Failed() && len(unmet(met)) > 0 }
-	for ; seed < least || seed < 64 && lacksSome(); seed++ {
+	for ; seed < least || (seed < 64 && lacksSome()); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			if seed >= least {
 				t.Logf("not met yet: %q", unmet(met))

@@ -32,7 +32,8 @@ func TestTheWireChangesNothing(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(10) {
 		p := Generate(seed, Lite)
-		a, b := runSeed(seed, Lite), RunWith(p, Options{Codec: throughTheWire})
+		a := runSeed(seed, Lite)
+		b := RunWith(p, Options{Codec: throughTheWire})
 		if a.Trace != b.Trace || b.Failure != nil {
 			t.Errorf("seed %d: trace %016x, through the wire %016x, %v", seed, a.Trace, b.Trace, b.Failure)
 		}

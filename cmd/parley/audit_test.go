@@ -99,12 +99,14 @@ func (p profiles) watch(name string) (watched func(want string)) {
 func TestDevicesNoticeARollback(t *testing.T) {
 	tier.Slow(t)
 	p := startProfiles(t)
-	run, s := p.run, p.servers
+	run := p.run
+	s := p.servers
 	for _, name := range []string{"ada", "bob", "cat", "eve", "fay", "gus"} {
 		run(name+" signup "+name, 0)
 	}
 	s.stop()
-	home, image := s.nodes[0].home, filepath.Join(t.TempDir(), "image")
+	home := s.nodes[0].home
+	image := filepath.Join(t.TempDir(), "image")
 	ok(t, os.CopyFS(image, os.DirFS(home)))
 	ok(t, errors.Join(os.Chmod(filepath.Join(image, "node.json"), 0o600), os.Chmod(filepath.Join(image, "key.pem"), 0o600), s.start()))
 
@@ -156,7 +158,8 @@ func TestDevicesNoticeARollback(t *testing.T) {
 func TestDevicesGoOnAfterRestore(t *testing.T) {
 	tier.Slow(t)
 	p := startProfiles(t)
-	run, s := p.run, p.servers
+	run := p.run
+	s := p.servers
 	for _, name := range []string{"ada", "bob", "cat"} {
 		run(name+" signup "+name, 0)
 	}

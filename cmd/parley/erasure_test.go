@@ -238,7 +238,9 @@ func (f catchUpFeed) Next(ctx context.Context) (replica.Push, error) {
 	if e := &p.Event; p.Room != "" || e.From != f.to {
 		e.Kind = 0 // only its number is stored
 	} else {
-		e.Kind, e.From, p.Message = chat.CatchUpEvent, 1, nil
+		e.Kind = chat.CatchUpEvent
+		e.From = 1
+		p.Message = nil
 	}
 	return p, err
 }

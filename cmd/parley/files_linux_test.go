@@ -43,7 +43,8 @@ func TestDownloadOntoFullDisk(t *testing.T) {
 	for shell, want := range map[string]string{`ulimit -f 512; exec "$0" "$@"`: "file too large", `exec "$0" "$@" -o - >/dev/full`: "no space left"} {
 		plain := parley(t, filepath.Join(p.dir, "bob"), p.servers.addresses())
 		cmd := exec.Command("sh", "-c", shell, plain.Path, "download", "ada", "1", "--timeout", "5m")
-		cmd.Env, cmd.Dir = plain.Env, p.path("out")
+		cmd.Env = plain.Env
+		cmd.Dir = p.path("out")
 		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != exit.IO || !strings.Contains(string(out), want) {
 			t.Errorf("%s: %v: %s", shell, cmd.ProcessState, out)
 		}

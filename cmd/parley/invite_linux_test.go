@@ -38,7 +38,8 @@ func (r *remote) says(exit int, want, who, input string, args ...string) string 
 	r.Helper()
 	cmd := parley(r, filepath.Join(r.dir, who), nil, args...)
 	var notes strings.Builder
-	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &notes
+	cmd.Stdin = strings.NewReader(input)
+	cmd.Stderr = &notes
 	out, _ := cmd.Output()
 	if all := string(out) + notes.String(); cmd.ProcessState.ExitCode() != exit || !strings.Contains(all, want) || strings.Contains(all, "majority") {
 		r.Fatalf("parley %s: %v, want %d and %q:\n%s", strings.Join(args, " "), cmd.ProcessState, exit, want, all)
@@ -93,7 +94,8 @@ func TestJoinAndInvite(t *testing.T) {
 // The first key of another machine is shown to a person and asked about. A script is told the command that accepts it.
 func TestFirstContact(t *testing.T) {
 	r := newRemote(t, 1, true)
-	address, in := r.addresses()[0], r.invitation()
+	address := r.addresses()[0]
+	in := r.invitation()
 	r.says(exit.NotApplied, "parley join '"+in.String()+"' --name bob", "bob", "y\n", "signup", "bob", "--server", address)
 	r.says(0, "Signup successful!", "bob", "", "join", in.String(), "--name", "bob")
 	r.says(0, "Signup successful!", "cy", "", "signup", "cy", "--server", address, "--insecure")
@@ -114,7 +116,8 @@ func TestChangedKey(t *testing.T) {
 	tier.Slow(t)
 	r := newRemote(t, 1, true)
 	r.says(0, "", "ada", "", "signup", "ada", "--server", r.addresses()[0], "--insecure")
-	before, home := r.invitation(), r.nodes[0].home
+	before := r.invitation()
+	home := r.nodes[0].home
 	r.stop()
 	r.says(exit.NotApplied, "first run parley join", "ada", "", "audit", "--timeout", "300ms")
 	if err := errors.Join(os.Remove(filepath.Join(home, "key.pem")), os.Remove(filepath.Join(home, "keys.json")), r.start()); err != nil {

@@ -19,7 +19,9 @@ func TestProfileInTwoEnvironments(t *testing.T) {
 		cmd := parley(t, "", s.addresses(), args...)
 		cmd.Env = append(cmd.Env, "HOME="+dir, "XDG_STATE_HOME=", "XDG_CONFIG_HOME=", "XDG_RUNTIME_DIR="+runtime)
 		var out bytes.Buffer
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &out
+		cmd.Stdin = strings.NewReader(stdin)
+		cmd.Stdout = &out
+		cmd.Stderr = &out
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}

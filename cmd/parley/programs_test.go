@@ -147,7 +147,9 @@ func TestImportedConversation(t *testing.T) {
 		copy(c.Pair[:], pair)
 		return p.operator(c).Conversation
 	}
-	direct, ended, room := begin("direct", uids["ada"], uids["bob"]), begin("ended", uids["ada"], gone), begin("old")
+	direct := begin("direct", uids["ada"], uids["bob"])
+	ended := begin("ended", uids["ada"], gone)
+	room := begin("old")
 	const date = 1_500_000_000_000
 	in, err := realnet.OpenImport(t.Context(), p.servers.nodes[0].home)
 	ok(t, err)

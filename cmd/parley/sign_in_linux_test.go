@@ -172,10 +172,12 @@ func TestTerminalApprovedInABrowser(t *testing.T) {
 // Somebody with company sign-in is led to the browser by parley login and by 2|NAME, and deletes the account without a password.
 func TestTerminalOfALinkedAccount(t *testing.T) {
 	tier.Nightly(t, "signin")
-	r, provider := newSignInRoom(t), oidctest.Start()
+	r := newSignInRoom(t)
+	provider := oidctest.Start()
 	defer provider.Close()
 	provider.Add("cy", nil)
-	home, options := r.servers.nodes[0].home, openid.Options{Page: "http://localhost", SecretMark: openid.MarkOf(oidctest.ClientSecret)}
+	home := r.servers.nodes[0].home
+	options := openid.Options{Page: "http://localhost", SecretMark: openid.MarkOf(oidctest.ClientSecret)}
 	ok(t, os.WriteFile(filepath.Join(home, openid.SecretFile), []byte(oidctest.ClientSecret), 0o600))
 	r.operate(chat.Set{Name: "login-policy", Value: "multi"})
 	r.operate(chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: "parley", Everybody: true, Options: options.String(), Epoch: 1}})
@@ -186,7 +188,8 @@ func TestTerminalOfALinkedAccount(t *testing.T) {
 	browser := realnettest.NewPerson("cy", "", r.servers.addresses())
 	defer browser.Close()
 	inBrowser := func(cmd chat.Command, way chat.Way, proof string) {
-		browser.Secrets.Way, browser.Secrets.Proof = way, proof
+		browser.Secrets.Way = way
+		browser.Secrets.Proof = proof
 		if reply, err := browser.Command(t.Context(), cmd); err != nil || reply.Code != "" {
 			t.Fatalf("%T: %s, %v", cmd, reply.Code, err)
 		}

@@ -32,7 +32,8 @@ func TestLocalTroubleIsNoRefusal(t *testing.T) {
 		t.Helper()
 		cmd := parley(t, filepath.Join(dir, "ada"), s.addresses(), args...)
 		var text strings.Builder
-		cmd.Stdout, cmd.Stderr = stdout, &text
+		cmd.Stdout = stdout
+		cmd.Stderr = &text
 		if err := cmd.Run(); err != nil {
 			t.Errorf("%q: %v\n%s", args, err, text.String())
 		}
@@ -89,7 +90,8 @@ func TestStoppedBySignal(t *testing.T) {
 		cmd.Wait()
 		return cmd.ProcessState.ExitCode(), first + string(rest)
 	}
-	stderr, stdout := (*exec.Cmd).StderrPipe, (*exec.Cmd).StdoutPipe
+	stderr := (*exec.Cmd).StderrPipe
+	stdout := (*exec.Cmd).StdoutPipe
 	if out, err := parley(t, home, s.addresses(), "send", "ada", "hello").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

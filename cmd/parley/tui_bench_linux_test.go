@@ -22,7 +22,8 @@ const benchRooms, benchMessages = 500, 100_000
 // BenchmarkTUI runs the program at a terminal of 120 × 36, for an account that has all these messages unread.
 // A time ends when the terminal has the text. Each round starts anew, visits 50 rooms, and types 200 keys.
 func BenchmarkTUI(b *testing.B) {
-	home, servers := filepath.Join(b.TempDir(), "ada"), realnettest.Start(b, benchOptions()).Addresses()
+	home := filepath.Join(b.TempDir(), "ada")
+	servers := realnettest.Start(b, benchOptions()).Addresses()
 	proctest.Output(b, parley(b, home, servers, "signup", "ada"))
 	fillRooms(b, servers)
 	var starts, keys, visits []float64

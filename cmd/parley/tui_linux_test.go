@@ -37,7 +37,8 @@ func TestOtherCommandsDoNotProbeTheTerminal(t *testing.T) {
 	master, slave := proctest.OpenPTY(t)
 	cmd := parley(t, dir, nil, "version")
 	cmd.Env = append(cmd.Env, "PATH="+dir, "TMUX=made-up", "COLORTERM=")
-	cmd.Stdin, cmd.Stdout = slave, slave
+	cmd.Stdin = slave
+	cmd.Stdout = slave
 	ok(t, cmd.Run())
 	slave.Close()
 	out, _ := io.ReadAll(master)
@@ -91,7 +92,8 @@ func (w window) as(name string, args ...string) string {
 func (w window) tmux(args ...string) string {
 	w.Helper()
 	cmd := exec.Command("tmux", append([]string{"-u", "-S", filepath.Join(w.dir, "s"), "-f", "tmux.conf"}, args...)...)
-	cmd.Dir, cmd.Env = w.dir, parley(w, filepath.Join(w.dir, "ada"), w.servers).Env
+	cmd.Dir = w.dir
+	cmd.Env = parley(w, filepath.Join(w.dir, "ada"), w.servers).Env
 	cmd.Env = append(cmd.Env, "LC_ALL=C.UTF-8", "VISUAL=./editor", "TMUX=")
 	return proctest.Output(w, cmd)
 }

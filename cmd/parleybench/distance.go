@@ -36,7 +36,8 @@ func timeDistance(ctx context.Context, o *options) (rows []string, err error) {
 			return err
 		}
 		wait(ctx, o.warmup, nil)
-		term, lone := own.weigh(ctx).term, gauge.NewLatencies()
+		term := own.weigh(ctx).term
+		lone := gauge.NewLatencies()
 		for range loneSends {
 			begin := clock()
 			if _, err := l.conns[0].do(ctx, chat.Send{To: l.conns[0].name, Body: l.body}); err != nil {
@@ -96,14 +97,16 @@ func openReaders(ctx context.Context, own *cluster, l *load) (readers []*pageRea
 
 // read asks for the run's duration. Its pauses keep it out of step with heartbeats.
 func (r *pageReader) read(ctx context.Context) (err error) {
-	p, o := r.page, r.load.o
+	p := r.page
+	o := r.load.o
 	if p.ws, err = p.dial(ctx, p.day.origins[p.home]); err != nil {
 		return err
 	}
 	defer p.ws.Close()
 	_ = p.ws.SetDeadline(time.Now().Add(o.duration + o.timeout))
 	for end := clock() + o.duration; clock() < end && ctx.Err() == nil; wait(ctx, rand.N(50*time.Millisecond), nil) {
-		begin, class := clock(), ""
+		begin := clock()
+		class := ""
 		for p.call(`"listConversations":{}`); class == ""; {
 			if err := p.ws.read(func(text []byte) { class = skimFrame(text).classOf(p.lastCall) }); err != nil {
 				return err

@@ -55,7 +55,8 @@ func timeErasures(ctx context.Context, o *options) (rows []string, err error) {
 		filled := filepath.Join(own.dir, "filled")
 		for i, kind := range o.erase {
 			each := *o
-			each.prefix, each.purgeAfter = fmt.Sprint(o.prefix, "-", i), o.purgeAfter[min(i, len(o.purgeAfter)-1):]
+			each.prefix = fmt.Sprint(o.prefix, "-", i)
+			each.purgeAfter = o.purgeAfter[min(i, len(o.purgeAfter)-1):]
 			if err := own.restart(each.purgeAfter[0], func(p *process) error {
 				saved := filepath.Join(filled, filepath.Base(p.dir))
 				if i == 0 {
@@ -84,7 +85,8 @@ func fillRoom(ctx context.Context, l *load) (*doomedRoom, error) {
 	r := &doomedRoom{author: l.o.prefix + "-author", reader: l.o.prefix + "-reader"}
 	var devices []*conn
 	for i := range authorDevices + 1 {
-		name, in := r.author, chat.Where{Name: doomedName}
+		name := r.author
+		in := chat.Where{Name: doomedName}
 		commands := []chat.Command{chat.Login{Name: name, Label: "bench"}}
 		switch i {
 		case 0:
@@ -160,7 +162,8 @@ func (r *doomedRoom) timeErasure(ctx context.Context, own *cluster, o *options, 
 	l.window.open()
 	rest := clock()
 	wait(ctx, o.duration, nil)
-	before, begin := own.diskUse(), clock()
+	before := own.diskUse()
+	begin := clock()
 	ends, err := r.erase(ctx, own, reader, erasures[kind].command(r))
 	after := own.diskUse()
 	l.window.close()

@@ -23,7 +23,8 @@ const diskRows = 10
 // weighRetention runs two clusters side by side under the same load. One has a retention. Recipients read their feeds,
 // as people do: an event stays on the disk until it is acknowledged.
 func weighRetention(ctx context.Context, o *options) (rows []string, err error) {
-	o.serverEnv, o.watch = purgeEnv(o.purgeAfter[0]), true
+	o.serverEnv = purgeEnv(o.purgeAfter[0])
+	o.watch = true
 	other := *o
 	err = withCluster(ctx, o, func(forgets *cluster, first *load) error {
 		return withCluster(ctx, &other, func(keeps *cluster, second *load) error {
@@ -43,7 +44,8 @@ func weighRetention(ctx context.Context, o *options) (rows []string, err error) 
 			}
 			for i, begin := 0, clock(); i <= diskRows && ctx.Err() == nil; i++ {
 				now := forgets.diskUse().all
-				peak, at := now, o.duration*time.Duration(i)/diskRows
+				peak := now
+				at := o.duration * time.Duration(i) / diskRows
 				for clock() < begin+at && ctx.Err() == nil {
 					wait(ctx, min(100*time.Millisecond, begin+at-clock()), nil)
 					now = forgets.diskUse().all

@@ -86,7 +86,8 @@ func (r route) weigh(ctx context.Context, own *cluster, s sample) (figures strin
 	down := clock() - begin
 	var was, added []string
 	for i, pid := range pids {
-		was, added = append(was, fmt.Sprintf("%.0f", before[i])), append(added, fmt.Sprintf("%.0f", gauge.PeakMB(pid)-before[i]))
+		was = append(was, fmt.Sprintf("%.0f", before[i]))
+		added = append(added, fmt.Sprintf("%.0f", gauge.PeakMB(pid)-before[i]))
 	}
 	return fmt.Sprintf("%s MB | %s MB | %s MB | %.0f, %.0f", strings.Join(was[1:], ", "), strings.Join(added[1:], ", "), added[0], s.speed(up), s.speed(down)), err
 }

@@ -55,7 +55,10 @@ func (w *seaweed) run(program, dir string, args []string) error {
 	defer log.Close() // the process has its own
 	cmd := exec.Command(program, args...)
 	cmd.Path, err = filepath.Abs(cmd.Path)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, []string{"HOME=" + dir, "TMPDIR=" + dir}, log, log
+	cmd.Dir = dir
+	cmd.Env = []string{"HOME=" + dir, "TMPDIR=" + dir}
+	cmd.Stdout = log
+	cmd.Stderr = log
 	if err = errors.Join(err, os.Mkdir(dir, 0o700)); err == nil {
 		err = cmd.Start()
 	}

@@ -30,8 +30,11 @@ func timeStarts(ctx context.Context, o *options) (rows []string, err error) {
 			if err != nil {
 				return err
 			}
-			listens, acknowledges, scanned = append(listens, took[0]), append(acknowledges, took[1]), append(scanned, took[2])
-			resident, peak = append(resident, gauge.ResidentMB(p.cmd.Process.Pid)), append(peak, gauge.PeakMB(p.cmd.Process.Pid))
+			listens = append(listens, took[0])
+			acknowledges = append(acknowledges, took[1])
+			scanned = append(scanned, took[2])
+			resident = append(resident, gauge.ResidentMB(p.cmd.Process.Pid))
+			peak = append(peak, gauge.PeakMB(p.cmd.Process.Pid))
 		}
 		rows = []string{fmt.Sprintf("%s | %s | %s | %s | %.0f MB | %.0f MB", gauge.Thousands(float64(o.storedFiles)),
 			msText(median(listens)), msText(median(acknowledges)), msText(median(scanned)), median(resident), median(peak))}
@@ -84,7 +87,8 @@ func (l *load) restart(ctx context.Context, p *process, name string) (took [3]ti
 		return took, err
 	}
 	defer c.client.Close()
-	c.partner, err = c, c.signup(ctx)
+	err = c.signup(ctx)
+	c.partner = c
 	if err == nil {
 		err = c.share(ctx)
 	}

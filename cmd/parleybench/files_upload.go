@@ -73,7 +73,8 @@ func (s sample) round(ctx context.Context, own *cluster, c *conn, round int) (to
 	for i := range errs {
 		err = errors.Join(err, s.copyTo(path("turn", i)))
 	}
-	took[0], begin = clock()-begin, clock()
+	took[0] = clock() - begin
+	begin = clock()
 	var copying sync.WaitGroup
 	for i := range errs {
 		copying.Go(func() { errs[i] = s.copyTo(path("once", i)) })
@@ -82,7 +83,8 @@ func (s sample) round(ctx context.Context, own *cluster, c *conn, round int) (to
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return took, err
 	}
-	took[1], begin = clock()-begin, clock()
+	took[1] = clock() - begin
+	begin = clock()
 	file, err := s.upload(ctx, c)
 	took[2] = clock() - begin
 	if err != nil {
@@ -139,7 +141,9 @@ func timeMessagesBesideUploads(ctx context.Context, o *options) (rows []string, 
 func (l *load) beginUploads(ctx context.Context, s sample) (stop func() (float64, error)) {
 	var uploading sync.WaitGroup
 	enough, end := context.WithCancel(ctx)
-	errs, counts, begin := make([]error, l.o.uploads), make([]int, l.o.uploads), clock()
+	errs := make([]error, l.o.uploads)
+	counts := make([]int, l.o.uploads)
+	begin := clock()
 	for i := range errs {
 		uploading.Go(func() { counts[i], errs[i] = l.keepUploading(ctx, enough, fmt.Sprint(l.o.prefix, "-up", i), s) })
 	}

@@ -90,7 +90,8 @@ func (f *flooder) subscribe(ctx context.Context, pages []*page, service *pushmoc
 		return err
 	}
 	return each(ctx, pages, func(p *page, ctx context.Context) error {
-		d, text := service.Subscribe(), base64.StdEncoding.EncodeToString
+		d := service.Subscribe()
+		text := base64.StdEncoding.EncodeToString
 		p.locked(func() {
 			p.command(`"subscribe":{"endpoint":%q,"publicKey":%q,"auth":%q,"serverKey":%q,"page":"https://chat.example.com"}`,
 				d.Endpoint, text(d.PublicKey), text(d.Auth), key.Label)
@@ -104,7 +105,8 @@ func (f *flooder) subscribe(ctx context.Context, pages []*page, service *pushmoc
 
 // measure begins with a full burst. The daily limit is lifted, because earlier kinds would have used it up.
 func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (row string, err error) {
-	l, limits := f.load, chat.DefaultSettings()
+	l := f.load
+	limits := chat.DefaultSettings()
 	if err := own.set(ctx, "daily-bytes", fmt.Sprint(int64(1)<<40), "send-rate", fmt.Sprint(limits.SendPerSec)); err != nil {
 		return "", err
 	}
@@ -114,7 +116,10 @@ func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (ro
 	}
 	f.last = sent.Seq
 	wait(ctx, l.o.warmup, nil)
-	term, cpu, failed, begin := own.weigh(ctx).term, own.cpu(), l.tally.failed(), clock()
+	term := own.weigh(ctx).term
+	cpu := own.cpu()
+	failed := l.tally.failed()
+	begin := clock()
 	answers := f.flood(ctx, kind)
 	during := span{begin, clock()}
 	seconds := (during.to - during.from).Seconds()
@@ -134,8 +139,9 @@ func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (ro
 // flood keeps a burst of requests open for the run's duration, and counts their answers by code.
 func (f *flooder) flood(ctx context.Context, kind floodKind) map[string]int {
 	var all sync.WaitGroup
-	answers, open := map[string]int{}, make(chan struct{}, chat.DefaultSettings().SendBurst)
-	for i, end := 0, clock()+f.load.o.duration; i%2 == 1 || clock() < end && ctx.Err() == nil; i++ {
+	answers := map[string]int{}
+	open := make(chan struct{}, chat.DefaultSettings().SendBurst)
+	for i, end := 0, clock()+f.load.o.duration; i%2 == 1 || (clock() < end && ctx.Err() == nil); i++ {
 		open <- struct{}{}
 		r := kind.request(f, i)
 		r.Timeout, r.Done = contactTimeout, func(out realnet.Outcome) { // one at a time

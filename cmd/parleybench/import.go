@@ -62,7 +62,8 @@ func timeImport(ctx context.Context, o *options) (rows []string, err error) {
 		if err == nil {
 			err = awaitIndex(ctx, l.conns[0])
 		}
-		indexed, store := clock(), own.diskUse().store
+		indexed := clock()
+		store := own.diskUse().store
 		if err == nil {
 			err = later.run(ctx, own)
 		}
@@ -76,7 +77,8 @@ func timeImport(ctx context.Context, o *options) (rows []string, err error) {
 		for _, p := range own.replicas {
 			serverMB = max(serverMB, p.memory())
 		}
-		before, meanwhile := l.timeline.within([]span{{rest, begin}}), l.timeline.within([]span{{begin, end}})
+		before := l.timeline.within([]span{{rest, begin}})
+		meanwhile := l.timeline.within([]span{{begin, end}})
 		rows = append(rows, fmt.Sprintf("%s | %s MB | %.1f s | %s | %.0f s | %.1f s | %.0f MB | %.0f MB | %s ms | %s ms | %s ms | %d | %s MB | %.1f s | %.1f s | %.0f MB",
 			gauge.Thousands(float64(job.counts.Messages)), mbText(job.bytes), (end-begin).Seconds(), gauge.Thousands(float64(job.counts.Messages)/(end-begin).Seconds()),
 			(indexed-begin).Seconds(), job.cpu.Seconds(), job.peakMB, serverMB,
@@ -132,7 +134,8 @@ func (j *importJob) run(ctx context.Context, own *cluster) error {
 	at := slices.IndexFunc(own.replicas, func(p *process) bool { return p.status(ctx).GetRole() != wire.Role_ROLE_LEADER })
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, j.parleyd, "import", "slack", j.export, "--json", "--data", own.replicas[max(at, 0)].dir)
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	if err := cmd.Start(); err != nil {
 		return err
 	}

@@ -288,7 +288,8 @@ func (d *workday) kill(ctx context.Context, own *cluster) (columns string, err e
 		return "– | – | –", nil
 	}
 	r, err := d.runRound(ctx, own, faultNamed("kill"), schedule{during: min(afterKill, d.o.duration)})
-	back, p99 := fmt.Sprintf("%.1f s", max(r.Visible, r.Hidden)), gauge.Digits(r.OthersP99)+" ms"
+	back := fmt.Sprintf("%.1f s", max(r.Visible, r.Hidden))
+	p99 := gauge.Digits(r.OthersP99) + " ms"
 	if r.Away > 0 {
 		back = fmt.Sprintf("%.0f are not", r.Away)
 	}

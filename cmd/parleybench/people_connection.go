@@ -177,7 +177,8 @@ func (p *page) carryOut(out *pagerules.Output) {
 	case out.Inquire:
 		p.inquiry = p.startLine(p.rules.Standby())
 	case out.Adopt:
-		p.socket, p.inquiry = p.inquiry, nil
+		p.socket = p.inquiry
+		p.inquiry = nil
 		p.useSocket()
 	}
 	if out.Beats > 0 {
@@ -235,7 +236,10 @@ func (p *page) endSearch() {
 
 func (p *page) dropSocket() {
 	p.socket.close()
-	p.ws, p.socket, p.calls, p.commanding = nil, nil, nil, false
+	p.ws = nil
+	p.socket = nil
+	p.calls = nil
+	p.commanding = false
 	p.feed.lost(clock())
 }
 

@@ -88,7 +88,8 @@ func useFaultDefaults(f *flag.FlagSet, typed []string) error {
 func (d *workday) runRounds(ctx context.Context, own *cluster, tell func(faultResult)) error {
 	d.startHabits(ctx)
 	warmup := d.bench(own)
-	warmup.Warmup, warmup.Duration = 0, d.o.warmup
+	warmup.Warmup = 0
+	warmup.Duration = d.o.warmup
 	warmup.Measure(ctx, d.rate())
 	if err := d.checkRefusals(); err != nil {
 		return err
@@ -242,7 +243,8 @@ func (d *workday) keepWriting(ctx context.Context) (stop func()) {
 
 // strike notes who is hit, and inflicts the fault.
 func (d *workday) strike(own *cluster, f fault, victim int) error {
-	r, now := d.round.Load(), clock()
+	r := d.round.Load()
+	now := clock()
 	for i, p := range d.people {
 		p.feed.resetAbsence(now)
 		r.hit[i] = f.inflict != nil && p.feed.at() == victim
@@ -273,13 +275,15 @@ func (d *workday) awaitReturn(ctx context.Context) time.Duration {
 // coresDuring returns how many cores the servers and the load use while do runs.
 func coresDuring(own *cluster, do func()) float64 {
 	used := func() float64 { return own.cpu() + gauge.CPU(os.Getpid()) }
-	before, begin := used(), clock()
+	before := used()
+	begin := clock()
 	do()
 	return (used() - before) / (clock() - begin).Seconds()
 }
 
 func (d *workday) countAbsences(result *faultResult) {
-	r, now := d.round.Load(), clock()
+	r := d.round.Load()
+	now := clock()
 	for i, p := range d.people {
 		away := p.feed.resetAbsence(now).Seconds()
 		if p.visible {

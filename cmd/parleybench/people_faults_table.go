@@ -57,7 +57,8 @@ func (s *sweep) printFaults(ctx context.Context, out io.Writer) (err error) {
 		printHeading(out, heading)
 	}
 	for i := 0; i < len(s.points) && err == nil; i++ {
-		o, byFault := &s.points[i], map[string][]faultResult{}
+		o := &s.points[i]
+		byFault := map[string][]faultResult{}
 		tell := func(r faultResult) {
 			if o.json {
 				_ = json.NewEncoder(out).Encode(r)

@@ -64,7 +64,9 @@ func skimFrame(text jsonText) (f frame) {
 	f.ends = bytes.HasPrefix(text, []byte(`{"error":`))
 	if i := bytes.LastIndex(f.replies, []byte(`],"closings":[`)); i >= 0 {
 		rest = f.replies[i:].after(`[`)
-		f.replies, f.beat, f.ends = f.replies[:i], rest.after(`"beat":{`), !bytes.HasPrefix(rest, []byte("]"))
+		f.replies = f.replies[:i]
+		f.beat = rest.after(`"beat":{`)
+		f.ends = !bytes.HasPrefix(rest, []byte("]"))
 	}
 	return f
 }

@@ -69,7 +69,8 @@ func (p *page) signUp(ctx context.Context) error {
 	if json.Unmarshal(body, &reply) != nil || reply.Result.UID == 0 || len(answer.Cookies()) == 0 {
 		return fmt.Errorf("sign up %s: %s: %s", p.name, answer.Status, body)
 	}
-	p.uid, p.cookie = reply.Result.UID, answer.Cookies()[0]
+	p.uid = reply.Result.UID
+	p.cookie = answer.Cookies()[0]
 	return nil
 }
 
@@ -135,7 +136,8 @@ func (p *page) identify() {
 }
 
 func (p *page) attached(after uint64) {
-	p.n, p.acked = after, after
+	p.n = after
+	p.acked = after
 	if p.visible {
 		p.send(`{"screen":{"conversations":[%d]}}`, p.teams[p.shown].id)
 	} else {
@@ -166,8 +168,9 @@ func (p *page) fetchUnread(kind int) {
 	if kind == len(p.teams) {
 		return
 	}
-	id, limit := p.teams[kind].id, exactUnread
-	if p.seen[id] == 0 || p.visible && kind == p.shown {
+	id := p.teams[kind].id
+	limit := exactUnread
+	if p.seen[id] == 0 || (p.visible && kind == p.shown) {
 		p.fetchUnread(kind + 1)
 		return
 	}
@@ -264,7 +267,8 @@ func (p *page) sendCommand() {
 			time.AfterFunc(100*time.Millisecond, func() { p.locked(p.sendCommand) })
 			return
 		}
-		p.commands, p.dseq = p.commands[1:], p.dseq+1
+		p.commands = p.commands[1:]
+		p.dseq = p.dseq + 1
 		p.sendCommand()
 	})
 }

@@ -84,7 +84,8 @@ func (p *presence) lost(now time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.server != nowhere {
-		p.server, p.since = nowhere, now
+		p.server = nowhere
+		p.since = now
 	}
 }
 
@@ -96,6 +97,7 @@ func (p *presence) resetAbsence(now time.Duration) time.Duration {
 	if p.server == nowhere {
 		away += now - p.since
 	}
-	p.away, p.since = 0, now
+	p.away = 0
+	p.since = now
 	return away
 }

@@ -80,12 +80,16 @@ func (s *pageSocket) read(take func(text []byte)) error {
 	if err != nil {
 		return err
 	}
-	kind, length, more := head[0], int64(head[1]), 0
+	kind := head[0]
+	length := int64(head[1])
+	more := 0
 	switch length {
 	case 126:
-		length, more = 0, 2
+		length = 0
+		more = 2
 	case 127:
-		length, more = 0, 8
+		length = 0
+		more = 8
 	}
 	if head, err = s.in.Peek(2 + more); err != nil {
 		return err

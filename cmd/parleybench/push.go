@@ -73,7 +73,8 @@ func (o *options) trust(services ...*pushmock.Service) (file string, hosts []str
 	}
 	for _, s := range slices.Compact(slices.Clone(services)) {
 		_, unwritten := roots.Write(s.Root())
-		hosts, err = append(hosts, s.Host()), errors.Join(err, unwritten)
+		hosts = append(hosts, s.Host())
+		err = errors.Join(err, unwritten)
 	}
 	if err := errors.Join(err, roots.Close()); err != nil {
 		return "", nil, errors.Join(err, os.Remove(roots.Name()))
@@ -148,7 +149,8 @@ type handover struct {
 func (a *audience) notify(ctx context.Context, s *pushmock.Service) (handover, error) {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
-	round, sent := s.Expect(), clock()
+	round := s.Expect()
+	sent := clock()
 	mark, err := a.mention(ctx)
 	if err == nil {
 		err = round.Wait(ctx)
@@ -182,9 +184,11 @@ func timeChannel(ctx context.Context, o *options) (rows []string, err error) {
 			spent := leader.cpu()
 			var h handover
 			h, err = a.notify(ctx, s)
-			rounds, cpu = append(rounds, h), append(cpu, leader.cpu()-spent)
+			rounds = append(rounds, h)
+			cpu = append(cpu, leader.cpu()-spent)
 			// The leader records a handover after its end, so the first half of the pause is not counted as rest.
-			rest, before = append(rest, span{begin + o.settle/2, h.sent}), append(before, span{h.sent, h.due})
+			rest = append(rest, span{begin + o.settle/2, h.sent})
+			before = append(before, span{h.sent, h.due})
 			during = append(during, span{h.due, h.last})
 		}
 		l.window.close()
@@ -243,13 +247,16 @@ const (
 // weighSilentService gives each person one device at a service that never answers, and one at a service that does. Each round
 // is a burst of mentions. Once the second service has got those, one more mention is timed.
 func weighSilentService(ctx context.Context, o *options) (rows []string, err error) {
-	silent, other := pushmock.Start(pushmock.Never), pushmock.Start(time.Duration(o.serviceMs)*time.Millisecond)
+	silent := pushmock.Start(pushmock.Never)
+	other := pushmock.Start(time.Duration(o.serviceMs) * time.Millisecond)
 	defer silent.Close()
 	defer other.Close()
 	err = withAudience(ctx, o, silentRooms, []*pushmock.Service{silent, other}, func(a *audience) error {
-		first, begin := a.own.weigh(ctx), clock()
+		first := a.own.weigh(ctx)
+		begin := clock()
 		row := func(took string) {
-			counts, now := silent.Counts(), a.own.weigh(ctx)
+			counts := silent.Counts()
+			now := a.own.weigh(ctx)
 			rows = append(rows, fmt.Sprintf("%.0f s | %s | %s | %s | %d | %.0f MB | %.0f MB | %s | %d", (clock()-begin).Seconds(), gauge.Thousands(float64(a.said)),
 				gauge.Thousands(float64(now.waiting)), gauge.Thousands(float64(counts.Requests)), counts.Open, now.residentMB, now.peakMB, took, now.term-first.term))
 		}

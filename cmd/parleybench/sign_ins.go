@@ -120,7 +120,8 @@ func (c *company) run(ctx context.Context, o *options, own *cluster) (rest, burs
 		}
 		wait(ctx, o.settle, nil)
 		var posting sync.WaitGroup
-		errs, begin := make([]error, len(people)), clock()
+		errs := make([]error, len(people))
+		begin := clock()
 		for i, e := range people {
 			posting.Go(func() { errs[i] = e.signIn(ctx, want) })
 		}
@@ -128,7 +129,8 @@ func (c *company) run(ctx context.Context, o *options, own *cluster) (rest, burs
 		if err := cmp.Or(errs...); err != nil {
 			return nil, nil, err
 		}
-		rest, bursts = append(rest, span{begin - o.settle/2, begin}), append(bursts, span{begin, clock()})
+		rest = append(rest, span{begin - o.settle/2, begin})
+		bursts = append(bursts, span{begin, clock()})
 	}
 	return rest, bursts, nil
 }

@@ -143,14 +143,17 @@ func TestAPIUploadWithBolt(t *testing.T) {
 func TestAPIWithBolt(t *testing.T) {
 	tier.Nightly(t, "api")
 	const rounds, each = 8, 25
-	c, source := startAPI(t, "bolt-js"), apiExample(t, "js")
+	c := startAPI(t, "bolt-js")
+	source := apiExample(t, "js")
 	proctest.Start(t, c.asBot("keyed", "bolt-js", "-e", source))
 	for _, bot := range []string{"keyless", "windowed"} {
 		proctest.Start(t, c.asBot(bot, "bolt-js", "-e", regexp.MustCompile(`client_msg_id.*`).ReplaceAllString(source, "")))
 	}
 	_, err := realnet.Operate(patient(t), c.dirs[c.leader()], chat.SetBotOption{Name: "windowed", Option: chat.BotRepeatWindow, Value: 120})
 	wantNil(t, err)
-	answered, repeated, read := map[string]map[uint64]bool{"keyed": {}, "keyless": {}, "windowed": {}}, map[string]int{}, uint64(0)
+	answered := map[string]map[uint64]bool{"keyed": {}, "keyless": {}, "windowed": {}}
+	repeated := map[string]int{}
+	read := uint64(0)
 	fewest := func() int { return min(len(answered["keyed"]), len(answered["keyless"]), len(answered["windowed"])) }
 	await := func(mentions int) {
 		for end := time.Now().Add(2 * time.Minute); fewest() < mentions && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
@@ -185,7 +188,7 @@ func TestAPIWithBolt(t *testing.T) {
 	await(rounds * each)
 	for bot, got := range answered {
 		t.Logf("%s: %d mentions, %d kills, %d answers missing, %d repeated", bot, rounds*each, rounds, rounds*each-len(got), repeated[bot])
-		if len(got) != rounds*each || bot != "keyless" && repeated[bot] > 0 {
+		if len(got) != rounds*each || (bot != "keyless" && repeated[bot] > 0) {
 			t.Fail()
 		}
 	}

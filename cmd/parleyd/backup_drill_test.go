@@ -13,7 +13,8 @@ import (
 func TestDrillDoesNotDeleteLiveBackups(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	folder, file := t.TempDir(), filepath.Join(t.TempDir(), "backup")
+	folder := t.TempDir()
+	file := filepath.Join(t.TempDir(), "backup")
 	s := found(t, 1)
 	serve := func(i int) (backups []string) {
 		s.launch(i, parleyd("serve", "--data", s.dirs[i], "--web", "off", "--ballast", "0", "--backups", folder))

@@ -22,7 +22,8 @@ import (
 func TestEncryptedBackupInVersionedBucket(t *testing.T) {
 	tier.Nightly(t, "buckets")
 	tier.Tool(t, "weed")
-	a, s3 := newAlbum(t, 1), newSeaweed(t)
+	a := newAlbum(t, 1)
+	s3 := newSeaweed(t)
 	recipient, key := newBackupKey(t)
 	s3.shell("s3.bucket.versioning -name chat -enable")
 	servertest.GiveCredentials(t, a.s.dirs[0], servertest.BucketSecret)
@@ -43,7 +44,9 @@ type commandCost struct {
 
 // measure runs parleyd. The peak of its memory comes from /proc, because rusage counts the parent's too.
 func (c *commandCost) measure(b *testing.B, args ...string) {
-	cmd, said, ended := parleyd(args...), new(proctest.Log), make(chan error)
+	cmd := parleyd(args...)
+	said := new(proctest.Log)
+	ended := make(chan error)
 	cmd.Stderr = said
 	begun := time.Now()
 	if err := cmd.Start(); err != nil {
@@ -57,7 +60,8 @@ func (c *commandCost) measure(b *testing.B, args ...string) {
 			if err != nil {
 				b.Fatalf("%s: %v: %s", args, err, said)
 			}
-			c.wall, c.cpu = c.wall+time.Since(begun), c.cpu+cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()
+			c.wall = c.wall + time.Since(begun)
+			c.cpu = c.cpu + cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 			return
 		case <-time.After(20 * time.Millisecond):
 			text, _ := os.ReadFile(statusFile)
@@ -111,7 +115,8 @@ func BenchmarkEncryptedBackup(b *testing.B) {
 			for b.Loop() {
 				for i, setting := range []string{"off", recipient} {
 					s.on(0, "set", "backup-recipient", setting)
-					dir, create := b.TempDir(), []string{"backup", "create", "--data", s.dirs[0]}
+					dir := b.TempDir()
+					create := []string{"backup", "create", "--data", s.dirs[0]}
 					if i == 1 {
 						create = append(create, "--recipient", recipient)
 					}
@@ -126,7 +131,8 @@ func BenchmarkEncryptedBackup(b *testing.B) {
 				compare := func(plain, encrypted time.Duration) string {
 					return fmt.Sprintf("%.2f s, encrypted %+.0f%%", plain.Seconds()/float64(b.N), 100*(encrypted.Seconds()/plain.Seconds()-1))
 				}
-				p, e := costs[0][i], costs[1][i]
+				p := costs[0][i]
+				e := costs[1][i]
 				b.Logf("%-7s time %s; CPU %s; memory %d MiB, encrypted %d MiB", name, compare(p.wall, e.wall), compare(p.cpu, e.cpu), p.peakKiB>>10, e.peakKiB>>10)
 			}
 		})

@@ -51,12 +51,16 @@ func (a *album) mustHide(dir string) {
 // Each command that reads a backup takes the key. Without the right one it says so, and changes nothing.
 func TestEncryptedBackupNeedsItsKey(t *testing.T) {
 	tier.Slow(t)
-	a, dir := newAlbum(t, 1), t.TempDir()
+	a := newAlbum(t, 1)
+	dir := t.TempDir()
 	first, key := newBackupKey(t)
 	second, _ := newBackupKey(t)
 	_, wrong := newBackupKey(t)
-	file, data, next := filepath.Join(dir, "b"), a.s.dirs[0], filepath.Join(t.TempDir(), "n1")
-	small, _ := a.send(100), a.send(300_000)
+	file := filepath.Join(dir, "b")
+	data := a.s.dirs[0]
+	next := filepath.Join(t.TempDir(), "n1")
+	small := a.send(100)
+	_ = a.send(300_000)
 	for bad, want := range map[string]string{"": "empty", first[:61]: "mistyped", "AGE-SECRET-KEY-1X": "that is the secret key"} {
 		says(t, cli.ExitUsage, want, "backup", "create", file, "--data", data, "--recipient", bad)
 	}
@@ -89,7 +93,9 @@ func TestEncryptedBackupNeedsItsKey(t *testing.T) {
 // The setting encrypts the next backup at once. Status names what stays behind until it is deleted, and a bare machine restores from the bucket.
 func TestScheduledBackupsAreEncrypted(t *testing.T) {
 	tier.Slow(t)
-	a, dir, url := newAlbum(t, 1), t.TempDir(), servertest.NewFakeS3(t).URL+"/backups"
+	a := newAlbum(t, 1)
+	dir := t.TempDir()
+	url := servertest.NewFakeS3(t).URL + "/backups"
 	recipient, key := newBackupKey(t)
 	data, f := a.s.dirs[0], a.send(100_000)
 	a.restartWith("--backups", dir)
@@ -134,7 +140,9 @@ func (a *album) restoreFromBucket(url, key string) {
 func TestAgeDecryptsBackups(t *testing.T) {
 	tier.Nightly(t, "buckets")
 	tier.Tool(t, "age")
-	a, dir, key := newAlbum(t, 1), t.TempDir(), filepath.Join(t.TempDir(), "key")
+	a := newAlbum(t, 1)
+	dir := t.TempDir()
+	key := filepath.Join(t.TempDir(), "key")
 	recipient := regexp.MustCompile(`age1\w+`).FindString(proctest.Run(t, exec.Command("age-keygen", "-o", key)).Stderr)
 	a.send(1 << 16)
 	a.send(200_000)

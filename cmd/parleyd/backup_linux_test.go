@@ -57,7 +57,8 @@ func TestBackupWithoutMajority(t *testing.T) {
 // A backup into a closed pipe or onto a full disk fails, says so, and leaves no copy of the data behind.
 func TestBackupToBrokenOutput(t *testing.T) {
 	t.Parallel()
-	s, scratch := found(t, 1), t.TempDir()
+	s := found(t, 1)
+	scratch := t.TempDir()
 	r, closed, err := os.Pipe()
 	wantNil(t, errors.Join(err, r.Close()))
 	defer closed.Close()
@@ -67,7 +68,8 @@ func TestBackupToBrokenOutput(t *testing.T) {
 	for why, out := range map[string]*os.File{"broken pipe": closed, "no space": full} {
 		var said strings.Builder
 		cmd := parleyd("backup", "create", "-", "--data", s.dirs[0], "--scratch", scratch)
-		cmd.Stdout, cmd.Stderr = out, &said
+		cmd.Stdout = out
+		cmd.Stderr = &said
 		if err := cmd.Run(); cmd.ProcessState.ExitCode() != cli.ExitNo || !strings.Contains(said.String(), why) {
 			t.Errorf("%v: %s, want %s", err, said.String(), why)
 		}

@@ -15,7 +15,8 @@ import (
 func TestBackupScheduleOutlastsRestarts(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	s, here := found(t, 1), t.TempDir()
+	s := found(t, 1)
+	here := t.TempDir()
 	data := s.dirs[0]
 	serve := func(wd, awaited string, flags ...string) {
 		t.Helper()
@@ -24,7 +25,8 @@ func TestBackupScheduleOutlastsRestarts(t *testing.T) {
 			s.wait(0)
 		}
 		cmd := parleyd(append([]string{"serve", "--data", data, "--ballast", "0"}, flags...)...)
-		cmd.Dir, s.running[0] = wd, nil
+		cmd.Dir = wd
+		s.running[0] = nil
 		s.launch(0, cmd)
 		s.logs(0, awaited)
 	}

@@ -31,7 +31,8 @@ func TestOperatorManagesBots(t *testing.T) {
 			t.Errorf("the login gives %q, %v; want %q", r.Code, err, want)
 		}
 	}
-	first, second := newToken("create"), newToken("token")
+	first := newToken("create")
+	second := newToken("token")
 	logsIn(first, replica.BadPassword)
 	logsIn(second, "")
 	o.sees("bot create echo", cli.ExitNo, "parleyd bot token echo")

@@ -53,7 +53,8 @@ func newSeaweed(t *testing.T) *seaweed {
 	var ports []string
 	for i, address := range addresses {
 		_, port, _ := net.SplitHostPort(address)
-		args, ports = append(args, "-"+flags[i]+"="+port), append(ports, port)
+		args = append(args, "-"+flags[i]+"="+port)
+		ports = append(ports, port)
 	}
 	s.url = "http://127.0.0.1:" + ports[0] + "/chat"
 	t.Cleanup(func() {
@@ -85,7 +86,8 @@ func (s *seaweed) shell(line string) {
 
 func (s *seaweed) command(args ...string) *exec.Cmd {
 	cmd := exec.Command("weed", args...)
-	cmd.Dir, cmd.Env = s.dir, []string{"HOME=" + s.dir, "TMPDIR=" + s.dir}
+	cmd.Dir = s.dir
+	cmd.Env = []string{"HOME=" + s.dir, "TMPDIR=" + s.dir}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return cmd
 }
@@ -259,13 +261,15 @@ func TestWithSeaweedFS(t *testing.T) {
 	t.Log("a cluster that is restored on a bare machine changes nothing in the bucket")
 	r := &bucketUser{servers: &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{filepath.Join(t.TempDir(), "n1")},
 		running: make([]*proctest.Process, 1)}, said: u.said}
-	filesBefore, backupsBefore := s3.objects("files"), s3.objects("backups")
+	filesBefore := s3.objects("files")
+	backupsBefore := s3.objects("backups")
 	r.runs(cli.ExitOK, "restored 4 files", "backup", "restore", url, "--name", "n1", "--data", r.dirs[0], "--peers", "n1="+r.addresses[0])
 	servertest.GiveCredentials(t, r.dirs[0], servertest.BucketSecret)
 	r.serve(0)
 	r.connect(3, func(token [32]byte) chat.Command { return chat.Login{Name: "ann", Token: token, Takeover: true} })
 	r.downloads(files...)
-	own, unsent := r.send(100), files[0]
+	own := r.send(100)
+	unsent := files[0]
 	r.unsend(unsent)
 	r.until("its own copy of an unsent file to go", func(v *status.View) bool { return v.Members[0].Files.Held == int64(len(files)) })
 	r.runs(cli.ExitUsage, "DELETES", "confirm-restore", "--data", r.dirs[0])

@@ -35,10 +35,12 @@ func TestCredentialsInURLAreNotRepeated(t *testing.T) {
 // A bucket is chosen only if the server can use it. A cluster that has inherited it asks first, also after off.
 func TestFilesBucketCommand(t *testing.T) {
 	t.Parallel()
-	s3, credentials := servertest.NewFakeS3(t), t.TempDir()
+	s3 := servertest.NewFakeS3(t)
+	credentials := t.TempDir()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
-	o, choose := operator{t: t, dir: c.Dir(0)}, "files bucket "+s3.URL+"?region=test"
+	o := operator{t: t, dir: c.Dir(0)}
+	choose := "files bucket " + s3.URL + "?region=test"
 	servertest.GiveCredentials(t, credentials, "")
 	o.sees(choose, cli.ExitNo, "has no AWS_SECRET_ACCESS_KEY")
 	servertest.GiveCredentials(t, credentials, servertest.BucketSecret)
@@ -73,7 +75,8 @@ func TestFilesBucketCommand(t *testing.T) {
 // A bucket that can be read but not written fails uploads with the reason, and status has it. Later uploads work, and clear it.
 func TestRefusedUploadShowsInStatus(t *testing.T) {
 	t.Parallel()
-	s3, credentials := servertest.NewFakeS3(t), t.TempDir()
+	s3 := servertest.NewFakeS3(t)
+	credentials := t.TempDir()
 	servertest.GiveCredentials(t, credentials, servertest.BucketSecret)
 	c := realnettest.Start(t, realnettest.Options{Size: 1, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })

@@ -17,7 +17,8 @@ import (
 func TestDevSample(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	data, addresses := filepath.Join(t.TempDir(), "data"), realnettest.FreeAddresses(t, 1)
+	data := filepath.Join(t.TempDir(), "data")
+	addresses := realnettest.FreeAddresses(t, 1)
 	const ready = `sign in as ada, with the password "passwordpassword"`
 	d := startDev(t, data, addresses, "--sample", "--team")
 	d.says("the password of yusuf") // a wait of its own, because 50 hashes take long under the race detector
@@ -41,7 +42,8 @@ func TestDevSample(t *testing.T) {
 	must(last.Command(t.Context(), chat.Login{Name: lastName}))
 	var unread, mentions uint64
 	for _, c := range must(ada.Query(t.Context(), replica.ListConversations{Groups: true})).Listing.Conversations {
-		unread, mentions = unread+c.Unread, mentions+c.Mentions
+		unread = unread + c.Unread
+		mentions = mentions + c.Mentions
 	}
 	people := len(must(ada.Query(t.Context(), replica.List{})).Page.Names)
 	rooms := len(must(ada.Query(t.Context(), replica.ListRooms{})).Listing.Conversations)

@@ -23,7 +23,8 @@ func TestRenamedDrillDoesNotRevoke(t *testing.T) {
 	realnettest.Until(t, "the cluster to take the domain", func() bool { return !cli.Exists(s.dirs[0], "domain-request.json") })
 	o := operator{t: t, dir: s.dirs[0]}
 	for _, name := range []string{"first.test", "second.test"} {
-		file, next := filepath.Join(t.TempDir(), "backup"), s.machine()
+		file := filepath.Join(t.TempDir(), "backup")
+		next := s.machine()
 		o.sees("backup create "+file, cli.ExitOK, "")
 		o.sees("domain off --revoke", cli.ExitOK, "the domain is off")
 

@@ -19,7 +19,8 @@ import (
 func TestBadDomainFlags(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	dir, text := filepath.Join(t.TempDir(), "n1"), filepath.Join(t.TempDir(), "text")
+	dir := filepath.Join(t.TempDir(), "n1")
+	text := filepath.Join(t.TempDir(), "text")
 	if err := os.WriteFile(text, []byte("no certificate"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +92,8 @@ func TestDomainWaitsForUpgrade(t *testing.T) {
 func TestDomainInADrill(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	s, file := found(t, 1, "--domain", "chat.example.test", "--acme-directory", "https://127.0.0.1:1/dir"), filepath.Join(t.TempDir(), "backup")
+	s := found(t, 1, "--domain", "chat.example.test", "--acme-directory", "https://127.0.0.1:1/dir")
+	file := filepath.Join(t.TempDir(), "backup")
 	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--web", "off", "--ballast", "0"))
 	realnettest.Until(t, "the cluster to take the domain", func() bool { return !cli.Exists(s.dirs[0], "domain-request.json") })
 	o := operator{t: t, dir: s.dirs[0]}

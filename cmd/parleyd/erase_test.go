@@ -71,7 +71,9 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	log := &proctest.Log{}
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Logger: slog.New(slog.NewTextHandler(log, nil))})
 	c.Upgraded()
-	o, ada, eve := operator{t: t, dir: c.Dir(0), stdin: "yes\nops\n"}, signUp(t, "ada", c.Addresses()), signUp(t, "eve", c.Addresses())
+	o := operator{t: t, dir: c.Dir(0), stdin: "yes\nops\n"}
+	ada := signUp(t, "ada", c.Addresses())
+	eve := signUp(t, "eve", c.Addresses())
 	ada.changes(chat.CreateRoom, "#ops")
 	old := ada.changes(chat.ArchiveRoom, "#ops").Result.Conversation
 	ada.changes(chat.CreateRoom, "#ops")

@@ -58,11 +58,13 @@ func TestToolsDuringSweeps(t *testing.T) {
 		return gate, err
 	}})
 	c.Upgraded()
-	o, ada := operator{t: t, dir: c.Dir(0)}, writeForSweeps(t, c)
+	o := operator{t: t, dir: c.Dir(0)}
+	ada := writeForSweeps(t, c)
 	gate.shut.Store(true)
 	o.sees("room delete doomed --confirm doomed", cli.ExitOK, "is deleted")
 	o.sees("user delete eve --erase --confirm eve", cli.ExitOK, "is erased")
-	all, lastDeletion := c.Status(0).GetErasure().GetToDelete(), uint64(0)
+	all := c.Status(0).GetErasure().GetToDelete()
+	lastDeletion := uint64(0)
 	stages := []struct {
 		name    string
 		reached func(*wire.ErasureStatus) bool
@@ -124,13 +126,15 @@ func writeForSweeps(t *testing.T, c *realnettest.Cluster) (ada member) {
 // useTools runs the tools on a server whose sweep stands still, and on copies of its directory as a crash would leave it.
 func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 	c.Level()
-	live, scratch := operator{t: t, dir: c.Dir(0)}, t.TempDir()
+	live := operator{t: t, dir: c.Dir(0)}
+	scratch := t.TempDir()
 	live.sees("files", cli.ExitOK, "no file is lost")
 	live.sees("verify", cli.ExitOK, "each with the right SHA-256")
 	live.sees("backup create "+filepath.Join(scratch, "live"), cli.ExitOK, "verified")
 	operator{t: t, dir: filepath.Join(scratch, "restored")}.sees("backup restore --name n1 "+filepath.Join(scratch, "live"), cli.ExitOK, "brings back")
 	for i, how := range []string{"", "--damaged"} {
-		o, address := operator{t: t, dir: filepath.Join(scratch, fmt.Sprint("copy", i))}, realnettest.FreeAddresses(t, 1)
+		o := operator{t: t, dir: filepath.Join(scratch, fmt.Sprint("copy", i))}
+		address := realnettest.FreeAddresses(t, 1)
 		copyRunning(t, live.dir, o.dir)
 		if how == "" {
 			o.sees("verify", cli.ExitOK, "sound")

@@ -46,7 +46,8 @@ type exportSite struct {
 
 func newExportSite(t *testing.T, servers int) *exportSite {
 	settings := realnettest.Settings()
-	settings.OpenAuth, settings.MultiLogin = true, true
+	settings.OpenAuth = true
+	settings.MultiLogin = true
 	s := &exportSite{t: t, gateway: make(chan *realnet.Gateway, servers)}
 	s.Cluster = realnettest.Start(t, realnettest.Options{Size: servers, NoSearch: true, Settings: &settings,
 		Web: func(ctx context.Context, g *realnet.Gateway) { s.gateway <- g; <-ctx.Done() }})
@@ -108,7 +109,7 @@ func (s *exportSite) export(flags ...string) (file string, result slackexport.Su
 	}
 	s.must(json.Unmarshal(out.Bytes(), &result))
 	left, _ := os.ReadDir(filepath.Dir(file))
-	if info, err := os.Stat(file); err != nil || len(left) != 1 || runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
+	if info, err := os.Stat(file); err != nil || len(left) != 1 || (runtime.GOOS != "windows" && info.Mode().Perm() != 0o600) {
 		s.t.Fatalf("the folder has %v, and the export is %v; error %v", left, info, err)
 	}
 	return file, result
@@ -190,7 +191,8 @@ func TestExportRefusals(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Older: func(int) bool { return false }})
 	c.Leader()
-	o, dir := operator{t: t, dir: c.Dir(0)}, t.TempDir()
+	o := operator{t: t, dir: c.Dir(0)}
+	dir := t.TempDir()
 	o.sees("export "+filepath.Join(dir, "a.zip"), cli.ExitNo, "parleyd upgrade")
 	c.Stop(0)
 	o.sees("export "+filepath.Join(dir, "a.zip"), cli.ExitNobody, "start it: parleyd serve")
@@ -228,7 +230,12 @@ func (s *exportSite) fillForExport() {
 	for _, name := range []string{"ada", "Bob", "cy", "gil", "dan", "eve"} {
 		people[name] = signUp(t, name, s.Addresses())
 	}
-	ada, bob, cy, gil, dan, eve := people["ada"], people["Bob"], people["cy"], people["gil"], people["dan"], people["eve"]
+	ada := people["ada"]
+	bob := people["Bob"]
+	cy := people["cy"]
+	gil := people["gil"]
+	dan := people["dan"]
+	eve := people["eve"]
 	in := func(name string) chat.Where { return chat.Where{Name: name} }
 	create := func(name, topic string, private bool, members ...string) chat.ConversationID {
 		id := ada.does(chat.ChangeRoom{Op: chat.CreateRoom, Room: in(name), Topic: topic, Private: private}).Result.Conversation
@@ -317,7 +324,7 @@ func (s *exportSite) readBy(names ...string) (lines []string) {
 		m := s.logIn(name, "")
 		ask := func(q replica.Query) replica.Reply {
 			r, err := m.Query(patient(s.t), q)
-			if err != nil || r.Code != "" || r.Listing != nil && r.Listing.More {
+			if err != nil || r.Code != "" || (r.Listing != nil && r.Listing.More) {
 				s.t.Fatalf("%s: %+v: %q, %v, or more than a page", name, q, r.Code, err)
 			}
 			return r
@@ -337,7 +344,8 @@ func (s *exportSite) readBy(names ...string) (lines []string) {
 			for after := c.First - 1; after < c.Last; {
 				page := ask(replica.History{Conversation: c.ID, After: after, Limit: 500}).Thread
 				for i := range page.Messages {
-					lines, after = append(lines, head+": "+s.describe(m, page.Author(i), &page.Messages[i])), page.Messages[i].Seq
+					lines = append(lines, head+": "+s.describe(m, page.Author(i), &page.Messages[i]))
+					after = page.Messages[i].Seq
 				}
 			}
 		}
@@ -372,11 +380,14 @@ func differences(before, after []string) (list []string) {
 	for len(before)+len(after) > 0 {
 		switch {
 		case len(before) > 0 && len(after) > 0 && before[0] == after[0]:
-			before, after = before[1:], after[1:]
-		case len(after) == 0 || len(before) > 0 && before[0] < after[0]:
-			list, before = append(list, fmt.Sprintf("- %.400s", before[0])), before[1:]
+			before = before[1:]
+			after = after[1:]
+		case len(after) == 0 || (len(before) > 0 && before[0] < after[0]):
+			list = append(list, fmt.Sprintf("- %.400s", before[0]))
+			before = before[1:]
 		default:
-			list, after = append(list, fmt.Sprintf("+ %.400s", after[0])), after[1:]
+			list = append(list, fmt.Sprintf("+ %.400s", after[0]))
+			after = after[1:]
 		}
 	}
 	return list

@@ -27,13 +27,16 @@ func TestDomainWarnsOfPasskeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	phone, laptop := realnettest.NewPerson("ada", "secret", c.Addresses()), realnettest.NewPerson("ada", "secret", c.Addresses())
+	phone := realnettest.NewPerson("ada", "secret", c.Addresses())
+	laptop := realnettest.NewPerson("ada", "secret", c.Addresses())
 	defer phone.Close()
 	defer laptop.Close()
-	phone.Secrets.Way, phone.Secrets.Proof = chat.ByNewFactor, onetime.Enrolment{Passkey: browser.Create(challenge), Recovery: onetime.NewRecovery()}.Proof("")
+	phone.Secrets.Proof = onetime.Enrolment{Passkey: browser.Create(challenge), Recovery: onetime.NewRecovery()}.Proof("")
+	phone.Secrets.Way = chat.ByNewFactor
 	phone.Signup(t)
 
-	o, ca := operator{t: t, dir: c.Dir(0)}, " --acme-directory https://"+realnettest.FreeAddresses(t, 1)[0]
+	o := operator{t: t, dir: c.Dir(0)}
+	ca := " --acme-directory https://" + realnettest.FreeAddresses(t, 1)[0]
 	var said strings.Builder
 	code := run(append(strings.Fields("domain set chat.test"+ca), "--data", o.dir), cli.Stdio{Out: &said, Err: &said})
 	if code != cli.ExitOK || strings.Contains(said.String(), "warning: passkeys") {

@@ -38,10 +38,12 @@ func (a *album) wantUploadRefused(why string) {
 func TestFilesDiskNotMounted(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 1)
-	s, dir := a.s, a.s.dirs[0]
+	s := a.s
+	dir := a.s.dirs[0]
 	a.send(100)
 	s.kill(0)
-	folder, note := a.linkFiles(dir), filepath.Join(dir, "files-disk")
+	folder := a.linkFiles(dir)
+	note := filepath.Join(dir, "files-disk")
 	s.start(0)
 	a.until(0, "free on the disk of its files", "status")
 	a.send(200)

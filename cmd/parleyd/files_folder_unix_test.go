@@ -72,11 +72,14 @@ func TestStoredFilesBelongToOneDirectory(t *testing.T) {
 // until the operator imports them or gives them up.
 func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 	tier.Slow(t)
-	a, file := newAlbum(t, 1), filepath.Join(t.TempDir(), "backup")
+	a := newAlbum(t, 1)
+	file := filepath.Join(t.TempDir(), "backup")
 	f := a.send(100)
 	a.s.on(0, "backup", "create", file)
 	a.s.killAll()
-	folder, linked, second := t.TempDir(), t.TempDir(), t.TempDir()
+	folder := t.TempDir()
+	linked := t.TempDir()
+	second := t.TempDir()
 	a.must(errors.Join(os.Symlink(folder, filepath.Join(linked, "files")), os.Symlink(folder, filepath.Join(second, "files"))))
 	says(t, cli.ExitOK, "restored 1 file", "backup", "restore", file, "--name", "n1", "--data", linked)
 	says(t, cli.ExitConfig, "there is data already", "backup", "restore", file, "--name", "n1", "--data", second)
@@ -101,7 +104,8 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 // bucketAlbum is a cluster of one in this process, with a file in a bucket.
 func bucketAlbum(t *testing.T, tuning replica.Config) (a *album, c *realnettest.Cluster, s3 *servertest.FakeS3, f chat.File) {
 	t.Parallel()
-	s3, credentials := servertest.NewFakeS3(t), t.TempDir()
+	s3 = servertest.NewFakeS3(t)
+	credentials := t.TempDir()
 	servertest.GiveCredentials(t, credentials, servertest.BucketSecret)
 	c = realnettest.Start(t, realnettest.Options{Size: 1, Tuning: tuning, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
@@ -112,7 +116,8 @@ func bucketAlbum(t *testing.T, tuning replica.Config) (a *album, c *realnettest.
 	t.Cleanup(func() { _ = ada.Close() })
 	_, err = ada.Do(patient(t), chat.Signup{Name: "ada", Token: sha256.Sum256([]byte{0: 1, 31: 0})}, "a long password")
 	a.must(err)
-	a.s, a.ada = &servers{t: t, dirs: []string{c.Dir(0)}}, ada
+	a.s = &servers{t: t, dirs: []string{c.Dir(0)}}
+	a.ada = ada
 	return a, c, s3, a.upload(100)
 }
 

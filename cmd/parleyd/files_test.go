@@ -47,7 +47,8 @@ func (a *album) use(s *servers, enter chat.Command) {
 	c, err := client.New(cfg)
 	a.must(err)
 	a.t.Cleanup(func() { _ = c.Close() })
-	a.s, a.ada = s, c
+	a.s = s
+	a.ada = c
 	a.do(enter)
 }
 
@@ -146,11 +147,13 @@ func missingLine(f chat.File) string { return fmt.Sprintf("missing: file %d %q",
 // restores the rest, the cluster declares that file lost, and an import brings it back.
 func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	tier.Nightly(t, "servers")
-	a, dir := newAlbum(t, 3), t.TempDir()
+	a := newAlbum(t, 3)
+	dir := t.TempDir()
 	s, small, large, last := a.s, a.send(10), a.send(3<<20), a.send(70_000)
 	a.untilEverywhere(2)
 	a.until(2, "stored: 3 files (3.1 MiB)", "status")
-	good, stopped := filepath.Join(dir, "good"), filepath.Join(dir, "stopped")
+	good := filepath.Join(dir, "good")
+	stopped := filepath.Join(dir, "stopped")
 	says(t, cli.ExitOK, "files: 3 files (3.1 MiB)", "backup", "create", good, "--data", s.dirs[1])
 
 	s.kill(2)
@@ -205,9 +208,12 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 // Scheduled backups share their files, and delete one with the last backup that names it. They restore with that folder.
 func TestStoredFilesOfScheduledBackups(t *testing.T) {
 	tier.Slow(t)
-	a, dir := newAlbum(t, 1), t.TempDir()
-	s, shared := a.s, filepath.Join(dir, backupfiles.FolderName)
-	kept, dropped := a.send(5000), a.upload(6000)
+	a := newAlbum(t, 1)
+	dir := t.TempDir()
+	s := a.s
+	shared := filepath.Join(dir, backupfiles.FolderName)
+	kept := a.send(5000)
+	dropped := a.upload(6000)
 	s.kill(0)
 	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--backups", dir, "--backup-every", "1s", "--backup-keep", "1"))
 	s.logs(0, "backup made")
@@ -223,7 +229,8 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 		t.Errorf("the file was copied again: %v", err)
 	}
 	backups, _ := filepath.Glob(filepath.Join(dir, "*.backup"))
-	latest, alone := slices.Max(backups), filepath.Join(t.TempDir(), "moved")
+	latest := slices.Max(backups)
+	alone := filepath.Join(t.TempDir(), "moved")
 	a.must(os.Link(latest, alone))
 	says(t, cli.ExitNo, "in the folder parley-files beside it", "backup", "verify", alone)
 	says(t, cli.ExitOK, "files: 1 file", "backup", "verify", alone, "--files", dir)

@@ -19,7 +19,8 @@ func TestCommandsFindTheirDirectory(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	c.Leader()
-	here, elsewhere := t.TempDir(), t.TempDir()
+	here := t.TempDir()
+	elsewhere := t.TempDir()
 	link := func(name string) {
 		if err := os.MkdirAll(filepath.Join(here, "parley-data"), 0o700); err != nil {
 			t.Fatal(err)
@@ -31,7 +32,8 @@ func TestCommandsFindTheirDirectory(t *testing.T) {
 	says := func(dir, data string, code int, want string, args ...string) {
 		t.Helper()
 		cmd := parleyd(args...)
-		cmd.Dir, cmd.Env = dir, append(cmd.Environ(), cli.DataVariable+"="+data)
+		cmd.Env = append(cmd.Environ(), cli.DataVariable+"="+data)
+		cmd.Dir = dir
 		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
 			t.Errorf("%v: %v, want %d and %q:\n%s", args, cmd.ProcessState, code, want, out)
 		}

@@ -130,7 +130,8 @@ func TestFounderWaitsForItsSecret(t *testing.T) {
 // Bad flags, secrets and directories are refused at once.
 func TestFoundRefusesBadInput(t *testing.T) {
 	own := realnettest.FreeAddresses(t, 1)[0]
-	o, found := operator{t: t, dir: t.TempDir()}, "found --metrics off --advertise "+own+" --founders "
+	o := operator{t: t, dir: t.TempDir()}
+	found := "found --metrics off --advertise " + own + " --founders "
 	o.sees("found", cli.ExitUsage, "needs --founders")
 	o.sees(found+"127.0.0.1:1", cli.ExitUsage, "is not among --founders")
 	o.sees(found+own+","+own, cli.ExitUsage, "both have address")
@@ -147,7 +148,8 @@ func TestFoundRefusesBadInput(t *testing.T) {
 
 // A directory with other files does not pass for empty, and keeps its modes.
 func TestFoundLeavesOtherFilesAlone(t *testing.T) {
-	own, o := realnettest.FreeAddresses(t, 1)[0], operator{t: t, dir: t.TempDir()}
+	own := realnettest.FreeAddresses(t, 1)[0]
+	o := operator{t: t, dir: t.TempDir()}
 	notes := filepath.Join(o.dir, "notes.txt")
 	if err := os.WriteFile(notes, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -164,7 +166,8 @@ func TestFoundLeavesOtherFilesAlone(t *testing.T) {
 // Clients and invites get a server's public address, and its own tools the advertised one.
 func TestPublicAddresses(t *testing.T) {
 	tier.Slow(t)
-	f, public := newFounders(t, 1), realnettest.FreeAddresses(t, 1)[0]
+	f := newFounders(t, 1)
+	public := realnettest.FreeAddresses(t, 1)[0]
 	t.Setenv("PARLEYD_PUBLIC_ADDRESSES", f.addresses[0]+"="+public)
 	f.restart(0)
 	f.logs(0, "server started")

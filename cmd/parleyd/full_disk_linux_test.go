@@ -16,11 +16,13 @@ import (
 // fullServer is a single server with a large file in #videos, on a disk that something else has filled to the brim.
 func fullServer(t *testing.T, ballast string) (a *album, hog string) {
 	a = newAlbum(t, 1)
-	s, disk := a.s, proctest.SmallDisk(t, "64m")
+	s := a.s
+	disk := proctest.SmallDisk(t, "64m")
 	a.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#videos"}})
 	a.do(client.Attach(chat.Send{To: "#videos"}, a.upload(16<<20)))
 	s.kill(0)
-	dir, hog := filepath.Join(disk, "n1"), filepath.Join(disk, "hog")
+	dir := filepath.Join(disk, "n1")
+	hog = filepath.Join(disk, "hog")
 	_ = os.Remove(filepath.Join(s.dirs[0], "admin.sock")) // which cannot be copied
 	a.must(os.RemoveAll(filepath.Join(s.dirs[0], "ballast")))
 	copyTree(t, s.dirs[0], dir)

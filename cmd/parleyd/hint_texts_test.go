@@ -14,7 +14,7 @@ import (
 
 func checkedProgram() hinttest.Program {
 	requires := func(cmd *cobra.Command) []string {
-		finds := cmd.PersistentPreRunE != nil || cmd.HasParent() && cmd.Parent().PersistentPreRunE != nil
+		finds := cmd.PersistentPreRunE != nil || (cmd.HasParent() && cmd.Parent().PersistentPreRunE != nil)
 		switch {
 		case cmd.CommandPath() == "parleyd room restore":
 			return []string{"from", "owner|with-members"}

@@ -15,7 +15,8 @@ import (
 func TestImportedAccountsAreClaimedByAddress(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	c, export := startCompany(t, 1), t.TempDir()
+	c := startCompany(t, 1)
+	export := t.TempDir()
 	if err := os.CopyFS(export, fstest.MapFS{
 		"users.json": {Data: []byte(`[{"id":"U1","name":"lovelace","profile":{"email":"Ada@Example.com"}},{"id":"U2","name":"robert","profile":{"email":"bob@example.com"}},
 			{"id":"U3","name":"tim","profile":{"email":"twins@example.com"}},{"id":"U4","name":"tom","profile":{"email":"twins@example.com"}},

@@ -18,7 +18,8 @@ func TestImportSlackThroughAServer(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	c.Upgraded()
-	o, export := operator{t: t, dir: c.Dir(0)}, t.TempDir()
+	o := operator{t: t, dir: c.Dir(0)}
+	export := t.TempDir()
 	err := os.CopyFS(export, fstest.MapFS{
 		"users.json":    {Data: []byte(`[{"id":"U1","name":"ada","profile":{"email":"ada@example.com"}},{"id":"U2","name":"bob","deleted":true}]`)},
 		"channels.json": {Data: []byte(`[{"id":"C1","name":"ops","members":["U1","U2"]}]`)},

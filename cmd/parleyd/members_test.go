@@ -40,7 +40,8 @@ func (s *servers) on(i int, args ...string) string {
 // machine adds a place for a server, at a free address unless one is given.
 func (s *servers) machine(address ...string) int {
 	s.addresses = append(s.addresses, append(address, realnettest.FreeAddresses(s.t, 1)...)[0])
-	s.dirs, s.running = append(s.dirs, filepath.Join(filepath.Dir(s.dirs[0]), name(len(s.dirs)))), append(s.running, nil)
+	s.dirs = append(s.dirs, filepath.Join(filepath.Dir(s.dirs[0]), name(len(s.dirs))))
+	s.running = append(s.running, nil)
 	return len(s.dirs) - 1
 }
 
@@ -129,7 +130,8 @@ func (w *writer) write(ctx context.Context) {
 		begin := time.Now()
 		r, err := w.client.Do(context.Background(), chat.Send{To: w.name, Body: fmt.Sprint(w.acked + 1)})
 		w.mu.Lock()
-		w.acked, w.longest = w.acked+1, max(w.longest, time.Since(begin))
+		w.acked = w.acked + 1
+		w.longest = max(w.longest, time.Since(begin))
 		if err != nil || r.Result.Seq != uint64(w.acked) {
 			w.failed = fmt.Errorf("message %d of %s is number %d: %q %v", w.acked, w.name, r.Result.Seq, r.Code, err)
 		}
@@ -147,7 +149,8 @@ func (w *writer) goesOn(t *testing.T) (longest time.Duration) {
 		if w.failed != nil {
 			t.Fatal(w.failed)
 		}
-		longest, w.longest = max(longest, w.longest), 0
+		longest = max(longest, w.longest)
+		w.longest = 0
 		if from < 0 {
 			from = w.acked
 		}
@@ -230,7 +233,8 @@ func TestChangesThatAreRefused(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s, token := alone(t)
-	n1, spare := "--data="+s.dirs[0], "--data="+t.TempDir()
+	n1 := "--data=" + s.dirs[0]
+	spare := "--data=" + t.TempDir()
 	listen := func() string { return "--listen=" + realnettest.FreeAddresses(t, 1)[0] }
 	s.join(token)
 	realnettest.Until(t, "a learner that waits", func() bool { return strings.Contains(s.on(0, "members"), "votes when a second") })
@@ -265,7 +269,8 @@ func TestChangesThatAreRefused(t *testing.T) {
 func TestJoinNeedsItsCode(t *testing.T) {
 	s, text := alone(t)
 	token, _ := realnet.ParseJoinToken(text)
-	first, again := t.TempDir(), t.TempDir()
+	first := t.TempDir()
+	again := t.TempDir()
 	for _, dir := range []string{first, again} {
 		_ = os.Rename(filepath.Join(first, "key.pem"), filepath.Join(again, "joining.pem")) // there is one the second time
 		if h, err := realnet.JoinCluster(patient(t), dir, token, "", "127.0.0.1:1"); err != nil || h.ID != 2 {

@@ -35,7 +35,8 @@ func wantNil(t *testing.T, err error) {
 func TestBackupSchedule(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	s, dir := found(t, 1), filepath.Join(t.TempDir(), "backups")
+	s := found(t, 1)
+	dir := filepath.Join(t.TempDir(), "backups")
 	wantNil(t, os.WriteFile(dir, nil, 0o600))
 	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--backups", dir, "--backup-every", "1s", "--backup-keep", "2"))
 	s.logs(0, "the backup has failed")
@@ -62,7 +63,8 @@ func TestBackupSchedule(t *testing.T) {
 
 // startPrometheus runs the files of docs/monitoring with short times. It gives a way to wait until a query has results.
 func startPrometheus(t *testing.T, targets []string) (await func(query string)) {
-	dir, address := t.TempDir(), realnettest.FreeAddresses(t, 1)[0]
+	dir := t.TempDir()
+	address := realnettest.FreeAddresses(t, 1)[0]
 	for _, name := range []string{"prometheus.yml", "alerts.yml"} {
 		text, err := os.ReadFile("../../docs/monitoring/" + name)
 		wantNil(t, err)
@@ -90,10 +92,12 @@ func startPrometheus(t *testing.T, targets []string) (await func(query string)) 
 // In a real Prometheus each query of the dashboard has data, a sound cluster has no alert, and each alert fires when it is caused.
 func TestAlerts(t *testing.T) {
 	tier.Nightly(t, "alerts")
-	small, backups := t.TempDir(), filepath.Join(t.TempDir(), "backups")
+	small := t.TempDir()
+	backups := filepath.Join(t.TempDir(), "backups")
 	mounted := syscall.Mount("tmpfs", small, "tmpfs", 0, "size=256m")
 	t.Cleanup(func() { _ = syscall.Unmount(small, syscall.MNT_DETACH) })
-	s, metrics := found(t, 3), realnettest.FreeAddresses(t, 3)
+	s := found(t, 3)
+	metrics := realnettest.FreeAddresses(t, 3)
 	start := func(i int, flags ...string) {
 		s.launch(i, parleyd(append([]string{"serve", "--data", s.dirs[i], "--metrics", metrics[i]}, flags...)...))
 	}

@@ -16,7 +16,8 @@ func TestOperatorOffboards(t *testing.T) {
 	leader := c.Leader()
 	o := operator{t: t, dir: c.Dir((leader + 1) % 3)}
 	o.sees("upgrade", cli.ExitOK, "is in force")
-	anna, lea := realnettest.NewPerson("anna", "password of anna", c.Addresses()), realnettest.NewPerson("lea", "password of lea", c.Addresses())
+	anna := realnettest.NewPerson("anna", "password of anna", c.Addresses())
+	lea := realnettest.NewPerson("lea", "password of lea", c.Addresses())
 	defer anna.Close()
 	defer lea.Close()
 	anna.Signup(t)
@@ -57,7 +58,8 @@ func TestOffboardingNamesWebhooksOfBots(t *testing.T) {
 	o := operator{t: t, dir: c.Dir(0)}
 	o.sees("upgrade", cli.ExitOK, "is in force")
 	const token = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
-	lea, bot := realnettest.NewPerson("lea", "password of lea", c.Addresses()), realnettest.NewPerson("digest", token, c.Addresses())
+	lea := realnettest.NewPerson("lea", "password of lea", c.Addresses())
+	bot := realnettest.NewPerson("digest", token, c.Addresses())
 	defer lea.Close()
 	defer bot.Close()
 	do := func(p *realnettest.Person, cmd chat.Command) {

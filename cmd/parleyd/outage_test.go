@@ -82,7 +82,9 @@ func TestFailingCalls(t *testing.T) {
 	s := cluster(t, 3)
 	c := talk(t, s)
 	c.say(5)
-	met, lives, tried := map[string]int{}, 0, 0
+	met := map[string]int{}
+	lives := 0
+	tried := 0
 	for n := range *occurrences {
 		for k, kind := range calls {
 			for e, errno := range kind.errors {
@@ -188,7 +190,8 @@ func (o *outage) work(c *conversation) {
 
 // tracer are the arguments of strace that make the calls fail.
 func (o *outage) tracer() []string {
-	o.trace, o.begin = filepath.Join(o.t.TempDir(), "trace"), o.running[o.victim].Log.Len()
+	o.trace = filepath.Join(o.t.TempDir(), "trace")
+	o.begin = o.running[o.victim].Log.Len()
 	when := fmt.Sprint(o.first)
 	if o.span != once {
 		when += "+"

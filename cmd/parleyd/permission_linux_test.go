@@ -17,7 +17,8 @@ import (
 func TestHintsInAFolderOfAnotherUser(t *testing.T) {
 	tier.Nightly(t, "disks")
 	dir, program := shared(t)
-	data, home := filepath.Join(dir, "n1"), filepath.Join(dir, "home")
+	data := filepath.Join(dir, "n1")
+	home := filepath.Join(dir, "home")
 	wantNil(t, errors.Join(os.Mkdir(home, 0o700), os.Mkdir(data, 0o700), os.Chown(data, nobody, nobody)))
 	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{data}, running: make([]*proctest.Process, 1)}
 	says(t, cli.ExitOK, "", "init", "--name", "n1", "--data", data, "--peers", "n1="+s.addresses[0])

@@ -20,15 +20,24 @@ func TestInitTeam(t *testing.T) {
 	for flags, change := range map[string]func(*chat.Settings){
 		"": func(*chat.Settings) {},
 		"--team": func(s *chat.Settings) {
-			s.InviteOnly, s.MultiLogin, s.MinPassword, s.BackupEverySec = true, true, 10, oneDay
-			s.HideNames, s.GuestDailyFiles = true, 250<<20
+			s.InviteOnly = true
+			s.MultiLogin = true
+			s.MinPassword = 10
+			s.BackupEverySec = oneDay
+			s.HideNames = true
+			s.GuestDailyFiles = 250 << 20
 		},
 		"--registration open --team --login-policy exclusive --min-password 0 --backup-every off --hide-names off --guest-daily-files off": func(*chat.Settings) {},
 		"--team --registration closed --min-password 14 --backup-every 6h --backup-keep 3 --hide-names off --guest-daily-files off": func(s *chat.Settings) {
-			s.ClosedRegistration, s.MultiLogin, s.MinPassword, s.BackupEverySec, s.BackupKeep = true, true, 14, oneDay/4, 3
+			s.ClosedRegistration = true
+			s.MultiLogin = true
+			s.MinPassword = 14
+			s.BackupEverySec = oneDay / 4
+			s.BackupKeep = 3
 		},
 	} {
-		o, want := operator{t: t, dir: t.TempDir()}, chat.DefaultSettings()
+		o := operator{t: t, dir: t.TempDir()}
+		want := chat.DefaultSettings()
 		change(&want)
 		o.sees("init "+flags, cli.ExitOK, "made directory")
 		home, err := realnet.LoadHome(o.dir)
@@ -51,7 +60,8 @@ func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	token := s.on(0, "init", "--team", "--registration", "open", "--listen", s.addresses[0])
 	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--ballast", "0", "--backups", "off", "--min-password", "0"))
 	s.join(token)
-	first, joined := operator{t, s.dirs[0], "short\n"}, operator{t, s.dirs[1], "short\n"}
+	first := operator{t, s.dirs[0], "short\n"}
+	joined := operator{t, s.dirs[1], "short\n"}
 	s.logs(1, "backup made")
 	joined.sees("backup schedule", cli.ExitOK, "every 1d in "+filepath.Join(joined.dir, "backups")+", and keeps 7")
 	first.sees("backup schedule", cli.ExitOK, "makes no backups")

@@ -152,7 +152,8 @@ func underPressure(b *testing.B, press func(*pressure)) {
 		who.Signup(b)
 		return who
 	}
-	p, ada := &pressure{}, signup("ada")
+	p := &pressure{}
+	ada := signup("ada")
 	for i := range 9 {
 		who := signup(fmt.Sprint("author", i))
 		p.authors = append(p.authors, who)
@@ -176,7 +177,8 @@ func underPressure(b *testing.B, press func(*pressure)) {
 
 // standBy has ada send, read a page, and now and then log in, and reports what she and the servers went through.
 func standBy(ctx context.Context, b *testing.B, s *servers, ada *realnettest.Person) {
-	took, files := map[string][]time.Duration{}, make([]int, len(s.running))
+	took := map[string][]time.Duration{}
+	files := make([]int, len(s.running))
 	timed := func(what string, ask func(context.Context) (replica.Reply, error)) {
 		begin := time.Now()
 		if r, err := ask(patient(b)); err != nil || r.Code != "" {

@@ -51,7 +51,8 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	await(say())
 	s.level()
 	last := s.leader()
-	dir, lost := s.dirs[last], []int{(last + 1) % 3, (last + 2) % 3}
+	dir := s.dirs[last]
+	lost := []int{(last + 1) % 3, (last + 2) % 3}
 	s.kill(lost[0])
 	s.kill(lost[1])
 	inLog := say() // unless the leader has stepped down already
@@ -88,7 +89,8 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 func TestLateSettleAfterRecover(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	s, ctx := cluster(t, 1), patient(t)
+	s := cluster(t, 1)
+	ctx := patient(t)
 	ok := func(_ any, err error) {
 		t.Helper()
 		if err != nil {

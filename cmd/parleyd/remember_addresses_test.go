@@ -21,8 +21,13 @@ import (
 func TestServerRemembersItsAddresses(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	s, certificates, free := found(t, 1), servertest.ExampleCertificate(t), realnettest.FreeAddresses(t, 4)
-	listen, page, metrics, taken := free[0], free[1], free[2], free[3]
+	s := found(t, 1)
+	certificates := servertest.ExampleCertificate(t)
+	free := realnettest.FreeAddresses(t, 4)
+	listen := free[0]
+	page := free[1]
+	metrics := free[2]
+	taken := free[3]
 	start := func(wd, flags string, awaited ...string) {
 		t.Helper()
 		if s.running[0].Running() {
@@ -30,7 +35,8 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 			s.wait(0)
 		}
 		cmd := parleyd(append([]string{"serve", "--data", s.dirs[0], "--ballast", "0"}, strings.Fields(flags)...)...)
-		cmd.Dir, s.running[0] = wd, nil
+		cmd.Dir = wd
+		s.running[0] = nil
 		s.launch(0, cmd)
 		for _, text := range awaited {
 			s.logs(0, text)

@@ -24,8 +24,11 @@ func (s *exportSite) newMember(name string) member {
 // account wrote does not, and nothing else is set back.
 func TestRestoreOneRoom(t *testing.T) {
 	t.Parallel()
-	s, file, plans := newExportSite(t, 1), filepath.Join(t.TempDir(), "monday.backup"), chat.Where{Name: "#plans"}
-	ada, eve := s.newMember("ada"), s.newMember("eve")
+	s := newExportSite(t, 1)
+	file := filepath.Join(t.TempDir(), "monday.backup")
+	plans := chat.Where{Name: "#plans"}
+	ada := s.newMember("ada")
+	eve := s.newMember("eve")
 	ada.does(chat.ChangeRoom{Op: chat.CreateRoom, Room: plans})
 	eve.does(chat.ChangeRoom{Op: chat.JoinRoom, Room: plans})
 	root, _ := s.attach(ada, chat.Send{To: plans.Name, Body: "the plan"}, "plan.txt", "a second shop")
@@ -35,7 +38,8 @@ func TestRestoreOneRoom(t *testing.T) {
 		s.must(err)
 		return r.Thread.Messages
 	}
-	before, restore := history(), "room restore plans --owner ada --from "+file
+	before := history()
+	restore := "room restore plans --owner ada --from " + file
 	recipient, key := newBackupKey(t)
 	s.o.sees("backup create "+file+" --recipient "+recipient, cli.ExitOK, "")
 	s.o.sees(restore+" --yes", cli.ExitNo, "needs --identity FILE")
@@ -61,7 +65,8 @@ func TestRestoreOneRoom(t *testing.T) {
 // A restored room follows the cluster's present retention, unless it had its own. The command says which, before it asks and afterwards.
 func TestRestoredRoomNamesItsRetention(t *testing.T) {
 	t.Parallel()
-	s, file := newExportSite(t, 1), filepath.Join(t.TempDir(), "monday.backup")
+	s := newExportSite(t, 1)
+	file := filepath.Join(t.TempDir(), "monday.backup")
 	ada := s.newMember("ada")
 	for _, room := range []string{"#plans", "#contracts"} {
 		ada.does(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: room}})
@@ -87,8 +92,11 @@ func TestRestoredRoomNamesItsRetention(t *testing.T) {
 // erased people stay out.
 func TestRestoreRoomWithMembers(t *testing.T) {
 	t.Parallel()
-	s, file, plans := newExportSite(t, 1), filepath.Join(t.TempDir(), "monday.backup"), chat.Where{Name: "#plans"}
-	ada, people := s.newMember("ada"), map[string]member{}
+	s := newExportSite(t, 1)
+	file := filepath.Join(t.TempDir(), "monday.backup")
+	plans := chat.Where{Name: "#plans"}
+	ada := s.newMember("ada")
+	people := map[string]member{}
 	ada.does(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#open"}})
 	ada.does(chat.ChangeRoom{Op: chat.CreateRoom, Room: plans, Private: true})
 	for _, name := range []string{"bob", "cy", "eve", "sue"} {
@@ -118,7 +126,9 @@ func TestRestoreRoomWithMembers(t *testing.T) {
 // Later exports continue a restored room, also after a second restore. What people have done there stays.
 func TestLaterExportContinuesARestoredRoom(t *testing.T) {
 	t.Parallel()
-	s, dir, plans := newExportSite(t, 1), t.TempDir(), chat.Where{Name: "#plans"}
+	s := newExportSite(t, 1)
+	dir := t.TempDir()
+	plans := chat.Where{Name: "#plans"}
 	put := func(name, records string) {
 		s.must(os.WriteFile(filepath.Join(dir, name), []byte("["+records+"]"), 0o600))
 	}
@@ -134,7 +144,8 @@ func TestLaterExportContinuesARestoredRoom(t *testing.T) {
 	put("users.json", `{"id":"U1","team_id":"T1","name":"ida"}`)
 	put("groups.json", `{"id":"G1","name":"plans","members":["U1"]}`)
 	export("a", "b")
-	ada, ida := s.newMember("ada"), s.logIn("ida", "")
+	ada := s.newMember("ada")
+	ida := s.logIn("ida", "")
 	ida.does(chat.Edit{In: plans, Seq: 1, Body: "edited here"})
 	ida.does(chat.Send{To: plans.Name, Body: "written here"})
 	export("a", "b", "c")

@@ -28,7 +28,8 @@ func nothingIn(t *testing.T, dir string) {
 // A scratch folder with as much room as the error names is large enough.
 func TestScratchFigureIsEnough(t *testing.T) {
 	tier.Nightly(t, "disks")
-	dir, file := found(t, 1).dirs[0], filepath.Join(t.TempDir(), "b")
+	dir := found(t, 1).dirs[0]
+	file := filepath.Join(t.TempDir(), "b")
 	for _, args := range [][]string{
 		{"backup", "create", file, "--data", dir}, {"backup", "verify", file}, {"verify", "--deep", "--data", dir},
 	} {
@@ -47,7 +48,8 @@ func TestScratchFigureIsEnough(t *testing.T) {
 func TestScratchWithoutRoom(t *testing.T) {
 	tier.Nightly(t, "disks")
 	s := found(t, 1)
-	tiny, roomy := proctest.SmallDisk(t, "64k"), t.TempDir()
+	tiny := proctest.SmallDisk(t, "64k")
+	roomy := t.TempDir()
 	t.Setenv("TMPDIR", tiny)
 	file := filepath.Join(roomy, "b")
 	says(t, cli.ExitOK, "", "backup", "create", file, "--data", s.dirs[0])

@@ -38,7 +38,8 @@ func TestSetAndUserThroughAFollower(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{})
 	leader := c.Leader()
 	c.Until("the newest level", func() bool { return c.Status((leader+1)%3).GetLevel() == uint32(chat.NewestLevel) })
-	o, other := operator{t: t, dir: c.Dir((leader + 1) % 3)}, operator{t: t, dir: c.Dir(leader)}
+	o := operator{t: t, dir: c.Dir((leader + 1) % 3)}
+	other := operator{t: t, dir: c.Dir(leader)}
 	twice := func(command, want string) {
 		t.Helper()
 		o.sees(command, cli.ExitOK, want)
@@ -102,7 +103,8 @@ func TestLongPathEditedFileAndHangup(t *testing.T) {
 	s.leader()
 	o.sees("set login-policy", cli.ExitOK, "exclusive")
 	s.signal(0, syscall.SIGHUP)
-	code, log := s.wait(0), s.running[0].Log.String()
+	code := s.wait(0)
+	log := s.running[0].Log.String()
 	for _, want := range []string{"Colour", "setting=login-policy", "hangup", "server stopped"} {
 		if code != cli.ExitOK || !strings.Contains(log, want) {
 			t.Fatalf("exit %d, want %q in\n%s", code, want, log)
@@ -114,7 +116,8 @@ func TestLongPathEditedFileAndHangup(t *testing.T) {
 
 // status says so when its servers are of two clusters, and can ask one alone.
 func TestStatusOfTwoClustersAndOfOneServer(t *testing.T) {
-	a, b := realnettest.Start(t, realnettest.Options{Size: 1}), realnettest.Start(t, realnettest.Options{Size: 1})
+	a := realnettest.Start(t, realnettest.Options{Size: 1})
+	b := realnettest.Start(t, realnettest.Options{Size: 1})
 	both := append(a.Addresses(), b.Addresses()...)
 	a.Until("the other cluster is named", func() bool {
 		code, _, stderr := outcome(t, "status", "--server", strings.Join(both, ","))

@@ -14,7 +14,8 @@ import (
 func TestStatusTellsOfAnUnreachablePage(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	s, page := found(t, 1), realnettest.FreeAddresses(t, 1)[0]
+	s := found(t, 1)
+	page := realnettest.FreeAddresses(t, 1)[0]
 	serve := func(flags ...string) {
 		s.launch(0, parleyd(append([]string{"serve", "--data", s.dirs[0], "--ballast", "0"}, flags...)...))
 	}

@@ -13,7 +13,8 @@ import (
 func TestProviderMoves(t *testing.T) {
 	tier.Slow(t)
 	c := startCompany(t, 1)
-	o, former := c.operator(0), c.provider.Issuer
+	o := c.operator(0)
+	former := c.provider.Issuer
 	o.sees(c.setCommand(), cli.ExitOK, former)
 	c.signIn(c.redirect(0, "ada"), chat.OK)
 	o.sees("user role ada admin", cli.ExitOK, "admin")

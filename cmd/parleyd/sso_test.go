@@ -146,13 +146,15 @@ func TestCompanySignInOutlivesTheLeader(t *testing.T) {
 	}
 
 	leader := c.leader()
-	proof, other := c.redirect(leader, "ada"), (leader+1)%3
+	proof := c.redirect(leader, "ada")
+	other := (leader + 1) % 3
 	c.kill(leader)
 	c.leader()
 	ada := c.signIn(proof, chat.OK)
 	c.signIn(proof, chat.ProofSpent)
 
-	laptop, phone := c.signIn(c.redirect(other, "bob"), chat.OK), c.signIn(c.redirect(other, "bob"), chat.OK)
+	laptop := c.signIn(c.redirect(other, "bob"), chat.OK)
+	phone := c.signIn(c.redirect(other, "bob"), chat.OK)
 	c.provider.Remove("bob")
 	c.operator(other).sees("sso set --refresh-every 1s", cli.ExitOK, "checked every: 1s")
 	realnettest.Until(t, "bob's devices to end", func() bool { return c.isSignedOut(laptop) && c.isSignedOut(phone) })
@@ -166,7 +168,9 @@ func TestProviderIsAway(t *testing.T) {
 	t.Parallel()
 	c := startCompany(t, 1)
 	c.operator(0).sees(c.setCommand(), cli.ExitOK, "")
-	ada, bob, proof := c.signIn(c.redirect(0, "ada"), chat.OK), c.signIn(c.redirect(0, "bob"), chat.OK), c.redirect(0, "bob")
+	ada := c.signIn(c.redirect(0, "ada"), chat.OK)
+	bob := c.signIn(c.redirect(0, "bob"), chat.OK)
+	proof := c.redirect(0, "bob")
 
 	c.fail("", oidctest.Hang)
 	c.kill(0)
@@ -244,7 +248,8 @@ func TestBackChannelLogout(t *testing.T) {
 	for i := range c.dirs {
 		c.operator(i).sees(c.setCommand(), cli.ExitOK, "")
 	}
-	ada, bob := c.signIn(c.redirect(0, "ada"), chat.OK), c.signIn(c.redirect(0, "bob"), chat.OK)
+	ada := c.signIn(c.redirect(0, "ada"), chat.OK)
+	bob := c.signIn(c.redirect(0, "bob"), chat.OK)
 	post(c.provider.LogoutToken("ada", oidctest.Claims{"aud": "other"}), http.StatusBadRequest)
 	post(strings.Repeat("x", 20<<10), http.StatusBadRequest)
 	post(c.provider.LogoutToken("ada", oidctest.Claims{"sid": "another"}), http.StatusOK)
@@ -303,7 +308,8 @@ func TestSSOCommands(t *testing.T) {
 	tier.Nightly(t, "signin")
 	t.Parallel()
 	c := startCompany(t, 1)
-	o, second := c.operator(0), oidctest.Start()
+	o := c.operator(0)
+	second := oidctest.Start()
 	defer second.Close()
 	for flags, want := range map[string]string{
 		"--issuer 127.0.0.1": "must be https", "--issuer " + c.provider.Issuer + oidctest.DiscoveryPath: "try " + c.provider.Issuer,
@@ -362,13 +368,15 @@ func TestRestoreRefreshesNothingUntilConfirmed(t *testing.T) {
 	c := startCompany(t, 1)
 	c.operator(0).sees(c.setCommand(), cli.ExitOK, "")
 	c.signIn(c.redirect(0, "ada"), chat.OK)
-	file, next := filepath.Join(t.TempDir(), "backup"), c.machine()
+	file := filepath.Join(t.TempDir(), "backup")
+	next := c.machine()
 	c.on(0, "backup", "create", file)
 	c.kill(0)
 	if strings.Contains(c.on(0, "log", "inspect"), oidctest.SecretPrefix) {
 		t.Error("log inspect shows a token")
 	}
-	o, before := c.operator(next), c.provider.Requests(oidctest.TokenPath)
+	o := c.operator(next)
+	before := c.provider.Requests(oidctest.TokenPath)
 	o.sees("backup restore "+file+" --name n2 --peers n2="+c.addresses[next], cli.ExitOK, "renews no company sign-ins")
 	c.start(next)
 	c.awaitWarning(next, "n2 lacks the client secret")
@@ -402,7 +410,8 @@ func TestDomainWarnsOfTheRedirectURI(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{Size: 1}).Upgraded() // it serves no page, and so orders no certificate
 	provider := oidctest.Start()
 	defer provider.Close()
-	o, ca := operator{t: t, dir: c.Dir(0), stdin: oidctest.ClientSecret}, " --acme-directory https://"+realnettest.FreeAddresses(t, 1)[0]
+	o := operator{t: t, dir: c.Dir(0), stdin: oidctest.ClientSecret}
+	ca := " --acme-directory https://" + realnettest.FreeAddresses(t, 1)[0]
 	isSilent := func() {
 		t.Helper()
 		var said strings.Builder

@@ -36,7 +36,8 @@ func TestSSOTestSaysWhatItHasSeen(t *testing.T) {
 	c.operator(0).sees(c.setCommand(), cli.ExitOK, "")
 	c.trial("ada", cli.ExitOK, "does not say how long", "400 invalid_grant", "the sign-in is new", "was not tried")
 	type claims = oidctest.Claims
-	noTime, noToken := claims{"auth_time": nil}, claims{"refresh_token": nil}
+	noTime := claims{"auth_time": nil}
+	noToken := claims{"refresh_token": nil}
 	unlisted := claims{"scopes_supported": []string{"openid"}}
 	for want, b := range map[string]oidctest.Behavior{
 		"sooner than --refresh-every 1h":               {Tokens: claims{"refresh_expires_in": 1800}},

@@ -38,7 +38,8 @@ func (s *servers) startAndWait(i int) {
 // superseded waits until a server has stopped for good. It has known no leader since its log was so long.
 func (s *servers) superseded(i, since int) {
 	s.t.Helper()
-	code, log := s.wait(i), s.running[i].Log.String()[since:]
+	code := s.wait(i)
+	log := s.running[i].Log.String()[since:]
 	if code != cli.ExitConfig || !strings.Contains(log, "stopped for good") || strings.Contains(log, "leader elected") {
 		s.t.Errorf("%s ended with %d:\n%s", name(i), code, log)
 	}

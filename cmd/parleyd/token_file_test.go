@@ -22,7 +22,8 @@ import (
 func TestServersWithoutATerminal(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	root, free := t.TempDir(), realnettest.FreeAddresses(t, 3)
+	root := t.TempDir()
+	free := realnettest.FreeAddresses(t, 3)
 	s := &servers{t: t, addresses: free[:2], dirs: []string{filepath.Join(root, "n1"), filepath.Join(root, "n2")}, running: make([]*proctest.Process, 2)}
 	file := filepath.Join(root, "token")
 	first := []string{"init", "--serve", "--token-file", file, "--advertise", free[0], "--data", s.dirs[0], "--ballast", "0"}
@@ -61,7 +62,8 @@ func TestServersWithoutATerminal(t *testing.T) {
 // A token does not go into a file that somebody has left under the name of its draft, and can still read.
 func TestTokenIsNotWrittenIntoALeftoverFile(t *testing.T) {
 	dir := t.TempDir()
-	file, other := filepath.Join(dir, "token"), filepath.Join(dir, "other")
+	file := filepath.Join(dir, "token")
+	other := filepath.Join(dir, "other")
 	token := realnet.JoinToken{Servers: []string{"a.example:2056"}, Keys: []realnet.Key{{1}}, Code: make([]byte, 16)}
 	if err := errors.Join(os.WriteFile(other, []byte("other"), 0o644), os.Link(other, file+".new"), setup.WriteToken(cli.Stdio{Err: io.Discard}, file, token)); err != nil {
 		t.Fatal(err)

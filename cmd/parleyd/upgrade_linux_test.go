@@ -40,7 +40,9 @@ func answerAtTerminal(t *testing.T, line string, args []string) (code int, stder
 	fmt.Fprintln(keyboard, line)
 	var told strings.Builder
 	cmd := parleyd(args...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal, terminal, &told
+	cmd.Stdin = terminal
+	cmd.Stdout = terminal
+	cmd.Stderr = &told
 	if err := cmd.Run(); cmd.ProcessState == nil {
 		t.Fatal(err)
 	}

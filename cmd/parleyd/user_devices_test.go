@@ -18,7 +18,8 @@ func TestOperatorManagesAccountsAndRooms(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
-	dir, file := c.Dir(0), filepath.Join(t.TempDir(), "backup")
+	dir := c.Dir(0)
+	file := filepath.Join(t.TempDir(), "backup")
 	prints := func(want string, args ...string) string {
 		t.Helper()
 		code, out, stderr := outcome(t, append(args, "--data", dir)...)

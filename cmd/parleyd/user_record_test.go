@@ -18,7 +18,8 @@ import (
 
 // What clients see of an operator's changes is explained by the operator's recordings, and only with them.
 func TestRecordedOperatorIsJudged(t *testing.T) {
-	c, dir := realnettest.Start(t, realnettest.Options{Size: 1}), t.TempDir()
+	c := realnettest.Start(t, realnettest.Options{Size: 1})
+	dir := t.TempDir()
 	files := []string{filepath.Join(dir, "clients"), filepath.Join(dir, "set"), filepath.Join(dir, "delete")}
 	must := func(err error) {
 		t.Helper()
@@ -28,7 +29,8 @@ func TestRecordedOperatorIsJudged(t *testing.T) {
 	}
 	f, err := os.Create(files[0])
 	must(err)
-	recorder, o := recording.New(f, lin.LoginExclusive, fmt.Sprintf("%x-%d", c.Birth.Cluster, c.Birth.Epoch)), operator{t: t, dir: c.Dir(0)}
+	recorder := recording.New(f, lin.LoginExclusive, fmt.Sprintf("%x-%d", c.Birth.Cluster, c.Birth.Epoch))
+	o := operator{t: t, dir: c.Dir(0)}
 	device := func(n byte, cmd chat.Command) {
 		client, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: session.DeviceID{n}, Record: recorder.Observe})
 		must(err)

@@ -17,9 +17,11 @@ func TestUserRoleSurvivesRestore(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	settings := realnettest.Settings()
-	settings.InviteOnly, settings.OpenAuth = true, true
+	settings.InviteOnly = true
+	settings.OpenAuth = true
 	c := realnettest.Start(t, realnettest.Options{Size: 1, Settings: &settings})
-	dir, file := c.Dir(0), filepath.Join(t.TempDir(), "backup")
+	dir := c.Dir(0)
+	file := filepath.Join(t.TempDir(), "backup")
 	first := func(servers []string, cmd chat.Command, invite []byte, want chat.Code) *realnettest.Person {
 		t.Helper()
 		p := realnettest.NewPerson("", "", servers)

@@ -52,7 +52,8 @@ func TestWebPushForOperators(t *testing.T) {
 		t.Errorf("a subscription is shown, or the key's entry is not listed:\n%s", shown)
 	}
 
-	file, next := filepath.Join(t.TempDir(), "backup"), s.machine()
+	file := filepath.Join(t.TempDir(), "backup")
+	next := s.machine()
 	s.on(0, "backup", "create", file)
 	o.dir = s.dirs[next]
 	o.sees("backup restore "+file+" --name n2 --peers n2="+s.addresses[next], cli.ExitOK, "the new cluster sends no notifications until you confirm")

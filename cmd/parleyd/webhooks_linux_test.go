@@ -121,7 +121,8 @@ func startAlertmanager(t *testing.T, hook string) alertmanager {
 		t.Fatal("alertmanager.yml must have one URL, which this test replaces:", example)
 	}
 	config := regexp.MustCompile(`(group_\w+): \d\w+`).ReplaceAllString(strings.Replace(string(text), example, hook, 1), "$1: 200ms")
-	dir, address := t.TempDir(), realnettest.FreeAddresses(t, 1)[0]
+	dir := t.TempDir()
+	address := realnettest.FreeAddresses(t, 1)[0]
 	wantNil(t, os.WriteFile(filepath.Join(dir, "alertmanager.yml"), []byte(config), 0o600))
 	cmd := exec.Command("alertmanager", "--config.file=alertmanager.yml", "--storage.path=data", "--cluster.listen-address=",
 		"--web.listen-address="+address, "--web.external-url=http://"+address)
@@ -157,7 +158,8 @@ func TestWebhookOfAlertmanager(t *testing.T) {
 	tier.Nightly(t, "webhooks")
 	c := startHooked(t, "alertmanager")
 	leader := c.leader()
-	asked, third := (leader+1)%3, (leader+2)%3
+	asked := (leader + 1) % 3
+	third := (leader + 2) % 3
 	a := startAlertmanager(t, c.hook(asked))
 	texts := []string{"🔴 *[ParleyDiskFillsUp is firing](" + a.url + "/#/alerts?receiver=parley)*\nn2 has < 1 GiB free.|"}
 	a.tell("ParleyDiskFillsUp", "n2 has < 1 GiB free.", time.Hour)
@@ -239,7 +241,8 @@ func startGitea(t *testing.T) string {
 	dir, err := os.MkdirTemp("", "gitea") // another user cannot enter t.TempDir
 	wantNil(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	address, config := realnettest.FreeAddresses(t, 1)[0], filepath.Join(dir, "app.ini")
+	address := realnettest.FreeAddresses(t, 1)[0]
+	config := filepath.Join(dir, "app.ini")
 	_, port, _ := net.SplitHostPort(address)
 	wantNil(t, os.WriteFile(config, fmt.Appendf(nil, giteaConfig, dir, port), 0o600))
 	var user *syscall.Credential
@@ -251,7 +254,9 @@ func startGitea(t *testing.T) string {
 	}
 	gitea := func(args string) *exec.Cmd {
 		cmd := exec.Command("gitea", append(strings.Fields(args), "--config", config, "--work-path", dir)...)
-		cmd.Dir, cmd.Env, cmd.SysProcAttr = dir, []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}, &syscall.SysProcAttr{Credential: user}
+		cmd.Dir = dir
+		cmd.Env = []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: user}
 		return cmd
 	}
 	for _, args := range []string{"migrate", "admin user create --username ada --password of-this-test --email ada@example.test --must-change-password=false"} {
@@ -272,7 +277,8 @@ func startGitea(t *testing.T) string {
 func TestWebhookOfGitea(t *testing.T) {
 	tier.Nightly(t, "webhooks")
 	c := startHooked(t, "gitea")
-	hooks, passed := []string{c.hook(0), c.hook(1), c.hook(2)}, make(chan string, 100)
+	hooks := []string{c.hook(0), c.hook(1), c.hook(2)}
+	passed := make(chan string, 100)
 	tripler := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // a part of it would be refused
 		var answers []string

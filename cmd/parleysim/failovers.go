@@ -45,7 +45,8 @@ func (t *tally) compare(o *outcome) {
 			f = &failovers{UsualMs: one.Usual.Milliseconds()}
 			t.Failovers[one.Cause] = f
 		}
-		f.Count, f.sum = f.Count+1, f.sum+one.Took
+		f.Count = f.Count + 1
+		f.sum = f.sum + one.Took
 		f.MeanMs = f.sum.Milliseconds() / int64(f.Count)
 		f.recent = append(f.recent[max(0, len(f.recent)+1-failoverWindow):], timing{o.seed, one.Took})
 		if one.Took <= one.Usual {
@@ -64,7 +65,8 @@ func (t *tally) compare(o *outcome) {
 		o.failure = &sim.Failure{Checker: failover, At: o.stats.Virtual, Event: o.stats.Events,
 			Text: fmt.Sprintf("after a leader's %s, %d of the last %d successors took longer than the usual %v, this one %v", one.Cause, len(slow),
 				len(f.recent), one.Usual, one.Took.Round(time.Millisecond))}
-		o.sign, o.pinned = failover+" | "+one.Cause, t.conditions.plan(o.seed)
+		o.pinned = t.conditions.plan(o.seed)
+		o.sign = failover + " | " + one.Cause
 		o.again = fmt.Sprintf("%s fleet --profile=%s --seeds=%s%s", self(), t.conditions.profile, seedList(slow), t.conditions.words())
 		f.recent = nil
 	}

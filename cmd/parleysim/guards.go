@@ -38,7 +38,8 @@ only some guards. Run it inside the repository. The exit code is 1 if a test mis
 }
 
 func parseGuard(file, text string) (m mutant, err error) {
-	m.file, m.id = file, strings.ToUpper(strings.ReplaceAll(guardName(file), "-", ""))
+	m.file = file
+	m.id = strings.ToUpper(strings.ReplaceAll(guardName(file), "-", ""))
 	for _, changed := range regexp.MustCompile(`(?m)^\+\+\+ b/(\S+)`).FindAllStringSubmatch(text, -1) {
 		m.files = append(m.files, changed[1])
 	}
@@ -81,7 +82,9 @@ func (l *lab) buildTests(ctx context.Context, pkg string, all, chosen []mutant) 
 	if l.bin, err = os.MkdirTemp(l.dir, "tests"); err != nil {
 		return err
 	}
-	l.testsOf, l.clean, l.planted = pkg, filepath.Join(l.bin, "clean"), map[string]string{}
+	l.testsOf = pkg
+	l.clean = filepath.Join(l.bin, "clean")
+	l.planted = map[string]string{}
 	if err := l.grafted(ctx, tree, all); err != nil {
 		return err
 	}

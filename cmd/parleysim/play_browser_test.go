@@ -286,7 +286,8 @@ func TestLessonsEndInTheCardsOfPlantedBugs(t *testing.T) {
 // buildPlanted builds parleysim with a patch of one source file. An overlay keeps the checkout as it is.
 func buildPlanted(t *testing.T, patch, source string) string {
 	dir := t.TempDir()
-	changed, program := filepath.Join(dir, "changed.go"), filepath.Join(dir, "parleysim")
+	changed := filepath.Join(dir, "changed.go")
+	program := filepath.Join(dir, "parleysim")
 	overlay := file(t, "overlay.json", fmt.Sprintf(`{"Replace":{%q:%q}}`, source, changed))
 	for _, cmd := range []*exec.Cmd{
 		exec.Command(tier.Tool(t, "patch"), "-o", changed, source, "sim/mutants/"+patch+".patch"),

@@ -36,7 +36,8 @@ func printedAddress(t testing.TB, output io.Reader) string {
 
 // The port serves its own page. It refuses other sites, and plans that are wrong or too large.
 func TestPlayServesOnlyItsOwnPage(t *testing.T) {
-	url, small := startPlay(t, "--seed=4711"), `{"plan":"{\"chaos\":\"1s\"}"}`
+	url := startPlay(t, "--seed=4711")
+	small := `{"plan":"{\"chaos\":\"1s\"}"}`
 	for _, c := range []struct {
 		method, path, header, value, body string
 		status                            int

@@ -181,7 +181,8 @@ func isCondition(e ast.Expr, tested map[ast.Expr]bool) bool {
 		return false
 	case *ast.BinaryExpr:
 		if e.Op == token.LAND || e.Op == token.LOR {
-			tested[e.X], tested[e.Y] = true, true
+			tested[e.X] = true
+			tested[e.Y] = true
 		}
 		return e.Op.Precedence() == token.EQL.Precedence() && !isIdent(e.X, "err")
 	}

@@ -61,7 +61,8 @@ func (c *rareConditions) run(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	program, line := filepath.Join(dir, "probed.exe"), progress.New(c.err)
+	program := filepath.Join(dir, "probed.exe")
+	line := progress.New(c.err)
 	end := line.Start("building the simulator", 0, progress.Items)
 	c.probes, err = buildProbed(ctx, program, c.prefix)
 	end()
@@ -102,8 +103,10 @@ func (c *rareConditions) runWorlds(ctx context.Context, program string, done fun
 
 func (c *rareConditions) count(ctx context.Context, program string, seed uint64) error {
 	var failure bytes.Buffer
-	p, cmd := c.plan(seed), exec.CommandContext(ctx, program)
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(p.Encode()), &failure
+	p := c.plan(seed)
+	cmd := exec.CommandContext(ctx, program)
+	cmd.Stdin = bytes.NewReader(p.Encode())
+	cmd.Stderr = &failure
 	seen, err := cmd.Output()
 	if err != nil {
 		return &exitError{exitNo, fmt.Errorf("run the world of seed %d: %w\n%s", seed, err, &failure),

@@ -17,7 +17,8 @@ import (
 func TestReplayShowsNoKeys(t *testing.T) {
 	const key = "PRIVATE"
 	order := chat.ByOperator{Seq: 7, Command: chat.UpdateOrder{Name: "chat.example.com", Key: key}}
-	entries, table := []raft.Entry{{Index: 3, Data: []byte(key)}}, replica.Catalogue()[0]
+	entries := []raft.Entry{{Index: 3, Data: []byte(key)}}
+	table := replica.Catalogue()[0]
 	for want, value := range map[string]any{
 		`chat.UpdateOrder {Name:"chat.example.com" Key:(7 bytes)}`: replica.Calls{List: []replica.Call{{Command: order}}},
 

@@ -58,7 +58,8 @@ func (p *person) reaction(to message) chat.Command {
 
 // attachMany has several changes of one activity in flight at once.
 func (p *person) attachMany() bool {
-	m, commands := p.subject(), []chat.Command{}
+	m := p.subject()
+	commands := []chat.Command{}
 	for range 2 + p.random.IntN(4) {
 		commands = append(commands, p.reaction(m), p.reply(m))
 	}
@@ -95,7 +96,8 @@ func (p *person) checkActivity(in chat.ConversationID, m *chat.Message) {
 	p.mu.Unlock()
 	want := replay(list, p.name)
 	if m.Unsent() {
-		want.Reactions, want.PinnedBy = nil, ""
+		want.Reactions = nil
+		want.PinnedBy = ""
 	}
 	if got, want := describeActivity(cmp.Or(m.Activity, &chat.Activity{})), describeActivity(&want); got != want {
 		p.failf("message %d of conversation %d has the activity\n  %s\nand the acknowledged commands have made\n  %s", m.Seq, in, got, want)
@@ -114,7 +116,8 @@ func replay(list []attachment, viewer string) (a chat.Activity) {
 	for _, did := range list {
 		switch c := did.command.(type) {
 		case chat.Send:
-			a.Replies, a.LastReply = a.Replies+1, did.seq
+			a.Replies = a.Replies + 1
+			a.LastReply = did.seq
 		case chat.Pin:
 			a.PinnedBy = cmp.Or(a.PinnedBy, did.by)
 			if c.Remove {
@@ -130,7 +133,8 @@ func replay(list []attachment, viewer string) (a chat.Activity) {
 func react(list []chat.Reaction, c chat.React, by, viewer string) []chat.Reaction {
 	i := slices.IndexFunc(list, func(r chat.Reaction) bool { return r.Emoji == c.Emoji })
 	if i < 0 {
-		i, list = len(list), append(list, chat.Reaction{Emoji: c.Emoji})
+		i = len(list)
+		list = append(list, chat.Reaction{Emoji: c.Emoji})
 	}
 	r := &list[i]
 	if c.Remove {
@@ -138,6 +142,7 @@ func react(list []chat.Reaction, c chat.React, by, viewer string) []chat.Reactio
 	} else if !slices.Contains(r.Names, by) {
 		r.Names = append(r.Names, by)
 	}
-	r.Count, r.Mine = len(r.Names), slices.Contains(r.Names, viewer)
+	r.Count = len(r.Names)
+	r.Mine = slices.Contains(r.Names, viewer)
 	return slices.DeleteFunc(list, func(r chat.Reaction) bool { return r.Count == 0 })
 }

@@ -78,7 +78,8 @@ func (s *storm) damage(r *round) (end func() error, err error) {
 // spoilCopies spoils one copy each of the newest files that all members hold, on the servers in turn.
 func (s *storm) spoilCopies(count int, servers ...*server) (spoiled []fileCopy, err error) {
 	for _, f := range slices.Backward(s.team.filesWith(named)) {
-		n, lacks := len(spoiled), func(v *server) bool { return fileCopy{f, v}.check() != nil }
+		n := len(spoiled)
+		lacks := func(v *server) bool { return fileCopy{f, v}.check() != nil }
 		if n == count {
 			break
 		}
@@ -131,7 +132,7 @@ func (s *storm) repair(spoiled []fileCopy) error {
 			if !verified[c.at] {
 				_, err := s.output(s.command(s.parleyd, "verify", "--data", c.at.dir))
 				exit, _ := errors.AsType[*exec.ExitError](err)
-				verified[c.at] = err == nil || exit != nil && exit.ExitCode() == parleydNo
+				verified[c.at] = err == nil || (exit != nil && exit.ExitCode() == parleydNo)
 			}
 			return wrong
 		})
@@ -163,7 +164,8 @@ func (s *storm) awaitCopies(files []*sharedFile) error {
 
 // compareFiles demands that the members have the files that messages name, and have deleted those that were taken back.
 func (s *storm) compareFiles() error {
-	kept, gone := s.team.filesWith(named), s.team.filesWith(takenBack)
+	kept := s.team.filesWith(named)
+	gone := s.team.filesWith(takenBack)
 	if err := s.awaitCopies(kept); err != nil {
 		return err
 	}

@@ -30,13 +30,15 @@ func drillWorkload(due *atomic.Int64) []operation {
 
 // drill spreads the uploads over the faults of the plan, and then damages a tenth of the files on one server.
 func (s *storm) drill() error {
-	step, begun := 0, 0
+	step := 0
+	begun := 0
 	for r := range schedule(s.seed, allFaults()) { // for what the seed chooses besides the fault
 		if step == len(drillPlan) {
 			break
 		}
 		plan := drillPlan[step]
-		r.fault, r.leader = &faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == plan.fault })], true
+		r.fault = &faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == plan.fault })]
+		r.leader = true
 		step++
 		if plan.victim != 0 {
 			r.victim = s.servers[plan.victim-1]

@@ -107,7 +107,8 @@ func (s *storm) startModerator() error {
 	if err != nil {
 		return err
 	}
-	t.moderator, p.random = p, rand.New(rand.NewPCG(s.seed, uint64(len(names)+1)))
+	t.moderator = p
+	p.random = rand.New(rand.NewPCG(s.seed, uint64(len(names)+1)))
 	s.tellSenders()
 	promoted := make(chan struct{})
 	t.writers.Add(1)
@@ -155,7 +156,8 @@ func (p *person) openShortLived(name string) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.doomedRoom, p.ownRoomID = name, r.Result.Conversation
+	p.doomedRoom = name
+	p.ownRoomID = r.Result.Conversation
 	return r.Code == ""
 }
 
@@ -192,7 +194,9 @@ func (p *person) eraseVisitor() bool {
 		secret := p.secret()
 		p.forget(secret, v.send(to, secret))
 	}
-	first, secret, liked := v.message(), p.secret(), p.subject()
+	first := v.message()
+	secret := p.secret()
+	liked := p.subject()
 	p.forget(secret, v.do(chat.Edit{In: first.in, Seq: first.seq, Body: secret}))
 	v.do(chat.React{In: liked.in, Seq: liked.seq, Emoji: "👀"})
 	if p.random.IntN(2) == 0 {
@@ -211,7 +215,8 @@ func (s *storm) searchSecrets() error {
 	if err := s.await("the members to purge what was erased", s.purged); err != nil {
 		return err
 	}
-	waited, size := time.Since(begin), 0
+	waited := time.Since(begin)
+	size := 0
 	for _, v := range s.members() {
 		n, err := searchDirectory(v.dir, s.team.secrets)
 		size += n

@@ -37,7 +37,7 @@ var faults = []fault{
 		return from != clients && to != clients && (r.hits(from) || r.hits(to))
 	})},
 	{name: "cut-link", begin: cutting(func(r *round, from, to party) bool {
-		return r.hits(from) && to == r.partner.party() || r.hits(to) && from == r.partner.party()
+		return (r.hits(from) && to == r.partner.party()) || (r.hits(to) && from == r.partner.party())
 	})},
 	{name: "cut-outgoing", begin: cutting(func(r *round, from, to party) bool { return r.hits(from) && (to != clients || r.clientsToo) })},
 	{name: "cut-incoming", begin: cutting(func(r *round, from, to party) bool { return r.hits(to) && (from != clients || r.clientsToo) })},
@@ -162,7 +162,8 @@ func (s *storm) play(r round) error {
 		s.team.keys.Store(&keys)
 	}
 	s.tellSenders()
-	uploads, posts := s.team.fileProgress(), s.team.postProgress()
+	uploads := s.team.fileProgress()
+	posts := s.team.postProgress()
 	if err := s.awaitProgress("after " + what); err != nil || s.level < chat.Teams || s.files > 0 { // the drill counts its uploads
 		return err
 	}

@@ -122,7 +122,8 @@ func (p *person) share(to string, count int) bool {
 		if f == nil {
 			return false
 		}
-		files, send = append(files, f), client.Attach(send, f.File)
+		files = append(files, f)
+		send = client.Attach(send, f.File)
 	}
 	r := p.request(client.Request{Command: send})
 	if code := chat.Code(r.Code); code == chat.NoSuchFile || code == chat.BadFile {
@@ -141,7 +142,8 @@ func (p *person) share(to string, count int) bool {
 	p.sent = append(p.sent, m)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.shared, p.filesAt[place{m.in.ID, m.seq}] = append(p.shared, files...), files
+	p.shared = append(p.shared, files...)
+	p.filesAt[place{m.in.ID, m.seq}] = files
 	return true
 }
 

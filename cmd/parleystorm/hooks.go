@@ -59,7 +59,8 @@ var senderWorkload = []operation{
 			p.failf("webhook %d cannot be taken over", p.hook.id)
 		}
 		p.deliver("replaced"+p.text(), http.StatusNotFound)
-		p.hook.token, p.hook.hash = token, hash
+		p.hook.token = token
+		p.hook.hash = hash
 		return true
 	}},
 	{"revoke-hook", 1, func(p *person) bool {
@@ -179,7 +180,7 @@ func (p *person) attempt(address, text string, within time.Duration, want int) b
 	if err != nil || status == http.StatusServiceUnavailable {
 		return false
 	}
-	if status != want || status == http.StatusOK && body != "ok" {
+	if status != want || (status == http.StatusOK && body != "ok") {
 		p.failf("%s answers the post %s with %d %q, and not with %d", address, text, status, body, want)
 	}
 	return true

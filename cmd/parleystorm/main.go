@@ -131,7 +131,8 @@ func parse(args []string, help io.Writer) (options, error) {
 
 // chooseFaults returns the faults with these names in the order of their table, or all.
 func chooseFaults(names string) ([]*fault, error) {
-	all, wanted := allFaults(), strings.Split(names, ",")
+	all := allFaults()
+	wanted := strings.Split(names, ",")
 	if names == "" {
 		return all, nil
 	}

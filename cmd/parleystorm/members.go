@@ -33,7 +33,8 @@ func (s *storm) newServer() (*server, error) {
 	}
 	v := &server{id: raft.ID(len(s.servers) + 1), listen: addresses[0], advertised: addresses[1], web: addresses[2]}
 	v.dir = filepath.Join(s.dir, v.String())
-	s.servers, s.releases = append(s.servers, v), append(s.releases, release)
+	s.servers = append(s.servers, v)
+	s.releases = append(s.releases, release)
 	return v, nil
 }
 
@@ -82,7 +83,8 @@ func (s *storm) operate(stdin string, args ...string) (stdout string, err error)
 func (s *storm) join(member, old *server) error {
 	invite := []string{"invite", "server", "--data", member.dir}
 	if old != nil {
-		old.leaving, invite = true, append(invite, "--instead-of", old.String())
+		old.leaving = true
+		invite = append(invite, "--instead-of", old.String())
 	}
 	token, err := s.operate("", invite...)
 	if err != nil {
@@ -102,7 +104,8 @@ func (s *storm) join(member, old *server) error {
 }
 
 func (s *storm) remove(a, b *server) error {
-	a.leaving, b.leaving = true, true
+	a.leaving = true
+	b.leaving = true
 	_, err := s.operate("", "members", "remove", a.String(), b.String(), "--data", s.members()[0].dir)
 	return err
 }
@@ -154,7 +157,8 @@ func (s *storm) statuses() (list []*wire.StatusReply, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("%v does not tell its status: %w", v, err)
 		}
-		list, s.term = append(list, status), max(s.term, status.GetTerm())
+		list = append(list, status)
+		s.term = max(s.term, status.GetTerm())
 	}
 	return list, nil
 }

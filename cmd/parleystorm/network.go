@@ -55,7 +55,8 @@ func (n *network) open(server party, pid int, address, target string) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.listeners[server], n.pids[server] = l, pid
+	n.listeners[server] = l
+	n.pids[server] = pid
 	n.done.Go(func() {
 		for {
 			in, err := l.Accept()
@@ -92,7 +93,8 @@ func (n *network) close() {
 func (n *network) cut(blocks func(from, to party) bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.blocks, n.held = blocks, false
+	n.blocks = blocks
+	n.held = false
 }
 
 // heal ends the cut, and says whether it held anything back. With reset the connections that it hit are closed, and what was held
@@ -112,7 +114,8 @@ func (n *network) heal(reset bool) (held bool) {
 
 // drop closes a connection. The caller holds the lock.
 func (n *network) drop(c *connection) {
-	_, _ = c.in.Close(), c.out.Close()
+	_ = c.in.Close()
+	_ = c.out.Close()
 	delete(n.conns, c)
 	n.changed.Broadcast()
 }

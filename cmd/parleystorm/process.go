@@ -70,7 +70,8 @@ func (s *storm) command(program string, args ...string) *exec.Cmd {
 // output runs a command to its end, or kills it and its children when the storm fails.
 func (s *storm) output(cmd *exec.Cmd) (string, error) {
 	var stdout, stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	if err := cmd.Start(); err != nil {
 		return "", notRunError{err}
 	}
@@ -116,7 +117,8 @@ func (s *storm) chooseServeFlags() {
 		s.serveFlags = append(s.serveFlags, "--file-grace", "1s")
 	}
 	if strings.Contains(help, "--purge-after") && s.files == 0 {
-		s.serveFlags, s.takesHooks = append(s.serveFlags, "--purge-after", "2s"), true
+		s.serveFlags = append(s.serveFlags, "--purge-after", "2s")
+		s.takesHooks = true
 	}
 }
 
@@ -132,7 +134,8 @@ func (s *storm) start(v *server) error {
 		web = v.web
 	}
 	cmd := s.command(s.parleyd, append([]string{"serve", "--data", v.dir, "--web", web}, s.serveFlags...)...)
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout = log
+	cmd.Stderr = log
 	if err := cmd.Start(); err != nil {
 		return notRunError{err}
 	}
@@ -141,7 +144,8 @@ func (s *storm) start(v *server) error {
 		_ = cmd.Wait() // ProcessState has the result
 		close(p.ended)
 	}()
-	v.process, v.starts = p, v.starts+1
+	v.process = p
+	v.starts = v.starts + 1
 	return s.net.open(v.party(), cmd.Process.Pid, v.advertised, v.listen)
 }
 
@@ -220,7 +224,8 @@ const thawWithin = 15 * time.Second
 
 // explainExit returns nil if a process that ended by itself had a cause.
 func (v *server) explainExit(p *process) error {
-	code, last := p.ProcessState.ExitCode(), lastWords(v.logPath())
+	code := p.ProcessState.ExitCode()
+	last := lastWords(v.logPath())
 	err := fmt.Errorf("%v ended without a cause (%v):\n%s", v, p.ProcessState, last)
 	switch hung := code == parleydDisk && machineTrouble.MatchString(last); {
 	case v.leaving && code == parleydRemoved && strings.Contains(last, "was removed"), hung && time.Since(p.thawed) < thawWithin:

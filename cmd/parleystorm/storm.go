@@ -84,7 +84,7 @@ func (s *storm) run() error {
 		return err
 	}
 	s.faults = slices.DeleteFunc(slices.Clone(s.faults), func(f *fault) bool { return f.level > s.level })
-	if len(s.faults) == 0 || s.files > 0 && s.level < chat.Teams {
+	if len(s.faults) == 0 || (s.files > 0 && s.level < chat.Teams) {
 		return notRunError{fmt.Errorf("files need feature level %d, and this parleyd has %d", chat.Teams, s.level)}
 	}
 	if err := s.record(); err != nil {
@@ -149,7 +149,8 @@ func (s *storm) record() (err error) {
 	if s.files > 0 {
 		trouble, s.team.fileWorkload = s.drill, drillWorkload(&s.team.due)
 	} else if s.level >= chat.Teams {
-		s.team.workload, s.team.fileWorkload = slices.Concat(s.team.workload, erasingWorkload), fileWorkload
+		s.team.workload = slices.Concat(s.team.workload, erasingWorkload)
+		s.team.fileWorkload = fileWorkload
 	}
 	if err := s.team.start(s.servers[0].dir, s.seed, recorder); err != nil {
 		return err
@@ -184,7 +185,8 @@ const maxRetries = 5
 
 // makeFaults follows the schedule until the time is over and each kind of fault has taken effect.
 func (s *storm) makeFaults() error {
-	begin, tried := time.Now(), map[string]int{}
+	begin := time.Now()
+	tried := map[string]int{}
 	for r := range schedule(s.seed, s.faults) {
 		name := r.fault.name
 		switch over := time.Since(begin) >= s.time; {

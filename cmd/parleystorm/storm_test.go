@@ -64,7 +64,8 @@ func TestServerThatEndsFailsTheStorm(t *testing.T) {
 
 // Ctrl+C leaves no file and no process, not even a frozen one.
 func TestInterruptLeavesNothing(t *testing.T) {
-	file, pid := filepath.Join(t.TempDir(), "pid"), 0
+	file := filepath.Join(t.TempDir(), "pid")
+	pid := 0
 	ctx, interrupt := context.WithCancel(t.Context())
 	go func() {
 		for poll := time.Tick(time.Millisecond); pid == 0 && ctx.Err() == nil; <-poll {
@@ -193,7 +194,8 @@ func TestTooLittle(t *testing.T) {
 
 // Each acknowledged post must be read once, in its place, and as a program's message. No other message may be a program's.
 func TestCheckPosts(t *testing.T) {
-	first, second := chat.Message{Seq: 4, Body: "p1", Program: true}, chat.Message{Seq: 6, Body: "p2", Program: true}
+	first := chat.Message{Seq: 4, Body: "p1", Program: true}
+	second := chat.Message{Seq: 6, Body: "p2", Program: true}
 	for want, read := range map[string][]chat.Message{
 		"":                            {first, {Seq: 5, Body: "hello"}, second},
 		"1 of them are there":         {first},
@@ -244,7 +246,8 @@ func TestCheckActivity(t *testing.T) {
 
 // A download must have the uploaded bytes, and may be refused only to a stranger, or when its message is taken back.
 func TestCheckDownload(t *testing.T) {
-	right, refused := contentOf(7, 100), &client.FileError{Code: string(chat.NoSuchFile)}
+	right := contentOf(7, 100)
+	refused := &client.FileError{Code: string(chat.NoSuchFile)}
 	for _, c := range []struct {
 		reader, to    string
 		before, after int32

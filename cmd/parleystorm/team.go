@@ -110,7 +110,8 @@ func (t *team) start(dir string, seed uint64, recorder *recording.Recorder) erro
 		return err
 	}
 	t.keys.Store(&keys)
-	t.record, t.recorder = recorder.Observe, recorder
+	t.record = recorder.Observe
+	t.recorder = recorder
 	for i, name := range names {
 		p, err := t.add(name, keys, t.record)
 		if err != nil {
@@ -165,7 +166,8 @@ func (t *team) progress() func() error {
 	var acked []int64
 	var event []uint64
 	for _, p := range t.people {
-		acked, event = append(acked, p.acked.Load()), append(event, p.event.Load())
+		acked = append(acked, p.acked.Load())
+		event = append(event, p.event.Load())
 	}
 	return func() error {
 		for i, p := range t.people {
@@ -319,7 +321,8 @@ func (p *person) readEverything() {
 			return
 		}
 		for _, c := range r.Listing.Conversations {
-			ids[c.ID], list.After = true, c.ID
+			ids[c.ID] = true
+			list.After = c.ID
 		}
 		if !r.Listing.More {
 			break
@@ -352,7 +355,8 @@ func (p *person) drain(feed *client.Feed) {
 
 // start makes a request that is repeated until the cluster decides it, and returns what waits for that.
 func (p *person) start(r client.Request) (wait func() replica.Reply) {
-	begin, outcome := time.Now(), make(chan client.Outcome, 1)
+	begin := time.Now()
+	outcome := make(chan client.Outcome, 1)
 	r.Done = func(o client.Outcome) { outcome <- o }
 	p.client.Start(r)
 	return func() replica.Reply {

@@ -15,7 +15,8 @@ func TestTakeoverEndsIdlestDevice(t *testing.T) {
 	w.refused(dev("phone"), Login{Name: "ada"}, TooManyDevices)
 	w.at.Level = Teams
 	w.refused(dev("phone"), takeover, TooManyDevices)
-	w.at.Level, w.s = Upkeep, w.reload()
+	w.s = w.reload()
+	w.at.Level = Upkeep
 	w.must(dev("phone"), takeover)
 	equal(t, "closed", w.closed(), "window")
 	equal(t, "told", w.s.EndedBy(dev("window"), w.at.Time) != "", true)
@@ -28,7 +29,8 @@ func TestTakeoverEndsIdlestDevice(t *testing.T) {
 
 // A room counts its guests. A plain member can remove only a guest, only one that it has added, and only from level Upkeep on.
 func TestInviterRemovesGuest(t *testing.T) {
-	w, ops := atNewest(t), Where{Name: "#ops"}
+	w := atNewest(t)
+	ops := Where{Name: "#ops"}
 	w.signup("ada", "bob", "cy", "gil")
 	w.operate(SetRole{Name: "gil", Guest: true})
 	change := func(op RoomOp, user string) Command { return ChangeRoom{Op: op, Room: ops, User: user} }
@@ -56,7 +58,8 @@ func TestGuestDailyFiles(t *testing.T) {
 	w := atNewest(t, func(s *Settings) { s.GuestDailyFiles = 10_000 })
 	w.signup("ada", "gil")
 	w.operate(SetRole{Name: "gil", Guest: true})
-	gil, refusal := w.uid("gil"), Result{Code: Quota, Label: "guest-daily-files=10kB"}
+	gil := w.uid("gil")
+	refusal := Result{Code: Quota, Label: "guest-daily-files=10kB"}
 	w.upload("ada", "large", 20_000)
 	equal(t, "ada's use", w.s.Accounts("ada", 1)[0].FileBytes, 20_000)
 	w.must(dev("gil"), DropFile{w.upload("gil", "a", 9_990)})

@@ -23,7 +23,9 @@ func record(at Stamp, by string, cmd Command, out *Outcome) {
 		return
 	}
 	r := numberRow(actionTable, at.Index, uint64(at.Date))
-	r.Values[2].Str, r.Values[3].Str, r.Values[4].Str = by, cmd.info().Name, strings.ToValidUTF8(text, "?")
+	r.Values[2].Str = by
+	r.Values[3].Str = cmd.info().Name
+	r.Values[4].Str = strings.ToValidUTF8(text, "?")
 	out.Effects = append(out.Effects, row.Effect{Op: row.Insert, Row: r})
 }
 

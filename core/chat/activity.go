@@ -113,10 +113,12 @@ func (s *State) keepActivity(x execution, sub *subject) {
 		return
 	}
 	before, _ := decodeActivity(sub.stored) // subject has read it
-	msg, out := sub.message, x.out
+	msg := sub.message
+	out := x.out
 	sub.changed = x.at.Index
 	stored := &StoredActivity{msg.Conversation, msg.Seq, msg.Index, string(sub.activity.appendTo(nil)), sub.activity}
-	out.Activity, out.Actor = stored, sub.viewer.uid
+	out.Activity = stored
+	out.Actor = sub.viewer.uid
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: stored.row()})
 	if sub.stored == "" {
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: stored.keyRow()})
@@ -242,7 +244,8 @@ func ActivitiesOf(rows []row.Row) (list []StoredActivity, others []row.Row, err 
 			if err != nil {
 				return nil, nil, err
 			}
-			list, there[rowKey{uint64(a.Conversation), a.Seq}] = append(list, a), true
+			list = append(list, a)
+			there[rowKey{uint64(a.Conversation), a.Seq}] = true
 		case activityKeyTable:
 			wanted = append(wanted, r)
 		default:

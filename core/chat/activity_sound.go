@@ -26,7 +26,8 @@ func (m *mender) activities(rows []row.Row) {
 	}
 	m.countReplies(byMessage)
 	for _, index := range slices.Sorted(maps.Keys(byMessage)) {
-		a, msg := byMessage[index], m.messages[index]
+		a := byMessage[index]
+		msg := m.messages[index]
 		stored := StoredActivity{Conversation: msg.Conversation, Seq: msg.Seq, Message: index, Bytes: string(a.appendTo(nil))}
 		m.cold = append(append(m.cold, stored.row(), stored.keyRow()), a.listRows(msg)...)
 		m.s.markActive(m.s.threadOf(msg.Conversation))
@@ -45,7 +46,8 @@ func (m *mender) standing(index uint64) *Message {
 // countReplies enters each reply into its root's activity, the list of replies and the runs.
 func (m *mender) countReplies(byMessage map[uint64]*activity) {
 	for _, id := range m.order {
-		c, places := m.s.threadOf(id), m.threads[id].places
+		c := m.s.threadOf(id)
+		places := m.threads[id].places
 		runs := map[uint64]run{}
 		orphans := map[uint64]*activity{} // of the roots that are swept, by number
 		for seq := m.threads[id].erased.swept + 1; c != nil && seq <= c.last; seq++ {
@@ -53,9 +55,11 @@ func (m *mender) countReplies(byMessage map[uint64]*activity) {
 			if msg.Placement == InConversation {
 				continue
 			}
-			roots, root := byMessage, places[msg.ReplyTo]
+			roots := byMessage
+			root := places[msg.ReplyTo]
 			if m.isSwept(id, msg.ReplyTo) {
-				roots, root = orphans, msg.ReplyTo
+				roots = orphans
+				root = msg.ReplyTo
 			}
 			if roots[root] == nil {
 				roots[root] = &activity{}

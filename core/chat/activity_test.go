@@ -55,7 +55,8 @@ func TestReactionsCountAgainstTheDailyLimit(t *testing.T) {
 
 // A long thread counts all its replies, names its last five repliers, and has at most 32 unread.
 func TestLongThread(t *testing.T) {
-	w, others := withLimits(t), strings.Fields("b c d e f g")
+	w := withLimits(t)
+	others := strings.Fields("b c d e f g")
 	w.signup(others...)
 	w.every = 1000
 	w.send("ada", General, "root")

@@ -215,7 +215,8 @@ func (s *State) deleteUser(at Stamp, c DeleteUser, out *Outcome) {
 		}
 		return
 	}
-	out.Result.UID, at.Date = a.uid, c.Date
+	out.Result.UID = a.uid
+	at.Date = c.Date
 	s.removeAccount(at, a, out)
 }
 
@@ -311,14 +312,18 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 	i, _ := slices.BinarySearchFunc(s.byKey, fold(from), compareKey)
 	for _, a := range s.byKey[i:min(i+limit, len(s.byKey))] {
 		shown := Account{Name: a.name, UID: a.uid, Admin: a.admin, Suspended: a.suspended, Online: a.holder() != nil, Queued: a.queued()}
-		shown.Recreated, shown.Guest = a.recreated, a.isGuest()
-		shown.Bot, shown.HasToken, shown.Unclaimed = a.program, a.program && a.hash != "", s.isUnclaimed(a)
+		shown.Recreated = a.recreated
+		shown.Guest = a.isGuest()
+		shown.Bot = a.program
+		shown.HasToken = a.program && a.hash != ""
+		shown.Unclaimed = s.isUnclaimed(a)
 		shown.TokenHolder = s.tokenHolder(a)
 		shown.Options = s.BotOptions(a.uid)
 		shown.LastRefusal = s.botRecord(a.uid).refusal
 		a.factors().describe(&shown)
 		link, linked := s.linkOf(a)
-		shown.Linked, shown.Removed = linked, link.removed
+		shown.Linked = linked
+		shown.Removed = link.removed
 		shown.OutsideRules = linked && !link.matched && !s.provider.Passes(Claims{})
 		shown.InDoubt = s.isInDoubt(a)
 		shown.FileBytes = s.files.bytesOf[a.uid]

@@ -66,9 +66,10 @@ func (ManageRoom) decode(r *reader) Command {
 func (c ManageRoom) apply(s *State, x execution) { x.out.Result.Code = s.manageRoom(x.at, c, x.out) }
 
 func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
-	r, user := s.room(Where{ID: c.Room}), s.recipient(c.Owner)
+	r := s.room(Where{ID: c.Room})
+	user := s.recipient(c.Owner)
 	switch appoints := c.Owner != ""; {
-	case r == nil || r.isGroup() || r.archived && appoints:
+	case r == nil || r.isGroup() || (r.archived && appoints):
 		return NoSuchRoom
 	case appoints && user == nil:
 		return NoSuchUser

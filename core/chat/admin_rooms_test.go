@@ -43,7 +43,8 @@ func TestOperatorManagesAnAbandonedRoom(t *testing.T) {
 // The log tells what an administrator does to a room by that role, and not what an owner does.
 func TestManagingARoomIsLogged(t *testing.T) {
 	w := administeredAt(t, Teams)
-	ops, general := Where{Name: "#ops"}, Where{Name: General}
+	ops := Where{Name: "#ops"}
+	general := Where{Name: General}
 	for _, step := range []struct {
 		from string
 		cmd  Command

@@ -62,7 +62,8 @@ func (s *State) flushAdmin(eff []row.Effect) []row.Effect {
 	for _, r := range s.changed.admin {
 		e := row.Effect{Op: row.Put, Row: r}
 		if r.Values[1].Int == 0 && isAdminRow(r) {
-			e.Op, e.Row.Values = row.Delete, r.Values[:settingTable.Key]
+			e.Op = row.Delete
+			e.Row.Values = r.Values[:settingTable.Key]
 		}
 		eff = append(eff, e)
 	}

@@ -99,7 +99,8 @@ func (s *State) raiseAlerts(msg *Message, out *Outcome) {
 	alert := Alert{Message: msg.Index, Time: msg.Time, Conversation: msg.Conversation, Seq: msg.Seq, Author: msg.Author}
 	thread := &threadOfReplies{}
 	if msg.Placement != InConversation {
-		alert.Root, thread = msg.ReplyTo, &out.Activity.activity.threadOfReplies
+		alert.Root = msg.ReplyTo
+		thread = &out.Activity.activity.threadOfReplies
 	}
 	var accounts []UID
 	for _, v := range s.subscribersIn(msg.Conversation) {
@@ -218,12 +219,14 @@ func (s *State) alertDropped(a *account, message uint64) {
 }
 
 func (s *State) dropAlerts(a *account, drops func(*Alert) bool) {
-	n, kept := a.notifying(), 0
+	n := a.notifying()
+	kept := 0
 	for i := range n.alerts {
 		if alert := &n.alerts[i]; drops(alert) {
 			s.alertDropped(a, alert.Message)
 		} else {
-			n.alerts[kept], kept = *alert, kept+1
+			n.alerts[kept] = *alert
+			kept = kept + 1
 		}
 	}
 	n.alerts = n.alerts[:kept]
@@ -303,7 +306,8 @@ func (m *mender) alerts(rows []row.Row) {
 // standingAlerts keeps the rows whose messages stand, because the leader reads them. The message's number follows the column of its conversation.
 func (m *mender) standingAlerts(rows []row.Row, conversation int) []row.Row {
 	return slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
-		msg, v := m.standing(uint64(r.Values[0].Int)), r.Values[conversation:]
+		msg := m.standing(uint64(r.Values[0].Int))
+		v := r.Values[conversation:]
 		return msg == nil || msg.Unsent() || msg.Conversation != ConversationID(v[0].Int) || msg.Seq != uint64(v[1].Int)
 	})
 }

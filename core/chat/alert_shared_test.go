@@ -8,7 +8,8 @@ import (
 // An @channel has one row for all its alerts, which follows each of them. Below level Upkeep each has its own.
 func TestAlertsOfOneMessageShareARow(t *testing.T) {
 	for level, rows := range map[uint8][]string{Teams: {"3+0", "3+0", "2+0", "1+0", "0+0"}, Upkeep: {"0+1", "0+1", "0+1", "0+1", "0+0"}} {
-		w, general := withFiles(t), Where{Name: General}
+		w := withFiles(t)
+		general := Where{Name: General}
 		w.at.Level = level
 		w.internal(Raise{level})
 		w.internal(SetPushKey{Key: testPushKey, Epoch: 1})

@@ -7,7 +7,8 @@ import (
 
 // Only an operator sets the keys for backups. They survive a restart, and a wrong value changes nothing and is not repeated.
 func TestBackupRecipient(t *testing.T) {
-	w, key := administeredAt(t, Upkeep), "age1"+strings.Repeat("q", 58)
+	w := administeredAt(t, Upkeep)
+	key := "age1" + strings.Repeat("q", 58)
 	w.refused(dev("ada"), Set{"backup-recipient", key}, NotAllowed)
 	equal(t, "set", w.operate(Set{"backup-recipient", key + "," + key}).Code, OK)
 	w.refused(dev("ada"), Set{"backup-recipient", "off"}, NotAllowed)

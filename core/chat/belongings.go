@@ -34,7 +34,8 @@ const maxBelongings = 1000
 // Belongings describes the last account that has or had a name, at a cluster time. The asker is that account, an administrator, or
 // with 0 an operator.
 func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code) {
-	by, bearers := s.byUID(asker), s.bearers(name)
+	by := s.byUID(asker)
+	bearers := s.bearers(name)
 	seesAll := by == nil || by.admin
 	switch {
 	case !seesAll && by.key != fold(name):
@@ -73,8 +74,9 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 // CheckHandover fills in WithTo and WithoutTo. A private room is in neither, unless the asker is a member or asks
 // about itself.
 func (s *State) CheckHandover(b *Belongings, asker UID, to string) {
-	by, next := s.byUID(asker), s.recipient(to)
-	if next == nil || by != nil && !by.admin {
+	by := s.byUID(asker)
+	next := s.recipient(to)
+	if next == nil || (by != nil && !by.admin) {
 		return
 	}
 	for _, shown := range b.Rooms {

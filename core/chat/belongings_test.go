@@ -32,7 +32,9 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 	w.board.ID = w.must(dev("lea"), ChangeRoom{Op: CreateRoom, Room: Where{Name: "#board"}, Private: true}).Conversation
 	w.inRoom("lea", "#board", InviteMember)
 	w.hook = w.must(dev("lea"), CreateHook{w.board, "alerts", hookHash}).UID
-	hers, rude, odd := w.send("lea", "#board", "payroll").Seq, w.send("bob", "#board", "rude").Seq, w.send("bob", "#board", "odd").Seq
+	hers := w.send("lea", "#board", "payroll").Seq
+	rude := w.send("bob", "#board", "rude").Seq
+	odd := w.send("bob", "#board", "odd").Seq
 	for _, cmd := range []Command{
 		EndDevices{Device: dev("old")}, CreateBot{"digest", botHash}, CreateInvite{Hash: InviteHash{4}, Uses: 1, LifeNs: dayNs}, CreateReset{"bob", InviteHash{5}, dayNs},
 		Send{To: "bob,cy", Body: "lunch"}, sharing("bob", "a.png", w.upload("lea", "a.png", 1)), Block{"ada"}, SetProfile{Parts: ProfileTitle, Title: "CFO"},
@@ -190,7 +192,7 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	}
 	check := func(w *leaver, when string, want func(after string) bool) {
 		for _, f := range fates {
-			got := f.holds != nil && f.holds(w) || f.holds == nil && w.stores(byName[f.table], f.fact, row.I(int64(w.lea)))
+			got := (f.holds != nil && f.holds(w)) || (f.holds == nil && w.stores(byName[f.table], f.fact, row.I(int64(w.lea))))
 			if got != want(strings.ReplaceAll(f.after, " ", "")) {
 				t.Errorf("%s: table %s, %q is %t", when, f.table, f.fact, got)
 			}

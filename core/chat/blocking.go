@@ -63,9 +63,10 @@ func (Unblock) decode(r *reader) Command { return Unblock{Name: r.text()} }
 func (c Unblock) apply(s *State, x execution) { s.unblock(x.device, c.Name, x.out) }
 
 func (s *State) unblock(d *device, name string, out *Outcome) {
-	a, other := d.owner, s.recipient(name)
+	a := d.owner
+	other := s.recipient(name)
 	switch {
-	case other == nil || !a.blocks(other) && !s.sees(a, other):
+	case other == nil || (!a.blocks(other) && !s.sees(a, other)):
 		out.Result.Code = NoSuchUser
 		return
 	case !a.blocks(other):
@@ -138,7 +139,8 @@ func (s *State) flushBlocks(eff []row.Effect) []row.Effect {
 	for _, pair := range slices.Compact(s.changed.blocks) {
 		e := row.Effect{Op: row.Put, Row: blockRow(pair[0], pair[1])}
 		if !s.byUID(pair[0]).blocks(s.byUID(pair[1])) {
-			e.Op, e.Row.Values = row.Delete, e.Row.Values[:settingTable.Key]
+			e.Op = row.Delete
+			e.Row.Values = e.Row.Values[:settingTable.Key]
 		}
 		eff = append(eff, e)
 	}
@@ -165,9 +167,10 @@ func (s *State) loadBlocks(rows []row.Row) error {
 		if _, err := fmt.Sscanf(r.Values[0].Str, blockPrefix+"%16x:%16x", &pair[0], &pair[1]); err != nil {
 			return fmt.Errorf("block %q: %w", r.Values[0].Str, err)
 		}
-		a, other := s.byUID(UID(pair[0])), s.byUID(UID(pair[1]))
+		a := s.byUID(UID(pair[0]))
+		other := s.byUID(UID(pair[1]))
 		switch {
-		case !slices.Equal(r.Values, blockRow(UID(pair[0]), UID(pair[1])).Values) || i > 0 && rows[i-1].Values[0].Str >= r.Values[0].Str:
+		case !slices.Equal(r.Values, blockRow(UID(pair[0]), UID(pair[1])).Values) || (i > 0 && rows[i-1].Values[0].Str >= r.Values[0].Str):
 			return fmt.Errorf("block %q of %d is not in its form or place", r.Values[0].Str, r.Values[1].Int)
 		case a == nil || other == nil || a == other || a.ended != 0 || other.ended != 0:
 			return fmt.Errorf("block %q is not between two living accounts", r.Values[0].Str)

@@ -63,7 +63,8 @@ func (c CreateBot) apply(s *State, x execution) {
 		a := s.newAccount(x.at, strings.Clone(c.Name), TokenCredential(c.Hash))
 		s.setToken(s.markProgram(a), c.Hash)
 		s.noteHolder(x, s.program(a.uid))
-		x.out.Result, x.out.Name = Result{UID: a.uid, Recreated: a.recreated}, a.name
+		x.out.Result = Result{UID: a.uid, Recreated: a.recreated}
+		x.out.Name = a.name
 	}
 }
 

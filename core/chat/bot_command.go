@@ -30,7 +30,7 @@ func mayCarry(cmd Command, level uint8) bool {
 	case Pin:
 		return level >= Continuity
 	case ChangeRoom:
-		return c.Op == JoinRoom || level >= Continuity && c.Op != RemoveMember && c.Op != SetMemberRole
+		return c.Op == JoinRoom || (level >= Continuity && c.Op != RemoveMember && c.Op != SetMemberRole)
 	}
 	return false
 }
@@ -42,7 +42,9 @@ func (s *State) applyCarried(x execution, p *program, c *Post) {
 		x.out.Result = Result{Code: NotAllowed}
 		return
 	}
-	x.device, x.evidence, x.out.Result = &device{owner: p.account}, evidence, Result{}
+	x.device = &device{owner: p.account}
+	x.evidence = evidence
+	x.out.Result = Result{}
 	if cost := s.dailyCost(x.at, x.device, cmd, new(cmd.info())); cost > 0 {
 		s.applyWithinDay(cmd, x, cost)
 	} else {

@@ -81,7 +81,8 @@ func (c SetBotOption) apply(s *State, x execution) {
 	default:
 		b := s.botRecord(a.uid)
 		if changed := c.setIn(b.options); changed != b.options {
-			b.options, x.out.Name = changed, a.name
+			b.options = changed
+			x.out.Name = a.name
 			s.bots.put(s, b)
 		}
 	}
@@ -169,7 +170,8 @@ var botState = func() *table {
 func (b botRecord) key() rowKey { return rowKey{uint64(b.account)} }
 
 func (b botRecord) row() row.Row {
-	o, r := b.options, b.refusal
+	o := b.options
+	r := b.refusal
 	numbers := numberRow(botTable, uint64(b.account), o.RepeatSec, o.BacklogSec, bit(o.EditEvents), uint64(r.Date))
 	return withTexts(numbers, r.Error, r.Method, r.Channel)
 }

@@ -33,7 +33,8 @@ func TestRepeatWindow(t *testing.T) {
 
 // A bot's settings and last refusal outlast its token, but no namesake gets them.
 func TestBotRecordEndsWithItsBot(t *testing.T) {
-	w, refusal := withRobo(t), BotRefusal{"not_in_channel", "chat.postMessage", "#ops", 1000}
+	w := withRobo(t)
+	refusal := BotRefusal{"not_in_channel", "chat.postMessage", "#ops", 1000}
 	w.operated(SetBotOption{"robo", BotEditEvents, 1}, OK)
 	w.operated(NoteRefusal{roboHash, refusal}, OK)
 	for _, bad := range []string{"\x1b[2J", strings.Repeat("a", MaxRefusalText+1)} {

@@ -56,7 +56,8 @@ func (c SetBucket) apply(s *State, x execution) {
 	case !b.wellFormed():
 		x.out.Result.Code = BadSetting
 	default:
-		s.files.buckets, s.files.totals.InBucket = append(s.files.buckets, b), FileCount{}
+		s.files.buckets = append(s.files.buckets, b)
+		s.files.totals.InBucket = FileCount{}
 		s.touchRow(bucketTable, rowKey{b.Since})
 	}
 }
@@ -106,7 +107,8 @@ var bucketState = &table{
 
 func (b Bucket) row() row.Row {
 	r := numberRow(bucketTable, b.Since, b.Epoch)
-	r.Values[2].Str, r.Values[3].Str = b.URL, b.Folder
+	r.Values[2].Str = b.URL
+	r.Values[3].Str = b.Folder
 	return r
 }
 

@@ -121,8 +121,14 @@ func (c BeginOrder) apply(s *State, x execution) {
 	case c.Name != s.domain.Name && c.Name != s.domain.ServerName(c.Server), c.Order == cert.Order, s.domain.Wait(c, x.at.Time) > 0:
 		x.out.Result.Code = OrderNotDue
 	default:
-		cert.Name, cert.Order, cert.Server, cert.Up, cert.Addresses = c.Name, c.Order, c.Server, c.Up, c.Addresses
-		cert.Open, cert.Token, cert.Time = true, "", x.at.Time
+		cert.Name = c.Name
+		cert.Order = c.Order
+		cert.Server = c.Server
+		cert.Up = c.Up
+		cert.Addresses = c.Addresses
+		cert.Open = true
+		cert.Token = ""
+		cert.Time = x.at.Time
 		s.putDomain(s.domain.with(cert).withoutEnded(x.at.Time, c.DateMs))
 	}
 }
@@ -162,7 +168,8 @@ func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
 	if cert.Name == "" {
 		return 0
 	}
-	since, current := time.Duration(now-cert.Time), cert.Chain != "" && cert.Directory == d.Directory
+	since := time.Duration(now - cert.Time)
+	current := cert.Chain != "" && cert.Directory == d.Directory
 	wait := cert.retryWait(c, now)
 	if current { // a CA whose certificates last only hours expects more orders, and a long pause would outlast them
 		wait = min(wait, max(cert.life()/20, milliseconds(c.DateMs-cert.NotAfterMs)/2)-since)
@@ -186,8 +193,9 @@ func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
 // changed: the name's addresses, the servers that are up, or an operator's word. Two are kept while the records look bad.
 func (c Certificate) retryWait(next BeginOrder, now int64) time.Duration {
 	again := next.Server == c.Server // another server's resolver may have other answers
-	changed := again && (next.Addresses != "" && next.Addresses != c.Addresses || next.Up > c.Up)
-	pause, anHour := time.Duration(0), len(c.validations)
+	changed := again && ((next.Addresses != "" && next.Addresses != c.Addresses) || next.Up > c.Up)
+	pause := time.Duration(0)
+	anHour := len(c.validations)
 	switch {
 	case c.Failures == 0:
 	case c.Away:
@@ -198,7 +206,8 @@ func (c Certificate) retryWait(next BeginOrder, now int64) time.Duration {
 	case changed:
 		pause = 2 * time.Second
 	default:
-		pause, anHour = retryPauses[min(c.Failures, uint64(len(retryPauses)))-1], len(c.validations)-1
+		pause = retryPauses[min(c.Failures, uint64(len(retryPauses)))-1]
+		anHour = len(c.validations) - 1
 	}
 	if next.BadRecords && c.Failures > 0 {
 		anHour = len(c.validations) - 2
@@ -272,8 +281,13 @@ func (c UpdateOrder) apply(s *State, x execution) {
 		x.out.Result.Code = OrderEnded
 		return
 	case c.Chain != "":
-		cert.Chain, cert.Key, cert.NotBeforeMs, cert.NotAfterMs = c.Chain, c.Key, c.NotBeforeMs, c.NotAfterMs
-		cert.Directory, cert.Wanted, cert.Failures = s.domain.Directory, false, 0
+		cert.Chain = c.Chain
+		cert.Key = c.Key
+		cert.NotBeforeMs = c.NotBeforeMs
+		cert.NotAfterMs = c.NotAfterMs
+		cert.Directory = s.domain.Directory
+		cert.Wanted = false
+		cert.Failures = 0
 		if cert.Token != "" { // else the CA has relied on an earlier validation
 			cert.Proven = cert.Addresses
 		}
@@ -295,8 +309,12 @@ func (c UpdateOrder) apply(s *State, x execution) {
 }
 
 func (c *Certificate) end(now int64, how UpdateOrder) {
-	c.Open, c.Token, c.Time = false, "", now
-	c.Error, c.Away, c.HoldNs = how.Error, how.Away, min(max(how.HoldNs, 0), maxHold)
+	c.Open = false
+	c.Token = ""
+	c.Time = now
+	c.Error = how.Error
+	c.Away = how.Away
+	c.HoldNs = min(max(how.HoldNs, 0), maxHold)
 }
 
 // RenewCertificates has the servers order new certificates now, as far as the limits of the CA allow.
@@ -316,7 +334,8 @@ func (RenewCertificates) apply(s *State, x execution) {
 	}
 	next := s.domain.clone()
 	for i := range next.Certificates {
-		next.Certificates[i].Wanted, next.Certificates[i].Failures = true, 0
+		next.Certificates[i].Wanted = true
+		next.Certificates[i].Failures = 0
 	}
 	s.putDomain(next)
 }

@@ -114,7 +114,8 @@ func (o *orderer) give(cmd Command) Code {
 // begin waits until an order is due, and says how long that took. DateMs is how far the server's clock is ahead.
 func (o *orderer) begin(c BeginOrder) time.Duration {
 	o.order++
-	ahead, from := c.DateMs, o.now
+	ahead := c.DateMs
+	from := o.now
 	for c.Name, c.Order = testDomain, o.order; ; o.now += max(time.Second, o.s.Domain().Wait(c, int64(o.now))/2).Truncate(time.Second) {
 		c.DateMs = o.now.Milliseconds() + ahead
 		if o.s.Domain().Wait(c, int64(o.now)) <= 0 {
@@ -133,7 +134,8 @@ func (o *orderer) validate() {
 }
 
 func (o *orderer) end(c UpdateOrder) {
-	c.Name, c.Order = testDomain, o.order
+	c.Name = testDomain
+	c.Order = o.order
 	o.give(c)
 }
 
@@ -162,11 +164,13 @@ func TestPausesBetweenOrders(t *testing.T) {
 		"S+SS":       "0s 1h0m0s 1h0m0s",
 		"sfffs":      "0s 40s 3s 3s 3s",
 	} {
-		o, next := &orderer{world: withDomain(t), now: time.Hour}, BeginOrder{Server: 1}
+		o := &orderer{world: withDomain(t), now: time.Hour}
+		next := BeginOrder{Server: 1}
 		var pauses []string
 		for _, letter := range script {
 			if !strings.ContainsRune("cubr+", letter) {
-				pauses, next.Down = append(pauses, o.begin(next).String()), 0
+				pauses = append(pauses, o.begin(next).String())
+				next.Down = 0
 			}
 			switch letter {
 			case 'c':
@@ -203,7 +207,8 @@ func TestPausesBetweenOrders(t *testing.T) {
 func TestYearsOfOrders(t *testing.T) {
 	tier.Slow(t)
 	for seed := range uint64(8) {
-		o, random := &orderer{world: withDomain(t), now: time.Hour}, rand.New(rand.NewPCG(seed, 0))
+		o := &orderer{world: withDomain(t), now: time.Hour}
+		random := rand.New(rand.NewPCG(seed, 0))
 		for o.now < 730*day {
 			server := 1 + random.Uint64N(3)
 			o.begin(BeginOrder{Server: server, Up: 1 + random.Uint64N(3), Down: random.Uint64N(4), Addresses: fmt.Sprint(random.IntN(2))})

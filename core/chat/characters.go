@@ -39,7 +39,7 @@ func visible(r rune) bool { return !hidden.has(r) && !shaping.has(r) && !spaces.
 // validLine says whether a text is empty, or one line that begins with something visible and hides nothing.
 func validLine(text string) bool {
 	first, _ := utf8.DecodeRuneInString(text)
-	return text == "" || utf8.ValidString(text) && visible(first) && !strings.ContainsFunc(text, hidden.has)
+	return text == "" || (utf8.ValidString(text) && visible(first) && !strings.ContainsFunc(text, hidden.has))
 }
 
 // printableASCII says whether a text has only ASCII's letters, digits and punctuation, and so no space.

@@ -128,12 +128,14 @@ var choiceState = &table{
 
 func (c *storedChoice) row(uid UID) row.Row {
 	r := numberRow(choiceTable, uint64(uid), c.entry)
-	r.Values[2].Str, r.Values[3].Str = c.Key, c.Value
+	r.Values[2].Str = c.Key
+	r.Values[3].Str = c.Value
 	return r
 }
 
 func (s *State) loadChoice(v []row.Value) error {
-	a, c := s.byUID(UID(v[0].Int)), Choice{v[2].Str, v[3].Str}
+	a := s.byUID(UID(v[0].Int))
+	c := Choice{v[2].Str, v[3].Str}
 	if a == nil || a.ended != 0 || v[1].Int <= 0 || !c.wellFormed() || c.Value == "" || a.choice(c.Key).entry != 0 {
 		return fmt.Errorf("account %d cannot have the choice of entry %d", v[0].Int, v[1].Int)
 	}

@@ -113,7 +113,7 @@ func (s *State) dayAt(key rowKey) (row.Row, bool) {
 func (s *State) loadDay(v []row.Value) error {
 	uid := UID(v[0].Int)
 	kind := cmp.Or(uid&dayOfHooks, uid&dayOfUploads)
-	if a := s.byUID(uid &^ kind); a == nil || a.ended != 0 && kind != dayOfHooks || v[2].Int < 1 {
+	if a := s.byUID(uid &^ kind); a == nil || (a.ended != 0 && kind != dayOfHooks) || v[2].Int < 1 {
 		return fmt.Errorf("no living account %d that can have written %d bytes", v[0].Int, v[2].Int)
 	}
 	s.days[uid] = writingDay{v[1].Int, v[2].Int}

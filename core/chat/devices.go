@@ -127,7 +127,7 @@ func (s *State) endDevice(at Stamp, d *device, by string, out *Outcome) {
 	if !s.fenced(d) {
 		out.Endings = append(out.Endings, Ending{Device: d.id, Reason: DeviceClosed, By: by})
 	}
-	for len(s.ended) >= s.sizes.KeptEndings || len(s.ended) > 0 && at.Time-s.ended[0].time >= endedNs {
+	for len(s.ended) >= s.sizes.KeptEndings || (len(s.ended) > 0 && at.Time-s.ended[0].time >= endedNs) {
 		s.touchRow(endedDeviceTable, s.ended[0].key)
 		s.ended = s.ended[1:]
 	}
@@ -201,7 +201,8 @@ var endedDeviceState = &table{
 
 func (e *endedDevice) row() row.Row {
 	r := numberRow(endedDeviceTable, e.key[0], e.key[1], uint64(e.owner), uint64(e.time))
-	r.Values[4], r.Values[5] = row.S(string(e.id[:])), row.S(e.by)
+	r.Values[4] = row.S(string(e.id[:]))
+	r.Values[5] = row.S(e.by)
 	return r
 }
 

@@ -33,7 +33,8 @@ func TestListsShowPresenceAndSuspension(t *testing.T) {
 // For a week, a device that was away learns who has ended it. The note goes with the account.
 func TestEndedDeviceIsToldByWhom(t *testing.T) {
 	for from, want := range map[string]string{"ada": "the administrator ada", "phone": `your device "phone"`, "": "an operator"} {
-		w, end := withFiles(t), EndDevices{Name: "cy", Device: dev("cy")}
+		w := withFiles(t)
+		end := EndDevices{Name: "cy", Device: dev("cy")}
 		w.operated(SetRole{Name: "ada", Admin: true}, OK)
 		w.login(dev("phone"), "cy")
 		if from == "" {

@@ -95,7 +95,7 @@ func badLabel(label string) bool {
 
 func (c SetDomain) apply(s *State, x execution) {
 	switch {
-	case c.Check() != nil || c.Name != "" && c.AccountKey == "":
+	case c.Check() != nil || (c.Name != "" && c.AccountKey == ""):
 		x.out.Result.Code = BadDomain
 	case c.Name == "":
 		s.putDomain(nil)
@@ -112,12 +112,14 @@ func (c SetDomain) apply(s *State, x execution) {
 func (d *Domain) changedBy(c SetDomain, index uint64) *Domain {
 	next := d.clone()
 	if c.Name != d.Name { // the same name confirms nothing: a drill may start with the original's --domain
-		next.Name, next.Since = c.Name, index
+		next.Name = c.Name
+		next.Since = index
 	}
-	if c.Directory == "" || c.Directory == d.Directory && c.Root == d.Root {
+	if c.Directory == "" || (c.Directory == d.Directory && c.Root == d.Root) {
 		return next
 	}
-	next.Directory, next.Root = c.Directory, c.Root
+	next.Directory = c.Directory
+	next.Root = c.Root
 	if c.Directory != d.Directory {
 		next.AccountKey = c.AccountKey
 	}
@@ -125,7 +127,11 @@ func (d *Domain) changedBy(c SetDomain, index uint64) *Domain {
 		cert := &next.Certificates[i]
 		cert.Failures = 0
 		if c.Directory != d.Directory { // what the old CA has said and counted does not matter
-			cert.Open, cert.Token, cert.Error, cert.HoldNs, cert.validations = false, "", "", 0, validations{}
+			cert.Open = false
+			cert.Token = ""
+			cert.Error = ""
+			cert.HoldNs = 0
+			cert.validations = validations{}
 		}
 	}
 	return next

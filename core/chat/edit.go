@@ -84,9 +84,12 @@ func (s *State) revise(x execution, c Edit, unsend bool) {
 // rewrite gives the message of the evidence a new text, or none, and tells its readers.
 func (s *State) rewrite(x execution, v view, msg Message) {
 	s.outdateUpdate(msg.Conversation, msg.Seq)
-	at, out := x.at, x.out
-	msg.Edited, msg.Program = at.Index, s.IsProgram(msg.Author)
-	out.said, out.Edited = msg, &out.said
+	at := x.at
+	out := x.out
+	msg.Program = s.IsProgram(msg.Author)
+	msg.Edited = at.Index
+	out.Edited = &out.said
+	out.said = msg
 	out.Result = Result{Conversation: msg.Conversation, Seq: msg.Seq, Date: at.Date}
 
 	out.Effects = append(appendEdit(out.Effects, at, &msg),
@@ -124,7 +127,8 @@ func (s *State) unsend(x execution, v view, msg Message) {
 	if x.at.Level >= Teams {
 		u.time = x.at.Time
 		sub := s.subjectIn(v, x.evidence)
-		sub.reactions, sub.pinnedBy = nil, 0
+		sub.reactions = nil
+		sub.pinnedBy = 0
 		s.keepActivity(x, sub)
 	}
 	s.unsent = insert(s.unsent, u, u.index, compareUnsent)
@@ -230,7 +234,8 @@ func (s *State) tellEdit(v view, msg *Message, out *Outcome) {
 // the account has left a private room, or blocks its partner. Deleting an account ends the blocks against it, so a deleted
 // partner counts as blocked.
 func (s *State) FollowsEdits(uid UID, msg *Message) bool {
-	a, author := s.byUID(uid), s.byUID(msg.Author)
+	a := s.byUID(uid)
+	author := s.byUID(msg.Author)
 	v, code := s.view(a, Where{ID: msg.Conversation})
 	switch {
 	case code != OK || msg.Seq < v.first():
@@ -406,7 +411,9 @@ func compareRevisions(a, b Revision) int { return cmp.Compare(a.Message, b.Messa
 func (s *State) Revised(msg Message, revisions []Revision) Message {
 	if i, found := slices.BinarySearchFunc(revisions, Revision{Message: msg.Index}, compareRevisions); found {
 		rev := &revisions[i]
-		msg.Body, msg.Edited, msg.AuthorErased = rev.Body, rev.Index, rev.AuthorErased
+		msg.Body = rev.Body
+		msg.Edited = rev.Index
+		msg.AuthorErased = rev.AuthorErased
 		if rev.RemovedBy != 0 {
 			msg.RemovedBy = s.ShownName(rev.RemovedBy)
 		}

@@ -62,7 +62,8 @@ func (s *State) changeErasedPart(at Stamp, c *conversation, p erasedPart) {
 func (s *State) eraseThrough(at Stamp, c *conversation, through uint64, out *Outcome) {
 	s.outdateUpdate(c.id, 0)
 	p := c.erasedPart()
-	p.through, p.changed = through, at.Index
+	p.through = through
+	p.changed = at.Index
 	s.changeErasedPart(at, c, p)
 	s.passErased(c, through)
 	for _, v := range s.subscribersIn(c.id) {
@@ -100,7 +101,8 @@ func (m *readMark) pass(seq, last uint64) bool {
 	}
 	m.read = seq
 	if m.older > 0 {
-		m.read, m.older = max(seq, append(m.own.list(), last+1)[0]-1), 0
+		m.read = max(seq, append(m.own.list(), last+1)[0]-1)
+		m.older = 0
 	}
 	return true
 }
@@ -226,7 +228,8 @@ func erasedPartOf(v []row.Value) erasedPart {
 }
 
 func (s *State) loadErased(v []row.Value) error {
-	id, p := ConversationID(v[0].Int), erasedPartOf(v)
+	id := ConversationID(v[0].Int)
+	p := erasedPartOf(v)
 	c := s.threadOf(id)
 	if c == nil || !s.fitsErased(c, p) {
 		return fmt.Errorf("conversation %d is not there, or cannot be erased up to %d and swept up to %d", id, p.through, p.swept)
@@ -237,7 +240,7 @@ func (s *State) loadErased(v []row.Value) error {
 
 func (s *State) fitsErased(c *conversation, p erasedPart) bool {
 	r := s.roomByID(c.id)
-	return p.swept <= p.through && p.through <= c.last && (!p.deleted || r != nil && r.archived && len(r.members) == 0 && p.through == c.last)
+	return p.swept <= p.through && p.through <= c.last && (!p.deleted || (r != nil && r.archived && len(r.members) == 0 && p.through == c.last))
 }
 
 func (s *State) checkErased() error {
@@ -309,7 +312,7 @@ func (s *State) loadErasure(v []row.Value) error {
 func (m *mender) erasure(rows []row.Row) {
 	s := m.s
 	salvagedAtTeams((*State).loadErasure)(m, rows)
-	needed := len(s.erasure.accounts) > 0 || s.ErasedCount() > 0 || s.level >= Teams && s.anyEdited()
+	needed := len(s.erasure.accounts) > 0 || s.ErasedCount() > 0 || (s.level >= Teams && s.anyEdited())
 	if needed && (m.remade || s.erasure.last == 0) {
 		s.beginWalk(Stamp{Index: max(m.left.Applied, 1)})
 	}

@@ -118,7 +118,8 @@ func (s *State) withoutErased(reactions []reaction) (left []reaction) {
 func (s *State) pruned(a activity, author UID) activity {
 	a.reactions = s.withoutErased(a.reactions)
 	if s.IsErased(author) {
-		a.reactions, a.pinnedBy = nil, 0
+		a.reactions = nil
+		a.pinnedBy = 0
 	}
 	return a
 }

@@ -71,7 +71,7 @@ func (s *State) threadFrom(id ConversationID) (first *conversation) {
 }
 
 func (s *State) mayNeedBlanking(c *conversation) bool {
-	if c.members[0] == nil || s.imported(c.id) != nil && s.HasActivity(c.id) { // nobody knows who has been in a room, or has reacted in an export
+	if c.members[0] == nil || (s.imported(c.id) != nil && s.HasActivity(c.id)) { // nobody knows who has been in a room, or has reacted in an export
 		return c.edited || len(s.erasure.accounts) > 0
 	}
 	return c.edited || s.IsErased(c.members[0].uid) || s.IsErased(c.members[1].uid)
@@ -169,22 +169,25 @@ func (s *State) Blanking(p Piece, messages []Message, rows []row.Row) (BlankEras
 	for _, r := range others {
 		edited[keyOf(r)[1]] = true
 	}
-	c, size := BlankErased{Walk: p.Walk, Done: p.Done}, 0
+	c := BlankErased{Walk: p.Walk, Done: p.Done}
+	size := 0
 	for _, msg := range messages {
 		if size > MaxCommand/4 {
 			c.Done = Cursor{p.Conversation, msg.Seq - 1}
 			break
 		}
-		b := Blanked{Text: msg.Body != "" && (s.IsErased(msg.Author) || edited[msg.Seq] && msg.Body != ReplacedBody)}
+		b := Blanked{Text: msg.Body != "" && (s.IsErased(msg.Author) || (edited[msg.Seq] && msg.Body != ReplacedBody))}
 		if len(activities) > 0 && activities[0].Message == msg.Index {
 			if left := s.pruned(activities[0].activity, msg.Author); string(left.appendTo(nil)) != activities[0].Bytes {
 				b.Activity = activities[0].Bytes
 			}
 			activities = activities[1:]
 		}
-		b.Message, b.Message.Body = msg, ""
+		b.Message = msg
+		b.Message.Body = ""
 		if b.Text || b.Activity != "" {
-			c.Messages, size = append(c.Messages, b), size+len(b.Activity)
+			c.Messages = append(c.Messages, b)
+			size = size + len(b.Activity)
 		}
 	}
 	return c, nil

@@ -62,7 +62,8 @@ func TestWalkReadsEachMessageOnce(t *testing.T) {
 // An import can bring a third account's reaction into a direct conversation. The walk for that account must find it there.
 func TestWalkFindsImportedReactionOfAThird(t *testing.T) {
 	w := withFiles(t)
-	ada, cy := w.uid("ada"), w.uid("cy")
+	ada := w.uid("ada")
+	cy := w.uid("cy")
 	id := w.importing(BeginImport{Source: "D1", Name: "#dm", Pair: [2]UID{ada, w.uid("bob")}},
 		ImportMessage{Author: ada, Body: "hi", Reactions: []ImportedReaction{{"👍", []UID{cy}}}})
 	w.operated(FinishImport{Conversation: id}, OK)

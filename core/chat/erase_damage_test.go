@@ -10,7 +10,8 @@ import (
 
 // All replicas take the step that the leader makes out of its own rows. If it has lost one that has a copy, it makes the same step or none.
 func TestSweepWithALostRow(t *testing.T) {
-	w, in := withFiles(t), Where{Name: General}
+	w := withFiles(t)
+	in := Where{Name: General}
 	w.send("ada", General, "first")
 	first := *w.out.Message
 	w.must(dev("ada"), Edit{In: in, Seq: first.Seq, Body: "second"})

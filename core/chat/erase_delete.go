@@ -130,7 +130,8 @@ func (c DeleteErased) apply(s *State, x execution) {
 		s.deleteRow(threadTable, rowKey{uint64(t.id), b}, x.out)
 	}
 	p := *t.erased
-	p.swept, x.out.Swept = c.To, true
+	p.swept = c.To
+	x.out.Swept = true
 	s.changeErasedPart(x.at, t, p)
 }
 
@@ -145,7 +146,9 @@ func (s *State) deleteRow(t *row.Table, key rowKey, out *Outcome) {
 // Deletion makes the step for a piece out of its messages and the rows of its SweepRanges. The step may end before the piece does.
 // References go first, in steps of their own if need be, because one message can have any number of them.
 func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error) {
-	c, d, references := DeleteErased{Conversation: p.Conversation, From: p.From, To: p.From - 1}, doomed{messages: messages}, 0
+	c := DeleteErased{Conversation: p.Conversation, From: p.From, To: p.From - 1}
+	d := doomed{messages: messages}
+	references := 0
 	_, _, err := ActivitiesOf(rows) // only the activity tells which lists have its message
 	for _, r := range rows {
 		if r.Table != referenceTable {
@@ -157,7 +160,7 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 			}
 		}
 	}
-	if err != nil || references == p.references() && len(c.Rows) > 0 {
+	if err != nil || (references == p.references() && len(c.Rows) > 0) {
 		return c, err
 	}
 	for i := range messages {
@@ -195,7 +198,8 @@ func (p *Piece) SkipReferences(messages []Message, rows []row.Row) bool {
 			if uint64(r.Values[2].Int) <= messages[len(messages)-1].Index {
 				return false
 			}
-			references, lastRead = references+1, max(lastRead, uint64(r.Values[1].Int))
+			references = references + 1
+			lastRead = max(lastRead, uint64(r.Values[1].Int))
 		case editedTable, editTable:
 			rev, _ := RevisionOf(r) // Deletion reports a damaged row
 			lastEdit = max(lastEdit, rev.Index)
@@ -214,7 +218,8 @@ func sweptKey(t *row.Table, key rowKey) RowKey {
 
 // addReferred adds a reference, and the rows that it leads to.
 func (c *DeleteErased) addReferred(r row.Row) error {
-	entry, message := uint64(r.Values[1].Int), uint64(r.Values[2].Int)
+	entry := uint64(r.Values[1].Int)
+	message := uint64(r.Values[2].Int)
 	c.Rows = append(c.Rows, sweptKey(referenceTable, keyOf(r)))
 	if entry != message {
 		c.Rows = append(c.Rows, sweptKey(editLogTable, rowKey{entry}))
@@ -253,7 +258,8 @@ func (d *doomed) addRow(message uint64, r row.Row) { d.add(message, r.Table, key
 
 // addOthers adds a row of SweepRanges, and those that it tells of.
 func (d *doomed) addOthers(r row.Row) error {
-	key, first := keyOf(r), d.messages[0].Seq
+	key := keyOf(r)
+	first := d.messages[0].Seq
 	switch r.Table {
 	case editedTable, editTable:
 		rev, err := RevisionOf(r)

@@ -41,7 +41,8 @@ func storedMessages(t failer, s *State, rows sortedRows, id ConversationID, from
 
 // expiries looks up what is too old now.
 func (l *testLeader) expiries() (c ExpireMessages) {
-	s, rows := l.w.s, l.w.store.sorted()
+	s := l.w.s
+	rows := l.w.store.sorted()
 	for _, a := range s.Aging(l.w.at.Time) {
 		for _, msg := range slices.Backward(storedMessages(l.w.t, s, rows, a.Conversation, s.ErasedThrough(a.Conversation)+1, a.Last)) {
 			if msg.Time <= a.Cutoff {
@@ -60,13 +61,15 @@ func (l *testLeader) isDue() bool {
 
 // prepare reads the next piece of a sweep, and lets its step wait.
 func (l *testLeader) prepare(size uint64) {
-	s, rows := l.w.s, l.w.store.sorted()
+	s := l.w.s
+	rows := l.w.store.sorted()
 	p := s.NextPiece(l.walked, size)
 	if p.Conversation == 0 {
 		l.waiting = append(l.waiting, BlankErased{Walk: p.Walk})
 		return
 	}
-	messages, others := storedMessages(l.w.t, s, rows, p.Conversation, p.From, p.To), rows.read(s.SweepRanges(p)...)
+	messages := storedMessages(l.w.t, s, rows, p.Conversation, p.From, p.To)
+	others := rows.read(s.SweepRanges(p)...)
 	var step Command
 	var err error
 	if p.Walk == 0 {

@@ -154,9 +154,11 @@ func (s *State) ReadMessages(id ConversationID, from, to uint64, fetch func([]ro
 		e.Message = s.Revised(msg, revisions)
 		if len(activities) > 0 && activities[0].Message == msg.Index {
 			a := s.pruned(activities[0].activity, msg.Author)
-			e.Replies, activities = a.replies, activities[1:]
+			e.Replies = a.replies
+			activities = activities[1:]
 			if !e.Unsent() {
-				e.Reactions, e.PinnedBy = importedReactions(a.reactions), a.pinnedBy
+				e.Reactions = importedReactions(a.reactions)
+				e.PinnedBy = a.pinnedBy
 			}
 		}
 	}

@@ -9,12 +9,17 @@ import (
 // rooms and unfinished imports.
 func TestExportable(t *testing.T) {
 	w := withFiles(t)
-	ada, bob, cy := w.uid("ada"), w.uid("bob"), w.uid("cy")
+	ada := w.uid("ada")
+	bob := w.uid("bob")
+	cy := w.uid("cy")
 	room := func(name string, private bool) ConversationID {
 		return w.must(dev("bob"), ChangeRoom{Op: CreateRoom, Room: Where{Name: name}, Topic: "t", Private: private}).Conversation
 	}
-	direct, own, group := w.send("bob", "ada", "old").Conversation, w.send("cy", "cy", "hi").Conversation, w.send("cy", "ada,bob", "hi").Conversation
-	ops, old := room("#ops", true), room("#old", false)
+	direct := w.send("bob", "ada", "old").Conversation
+	own := w.send("cy", "cy", "hi").Conversation
+	group := w.send("cy", "ada,bob", "hi").Conversation
+	ops := room("#ops", true)
+	old := room("#old", false)
 	w.must(dev("bob"), ChangeRoom{Op: InviteMember, Room: Where{ID: ops}, User: "ada"})
 	w.must(dev("bob"), ChangeRoom{Op: ArchiveRoom, Room: Where{ID: old}})
 	w.operated(DeleteRoom{room("#gone", false), "#gone"}, OK)

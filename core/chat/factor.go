@@ -139,7 +139,8 @@ func (AddFactor) appendTo(b []byte) []byte { return b }
 func (AddFactor) decode(*reader) Command { return AddFactor{} }
 
 func (AddFactor) apply(s *State, x execution) {
-	a, unproved := x.caller(), s.refuseUnproved(x)
+	a := x.caller()
+	unproved := s.refuseUnproved(x)
 	in, _ := s.signInOf(x.device)
 	if x.at.Time < in.freshUntil && s.refuseWay(a, in.way) == FactorNeeded { // the password is all that it has
 		unproved = OK
@@ -147,7 +148,7 @@ func (AddFactor) apply(s *State, x execution) {
 	if x.out.Result.Code = cmp.Or(s.refuseFactors(a), unproved, s.refuseEnrolment(x.at, a, x.evidence.Proof)); x.out.Result.Code != OK {
 		return
 	}
-	if n := x.evidence.Proof.Factor; n.Seed != "" && a.factors().app.id != 0 || n.Recovery != "" && a.hasFactors() {
+	if n := x.evidence.Proof.Factor; (n.Seed != "" && a.factors().app.id != 0) || (n.Recovery != "" && a.hasFactors()) {
 		s.endGrants(a) // or whoever has the replaced ones could replace these in turn
 		s.endOtherProofs(x.device)
 	}
@@ -190,7 +191,8 @@ func (s *State) refuseEnrolment(at Stamp, a *account, p *Proof) Code {
 }
 
 func (s *State) enrol(at Stamp, a *account, p *Proof) {
-	f, use := s.editFactors(a), factorUse{id: at.Index, added: at.Date, counter: p.Counter}
+	f := s.editFactors(a)
+	use := factorUse{id: at.Index, added: at.Date, counter: p.Counter}
 	if p.Factor.Seed != "" {
 		f.app = authenticator{use, strings.Clone(p.Factor.Seed)}
 	}
@@ -239,7 +241,7 @@ func (c RemoveFactor) apply(s *State, x execution) {
 
 func (s *State) refuseToRemoveFactor(a *account, id uint64) Code {
 	switch f := a.factors(); {
-	case id == 0 || f.app.id != id && f.passkey(id) == nil:
+	case id == 0 || (f.app.id != id && f.passkey(id) == nil):
 		return NoSuchFactor
 	case f.count() == 1 && s.needsFactor(a):
 		return FactorNeeded
@@ -265,7 +267,8 @@ func (c ResetFactors) apply(s *State, x execution) {
 	case x.device != nil && s.refuseUnproved(x) != OK:
 		x.out.Result = Result{Code: ProofNeeded}
 	case a.hasFactors():
-		x.out.Name, x.out.Result.Discarded = a.name, a.factors().count()
+		x.out.Name = a.name
+		x.out.Result.Discarded = a.factors().count()
 		s.dropFactors(a)
 		s.endGrants(a)
 		s.endOtherProofs(&device{owner: a}) // or the lost phone could add a factor of its own
@@ -329,7 +332,8 @@ func (s *State) HasPasskeys() bool { return len(s.passkeyOwners) > 0 }
 
 // describe adds what administrators see of an account's factors.
 func (f factors) describe(shown *Account) {
-	shown.App, shown.Passkeys = f.app.id != 0, len(f.passkeys)
+	shown.App = f.app.id != 0
+	shown.Passkeys = len(f.passkeys)
 	if shown.Passkeys > 0 {
 		shown.PasskeyHost = f.passkeys[shown.Passkeys-1].Host
 	}

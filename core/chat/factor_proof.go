@@ -144,17 +144,21 @@ func (f factors) findRecovery(hash string) int {
 // spendFactorProof uses up a proof that was not refused, once its command has succeeded.
 func (s *State) spendFactorProof(at Stamp, a *account, p *Proof) {
 	f := s.editFactors(a)
-	f.failures, f.lockedUntil = 0, 0
+	f.failures = 0
+	f.lockedUntil = 0
 	switch p.Way {
 	case ByCode:
-		f.app.counter, f.app.used = p.Counter, at.Date
+		f.app.counter = p.Counter
+		f.app.used = at.Date
 	case ByRecoveryCode:
 		for i := f.findRecovery(p.Data); i >= 0; i = f.findRecovery(p.Data) {
 			f.recovery = f.recovery[:i] + f.recovery[i+recoveryHashLen:]
 		}
 	case ByPasskey:
 		k := f.passkey(p.Version)
-		k.counter, k.used, f.challenged = max(k.counter, p.Counter), at.Date, at.Index
+		k.counter = max(k.counter, p.Counter)
+		k.used = at.Date
+		f.challenged = at.Index
 		s.touchRow(passkeyTable, rowKey{uint64(a.uid), k.id})
 	case ByNewFactor:
 		s.enrol(at, a, p)

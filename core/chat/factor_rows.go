@@ -47,7 +47,8 @@ func (s *State) factorRow(key rowKey) (row.Row, bool) {
 }
 
 func (s *State) loadFactors(v []row.Value) error {
-	a, f := s.byUID(UID(v[0].Int)), &factors{
+	a := s.byUID(UID(v[0].Int))
+	f := &factors{
 		app: authenticator{factorUseOf(v), strings.Clone(v[8].Str)}, recovery: strings.Clone(v[9].Str),
 		failures: uint64(v[5].Int), lockedUntil: v[6].Int, challenged: uint64(v[7].Int),
 	}
@@ -90,7 +91,8 @@ func (k *storedPasskey) row(owner UID) row.Row {
 }
 
 func (s *State) loadPasskey(v []row.Value) error {
-	a, k := s.byUID(UID(v[0].Int)), Passkey{v[5].Str, v[6].Str, v[7].Str, v[8].Str}
+	a := s.byUID(UID(v[0].Int))
+	k := Passkey{v[5].Str, v[6].Str, v[7].Str, v[8].Str}
 	if a == nil || !a.hasFactors() || v[1].Int <= 0 || !k.wellFormed() || s.passkeyOwners[k.Credential] != nil {
 		return fmt.Errorf("account %d cannot have the passkey of entry %d", v[0].Int, v[1].Int)
 	}

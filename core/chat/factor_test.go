@@ -131,7 +131,8 @@ func TestRequiredFactor(t *testing.T) {
 	w.operated(CreateInvite{Hash: InviteHash{1}, Uses: 1, LifeNs: dayNs, Guest: true}, OK)
 	w.operated(CreateReset{"cy", InviteHash{2}, dayNs}, OK)
 	for i, cmd := range []Command{loginAda, Signup{Name: "guest"}, UseReset{Name: "cy"}} {
-		from, ev := fmt.Sprint("new", i), Evidence{Hash: "hash", Version: uint64(w.uid("ada")), Invite: InviteHash{byte(i)}}
+		from := fmt.Sprint("new", i)
+		ev := Evidence{Hash: "hash", Version: uint64(w.uid("ada")), Invite: InviteHash{byte(i)}}
 		w.shows(from, cmd, ev, FactorNeeded)
 		for _, bad := range []NewFactor{{}, {Recovery: recoveryHashes("")}, {Seed: newApp().Factor.Seed}, {Seed: "short", Recovery: recoveryHashes("")}} {
 			ev.Proof = &Proof{Way: ByNewFactor, Factor: bad}

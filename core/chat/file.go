@@ -192,7 +192,10 @@ type FileTotals struct {
 // FileCount is a number of files and their size.
 type FileCount struct{ Files, Bytes int64 }
 
-func (c *FileCount) add(sign, size int64) { c.Files, c.Bytes = c.Files+sign, c.Bytes+sign*size }
+func (c *FileCount) add(sign, size int64) {
+	c.Files = c.Files + sign
+	c.Bytes = c.Bytes + sign*size
+}
 
 func compareFileID(f *file, id FileID) int { return cmp.Compare(f.ID, id) }
 func comparePlace(a, b *file) int {
@@ -206,7 +209,9 @@ func (fs *files) byID(id FileID) *file { return lookup(fs.all, id, compareFileID
 
 func (fs *files) add(f *file) {
 	if fs.bytesOf == nil {
-		fs.byMessage, fs.photos, fs.bytesOf = map[uint64][]*file{}, map[UID]*file{}, map[UID]int64{}
+		fs.byMessage = map[uint64][]*file{}
+		fs.photos = map[UID]*file{}
+		fs.bytesOf = map[UID]int64{}
 		fs.byUpload = map[uploadKey][]*file{}
 	}
 	fs.all = insert(fs.all, f, f.ID, compareFileID)

@@ -100,8 +100,13 @@ func (s *State) attachFiles(list []*file, msg *Message, out *Outcome) {
 			if s.level < Continuity || !s.IsProgram(f.owner) {
 				f.upload = 0
 			}
-			f.use, f.owner, f.until = inMessage, msg.Author, 0
-			f.conversation, f.seq, f.message, f.place = msg.Conversation, msg.Seq, msg.Index, uint64(i)
+			f.use = inMessage
+			f.owner = msg.Author
+			f.until = 0
+			f.conversation = msg.Conversation
+			f.seq = msg.Seq
+			f.message = msg.Index
+			f.place = uint64(i)
 		})
 	}
 	msg.Files = s.Attachments(msg.Index)
@@ -119,7 +124,8 @@ func (s *State) filesOfSend(from *account, c *Send) (list []*file, code Code) {
 		if f == nil || slices.Contains(list, f) {
 			return nil, NoSuchFile
 		}
-		list, names = append(list, f), append(names, f.Name)
+		list = append(list, f)
+		names = append(names, f.Name)
 	}
 	if _, named := cutFileLines(c.Body, names); !named && len(names) > 0 {
 		return nil, BadFile
@@ -149,7 +155,8 @@ func (c SetPhoto) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.Fi
 func (SetPhoto) decode(r *reader) Command { return SetPhoto{FileID(r.number())} }
 
 func (c SetPhoto) apply(s *State, x execution) {
-	old, f := s.files.photos[x.caller().uid], s.ready(x.caller(), c.File)
+	old := s.files.photos[x.caller().uid]
+	f := s.ready(x.caller(), c.File)
 	switch {
 	case c.File != 0 && f == nil:
 		x.out.Result.Code = NoSuchFile
@@ -161,7 +168,11 @@ func (c SetPhoto) apply(s *State, x execution) {
 		s.removeFile(old, x.out)
 	}
 	if f != nil {
-		s.changeFile(f, x.out, func() { f.use, f.upload, f.until = isPhoto, 0, 0 })
+		s.changeFile(f, x.out, func() {
+			f.use = isPhoto
+			f.upload = 0
+			f.until = 0
+		})
 	}
 }
 
@@ -183,7 +194,8 @@ func (s *State) photo(a *account) FileKey {
 // MayReadFile says whether an account may read a file now. The rights are those of its message, or of seeing whose photo it is.
 // Until something names a file, only its uploader may. Administrators may read the files of a message that is reported.
 func (s *State) MayReadFile(uid UID, id FileID) bool {
-	a, f := s.byUID(uid), s.files.byID(id)
+	a := s.byUID(uid)
+	f := s.files.byID(id)
 	switch {
 	case a == nil || f == nil || s.isErasedFile(f):
 		return false
@@ -193,7 +205,7 @@ func (s *State) MayReadFile(uid UID, id FileID) bool {
 		return s.Sees(uid, f.owner)
 	}
 	v, code := s.view(a, Where{ID: f.conversation})
-	return code == OK && f.seq >= v.first() || a.admin && s.reportOn(f.conversation, f.seq) != nil
+	return (code == OK && f.seq >= v.first()) || (a.admin && s.reportOn(f.conversation, f.seq) != nil)
 }
 
 // FileList asks for the messages with files that an account may read of a conversation, the newest first.

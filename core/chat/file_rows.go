@@ -40,7 +40,9 @@ var fileState = &table{
 func (f *file) row() row.Row {
 	r := numberRow(fileTable, uint64(f.ID), uint64(f.Size), uint64(f.Width), uint64(f.Height), uint64(f.State), f.Changed, f.Bucket,
 		uint64(f.owner), uint64(f.use), f.upload, uint64(f.until), uint64(f.conversation), f.seq, f.message, f.place, bit(f.givenUp))
-	r.Values[16].Str, r.Values[17].Str, r.Values[18].Str = string(f.Sum[:]), f.Name, f.Type
+	r.Values[16].Str = string(f.Sum[:])
+	r.Values[17].Str = f.Name
+	r.Values[18].Str = f.Type
 	return r
 }
 
@@ -55,7 +57,7 @@ func fileOf(v []row.Value) (*file, error) {
 	f.Changed, f.Bucket, f.Name, f.Type = n(5), n(6), strings.Clone(v[17].Str), strings.Clone(v[18].Str)
 	f.givenUp = n(15) != 0
 	copy(f.Sum[:], v[16].Str)
-	if len(v[16].Str) != len(f.Sum) || !f.wellFormed() || f.State < FileReserved || f.State > FileLost || f.use > isPhoto || f.use != waits && f.State == FileReserved {
+	if len(v[16].Str) != len(f.Sum) || !f.wellFormed() || f.State < FileReserved || f.State > FileLost || f.use > isPhoto || (f.use != waits && f.State == FileReserved) {
 		return nil, fmt.Errorf("file %d has a bad size, name, sum or state", f.ID)
 	}
 	return f, nil
@@ -66,7 +68,7 @@ func (s *State) loadFile(v []row.Value) error {
 	if err != nil {
 		return err
 	}
-	if s.files.byID(f.ID) != nil || f.use == isPhoto && s.files.photos[f.owner] != nil || !s.keeps(f) {
+	if s.files.byID(f.ID) != nil || (f.use == isPhoto && s.files.photos[f.owner] != nil) || !s.keeps(f) {
 		return fmt.Errorf("file %d is there twice, or belongs to no message or living account", f.ID)
 	}
 	s.files.add(f)
@@ -80,7 +82,7 @@ func (s *State) keeps(f *file) bool {
 		return t != nil && f.seq >= 1 && f.seq <= t.last
 	}
 	a := s.byUID(f.owner)
-	return a != nil && a.ended == 0 || f.owner == 0 && f.use == waits
+	return (a != nil && a.ended == 0) || (f.owner == 0 && f.use == waits)
 }
 
 func (s *State) checkFiles() error {

@@ -66,7 +66,8 @@ func TestMessageNamesOwnStoredFiles(t *testing.T) {
 
 // The rights to a file are those of its message, at each moment. Taking the message back removes the file.
 func TestFileHasTheRightsOfItsMessage(t *testing.T) {
-	w, ops := withFiles(t), Where{Name: "#ops"}
+	w := withFiles(t)
+	ops := Where{Name: "#ops"}
 	id := w.upload("ada", "plan.pdf", 10)
 	readers := func() string {
 		return strings.Join(slices.DeleteFunc([]string{"ada", "bob", "cy"}, func(name string) bool { return !w.s.MayReadFile(w.uid(name), id) }), " ")
@@ -144,7 +145,8 @@ func TestFileLimits(t *testing.T) {
 func TestPhotoGoesWithItsAccount(t *testing.T) {
 	w := withFiles(t)
 	huge := w.reservation("bob", "huge", 1)
-	huge.Width, huge.Height = 1<<16, 1<<16
+	huge.Width = 1 << 16
+	huge.Height = 1 << 16
 	w.internal(huge)
 	id := FileID(w.at.Index)
 	w.internal(StoreFiles{Files: FileIDsOf(id), LifeNs: 60 * second})
@@ -171,7 +173,8 @@ func TestBucketCountsWhileInForce(t *testing.T) {
 		w.internal(ByOperator{Seq: w.s.OperatorSeq() + 1, Command: SetBucket{url, "f" + url[:1], epoch}})
 		return w.s.Bucket()
 	}
-	files, first := FileIDsOf(w.upload("ada", "a", 1)), set("a/?region=x", 1)
+	files := FileIDsOf(w.upload("ada", "a", 1))
+	first := set("a/?region=x", 1)
 	equal(t, "place", first.Place(), "a/fa?region=x")
 	equal(t, "the same again", set("a/?region=x", 1), first)
 	w.internal(StoreFiles{Files: files, Bucket: first.Since})
@@ -200,7 +203,7 @@ func TestSoundFilesStand(t *testing.T) {
 		stands(t, rows)
 		files, _ := FilesOf(rows)
 		listed := slices.ContainsFunc(rows, func(r row.Row) bool { return r.Table == sharedFileTable })
-		if gone.Table != fileTable && (!listed || len(files) < 2 && gone.Table != accountTable) {
+		if gone.Table != fileTable && (!listed || (len(files) < 2 && gone.Table != accountTable)) {
 			t.Errorf("without %s: %d files, listed: %t", storeKey(gone), len(files), listed)
 		}
 	}
@@ -241,7 +244,7 @@ func FuzzParseFileKey(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if got, ok := ParseFileKey(text); ok && got.String() != text || !ok && text == key {
+		if got, ok := ParseFileKey(text); (ok && got.String() != text) || (!ok && text == key) {
 			t.Fatalf("%q is read as %v, %t", text, got, ok)
 		}
 	})

@@ -67,7 +67,9 @@ func (c ReserveFile) appendTo(b []byte) []byte {
 func (ReserveFile) decode(r *reader) Command {
 	c := ReserveFile{Upload: Upload{UID(r.number()), r.number(), unzigzag(r.number()), r.token(), r.text()}, Type: r.text()}
 	pixels := r.number()
-	c.Width, c.Height, c.LifeNs = uint32(pixels>>32), uint32(pixels), unzigzag(r.number())
+	c.Width = uint32(pixels >> 32)
+	c.Height = uint32(pixels)
+	c.LifeNs = unzigzag(r.number())
 	return c
 }
 
@@ -116,11 +118,14 @@ func isAttemptOf(owner UID, key uint64, size int64) func(*file) bool {
 }
 
 func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Result {
-	fs, settings := &s.files, &s.settings
+	fs := &s.files
+	settings := &s.settings
 	over := func(quota, used int64) bool { return quota != 0 && used+size > quota }
-	quota, mayWait := settings.FileQuota, s.sizes.WaitingFiles
+	quota := settings.FileQuota
+	mayWait := s.sizes.WaitingFiles
 	if owner == 0 {
-		quota, mayWait = 0, maxWaitingImports
+		quota = 0
+		mayWait = maxWaitingImports
 	}
 	switch a := s.byUID(owner); {
 	case owner != 0 && (a == nil || a.ended != 0):
@@ -169,7 +174,7 @@ func (c StoreFiles) apply(s *State, x execution) {
 	for _, id := range c.Files.List() {
 		f := s.files.byID(id)
 		movesOut := f != nil && f.Bucket != 0 && s.Bucket().URL == ""
-		if f == nil || f.State == FileStored && c.Bucket <= f.Bucket && !movesOut {
+		if f == nil || (f.State == FileStored && c.Bucket <= f.Bucket && !movesOut) {
 			continue
 		}
 		s.changeFile(f, x.out, func() {
@@ -177,9 +182,12 @@ func (c StoreFiles) apply(s *State, x execution) {
 				f.until = expiry(x.at, c.LifeNs)
 			}
 			if f.State == FileLost || movesOut { // the bucket may be where it was lost
-				f.Bucket, f.givenUp = 0, false
+				f.Bucket = 0
+				f.givenUp = false
 			}
-			f.State, f.Changed, f.Bucket = FileStored, x.at.Index, max(f.Bucket, c.Bucket)
+			f.State = FileStored
+			f.Changed = x.at.Index
+			f.Bucket = max(f.Bucket, c.Bucket)
 		})
 	}
 }
@@ -206,7 +214,11 @@ func (c LoseFiles) apply(s *State, x execution) {
 		if f := s.files.byID(id); f == nil {
 			x.out.Result.Code = NoSuchFile
 		} else if f.State == FileStored {
-			s.changeFile(f, x.out, func() { f.State, f.Changed, f.givenUp = FileLost, x.at.Index, c.GiveUp })
+			s.changeFile(f, x.out, func() {
+				f.State = FileLost
+				f.Changed = x.at.Index
+				f.givenUp = c.GiveUp
+			})
 		} else if f.State == FileLost && c.GiveUp && !f.givenUp {
 			s.changeFile(f, x.out, func() { f.givenUp = true })
 		}

@@ -38,11 +38,13 @@ func seeded(seed uint64) func(int) int { return rand.New(rand.NewPCG(seed, 37)).
 func newGenerator(t *testing.T, draw func(int) int, erases bool) *generator {
 	w := newWorld(t, func(s *Settings) { s.MultiLogin, s.MaxQueue = draw(2) == 0, []int{20, 1000, 1000}[draw(3)] })
 	g := &generator{world: w, t: t, draw: draw, leader: testLeader{w: w, draw: draw}, erases: erases, said: map[uint64]Said{}}
-	g.every, g.edited = 16, map[uint64]uint64{}
+	g.every = 16
+	g.edited = map[uint64]uint64{}
 	g.raiseToRooms()
 	g.steps(draw(3) * 20)
 	g.internal(Raise{NewestLevel})
-	g.at.Level, g.raised = NewestLevel, g.at.Index
+	g.at.Level = NewestLevel
+	g.raised = g.at.Index
 	g.internal(SetPushKey{Key: testPushKey, Epoch: 1})
 	return g
 }
@@ -223,11 +225,13 @@ func (g *generator) nextOfUpdate(to *imported) Command {
 		})
 	g.want("the error of a read", err, nil)
 	for _, m := range read {
-		step.Late.Basis, step.Late.Amends = m.Basis, g.draw(2) == 0
+		step.Late.Basis = m.Basis
+		step.Late.Amends = g.draw(2) == 0
 		if step.Late.Amends {
 			step.Seq = m.Ordinal
 		} else {
-			step.Root, step.Placement = m.Ordinal, InThread
+			step.Root = m.Ordinal
+			step.Placement = InThread
 		}
 	}
 	return pick[Command](g, g.s.WithoutErased(step), g.s.WithoutErased(step), AdjustImport{AdjustOp(1 + g.draw(9)), to.id, g.anyUID(), g.roomName()})

@@ -32,7 +32,8 @@ func TestSamePeopleSameGroup(t *testing.T) {
 
 // A group has three to nine people.
 func TestGroupSizes(t *testing.T) {
-	w, others := withLimits(t), strings.Fields("b c d e f g h i j")
+	w := withLimits(t)
+	others := strings.Fields("b c d e f g h i j")
 	w.signup(others...)
 	w.refused(dev("ada"), Send{To: "ada,b", Body: "hi"}, BadGroup)
 	w.refused(dev("ada"), Send{To: "b,c,", Body: "hi"}, NoSuchUser)

@@ -44,12 +44,15 @@ func (CreateHook) decode(r *reader) Command {
 }
 
 func (c CreateHook) apply(s *State, x execution) {
-	r, caller := s.room(c.Room), x.caller()
+	r := s.room(c.Room)
+	caller := x.caller()
 	if x.out.Result = s.refuseHook(r, caller, c); x.out.Result.Code != OK {
 		return
 	}
 	p := s.markProgram(s.addAuthor(x.at, strings.Clone(c.Name)))
-	p.room, p.maker, p.date = r.thread.id, caller.uid, x.at.Date
+	p.room = r.thread.id
+	p.maker = caller.uid
+	p.date = x.at.Date
 	s.setToken(p, c.Hash)
 	s.post(x.at, r, caller, Message{Notice: true, Body: hookNotice + c.Name}, x.out)
 	x.out.Result.UID = p.account.uid
@@ -110,7 +113,8 @@ func (c RevokeHook) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.
 func (RevokeHook) decode(r *reader) Command { return RevokeHook{UID(r.number())} }
 
 func (c RevokeHook) apply(s *State, x execution) {
-	p, caller := s.managedHook(x.caller(), c.ID), x.caller()
+	p := s.managedHook(x.caller(), c.ID)
+	caller := x.caller()
 	if p == nil {
 		x.out.Result.Code = NoSuchHook
 		return
@@ -158,7 +162,8 @@ func (TakeHook) decode(r *reader) Command {
 }
 
 func (c TakeHook) apply(s *State, x execution) {
-	caller, renews := x.caller(), c.Hash != InviteHash{}
+	caller := x.caller()
+	renews := c.Hash != InviteHash{}
 	switch p := s.managedHook(caller, c.ID); {
 	case p == nil:
 		x.out.Result.Code = NoSuchHook
@@ -215,18 +220,20 @@ type Hook struct {
 }
 
 func (s *State) describeHook(p *program) Hook {
-	r, maker := s.roomByID(p.room), s.byUID(p.maker)
+	r := s.roomByID(p.room)
+	maker := s.byUID(p.maker)
 	return Hook{p.account.uid, p.account.name, p.room, r.name, maker.shownName(), p.date, p.lastDate, maker.suspended, r.archived}
 }
 
 // Hooks lists those of a room, the oldest first, for an owner or an administrator. With the zero Where it lists all, for an administrator.
 func (s *State) Hooks(uid UID, w Where) (list []Hook, code Code) {
-	a, r := s.byUID(uid), s.room(w)
+	a := s.byUID(uid)
+	r := s.room(w)
 	switch all := w == (Where{}); {
 	case all && !a.admin:
 		return nil, NotAdmin
 	case all:
-	case r == nil || r.isGroup() || !a.admin && !r.readableBy(a):
+	case r == nil || r.isGroup() || (!a.admin && !r.readableBy(a)):
 		return nil, NoSuchRoom
 	case !a.admin && !r.ownedBy(a):
 		return nil, NotAllowed

@@ -131,7 +131,8 @@ func (s *State) addImported(c *imported) {
 	if s.imports.conversationOf == nil {
 		s.imports.conversationOf = map[string]*imported{}
 	}
-	s.imports.conversations, s.imports.conversationOf[c.source] = append(s.imports.conversations, c), c
+	s.imports.conversations = append(s.imports.conversations, c)
+	s.imports.conversationOf[c.source] = c
 	if !c.done {
 		s.roomByID(c.id).importing = true
 	}
@@ -152,7 +153,8 @@ func (s *State) forgetImport(r *room) {
 func (s *State) endImport(r *room, c *imported) {
 	s.outdateUpdate(c.id, 0)
 	s.dropOpenThreads(c)
-	r.importing, c.done = false, true
+	r.importing = false
+	c.done = true
 	s.touchImported(c.id)
 }
 
@@ -189,7 +191,8 @@ func (s *State) touchImported(id ConversationID) { s.touchRow(importedTable, row
 
 func (c *imported) row() row.Row {
 	r := numberRow(importedTable, uint64(c.id), bit(c.done), c.messages, uint64(c.pair[0]), uint64(c.pair[1]))
-	r.Values[5].Str, r.Values[6].Str = c.source, c.mark
+	r.Values[5].Str = c.source
+	r.Values[6].Str = c.mark
 	return r
 }
 
@@ -200,7 +203,7 @@ func (s *State) loadImported(v []row.Value) error {
 	}
 	r := s.roomByID(c.id)
 	hidden := r != nil && r.archived && len(r.members) == 0 && r.thread.last == c.messages && (c.pair == [2]UID{} || s.canTalk(c.pair[:]...))
-	if s.threadOf(c.id) == nil || !c.done && !hidden || s.imports.conversationOf[c.source] != nil {
+	if s.threadOf(c.id) == nil || (!c.done && !hidden) || s.imports.conversationOf[c.source] != nil {
 		return fmt.Errorf("no conversation %d with %d imported messages, or its source %q has another", c.id, c.messages, c.source)
 	}
 	s.addImported(c)

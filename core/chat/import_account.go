@@ -119,7 +119,8 @@ func (s *State) addImportedAccount(a importedAccount) {
 	if s.imports.accountOf == nil {
 		s.imports.accountOf = map[string]UID{}
 	}
-	s.imports.accounts, s.imports.accountOf[a.source] = append(s.imports.accounts, a), a.uid
+	s.imports.accounts = append(s.imports.accounts, a)
+	s.imports.accountOf[a.source] = a.uid
 }
 
 var importedAccountTable = &row.Table{

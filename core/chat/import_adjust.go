@@ -55,7 +55,8 @@ func (c AdjustImport) apply(s *State, x execution) {
 	default:
 		if x.out.Result = s.adjustRoom(x, r, c); x.out.Result.Code == OK && x.out.Name != "" {
 			s.touchRoom(r)
-			x.out.Result.Conversation, x.out.Joined = c.Room, r.memberUIDs()
+			x.out.Result.Conversation = c.Room
+			x.out.Joined = r.memberUIDs()
 		}
 	}
 }
@@ -95,7 +96,8 @@ func (s *State) adjustMember(x execution, r *room, c AdjustImport) Result {
 func (s *State) adjustRoom(x execution, r *room, c AdjustImport) (refusal Result) {
 	switch name := r.name; {
 	case c.Op == AdjustTopic && r.topic != c.Text:
-		r.topic, x.out.Name = strings.Clone(c.Text), "set the topic of "+name
+		r.topic = strings.Clone(c.Text)
+		x.out.Name = "set the topic of " + name
 	case c.Op == AdjustTopic:
 	case r.key == General, c.Op == AdjustName && r.archived, c.Op == AdjustReopen && r.private && len(r.members) == 0:
 		return Result{Code: NotAllowed}
@@ -117,7 +119,9 @@ func (s *State) adjustRoom(x execution, r *room, c AdjustImport) (refusal Result
 
 func (s *State) makePrivate(r *room) {
 	id := r.thread.id
-	r.private, r.shared, s.imported(id).wasPublic = true, true, true
+	s.imported(id).wasPublic = true
+	r.private = true
+	r.shared = true
 	s.touchRow(sharedHistoryTable, rowKey{uint64(id)})
 	s.touchRow(continuedTable, rowKey{uint64(id)})
 	if r.options[AutoJoin] {
@@ -173,7 +177,9 @@ func (c RematchImport) apply(s *State, x execution) {
 		x.out.Result.Code = NotAllowed
 	default:
 		known := &s.imports.accounts[i]
-		known.uid, s.imports.accountOf[known.source], x.out.Name = c.UID, c.UID, a.name
+		known.uid = c.UID
+		s.imports.accountOf[known.source] = c.UID
+		x.out.Name = a.name
 		s.touchRow(importedAccountTable, rowKey{known.entry})
 	}
 }
@@ -182,5 +188,5 @@ func (c RematchImport) audit(out *Outcome) string { return ImportAccount{Source:
 
 func (s *State) mayRematch(known importedAccount) bool {
 	a := s.byUID(known.uid)
-	return known.entry == uint64(a.uid) && (s.isUnclaimed(a) || a.neverLived() && !a.program && !s.IsErased(a.uid))
+	return known.entry == uint64(a.uid) && (s.isUnclaimed(a) || (a.neverLived() && !a.program && !s.IsErased(a.uid)))
 }

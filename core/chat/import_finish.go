@@ -34,7 +34,9 @@ func (FinishImport) decode(r *reader) Command {
 }
 
 func (c FinishImport) apply(s *State, x execution) {
-	from, r, out := s.imported(c.Conversation), s.roomByID(c.Conversation), x.out
+	from := s.imported(c.Conversation)
+	r := s.roomByID(c.Conversation)
+	out := x.out
 	switch {
 	case from == nil:
 		out.Result.Code = NoSuchRoom
@@ -70,7 +72,7 @@ func (s *State) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) Resu
 		c.Members = append(slices.Clip(c.Members), old.members[i].account.uid)
 	}
 	members := s.living(c.Members)
-	c.Archived = c.Archived || r.private && len(members) == 0 // nobody could get in
+	c.Archived = c.Archived || (r.private && len(members) == 0) // nobody could get in
 	if old != nil && !c.Archived && !replaces {
 		return Result{Code: NameTaken}
 	}
@@ -141,7 +143,10 @@ func (s *State) limitImported(members []*account) Result {
 }
 
 func (s *State) showRoom(r *room, name string, archived bool, members []*account, out *Outcome) {
-	r.name, r.key, r.archived, r.shared = name, fold(name), archived, r.private
+	r.name = name
+	r.key = fold(name)
+	r.archived = archived
+	r.shared = r.private
 	if !archived {
 		s.rooms.live = insert(s.rooms.live, r, r.key, compareRoomKey)
 	}

@@ -147,7 +147,11 @@ func (s *State) WithoutErased(c ImportMessage) ImportMessage {
 		return s.stepWithoutErased(c)
 	}
 	if s.IsErased(c.Author) || c.Body == "" {
-		c.Body, c.Edited, c.Reactions, c.PinnedBy, c.Files = "", false, nil, 0, ""
+		c.Body = ""
+		c.Edited = false
+		c.Reactions = nil
+		c.PinnedBy = 0
+		c.Files = ""
 	}
 	return c
 }
@@ -160,7 +164,8 @@ func (c ImportMessage) apply(s *State, x execution) {
 	case s.HasApplied(&c):
 	case c.Late.Update != 0:
 		code := s.takeStep(x, to, s.WithoutErased(c))
-		x.out.Result.Code, x.out.Message = code, nil
+		x.out.Result.Code = code
+		x.out.Message = nil
 	case to.done:
 		x.out.Result.Code = NotAllowed
 	case c.Seq != to.messages+1 || s.ImportWaits():
@@ -169,7 +174,8 @@ func (c ImportMessage) apply(s *State, x execution) {
 		code := s.importMessage(x, to, s.WithoutErased(c))
 		x.out.Result, x.out.Message, x.out.Activity = Result{Code: code}, nil, nil // nobody is to hear of it
 	}
-	x.out.Result.Conversation, x.out.Result.Seq = c.Conversation, c.Seq
+	x.out.Result.Conversation = c.Conversation
+	x.out.Result.Seq = c.Seq
 }
 
 func (s *State) importMessage(x execution, to *imported, c ImportMessage) Code {
@@ -184,7 +190,8 @@ func (s *State) importMessage(x execution, to *imported, c ImportMessage) Code {
 	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: &s.roomByID(to.id).thread}
 	s.post(x.at, s.roomByID(to.id), v.viewer, Message{Notice: c.Notice, Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, x.out)
 	msg := x.out.Message
-	to.messages, to.mark = c.Seq, strings.Clone(c.Mark)
+	to.messages = c.Seq
+	to.mark = strings.Clone(c.Mark)
 	s.touchImported(to.id)
 	s.completeImported(x, v, &c, files, attached)
 	if c.OpensThread {
@@ -204,8 +211,9 @@ func (s *State) completeImported(x execution, v view, c *ImportMessage, files []
 	if c.Note != "" {
 		keepMessageNote(msg, msg.Index, c.Note, x.out)
 	}
-	if c.Edited || c.Body == "" && !s.IsErased(c.Author) { // the message's row has the same text, so the search index needs no log of it
-		x.out.Effects, v.thread.edited = appendEdit(x.out.Effects, x.at, msg), true
+	if c.Edited || (c.Body == "" && !s.IsErased(c.Author)) { // the message's row has the same text, so the search index needs no log of it
+		x.out.Effects = appendEdit(x.out.Effects, x.at, msg)
+		v.thread.edited = true
 	}
 	s.attachFiles(files, msg, x.out)
 

@@ -51,7 +51,8 @@ func (s *State) putImportNote(entry uint64, c NoteImport) *importNote {
 	n := im.noteOf[c.Key]
 	if n == nil {
 		n = &importNote{entry, NoteImport{Key: strings.Clone(c.Key)}}
-		im.notes, im.noteOf[n.Key] = append(im.notes, n), n
+		im.notes = append(im.notes, n)
+		im.noteOf[n.Key] = n
 	}
 	n.Note = strings.Clone(c.Note)
 	return n
@@ -84,7 +85,8 @@ var importNoteState = &table{
 
 func (n *importNote) row() row.Row {
 	r := numberRow(importNoteTable, n.entry)
-	r.Values[1].Str, r.Values[2].Str = n.Key, n.Note
+	r.Values[1].Str = n.Key
+	r.Values[2].Str = n.Note
 	return r
 }
 

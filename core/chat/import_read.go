@@ -48,7 +48,8 @@ type importReader struct {
 }
 
 func (r *importReader) plan(s *State, ordinals []uint64) {
-	c, t := s.imported(r.id), s.threadOf(r.id)
+	c := s.imported(r.id)
+	t := s.threadOf(r.id)
 	if c == nil {
 		return
 	}
@@ -79,7 +80,8 @@ func (r *importReader) ranges(fetch func([]row.Range) ([][]row.Row, error)) (mes
 	}
 	sets, err := fetch(blocks)
 	for i := 0; i < len(r.spans) && err == nil; i++ {
-		span, places := r.spans[i], []uint64(nil)
+		span := r.spans[i]
+		places := []uint64(nil)
 		if i < len(sets) {
 			places, err = PlacesOf(sets[i], r.id, span.first, min(span.last, r.stored))
 		}
@@ -112,8 +114,10 @@ func (r *importReader) read(fetch func([]row.Range) ([][]row.Row, error)) error 
 		if err != nil || msg.Conversation != r.id {
 			return fmt.Errorf("imported message %d is not in its place", m.Ordinal)
 		}
-		m.Body, msg.Body = msg.Body, ""
-		m.Basis, bySeq[msg.Seq] = ImportBasis{Message: msg, Written: msg.Index}, m
+		m.Body = msg.Body
+		msg.Body = ""
+		m.Basis = ImportBasis{Message: msg, Written: msg.Index}
+		bySeq[msg.Seq] = m
 	}
 	return r.takeChanges(bySeq, slices.Concat(sets[len(r.list):]...))
 }
@@ -127,19 +131,25 @@ func (r *importReader) takeChanges(bySeq map[uint64]*ImportedMessage, rows []row
 		return err
 	}
 	for i := range activities {
-		m, a := bySeq[activities[i].Seq], &activities[i].activity
-		m.Basis.Activity, m.Reactions, m.PinnedBy = activities[i].Bytes, importedReactions(a.reactions), a.pinnedBy
+		m := bySeq[activities[i].Seq]
+		a := &activities[i].activity
+		m.Basis.Activity = activities[i].Bytes
+		m.Reactions = importedReactions(a.reactions)
+		m.PinnedBy = a.pinnedBy
 		m.Touched = a.changed != m.Basis.Message.Index && (a.changed != a.lastIndex || a.lastReply() > r.first)
 	}
 	revisions, err := RevisionsOf(slices.DeleteFunc(rows, func(stored row.Row) bool {
 		if m := bySeq[keyOf(stored)[1]]; stored.Table == messageNoteTable {
-			m.Basis.Written, m.Note = uint64(stored.Values[3].Int), stored.Values[4].Str
+			m.Basis.Written = uint64(stored.Values[3].Int)
+			m.Note = stored.Values[4].Str
 		}
 		return stored.Table == messageNoteTable
 	}))
 	for _, rev := range revisions {
 		m := bySeq[rev.Seq]
-		m.Body, m.Edited, m.Basis.Revised = rev.Body, true, rev.Index != m.Basis.Written
+		m.Body = rev.Body
+		m.Edited = true
+		m.Basis.Revised = rev.Index != m.Basis.Written
 	}
 	return err
 }
@@ -149,7 +159,10 @@ func (r *importReader) present(s *State) {
 	for i := range r.list {
 		m := &r.list[i]
 		if msg := &m.Basis.Message; s.IsErased(msg.Author) || msg.Seq <= s.ErasedThrough(r.id) {
-			m.Body, m.Reactions, m.PinnedBy, m.Basis.Revised = "", nil, 0, true
+			m.Body = ""
+			m.Reactions = nil
+			m.PinnedBy = 0
+			m.Basis.Revised = true
 		} else if files := s.Attachments(msg.Index); files != nil {
 			m.Files = files.List
 		}
@@ -172,7 +185,8 @@ func (s *State) OutOfOrder(id ConversationID) (runs [][2]uint64, newest int64) {
 	}
 	newest = c.newest
 	if strings.HasPrefix(c.source, "backup ") { // the source that parleyd room restore gives
-		runs, newest = append(runs, [2]uint64{1, c.messages}), maxKey
+		runs = append(runs, [2]uint64{1, c.messages})
+		newest = maxKey
 	}
 	for _, r := range c.late {
 		runs = append(runs, [2]uint64{r.first, r.last})

@@ -109,7 +109,7 @@ func (c FinishRestore) refuse(s *State, r *room) Code {
 }
 
 func (o ImportOrigin) fits(last uint64) bool {
-	if o.Source != "" && !validSource(o.Source) || o.Mark != "" && !validSource(o.Mark) || len(o.Late)%2 != 0 {
+	if (o.Source != "" && !validSource(o.Source)) || (o.Mark != "" && !validSource(o.Mark)) || len(o.Late)%2 != 0 {
 		return false
 	}
 	before := o.Messages
@@ -135,7 +135,10 @@ func (s *State) limitReading(r *room, members []UID, first []uint64) {
 
 func (s *State) takeOrigin(c *imported, o ImportOrigin) {
 	delete(s.imports.conversationOf, c.source)
-	c.source, c.mark, c.messages, c.newest = strings.Clone(o.Source), strings.Clone(o.Mark), o.Messages, o.Newest
+	c.source = strings.Clone(o.Source)
+	c.mark = strings.Clone(o.Mark)
+	c.messages = o.Messages
+	c.newest = o.Newest
 	for late := range slices.Chunk(o.Late, 2) {
 		c.late = append(c.late, run{late[0], late[1]})
 	}
@@ -269,7 +272,8 @@ func (m *membership) restoredRow() (row.Row, bool) {
 }
 
 func (s *State) loadRestoredMember(v []row.Value) error {
-	m, earlier := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)}), uint64(v[3].Int)
+	m := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)})
+	earlier := uint64(v[3].Int)
 	isRestored := lookup(s.imports.restored, ConversationID(v[0].Int), compareRestored) != nil
 	if m == nil || !isRestored || !m.room.private || m.joined != uint64(v[2].Int) || earlier > m.joined {
 		return fmt.Errorf("account %d cannot read %d earlier messages of room %d", v[1].Int, earlier, v[0].Int)

@@ -15,7 +15,8 @@ func (w *world) copyOf(former ConversationID, private bool) FinishRestore {
 
 // Each member of a restored room reads from where it did, until it leaves. Nobody who is suspended returns.
 func TestRestoredMembersReadNoMore(t *testing.T) {
-	w, plans := withRobo(t), Where{Name: "#plans"}
+	w := withRobo(t)
+	plans := Where{Name: "#plans"}
 	former := w.must(dev("ada"), ChangeRoom{Op: CreateRoom, Room: plans, Private: true}).Conversation
 	w.operated(w.copyOf(former, false), NotAllowed)
 	cmd := w.copyOf(former, true)
@@ -47,7 +48,8 @@ func TestOldIDsLeadToTheCopy(t *testing.T) {
 	ids := []ConversationID{w.must(dev("ada"), ChangeRoom{Op: CreateRoom, Room: Where{Name: "#plans"}}).Conversation}
 	for i, from := range []int{0, 1, 0} {
 		cmd := w.copyOf(ids[i], false)
-		cmd.Former, cmd.Origin = ids[from], ImportOrigin{Source: "T1/C1", Messages: 1, Late: []uint64{3, 3}}
+		cmd.Former = ids[from]
+		cmd.Origin = ImportOrigin{Source: "T1/C1", Messages: 1, Late: []uint64{3, 3}}
 		ids = append(ids, w.operated(cmd, OK).Conversation)
 	}
 	w.s = w.reload()

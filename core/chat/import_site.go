@@ -83,7 +83,8 @@ func (s *State) ImportSite() ImportSite {
 		Level: s.Level(), OpenAuth: s.settings.OpenAuth, MaxBody: s.settings.MaxBody, MaxFile: s.settings.LargestFile(), MaxMembers: s.limit(limitMembers),
 	}
 	for _, known := range s.imports.accounts {
-		a, former := s.byUID(known.uid), &account{}
+		a := s.byUID(known.uid)
+		former := &account{}
 		if made := s.byUID(UID(known.entry)); made != nil && made != a {
 			former = made
 		}
@@ -119,7 +120,8 @@ func (s *State) importedState(c *imported) ImportedState {
 	t := s.threadOf(c.id)
 	state := ImportedState{Total: c.total(), Expired: c.countThrough(t.erasedPart().through), Newest: c.newest, Used: t.last > c.total(), Pair: c.pair}
 	if r := s.roomByID(c.id); r != nil {
-		state.Topic, state.Archived = r.topic, r.archived
+		state.Topic = r.topic
+		state.Archived = r.archived
 		for _, m := range r.members {
 			state.Members = append(state.Members, ImportedMember{m.account.uid, m.owner, m.by != 0})
 		}

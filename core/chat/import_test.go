@@ -25,7 +25,8 @@ func (w *world) importing(begin BeginImport, messages ...ImportMessage) Conversa
 	w.t.Helper()
 	id := w.operated(begin, OK).Conversation
 	for i, msg := range messages {
-		msg.Conversation, msg.Seq = id, uint64(i+1)
+		msg.Conversation = id
+		msg.Seq = uint64(i + 1)
 		w.operated(msg, OK)
 		if len(w.out.Events) > 0 {
 			w.t.Fatalf("message %d has made the events %v", i+1, w.out.Events)
@@ -63,7 +64,8 @@ func (w *world) exportedText(id ConversationID) string {
 // Nobody sees a room until its import is finished. Then it has everything, all of it is read, and people go on in it.
 func TestImportedRoomAppearsWhole(t *testing.T) {
 	w := withFiles(t)
-	ada, bob := w.uid("ada"), w.uid("bob")
+	ada := w.uid("ada")
+	bob := w.uid("bob")
 	gone := w.operated(ImportAccount{Source: "U3", Name: "ada", Role: AsDeleted}, OK).UID
 	label := w.operated(ImportAccount{Source: "B1", Name: "github", Role: AsLabel}, OK).UID
 	reserve := w.reservation("ada", "a.png", 1)
@@ -105,9 +107,12 @@ bob at 5: "ok", to 1`, ada, gone))
 // Every command of an import can come again, and then changes nothing.
 func TestImportCanBeRepeated(t *testing.T) {
 	w := withFiles(t)
-	account, begin := ImportAccount{Source: "U1", Name: "dan", Role: AsMember}, BeginImport{Source: "C1", Name: "#ops"}
-	dan, id := w.operated(account, OK).UID, w.importing(begin)
-	msg, finish := ImportMessage{Conversation: id, Seq: 1, Mark: "1.5", Author: dan, Body: "hi"}, FinishImport{Conversation: id, Name: "#ops"}
+	account := ImportAccount{Source: "U1", Name: "dan", Role: AsMember}
+	begin := BeginImport{Source: "C1", Name: "#ops"}
+	dan := w.operated(account, OK).UID
+	id := w.importing(begin)
+	msg := ImportMessage{Conversation: id, Seq: 1, Mark: "1.5", Author: dan, Body: "hi"}
+	finish := FinishImport{Conversation: id, Name: "#ops"}
 	w.operated(ImportMessage{Conversation: id, Seq: 2, Body: "early"}, Retry)
 	for range 2 {
 		equal(t, "account", w.operated(account, OK).UID, dan)
@@ -131,7 +136,9 @@ func TestImportCanBeRepeated(t *testing.T) {
 // What people have begun meanwhile is never mixed with an import: its history becomes a room of its own.
 func TestImportGivesWayToWhatIsThere(t *testing.T) {
 	w := withFiles(t)
-	ada, bob, cy := w.uid("ada"), w.uid("bob"), w.uid("cy")
+	ada := w.uid("ada")
+	bob := w.uid("bob")
+	cy := w.uid("cy")
 	hi := ImportMessage{Author: ada, Body: "old"}
 	for i, c := range []struct {
 		begin  BeginImport
@@ -143,7 +150,8 @@ func TestImportGivesWayToWhatIsThere(t *testing.T) {
 		{BeginImport{}, FinishImport{Name: General, Members: []UID{bob}}, General},
 	} {
 		for _, want := range []Code{OK, NameTaken} {
-			c.begin.Source, c.begin.Name = fmt.Sprint(i, want), "#hidden"
+			c.begin.Source = fmt.Sprint(i, want)
+			c.begin.Name = "#hidden"
 			c.finish.Conversation = w.importing(c.begin, hi)
 			w.operated(c.finish, want)
 			if want == OK {
@@ -182,7 +190,9 @@ func TestImportedRoomHasNoCreator(t *testing.T) {
 // An export names those who were in an archived group, and no namesake of one of them.
 func TestExportedGroupHasNoNamesake(t *testing.T) {
 	w := withFiles(t)
-	ada, bob, cy := w.uid("ada"), w.uid("bob"), w.uid("cy")
+	ada := w.uid("ada")
+	bob := w.uid("bob")
+	cy := w.uid("cy")
 	gone := w.operated(ImportAccount{Source: "U1", Name: "ada", Role: AsDeleted}, OK).UID
 	id := w.importing(BeginImport{Source: "G1", Name: "#hidden", Private: true}, ImportMessage{Author: gone, Body: "old"})
 	w.operated(FinishImport{Conversation: id, Members: []UID{gone, bob, cy}}, OK)
@@ -217,7 +227,8 @@ func TestImportRefusesWhatDoesNotFit(t *testing.T) {
 		{ImportMessage{Author: ada, Body: "a", Reactions: []ImportedReaction{{"👍", slices.Repeat([]UID{ada}, 5001)}}}, TooManyReactions},
 		{ImportMessage{Author: ada, Body: WithFiles("", "a"), Files: FileIDsOf(3)}, NoSuchFile},
 	} {
-		c.msg.Conversation, c.msg.Seq = id, 2
+		c.msg.Conversation = id
+		c.msg.Seq = 2
 		w.operated(c.msg, c.want)
 		if len(w.out.Effects) > 0 || w.s.Hash() != before {
 			t.Errorf("%s has changed something", c.want)
@@ -228,7 +239,8 @@ func TestImportRefusesWhatDoesNotFit(t *testing.T) {
 // An import waits for the walk of an erasure, and then stores nothing of the erased account.
 func TestImportAfterErasure(t *testing.T) {
 	w := withFiles(t)
-	ada, bob := w.uid("ada"), w.uid("bob")
+	ada := w.uid("ada")
+	bob := w.uid("bob")
 	liked := []ImportedReaction{{"👍", []UID{bob}}}
 	id := w.importing(BeginImport{Source: "C1", Name: "#ops"}, ImportMessage{Author: ada, Body: "root", OpensThread: true, Reactions: liked})
 	w.operated(EraseUser{"bob", bob}, OK)

@@ -143,7 +143,11 @@ func (r *reader) lateImport() (l LateImport) {
 	if l.Update = r.number(); l.Update == 0 {
 		return l
 	}
-	l.Step, l.Amends, l.Withdrawn, l.Unpins, l.Shows = r.number(), r.flag(), importedReactions(r.reactions()), r.flag(), r.flag()
+	l.Step = r.number()
+	l.Amends = r.flag()
+	l.Withdrawn = importedReactions(r.reactions())
+	l.Unpins = r.flag()
+	l.Shows = r.flag()
 	msg, unsent := r.message()
 	l.Basis = ImportBasis{*msg, r.text(), r.number(), r.flag(), unsent}
 	return l
@@ -159,22 +163,30 @@ func (s *State) HasApplied(c *ImportMessage) bool {
 
 // stepWithoutErased is WithoutErased for a step. One that is outdated may have a text that somebody has just taken back.
 func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
-	basis, outdated := &c.Late.Basis, c.Late.Update != s.imports.update.since
+	basis := &c.Late.Basis
+	outdated := c.Late.Update != s.imports.update.since
 	if a, err := decodeActivity(basis.Activity); outdated {
 		basis.Activity = ""
 	} else if err == nil && basis.Activity != "" {
 		a = s.pruned(a, basis.Message.Author)
 		basis.Activity = string(a.appendTo(nil))
 	}
-	author, unsent := c.Author, c.Body == ""
+	author := c.Author
+	unsent := c.Body == ""
 	if c.Late.Amends {
-		author, unsent = basis.Message.Author, basis.Unsent
+		author = basis.Message.Author
+		unsent = basis.Unsent
 	}
 	if outdated || unsent || s.IsErased(author) {
-		c.Body, c.Edited, c.Reactions, c.PinnedBy, c.Files = "", false, nil, 0, ""
+		c.Body = ""
+		c.Edited = false
+		c.Reactions = nil
+		c.PinnedBy = 0
+		c.Files = ""
 	}
 	if c.Late.Amends && basis.Revised {
-		c.Body, c.Files = "", ""
+		c.Body = ""
+		c.Files = ""
 	}
 	return c
 }
@@ -218,7 +230,8 @@ func (s *State) lateSubject(to *imported, seq uint64, basis *ImportBasis) *subje
 
 // addLate gives a message the conversation's next number.
 func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
-	t, root := s.threadOf(to.id), s.lateSubject(to, to.numberOf(c.Root), &c.Late.Basis)
+	t := s.threadOf(to.id)
+	root := s.lateSubject(to, to.numberOf(c.Root), &c.Late.Basis)
 	if c.Seq != to.total()+1 {
 		return Retry
 	}
@@ -254,7 +267,8 @@ func (s *State) writeQuietly(x execution, v view, msg Message) {
 	t := v.thread
 	note := func(a *account, m *readMark) {
 		if m.read == t.last-1 || m.unread(t.last-1) == 0 {
-			m.read, m.older = t.last, 0
+			m.read = t.last
+			m.older = 0
 		}
 		s.touchMark(a, t.id)
 		if a == v.viewer {
@@ -364,12 +378,12 @@ func (s *State) amendedFiles(msg *Message, ids FileIDs) (list []*file, code Code
 	has := s.files.byMessage[msg.Index]
 	for _, id := range ids.List() {
 		f := s.files.byID(id)
-		if !slices.Contains(has, f) && s.ready(&account{}, id) == nil || slices.Contains(list, f) {
+		if (!slices.Contains(has, f) && s.ready(&account{}, id) == nil) || slices.Contains(list, f) {
 			return nil, NoSuchFile
 		}
 		list = append(list, f)
 	}
-	if len(list) > MaxFiles || ids != "" && slices.ContainsFunc(has, func(f *file) bool { return !slices.Contains(list, f) }) {
+	if len(list) > MaxFiles || (ids != "" && slices.ContainsFunc(has, func(f *file) bool { return !slices.Contains(list, f) })) {
 		return nil, BadFile
 	}
 	return list, OK
@@ -464,10 +478,11 @@ var continuedState = &table{
 }
 
 func (c *imported) continuedRow() (row.Row, bool) {
-	if c == nil || c.late == nil && c.newest == 0 && !c.wasPublic {
+	if c == nil || (c.late == nil && c.newest == 0 && !c.wasPublic) {
 		return row.Row{}, false
 	}
-	r, b := numberRow(continuedTable, uint64(c.id), uint64(c.newest), bit(c.wasPublic)), []byte(nil)
+	r := numberRow(continuedTable, uint64(c.id), uint64(c.newest), bit(c.wasPublic))
+	b := []byte(nil)
 	for _, late := range c.late {
 		b = appendNumber(appendNumber(b, late.first), late.last)
 	}
@@ -476,8 +491,9 @@ func (c *imported) continuedRow() (row.Row, bool) {
 }
 
 func (s *State) loadContinued(v []row.Value) error {
-	c, loaded := s.imported(ConversationID(v[0].Int)), continued{newest: v[1].Int, wasPublic: v[2].Int != 0}
-	if c == nil || loaded.wasPublic && s.roomByID(c.id) == nil {
+	c := s.imported(ConversationID(v[0].Int))
+	loaded := continued{newest: v[1].Int, wasPublic: v[2].Int != 0}
+	if c == nil || (loaded.wasPublic && s.roomByID(c.id) == nil) {
 		return fmt.Errorf("no imported conversation %d", v[0].Int)
 	}
 	for r, before := (reader{rest: []byte(v[3].Str)}), c.messages; len(r.rest) > 0; {
@@ -485,7 +501,8 @@ func (s *State) loadContinued(v []row.Value) error {
 		if late.first <= before || late.last < late.first || late.last > s.threadOf(c.id).last {
 			return fmt.Errorf("conversation %d cannot have the late messages %d to %d", c.id, late.first, late.last)
 		}
-		loaded.late, before = append(loaded.late, late), late.last
+		loaded.late = append(loaded.late, late)
+		before = late.last
 	}
 	c.continued = loaded
 	return nil

@@ -84,7 +84,8 @@ func (s *State) raise(at Stamp, level uint8) {
 		s.botOptions.storeLegacyAPI(s)
 	}
 	if level > s.Level() {
-		s.level, s.changed.level = level, true
+		s.level = level
+		s.changed.level = true
 	}
 }
 

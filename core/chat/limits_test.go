@@ -52,7 +52,8 @@ func create(name string) ChangeRoom { return ChangeRoom{Op: CreateRoom, Room: Wh
 
 // Each limit takes the ends of its range and nothing beyond, is kept in the rows, and needs level Teams.
 func TestSetEveryLimit(t *testing.T) {
-	w, older := withLimits(t), withRooms(t)
+	w := withLimits(t)
+	older := withRooms(t)
 	const first = 22 // as in 0.3: a script may find a setting by its place
 	for i, s := range w.s.DescribeSettings()[first:][:limitCount] {
 		least, most, _ := strings.Cut(s.Allowed, " to ")
@@ -134,7 +135,9 @@ func TestDailyLimit(t *testing.T) {
 func TestOneSenderLeavesHalfOfQueue(t *testing.T) {
 	for _, c := range []struct{ level, rate, want int }{{7, 5, 5000}, {7, 0, 9000}, {6, 5, 9000}} {
 		s, ids, at := town(2, 0)
-		s.settings.SendPerSec, s.settings.MaxQueue, at.Level = c.rate, 10_000, uint8(c.level)
+		s.settings.SendPerSec = c.rate
+		s.settings.MaxQueue = 10_000
+		at.Level = uint8(c.level)
 		var out Outcome
 		sent := -1
 		for ; out.Result.Code == OK; sent++ {
@@ -185,7 +188,8 @@ func TestCleanRoomsOfOlderLevel(t *testing.T) {
 // One entry changes cleanBatch rooms and memberships at most.
 func TestCleaningIsBounded(t *testing.T) {
 	s, ids, at := town(3, 0)
-	s.settings.SendPerSec, at.Level = 0, Teams
+	s.settings.SendPerSec = 0
+	at.Level = Teams
 	s.byUID(s.Whoami(ids[2]).UID).admin = true
 	do := func(who int, cmd Command) Result {
 		var out Outcome

@@ -26,7 +26,7 @@ func mentionsAt(level uint8, body, name string) bool {
 func mentioned(body string, level uint8) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
 		for at, last := 0, strings.LastIndexByte(body, '@'); at <= last; {
-			if body[at] != '@' || at > 0 && alphanumeric(body[at-1]) {
+			if body[at] != '@' || (at > 0 && alphanumeric(body[at-1])) {
 				at += max(unmentioning(body, at, level), 1)
 				continue
 			}
@@ -37,7 +37,7 @@ func mentioned(body string, level uint8) func(yield func(string) bool) {
 			name := body[at+1 : end]
 			short := strings.TrimRight(name, ".-_")
 			isName := short != "" && (level < Continuity || !ContinuesWord(body[end:]))
-			if isName && (!yield(name) || short != name && !yield(short)) {
+			if isName && (!yield(name) || (short != name && !yield(short))) {
 				return
 			}
 			at = end
@@ -49,12 +49,13 @@ func mentioned(body string, level uint8) func(yield func(string) bool) {
 // text mentions nobody: @João is not @Jo. Other scripts end a name, as in @aikoさん.
 func ContinuesWord(text string) bool {
 	r, _ := utf8.DecodeRuneInString(text)
-	return r < utf8.RuneSelf && alphanumeric(byte(r)) || latin.has(r)
+	return (r < utf8.RuneSelf && alphanumeric(byte(r))) || latin.has(r)
 }
 
 // unmentioning is the length of the code or link that begins at body[at], or 0.
 func unmentioning(body string, at int, level uint8) int {
-	rest, before := body[at:], byte(' ')
+	rest := body[at:]
+	before := byte(' ')
 	if at > 0 {
 		before = body[at-1]
 	}
@@ -93,7 +94,8 @@ func labelledLinkLength(s string) int {
 		return 0
 	}
 	scheme := prefixLength(s[end+2:], "http://", "https://", "mailto:")
-	start, nested := end+2+scheme, false
+	start := end + 2 + scheme
+	nested := false
 	for at := start; scheme > 0 && at < len(s) && s[at] > ' '; at++ {
 		switch {
 		case s[at] == '(' && nested, s[at] == ')' && at == start:

@@ -20,7 +20,8 @@ func Disarm(text string, literals []int, most int, mentions func(name string) bo
 // It ignores what follows a name, because @adaé mentions ada below level Continuity.
 func disarmOnce(text string, literals []int, mentions func(string) bool) (_ string, kept []int) {
 	var out strings.Builder
-	at, done := 0, 0
+	at := 0
+	done := 0
 	for _, literal := range literals {
 		if literal >= len(text) {
 			break
@@ -36,7 +37,8 @@ func disarmOnce(text string, literals []int, mentions func(string) bool) (_ stri
 		}
 		if reaches {
 			out.WriteString(text[done:at] + "＠")
-			at, done = at+1, at+1
+			done = at + 1
+			at = at + 1
 		} else {
 			kept = append(kept, out.Len()+literal-done)
 		}
@@ -46,7 +48,7 @@ func disarmOnce(text string, literals []int, mentions func(string) bool) (_ stri
 
 // mentionLength is the length of the @ and the name that begin at text[at], or 0.
 func mentionLength(text string, at int) int {
-	if text[at] != '@' || at > 0 && alphanumeric(text[at-1]) {
+	if text[at] != '@' || (at > 0 && alphanumeric(text[at-1])) {
 		return 0
 	}
 	end := at + 1
@@ -59,7 +61,8 @@ func mentionLength(text string, at int) int {
 // Mentionable returns Disarm's test of names for a Post with this Hash and To. The test does not read the state again,
 // so any goroutine may call it.
 func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
-	r, keys := s.room(Where{Name: to}), map[string]bool{}
+	r := s.room(Where{Name: to})
+	keys := map[string]bool{}
 	if p := s.programs.byHash[hash]; p != nil && p.room != 0 {
 		r = s.roomByID(p.room)
 	}
@@ -73,5 +76,5 @@ func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
 		}
 	}
 	hasMembers := r != nil || IsGroup(to)
-	return func(name string) bool { return keys[fold(name)] || hasMembers && ReachOf("@"+name) != ReachesNamed }
+	return func(name string) bool { return keys[fold(name)] || (hasMembers && ReachOf("@"+name) != ReachesNamed) }
 }

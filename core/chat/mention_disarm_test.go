@@ -24,7 +24,7 @@ func FuzzDisarm(f *testing.F) {
 			got := Disarm(text, literals, most, func(name string) bool { return strings.EqualFold(name, "ada") })
 			cut := CutText(text, most)
 			isArmed := Mentions(got, "ada") || mentionsAt(Upkeep, got, "ada")
-			if len(got) > most || isArmed || !mentionsAt(Upkeep, cut, "ada") && got != cut {
+			if len(got) > most || isArmed || (!mentionsAt(Upkeep, cut, "ada") && got != cut) {
 				t.Errorf("%q in %d bytes is %q", text, most, got)
 			}
 		}

@@ -39,13 +39,14 @@ func reachOf(body string, level uint8) (reach Reach) {
 
 // addressed gives the other members that a body names or reaches, by uid.
 func (s *State) addressed(at Stamp, r *room, from *account, body string) []*membership {
-	named, reach := s.named(at, r, from, body), reachOf(body, at.Level)
+	named := s.named(at, r, from, body)
+	reach := reachOf(body, at.Level)
 	if reach == ReachesNamed {
 		return named
 	}
 	return slices.DeleteFunc(slices.Clone(r.members), func(m *membership) bool {
 		absent := reach == ReachesOnline && m.account.holder() == nil
-		return m.account == from || absent && lookup(named, m.account.uid, compareMember) == nil
+		return m.account == from || (absent && lookup(named, m.account.uid, compareMember) == nil)
 	})
 }
 
@@ -60,7 +61,8 @@ func (s *State) reachedMembers(out *Outcome) int {
 
 // mentionQuoted counts a quoted reply in a room as a mention of whom it answers.
 func (s *State) mentionQuoted(x execution) {
-	msg, quoted := x.out.Message, x.evidence.Message
+	msg := x.out.Message
+	quoted := x.evidence.Message
 	if x.at.Level < Teams || msg == nil || quoted == nil || quoted.Notice || quoted.Conversation != msg.Conversation || quoted.Seq != msg.ReplyTo {
 		return
 	}
@@ -116,7 +118,7 @@ func (s *State) listMentions(at Stamp, msg *Message, changes []mentionChange, ou
 		s.deleteRow(sharedMentionTable, rowKey{uint64(msg.Conversation), msg.Index}, out)
 	}
 	for _, c := range changes {
-		if !c.mentioned || !shares && (c.isNews || unshares) {
+		if !c.mentioned || (!shares && (c.isNews || unshares)) {
 			writeMention(at, c.membership, msg, c.mentioned, out)
 		}
 	}

@@ -16,12 +16,15 @@ func (w *world) fillGeneral() {
 
 // A mention of many costs one row, whichever way it is written, and edits move it between the two kinds of lists.
 func TestMentionOfManyHasOneRow(t *testing.T) {
-	w, general := withLeaver(t, NewestLevel), Where{Name: General}
-	before, names := len(w.store.rows(mentionTable)), ""
+	w := withLeaver(t, NewestLevel)
+	general := Where{Name: General}
+	before := len(w.store.rows(mentionTable))
+	names := ""
 	for i := range manyMentioned {
 		names += fmt.Sprint(" @p", i)
 	}
-	seq, position := w.send("bob", General, "hello").Seq, w.at.Index
+	seq := w.send("bob", General, "hello").Seq
+	position := w.at.Index
 	for _, step := range []struct{ text, want string }{
 		{"@channel", "0 own, 1 shared, [p0 p1 cy]"},
 		{names, "0 own, 1 shared, [p0 p1]"},
@@ -31,7 +34,8 @@ func TestMentionOfManyHasOneRow(t *testing.T) {
 	} {
 		w.must(dev("bob"), Edit{general, seq, step.text})
 		w.s = w.reload()
-		own, shared := w.store.rows(mentionTable), w.store.rows(sharedMentionTable)
+		own := w.store.rows(mentionTable)
+		shared := w.store.rows(sharedMentionTable)
 		listed := slices.DeleteFunc([]string{"p0", "p1", "cy", "bob"}, func(name string) bool {
 			for _, r := range slices.Concat(own, shared) {
 				if _, message := ListedFor(w.uid(name), r); message == position && (r.Table != mentionTable || UID(r.Values[0].Int) == w.uid(name)) {

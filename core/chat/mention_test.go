@@ -43,7 +43,8 @@ func TestMentionsInEveryScript(t *testing.T) {
 	for _, e := range mentiontest.Mentions {
 		seq := w.send("ada", General, cmp.Or(e.Sent, e.Typed)).Seq
 		for _, p := range mentiontest.Team {
-			what, isMeant := fmt.Sprintf("%s in %q", p[0], e.Typed), slices.Contains(strings.Fields(e.Reaches), p[0])
+			what := fmt.Sprintf("%s in %q", p[0], e.Typed)
+			isMeant := slices.Contains(strings.Fields(e.Reaches), p[0])
 			equal(t, what, w.summary(p[0], general).Mentions, bit(isMeant))
 			equal(t, "by mistake, "+what, Mentions(e.Typed, p[0]) && !isMeant, false)
 			w.must(dev(p[0]), MarkRead{In: general, Seq: seq})

@@ -6,7 +6,8 @@ package chat
 // Memberships end with an account, so nobody knows who shared a room with the earlier one. Therefore everybody counts who was here
 // before the new account, until they write to it. What the new account writes does not count: it could say "hello" first.
 func (s *State) Namesake(viewer, account UID) int64 {
-	a, other := s.byUID(viewer), s.byUID(account)
+	a := s.byUID(viewer)
+	other := s.byUID(account)
 	if a == nil || other == nil || other.recreated == 0 || other.ended != 0 || viewer >= account {
 		return 0
 	}

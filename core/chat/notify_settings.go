@@ -71,7 +71,7 @@ func (n NotifySettings) Silent(dateMs int64, offsetMin int) bool {
 		return true
 	}
 	sinceStart := func(minute int64) int64 { return ((minute-int64(n.QuietFrom))%dayMin + dayMin) % dayMin }
-	return n.PausedUntil != 0 && dateMs < n.PausedUntil || sinceStart(dateMs/60_000+int64(offsetMin)) < sinceStart(int64(n.QuietTo))
+	return (n.PausedUntil != 0 && dateMs < n.PausedUntil) || sinceStart(dateMs/60_000+int64(offsetMin)) < sinceStart(int64(n.QuietTo))
 }
 
 func (n NotifySettings) wellFormed() bool {
@@ -128,13 +128,17 @@ func (SetNotify) decode(r *reader) Command {
 }
 
 func (c SetNotify) apply(s *State, x execution) {
-	a, given := x.caller(), &c.Settings
+	a := x.caller()
+	given := &c.Settings
 	next := a.notifying().settings
 	if c.Parts&NotifyPause != 0 {
 		next.PausedUntil = given.PausedUntil
 	}
 	if c.Parts&NotifyQuiet != 0 {
-		next.QuietFrom, next.QuietTo, next.Zone, next.OffsetMin = given.QuietFrom, given.QuietTo, strings.Clone(given.Zone), given.OffsetMin
+		next.QuietFrom = given.QuietFrom
+		next.QuietTo = given.QuietTo
+		next.Zone = strings.Clone(given.Zone)
+		next.OffsetMin = given.OffsetMin
 		next.QuietDays = quietDaysAfter(next.QuietDays, given)
 	}
 	if c.Parts&NotifyText != 0 {
@@ -185,8 +189,8 @@ type Reasons struct {
 
 // Notifies is the rule for a message of somebody else that is no notice, and whose author the reader does not block.
 func (l NotifyLevel) Notifies(r Reasons) bool {
-	everything := l == NotifyEverything || l == NotifyDefault && !r.InRoom
-	return l != NotifyNothing && (r.Mentioned || r.Followed || everything && !r.InThread)
+	everything := l == NotifyEverything || (l == NotifyDefault && !r.InRoom)
+	return l != NotifyNothing && (r.Mentioned || r.Followed || (everything && !r.InThread))
 }
 
 // ConversationLevel is an account's choice for one conversation.

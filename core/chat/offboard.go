@@ -57,7 +57,8 @@ func (Offboard) decode(r *reader) Command {
 }
 
 func (c Offboard) apply(s *State, x execution) {
-	a, to := s.byUID(c.UID), s.recipient(c.To)
+	a := s.byUID(c.UID)
+	to := s.recipient(c.To)
 	if x.out.Result.Code = s.refuseOffboard(x.by(), a, to, c); x.out.Result.Code != OK {
 		return
 	}

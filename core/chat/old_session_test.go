@@ -4,7 +4,8 @@ import "testing"
 
 // A browser that the provider has only recognized gets in, but approves no terminal until its owner has signed in there again.
 func TestOldSessionAtTheProviderIsNoFreshProof(t *testing.T) {
-	w, recognized := withProvider(t), employee("ada")
+	w := withProvider(t)
+	recognized := employee("ada")
 	recognized.OldSession = true
 	w.signIn("desk", recognized, OK)
 	w.shows("desk", Prove{}, w.vouched(recognized, InviteHash{}), ProofNeeded)

@@ -34,7 +34,8 @@ func (ByOperator) decode(r *reader) Command {
 	c := ByOperator{Seq: r.number()}
 	kind := r.byte()
 	if kind == 0 {
-		c.Date, kind = unzigzag(r.number()), r.byte()
+		c.Date = unzigzag(r.number())
+		kind = r.byte()
 		if c.Date == 0 {
 			r.fail(errCanonical)
 		}

@@ -21,7 +21,7 @@ func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
 		return OwnCount{}
 	}
 	v, code := s.memberView(a, c.In)
-	if code != OK || !c.Back && s.mark(v).older == 0 {
+	if code != OK || (!c.Back && s.mark(v).older == 0) {
 		return OwnCount{}
 	}
 	last := v.thread.last
@@ -32,8 +32,9 @@ func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
 // does not suffice: too much has happened since the leader looked.
 func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCount) bool {
 	last := v.thread.last
-	if !back && m.older == 0 || s.keepsOwnAfter(v, m, seq) {
-		m.read, m.older = seq, 0
+	if (!back && m.older == 0) || s.keepsOwnAfter(v, m, seq) {
+		m.read = seq
+		m.older = 0
 		return true
 	}
 	if ev.Conversation != v.thread.id || ev.After < seq || ev.To < ev.After || ev.To > last || !s.keptSince(v, m, ev.To) {
@@ -47,7 +48,8 @@ func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCoun
 		return false
 	}
 	if !back || ev.After <= m.read {
-		m.read, m.older = ev.After, ev.Own-kept
+		m.read = ev.After
+		m.older = ev.Own - kept
 	}
 	return true
 }
@@ -56,7 +58,7 @@ func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCoun
 // before there were read marks, and nothing says where they end.
 func (s *State) keepsOwnAfter(v view, m *readMark, seq uint64) bool {
 	own := m.own.list()
-	return seq == v.thread.last || len(own) > 0 && own[0] <= seq+1 || v.room != nil && s.keptSince(v, m, seq)
+	return seq == v.thread.last || (len(own) > 0 && own[0] <= seq+1) || (v.room != nil && s.keptSince(v, m, seq))
 }
 
 // keptSince is keepsOwnAfter for a seq that was the last number while there were read marks.

@@ -45,7 +45,8 @@ func TestOwnMessagesAreNeverUnread(t *testing.T) {
 			case n == 1:
 				w.s = w.reload().Clone()
 			case n < 8 && step > 5:
-				c, before := MarkRead{In: in, Seq: uint64(draw(len(mine) + 1)), Back: draw(2) == 0}, w.summary("ada", in).Read
+				c := MarkRead{In: in, Seq: uint64(draw(len(mine) + 1)), Back: draw(2) == 0}
+				before := w.summary("ada", in).Read
 				want := max(before, c.Seq)
 				if c.Back {
 					want = min(before, c.Seq)
@@ -67,7 +68,8 @@ func TestOwnMessagesAreNeverUnread(t *testing.T) {
 
 // A count holds while the mark keeps all own messages that came after it. Without one that holds, the mark stays.
 func TestMarkNeedsACountThatHolds(t *testing.T) {
-	w, back := withRooms(t), MarkRead{In: general, Back: true}
+	w := withRooms(t)
+	back := MarkRead{In: general, Back: true}
 	w.raiseToCounts()
 	w.send("bob", General, "question")
 	mine := []bool{false}
@@ -94,7 +96,8 @@ func TestMarkNeedsACountThatHolds(t *testing.T) {
 func TestMarkStopsWhereCountingDoes(t *testing.T) {
 	s, ids, at := town(2, 0)
 	var out Outcome
-	at.Index, at.Level = at.Index+1, Teams
+	at.Index = at.Index + 1
+	at.Level = Teams
 	s.ApplyInternal(at, Raise{Level: Teams}, &out)
 	do := func(who int, cmd Command, ev Evidence) Result {
 		at.Index++

@@ -121,7 +121,8 @@ func (s *State) sees(a, other *account) bool {
 
 // Sees says whether one account may know that another exists.
 func (s *State) Sees(viewer, other UID) bool {
-	a, b := s.byUID(viewer), s.byUID(other)
+	a := s.byUID(viewer)
+	b := s.byUID(other)
 	return a != nil && b != nil && s.sees(a, b)
 }
 
@@ -233,7 +234,9 @@ func (a *account) profileRow() (row.Row, bool) {
 		return row.Row{}, false
 	}
 	r := numberRow(profileTable, uint64(a.uid), bit(p.guest))
-	r.Values[2].Str, r.Values[3].Str, r.Values[4].Str = p.displayName, p.title, p.status
+	r.Values[2].Str = p.displayName
+	r.Values[3].Str = p.title
+	r.Values[4].Str = p.status
 	return r, true
 }
 

@@ -86,7 +86,8 @@ func (Post) decode(r *reader) Command {
 	c := Post{Hash: InviteHash(r.token()), Key: PostKey(r.device()), To: r.text(), Body: r.text(), Date: unzigzag(r.number()), Since: r.number()}
 	later := r.later(postHasCommand | postHasLayout)
 	if later&postHasCommand != 0 {
-		c.Command, c.Evidence = r.text(), r.text()
+		c.Command = r.text()
+		c.Evidence = r.text()
 	}
 	if later&postHasLayout != 0 {
 		c.AttachmentsLine = r.number()
@@ -144,7 +145,8 @@ func (p *program) payer() UID {
 
 // PostReach returns whom a post counts against, and how many members of a room are told of it.
 func (s *State) PostReach(c *Post) (payer UID, members int) {
-	p, to := s.programs.byHash[c.Hash], Where{Name: c.To}
+	p := s.programs.byHash[c.Hash]
+	to := Where{Name: c.To}
 	switch {
 	case p == nil:
 		return 0, 0
@@ -182,7 +184,8 @@ func (s *State) sendPost(x execution, p *program, c *Post) {
 func (s *State) keepPost(x execution, p *program, c *Post) {
 	keepLayout(x, c.AttachmentsLine)
 	noteReferences(x.at, x.out)
-	p.posts, p.lastDate = append(p.posts, post{x.at.Index, x.out.Result.Conversation, max(x.out.Result.Seq, 1), c.Key}), c.Date
+	p.posts = append(p.posts, post{x.at.Index, x.out.Result.Conversation, max(x.out.Result.Seq, 1), c.Key})
+	p.lastDate = c.Date
 	s.touchRow(postTable, rowKey{uint64(p.account.uid), x.at.Index})
 	s.forgetPosts(p, max(len(p.posts)-s.sizes.KeptPosts, 0))
 }

@@ -20,7 +20,8 @@ func (k PostKey) second() uint64 { return uint64(binary.LittleEndian.Uint32(k[ke
 
 // isWithin says that two keys are derived from one message, and at most a window apart.
 func (k PostKey) isWithin(windowSec uint64, other PostKey) bool {
-	earlier, later := min(k.second(), other.second()), max(k.second(), other.second())
+	earlier := min(k.second(), other.second())
+	later := max(k.second(), other.second())
 	return [keySumBytes]byte(k[:]) == [keySumBytes]byte(other[:]) && earlier != 0 && later-earlier <= windowSec
 }
 

@@ -149,7 +149,7 @@ func (s *State) loadProgram(v []row.Value) error {
 		date: v[3].Int, lastDate: v[4].Int, forgotten: uint64(v[5].Int),
 	}
 	copy(p.hash[:], v[6].Str)
-	if p.account == nil || len(v[6].Str) != len(p.hash) || p.hasToken() && !s.mayHaveToken(p) {
+	if p.account == nil || len(v[6].Str) != len(p.hash) || (p.hasToken() && !s.mayHaveToken(p)) {
 		return fmt.Errorf("no account %d, or it cannot have this token", v[0].Int)
 	}
 	s.addProgram(p)

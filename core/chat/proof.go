@@ -118,7 +118,8 @@ func (Prove) appendTo(b []byte) []byte { return b }
 func (Prove) decode(*reader) Command { return Prove{} }
 
 func (Prove) apply(s *State, x execution) {
-	a, way := x.caller(), x.evidence.proof().Way
+	a := x.caller()
+	way := x.evidence.proof().Way
 	if way != ByProvider && way != ByPasskey && s.stale(a, x.evidence) {
 		x.out.Result.Code = Retry
 		return

@@ -302,19 +302,24 @@ func (c *Claims) appendTo(b []byte) []byte {
 func (r *reader) claims() Claims {
 	c := Claims{Subject: r.text(), Address: r.text(), Domain: r.text(), Groups: readList(r, 1, r.text)}
 	flags := r.byte()
-	c.GroupsOmitted, c.OldSession = flags&1 != 0, flags&2 != 0
-	hasLife, hasAliases := flags&4 != 0, flags&8 != 0
+	c.GroupsOmitted = flags&1 != 0
+	c.OldSession = flags&2 != 0
+	hasLife := flags&4 != 0
+	hasAliases := flags&8 != 0
 	if hasLife {
 		c.TokenLifeSec = r.number()
 	}
 	if hasAliases {
 		c.Aliases = readList(r, 1, r.text)
 	}
-	if flags > 15 || hasLife && c.TokenLifeSec == 0 || hasAliases && len(c.Aliases) == 0 {
+	if flags > 15 || (hasLife && c.TokenLifeSec == 0) || (hasAliases && len(c.Aliases) == 0) {
 		r.fail(errCanonical)
 	}
-	c.Username, c.DisplayName = r.text(), r.text()
-	c.Session, c.IssuedAt, c.RefreshToken = r.text(), unzigzag(r.number()), r.text()
+	c.Username = r.text()
+	c.DisplayName = r.text()
+	c.Session = r.text()
+	c.IssuedAt = unzigzag(r.number())
+	c.RefreshToken = r.text()
 	return c
 }
 

@@ -13,5 +13,5 @@ func (s *State) NeedsAddress(c Claims, unverified string, invited bool) bool {
 		return (unverified == "" || a.address == fold(unverified)) && s.claimedBy(a.address) != nil
 	})
 	mayBeRefused := unverified == "" && len(s.refused) > 0 // Apply finds a known address among the aliases
-	return mayBeRefused || mayClaim && !invited
+	return mayBeRefused || (mayClaim && !invited)
 }

@@ -62,9 +62,12 @@ func (c RefreshFailed) apply(s *State, x execution) {
 	if !found {
 		return
 	}
-	a, now := s.byUID(c.Account), x.at.Time
+	a := s.byUID(c.Account)
+	now := x.at.Time
 	x.at.Date = cmp.Or(c.Date, x.at.Date)
-	t.version, t.text, t.doubtSince = x.at.Index, cmp.Or(strings.Clone(c.Token), t.text), cmp.Or(t.doubtSince, now)
+	t.version = x.at.Index
+	t.text = cmp.Or(strings.Clone(c.Token), t.text)
+	t.doubtSince = cmp.Or(t.doubtSince, now)
 	if c.Failure.IsRefusal() {
 		t.refusedSince = cmp.Or(t.refusedSince, now)
 	}
@@ -109,7 +112,7 @@ func (c RefreshFailed) endDoubt(s *State, x execution, a *account, t sessionToke
 }
 
 func (c RefreshFailed) isExpiry(t sessionToken, refusedAt int64) bool {
-	return c.Failure == TokenExpired || t.expires != 0 && refusedAt >= t.expires
+	return c.Failure == TokenExpired || (t.expires != 0 && refusedAt >= t.expires)
 }
 
 // askForSignIn ends an account's tokens and devices. It spares those of a rescue link, which is meant for outages.

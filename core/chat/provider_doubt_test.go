@@ -8,7 +8,8 @@ import (
 // failRefresh gives c for an account's newest token, and loads the state again.
 func (w *world) failRefresh(name string, c RefreshFailed) Account {
 	asked := w.refreshOf(name)
-	c.Account, c.TokenVersion = asked.Account, asked.TokenVersion
+	c.Account = asked.Account
+	c.TokenVersion = asked.TokenVersion
 	w.internal(c)
 	w.s = w.reload()
 	return w.s.Accounts(name, 1)[0]
@@ -16,7 +17,9 @@ func (w *world) failRefresh(name string, c RefreshFailed) Account {
 
 func inSession(name, session string, issuedAt int64) Claims {
 	c := employee(name)
-	c.Session, c.RefreshToken, c.IssuedAt = session, "token of "+session, issuedAt
+	c.Session = session
+	c.RefreshToken = "token of " + session
+	c.IssuedAt = issuedAt
 	return c
 }
 
@@ -46,7 +49,8 @@ func TestExpiryIsNoDeparture(t *testing.T) {
 		"long outage":       {RefreshFailed{Failure: TokenUnanswered}, 3 * dayNs, false, false},
 		"refused for long":  {RefreshFailed{Failure: TokenInvalid}, 3 * dayNs, true, false},
 	} {
-		w, c := withProvider(t), employee("lea")
+		w := withProvider(t)
+		c := employee("lea")
 		c.TokenLifeSec = daySec
 		w.signIn("lea", c, OK)
 		w.operated(SetRole{Name: "lea", Admin: true}, OK)
@@ -74,7 +78,8 @@ func TestLogoutSparesOtherSessions(t *testing.T) {
 		w.signIn("phone", inSession("ada", "phone", 1), OK)
 		w.signIn("laptop", inSession("ada", "laptop", 2), OK)
 		w.internal(Raise{Continuity})
-		w.at.Level, w.at.Time = Continuity, w.at.Time+2*dayNs
+		w.at.Level = Continuity
+		w.at.Time = w.at.Time + 2*dayNs
 		w.operated(EndProviderSession{w.s.provider.Version, "", "laptop", 3}, OK)
 		equal(t, "closed", w.closed(), "laptop")
 		if level == Continuity {

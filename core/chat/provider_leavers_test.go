@@ -10,7 +10,8 @@ var privateIdentity = Claims{Subject: "home", Address: "max@private.example", Do
 
 // A reset link links no identity outside the rules, and stays good for the right one.
 func TestResetLinkKeepsToTheRules(t *testing.T) {
-	w, code := withProvider(t), InviteHash{1}
+	w := withProvider(t)
+	code := InviteHash{1}
 	w.signup("max")
 	w.operated(CreateReset{"max", code, dayNs}, OK)
 	w.shows("home", SignIn{}, w.vouched(privateIdentity, code), NotAdmitted)
@@ -20,11 +21,13 @@ func TestResetLinkKeepsToTheRules(t *testing.T) {
 
 // Administrators hear of a new account that may be a leaver's or is outside the rules, and of no other.
 func TestAdministratorsHearOfNewAccounts(t *testing.T) {
-	w, none, invite := withProvider(t), InviteHash{}, InviteHash{1}
+	w := withProvider(t)
+	none := InviteHash{}
+	invite := InviteHash{1}
 	joins := func(c Claims, code InviteHash, want string) {
 		t.Helper()
 		w.shows(c.Subject, SignIn{}, w.vouched(c, code), OK)
-		if told := w.lastTold(); !strings.Contains(told, want) || want == "" && told != "" {
+		if told := w.lastTold(); !strings.Contains(told, want) || (want == "" && told != "") {
 			t.Errorf("%s: told %q, want %q", c.Subject, told, want)
 		}
 		equal(t, "record", Audit(SignIn{}, &w.out), "joined with company sign-in")
@@ -47,9 +50,12 @@ func TestAdministratorsHearOfNewAccounts(t *testing.T) {
 // A refused address is linked in no way, until the account is resumed or deleted.
 func TestOffboardingRefusesAddresses(t *testing.T) {
 	for _, deletes := range []bool{false, true} {
-		w, invite, reset := withProvider(t), InviteHash{1}, InviteHash{2}
+		w := withProvider(t)
+		invite := InviteHash{1}
+		reset := InviteHash{2}
 		w.signup("lea", "twin")
-		uid, her := w.uid("lea"), employee("lea.BERG")
+		uid := w.uid("lea")
+		her := employee("lea.BERG")
 		for _, bad := range []string{"lea", "a@b,", "Lea <a@b>", "*@b", strings.Repeat("a@b,", 10) + "a@b"} {
 			w.operated(Offboard{Name: "lea", UID: uid, Refuse: bad}, BadText)
 		}
@@ -76,7 +82,8 @@ func TestOffboardingRefusesAddresses(t *testing.T) {
 
 // Links move with the provider, also after the fact, but never onto an identity that another account has.
 func TestLinksMoveWithTheProvider(t *testing.T) {
-	w, moved := withProvider(t), acme
+	w := withProvider(t)
+	moved := acme
 	moved.Issuer += "/moved"
 	w.linkOwn("root")
 	w.signIn("lea", employee("lea"), OK)
@@ -100,7 +107,8 @@ func TestLinksMoveWithTheProvider(t *testing.T) {
 func TestWarningRoomEndsWithTheRole(t *testing.T) {
 	for _, level := range []uint8{Upkeep, Continuity} {
 		for i := range 3 {
-			w, room := withLeaver(t, level), Where{Name: WarningRoom}
+			w := withLeaver(t, level)
+			room := Where{Name: WarningRoom}
 			archived := Where{ID: w.must(dev("lea"), ChangeRoom{Op: ArchiveRoom, Room: room}).Conversation}
 			w.warned("disk", "full")
 			w.must(dev("lea"), ChangeRoom{Op: InviteMember, Room: room, User: "bob"})
@@ -151,7 +159,8 @@ func TestAliasesOnlyKeepOut(t *testing.T) {
 
 // A first sign-in waits for a missing address only if that may claim an imported account, or be refused.
 func TestNeedsAddress(t *testing.T) {
-	w, newcomer := withProvider(t), Claims{Subject: "new"}
+	w := withProvider(t)
+	newcomer := Claims{Subject: "new"}
 	w.signIn("ada", employee("ada"), OK)
 	w.imported("tim", "twins@example.org")
 	w.imported("tom", "twins@example.org")

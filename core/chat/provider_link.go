@@ -65,9 +65,12 @@ func (s *State) link(at Stamp, a *account, subject string) {
 
 // renewLink notes that the provider has just accepted the person. Claims without a subject bring only a token.
 func (s *State) renewLink(at Stamp, l providerLink, c Claims) {
-	l.matched, l.removed = l.matched || c.Subject != "" && s.provider.matches(c), false
+	l.matched = l.matched || (c.Subject != "" && s.provider.matches(c))
+	l.removed = false
 	if c.RefreshToken != "" { // otherwise a refresh of the old token may be under way, and its answer must still count
-		l.token, l.version, l.checked = strings.Clone(c.RefreshToken), at.Index, at.Time
+		l.token = strings.Clone(c.RefreshToken)
+		l.version = at.Index
+		l.checked = at.Time
 	}
 	s.links.put(s, l)
 }
@@ -94,7 +97,8 @@ func (LinkProvider) appendTo(b []byte) []byte { return b }
 func (LinkProvider) decode(*reader) Command { return LinkProvider{} }
 
 func (LinkProvider) apply(s *State, x execution) {
-	a, p := x.caller(), x.evidence.proof()
+	a := x.caller()
+	p := x.evidence.proof()
 	switch in, _ := s.signInOf(x.device); {
 	case a.program:
 		x.out.Result.Code = IsBot

@@ -74,7 +74,9 @@ func (w *world) refreshOf(name string) Refreshed {
 
 // The provider's word finds, claims or makes an account, or is refused. A trial gives the same verdict.
 func TestAdmissionByProvider(t *testing.T) {
-	none, invite, personal := InviteHash{}, InviteHash{1}, InviteHash{2}
+	none := InviteHash{}
+	invite := InviteHash{1}
+	personal := InviteHash{2}
 	outsider := Claims{Subject: "x", Username: "Xavier", Domain: "example.org.evil"}
 	for name, c := range map[string]struct {
 		claims Claims
@@ -112,7 +114,8 @@ func TestAdmissionByProvider(t *testing.T) {
 				CreateInvite{Hash: invite, Uses: 1, LifeNs: dayNs}, CreateReset{"ivy", personal, dayNs}} {
 				w.operated(cmd, OK)
 			}
-			before, verdict := w.s.Hash(), w.s.Verdict(c.claims)
+			before := w.s.Hash()
+			verdict := w.s.Verdict(c.claims)
 			r := w.shows("new", SignIn{}, w.vouched(c.claims, c.code), c.want)
 			equal(t, "label", r.Label, c.label)
 			equal(t, "changed", w.s.Hash() != before, c.want == OK)
@@ -160,7 +163,8 @@ func TestLinkingAnAccount(t *testing.T) {
 
 // What was checked for another configuration counts for nothing, and neither does a subject of another issuer.
 func TestChangeOfProvider(t *testing.T) {
-	w, other := withProvider(t), acme
+	w := withProvider(t)
+	other := acme
 	w.operated(Set{requireProviderName, "required"}, LinkNeeded)
 	w.linkOwn("root")
 	w.operated(Set{requireProviderName, "required"}, OK)
@@ -185,7 +189,8 @@ func TestRemovalAtTheProvider(t *testing.T) {
 		w := withProvider(t)
 		refusal := func() Refreshed {
 			c := w.refreshOf("lea")
-			c.Revoked, c.Claims = answer.Revoked, answer.Claims
+			c.Revoked = answer.Revoked
+			c.Claims = answer.Claims
 			return c
 		}
 		w.signIn("lea", employee("lea"), OK)
@@ -225,10 +230,12 @@ func TestRemovedAdministratorDoesNotCount(t *testing.T) {
 
 // A sign-in without a refresh token does not cost the account the token that a refresh is just rotating.
 func TestRotationSurvivesASignInWithoutToken(t *testing.T) {
-	w, c := withProvider(t), employee("ada")
+	w := withProvider(t)
+	c := employee("ada")
 	w.signIn("ada", c, OK)
 	rotation := w.refreshOf("ada")
-	rotation.Claims.RefreshToken, c.RefreshToken = "next", ""
+	rotation.Claims.RefreshToken = "next"
+	c.RefreshToken = ""
 	w.signIn("phone", c, OK)
 	w.internal(rotation)
 	equal(t, "token", w.s.tokens[0].text, "next")
@@ -239,7 +246,8 @@ func TestBackChannelLogout(t *testing.T) {
 	w := withProvider(t)
 	for i, name := range []string{"desk", "phone", "later"} {
 		c := employee("ada")
-		c.Session, c.IssuedAt = name, int64(100*i)
+		c.Session = name
+		c.IssuedAt = int64(100 * i)
 		w.signIn(name, c, OK)
 	}
 	w.must(dev("desk"), ApproveDevice{Approval{1}})
@@ -293,7 +301,8 @@ func TestSessionLimits(t *testing.T) {
 
 // No device ends at once because its account must now link, or has lost its refresh token to a change of the client.
 func TestNewDemandEndsNoDeviceAtOnce(t *testing.T) {
-	w, other := withProvider(t), acme
+	w := withProvider(t)
+	other := acme
 	other.ClientID = "other"
 	w.signup("ada", "gil")
 	w.operateAll(SetRole{Name: "gil", Guest: true})
@@ -310,7 +319,8 @@ func TestNewDemandEndsNoDeviceAtOnce(t *testing.T) {
 
 // A device that was approved has no fresh proof until it is approved again, and approvals cannot renew each other.
 func TestApprovalsDoNotChain(t *testing.T) {
-	w, approval := withProvider(t), Evidence{Proof: &Proof{Way: ByApproval}}
+	w := withProvider(t)
+	approval := Evidence{Proof: &Proof{Way: ByApproval}}
 	w.signIn("page", employee("ada"), OK)
 	w.must(dev("page"), ApproveDevice{Approval{1}})
 	w.shows("thief", SignIn{Token: Token{2}}, approval, BadProof)
@@ -328,7 +338,8 @@ func TestApprovalsDoNotChain(t *testing.T) {
 
 // A fresh proof deletes an account that has no password. Its identity, token and address go with it.
 func TestDeletionForgetsTheIdentity(t *testing.T) {
-	w, fresh := withProvider(t), Evidence{Proof: &Proof{Way: ByFreshProof}}
+	w := withProvider(t)
+	fresh := Evidence{Proof: &Proof{Way: ByFreshProof}}
 	w.operated(EraseUser{"ivy", w.imported("ivy", "ivy@example.org")}, OK)
 	w.signIn("ada", employee("ada"), OK)
 	w.at.Time += freshNs
@@ -374,7 +385,8 @@ func TestLeaverGetsNoNewAccount(t *testing.T) {
 		"a bot's name":            {employee("echo"), OK},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, invite := withProvider(t), InviteHash{1}
+			w := withProvider(t)
+			invite := InviteHash{1}
 			w.signup("Ada")
 			w.signup("sue")
 			w.signIn("lea", employee("lea"), OK)

@@ -96,10 +96,15 @@ func (t *sessionToken) accept(at Stamp, c Claims) {
 	if c.RefreshToken != "" {
 		t.text = strings.Clone(c.RefreshToken)
 	}
-	t.version, t.checked, t.renewBy = at.Index, at.Time, 0
-	t.loggedOut, t.doubtSince, t.refusedSince = false, 0, 0
+	t.version = at.Index
+	t.checked = at.Time
+	t.renewBy = 0
+	t.loggedOut = false
+	t.doubtSince = 0
+	t.refusedSince = 0
 	if c.TokenLifeSec != 0 {
-		t.renewBy, t.expires = at.Time+c.RenewWithinNs(), at.Time+c.tokenLifeNs()
+		t.renewBy = at.Time + c.RenewWithinNs()
+		t.expires = at.Time + c.tokenLifeNs()
 	} else if t.expires < at.Time-minRenewalNs { // in its last second, a token's life is rounded to nothing
 		t.expires = 0
 	}
@@ -125,7 +130,8 @@ func (s *State) adoptTokens(a *account) []sessionToken {
 		t := l.sessionToken()
 		for _, in := range s.signIns.of(a) {
 			if in.way == ByProvider && in.since <= l.checked && in.issuedAt > t.issuedAt {
-				t.session, t.issuedAt = in.session, in.issuedAt
+				t.session = in.session
+				t.issuedAt = in.issuedAt
 			}
 		}
 		s.dropToken(a.uid)
@@ -165,7 +171,8 @@ func (s *State) signedInAtProvider(at Stamp, a *account, c Claims) {
 			if next.text != "" && (!inUse || t.covers(next.origin()) || t.text == next.text) {
 				s.tokens.remove(s, t.key())
 			} else if t.doubtSince != 0 {
-				t.doubtSince, t.refusedSince = 0, 0
+				t.doubtSince = 0
+				t.refusedSince = 0
 				s.tokens.put(s, t)
 			}
 		}

@@ -49,7 +49,8 @@ var quietDaysState = &table{
 }
 
 func (s *State) loadQuietDays(v []row.Value) error {
-	a, days := s.byUID(UID(v[0].Int)), v[1].Int
+	a := s.byUID(UID(v[0].Int))
+	days := v[1].Int
 	if a == nil || a.ended != 0 || days < 1 || days > allDays {
 		return fmt.Errorf("account %d cannot have the quiet days %d", v[0].Int, days)
 	}

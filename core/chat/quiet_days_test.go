@@ -7,7 +7,8 @@ import (
 
 // A quiet day lasts from midnight to midnight in the account's zone, and needs no quiet hours.
 func TestQuietDays(t *testing.T) {
-	w, weekend := withNewestLevel(t), NotifySettings{QuietDays: 1<<time.Saturday | 1<<time.Sunday}
+	w := withNewestLevel(t)
+	weekend := NotifySettings{QuietDays: 1<<time.Saturday | 1<<time.Sunday}
 	w.must(dev("ada"), SetNotify{NotifyQuiet, weekend})
 	w.must(dev("ada"), SetNotify{Parts: NotifyPause})
 	w.refused(dev("ada"), SetNotify{NotifyQuiet, NotifySettings{QuietDays: 129}}, BadNotifySetting)

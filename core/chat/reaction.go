@@ -88,7 +88,8 @@ func (a *activity) findReaction(emoji string) int {
 }
 
 func (s *State) addReaction(a *activity, emoji string, by UID) Result {
-	i, total := a.findReaction(emoji), 0
+	i := a.findReaction(emoji)
+	total := 0
 	for _, r := range a.reactions {
 		total += len(r.by)
 	}

@@ -67,7 +67,7 @@ func (s *State) moderated(a *account, in Where, seq uint64) (view, Code) {
 		return v, code
 	case !v.has(seq):
 		return v, NoSuchMessage
-	case v.room == nil || v.room.isGroup() || !a.admin && !v.room.ownedBy(a):
+	case v.room == nil || v.room.isGroup() || (!a.admin && !v.room.ownedBy(a)):
 		return v, NotAllowed
 	}
 	return v, OK

@@ -87,7 +87,9 @@ func (t *threadOfReplies) lastReply() uint64 {
 }
 
 func (t *threadOfReplies) count(msg *Message, kept int) {
-	t.replies, t.lastIndex, t.lastDate = t.replies+1, msg.Index, msg.Date
+	t.replies = t.replies + 1
+	t.lastIndex = msg.Index
+	t.lastDate = msg.Date
 	t.recent = append(t.recent[max(len(t.recent)+1-kept, 0):], reply{msg.Seq, msg.Author})
 }
 
@@ -230,7 +232,8 @@ func (c Follow) apply(s *State, x execution) {
 		s.dropThreadAlerts(root, root.lastReply())
 	}
 	s.keepActivity(x, root)
-	x.out.Result, x.out.Unseen = Result{Conversation: root.thread.id, Seq: c.Seq}, true
+	x.out.Result = Result{Conversation: root.thread.id, Seq: c.Seq}
+	x.out.Unseen = true
 }
 
 // MarkThread moves the caller's read mark in the thread of message Root forward to Seq. Result.Seq is the mark, or 0 if the caller
@@ -281,23 +284,28 @@ func (c MarkThread) apply(s *State, x execution) {
 	s.dropThreadAlerts(root, c.Seq)
 	if f := root.follower(x.caller().uid); f != nil && !f.stopped {
 		f.read = max(f.read, min(c.Seq, root.lastReply()))
-		x.out.Result.Seq, x.out.Unseen = f.read, true
+		x.out.Result.Seq = f.read
+		x.out.Unseen = true
 		s.keepActivity(x, root)
 	}
 }
 
 // markThreadUnread makes the replies after seq unread for the caller. They do not notify again.
 func (s *State) markThreadUnread(x execution, root *subject, seq uint64) {
-	uid, read := x.caller().uid, max(min(seq, root.lastReply()), root.message.Seq)
+	uid := x.caller().uid
+	read := max(min(seq, root.lastReply()), root.message.Seq)
 	root.follow(uid, read)
 	f := root.follower(uid)
 	f.read = min(f.read, read)
-	x.out.Result.Seq, x.out.Unseen = f.read, true
+	x.out.Result.Seq = f.read
+	x.out.Unseen = true
 	s.keepActivity(x, root)
 }
 
 func (s *State) showThread(viewer UID, t *threadOfReplies, shown *Activity) {
-	shown.Replies, shown.LastReply, shown.LastReplyDate = t.replies, t.lastReply(), t.lastDate
+	shown.Replies = t.replies
+	shown.LastReply = t.lastReply()
+	shown.LastReplyDate = t.lastDate
 	var repliers []UID
 	for _, r := range slices.Backward(t.recent) {
 		if len(repliers) < s.sizes.ShownRepliers && !slices.Contains(repliers, r.author) {
@@ -305,7 +313,8 @@ func (s *State) showThread(viewer UID, t *threadOfReplies, shown *Activity) {
 		}
 	}
 	if f := t.follower(viewer); f != nil && !f.stopped {
-		shown.Following, shown.Read = true, f.read
+		shown.Following = true
+		shown.Read = f.read
 		shown.Unread = uint64(count(t.recent, func(r reply) bool { return r.seq > f.read && r.author != viewer }))
 	}
 }

@@ -146,9 +146,11 @@ var activeState = &table{
 }
 
 func (c *conversation) activeRow() row.Row {
-	b, before := []byte(nil), uint64(0)
+	b := []byte(nil)
+	before := uint64(0)
 	for _, r := range c.active.runs {
-		b, before = appendNumber(appendNumber(b, r.first-before), r.last-r.first), r.last
+		b = appendNumber(appendNumber(b, r.first-before), r.last-r.first)
+		before = r.last
 	}
 	made := numberRow(activeTable, uint64(c.id))
 	made.Values[1].Str = string(b)
@@ -160,9 +162,11 @@ func (s *State) loadActive(v []row.Value) error {
 	if c == nil {
 		return fmt.Errorf("no conversation %d", v[0].Int)
 	}
-	a, r := &active{}, reader{rest: []byte(v[1].Str)}
+	a := &active{}
+	r := reader{rest: []byte(v[1].Str)}
 	for before := uint64(0); len(r.rest) > 0; {
-		distance, more := r.number(), r.number()
+		distance := r.number()
+		more := r.number()
 		if distance < 2 || distance > c.last-before || more > c.last-before-distance || len(a.runs) == s.sizes.KeptRuns {
 			return fmt.Errorf("the runs of replies %x do not fit conversation %d with %d messages", v[1].Str, c.id, c.last)
 		}

@@ -58,7 +58,8 @@ func (c ReportMessage) apply(s *State, x execution) {
 	if x.out.Result.Code = s.refuseReport(x, c); x.out.Result.Code != OK {
 		return
 	}
-	msg, by := x.evidence.Message, x.caller().uid
+	msg := x.evidence.Message
+	by := x.caller().uid
 	switch {
 	case slices.ContainsFunc(s.reports, func(r *report) bool { return r.message == msg.Index && r.by == by }):
 	case count(s.reports, func(r *report) bool { return r.by == by }) >= s.sizes.OwnReports:

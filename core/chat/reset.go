@@ -157,7 +157,7 @@ func (s *State) putReset(l *resetLink) {
 // endResets ends the links that an account has made and, with own, the one for itself.
 func (s *State) endResets(a *account, own bool) {
 	s.resets = slices.DeleteFunc(s.resets, func(l *resetLink) bool {
-		ends := l.by == a.uid || own && l.account == a.uid
+		ends := l.by == a.uid || (own && l.account == a.uid)
 		if ends {
 			s.touchRow(resetLinkTable, rowKey{uint64(l.account)})
 		}
@@ -227,6 +227,6 @@ func (m *mender) resets(rows []row.Row) {
 	}
 	salvagedAtTeams((*State).loadReset)(m, slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
 		by := UID(r.Values[1].Int)
-		return !active(UID(r.Values[0].Int)) || by != 0 && !(active(by) && is(rolePrefix, by))
+		return !active(UID(r.Values[0].Int)) || (by != 0 && !(active(by) && is(rolePrefix, by)))
 	}))
 }

@@ -49,7 +49,9 @@ func (c SetRetention) apply(s *State, x execution) {
 	}
 	x.out.Result.Conversation = c.Room
 	if s.putRetention(r, c.Seconds) {
-		x.out.Name, x.out.ErasedChanged, x.out.RetentionChanged = "the cluster", true, true
+		x.out.Name = "the cluster"
+		x.out.ErasedChanged = true
+		x.out.RetentionChanged = true
 		if r != nil {
 			x.out.Name = r.name
 		}
@@ -95,7 +97,8 @@ func (s *State) ownRetention(r *room) *int64 {
 
 // putRetention says whether that is a change.
 func (s *State) putRetention(r *room, seconds int64) bool {
-	own, key := s.ownRetention(r), rowKey{}
+	own := s.ownRetention(r)
+	key := rowKey{}
 	if *own == seconds {
 		return false
 	}
@@ -184,7 +187,8 @@ func (ExpireMessages) decode(r *reader) Command {
 
 func (c ExpireMessages) apply(s *State, x execution) {
 	for _, e := range c.Items {
-		t, seconds := s.threadOf(e.Conversation), s.retentionIn(s.roomByID(e.Conversation))
+		t := s.threadOf(e.Conversation)
+		seconds := s.retentionIn(s.roomByID(e.Conversation))
 		if t != nil && t.erasedPart().through < e.Through && e.Through <= t.last && seconds > 0 && e.Time <= x.at.Time-seconds*second {
 			s.eraseThrough(x.at, t, e.Through, x.out)
 		}

@@ -77,7 +77,8 @@ func (s *State) WithImports(list []Aging, now, dateMs int64) []Aging {
 
 // CountWithImports is CountExpiries that also takes the messages that are too old by their dates.
 func (s *State) CountWithImports(p *Preview, byTime, byDate []Expiry) {
-	both, place := append([]Expiry(nil), byTime...), map[ConversationID]int{}
+	both := append([]Expiry(nil), byTime...)
+	place := map[ConversationID]int{}
 	for i, e := range both {
 		place[e.Conversation] = i
 	}
@@ -115,7 +116,8 @@ func (ExpireImported) decode(r *reader) Command {
 func (c ExpireImported) apply(s *State, x execution) {
 	today := s.ImportsDateMs(x.at.Time)
 	for _, e := range c.Items {
-		t, seconds := s.threadOf(e.Conversation), s.retentionIn(s.roomByID(e.Conversation))
+		t := s.threadOf(e.Conversation)
+		seconds := s.retentionIn(s.roomByID(e.Conversation))
 		old := today != 0 && seconds > 0 && e.Time <= today-seconds*1000
 		if old && t != nil && t.erasedPart().through < e.Through && e.Through <= min(t.last, s.importedFront(e.Conversation)) {
 			s.eraseThrough(x.at, t, e.Through, x.out)

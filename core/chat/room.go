@@ -97,12 +97,12 @@ func (s *State) room(w Where) *room {
 func (r *room) member(a *account) *membership { return lookup(r.members, a.uid, compareMember) }
 
 func (r *room) readableBy(a *account) bool {
-	return !r.private && !a.isGuest() && !r.importing || r.member(a) != nil
+	return (!r.private && !a.isGuest() && !r.importing) || r.member(a) != nil
 }
 
 // manages says that an account owns a room, or is an administrator while the room has no owner.
 func (s *State) manages(a *account, r *room) bool {
-	return r.ownedBy(a) || a.admin && !r.isGroup() && !r.importing && !s.hasOwner(r)
+	return r.ownedBy(a) || (a.admin && !r.isGroup() && !r.importing && !s.hasOwner(r))
 }
 
 func (s *State) hasOwner(r *room) bool { return slices.ContainsFunc(r.members, s.countsAsOwner) }
@@ -198,7 +198,8 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		s.createRoom(at, caller, c, out)
 		return
 	}
-	r, user := s.room(c.Room), caller
+	r := s.room(c.Room)
+	user := caller
 	if c.Op.namesUser() {
 		user = s.seen(caller, c.User)
 	}
@@ -214,7 +215,8 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 	if at.Level >= Teams && c.Op.needsManager() && !r.ownedBy(caller) && s.manages(caller, r) {
 		out.Name = r.name
 	}
-	wasMember, guests := r.member(user) != nil, r.guests
+	wasMember := r.member(user) != nil
+	guests := r.guests
 	switch m := r.member(user); c.Op {
 	case SetTopic:
 		r.topic = strings.Clone(c.Topic)
@@ -256,7 +258,7 @@ func topicNotice(topic string) string {
 
 // refuseChange checks a command of caller that concerns user. An outsider cannot tell a private room from none.
 func (s *State) refuseChange(at Stamp, r *room, caller, user *account, c ChangeRoom) Code {
-	if r == nil || r.archived && c.Op != LeaveRoom {
+	if r == nil || (r.archived && c.Op != LeaveRoom) {
 		return NoSuchRoom
 	}
 	manages := c.Op.needsManager() && s.manages(caller, r)
@@ -294,7 +296,8 @@ func (s *State) createRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		return
 	}
 	r := s.openRoom(at, strings.Clone(c.Room.Name))
-	r.topic, r.private = strings.Clone(c.Topic), c.Private
+	r.topic = strings.Clone(c.Topic)
+	r.private = c.Private
 	s.join(r, caller).owner = true
 	s.post(at, r, caller, Message{Notice: true, Body: createdNotice}, out)
 	if at.Level >= Teams && r.key == General { // only an administrator may
@@ -387,7 +390,8 @@ func (s *State) addMembership(r *room, a *account, joined uint64) *membership {
 }
 
 func (s *State) leave(at Stamp, m *membership, out *Outcome) {
-	r, a := m.room, m.account
+	r := m.room
+	a := m.account
 	m.deferFrom(0)
 	r.members = without(r.members, a.uid, compareMember)
 	a.rooms = without(a.rooms, r.thread.id, compareJoined)

@@ -23,7 +23,8 @@ func (s *State) announce(at Stamp, r *room, caller, user *account, wasMember boo
 	}
 	for _, m := range r.members {
 		if m.unread(r.thread.last) == 0 { // the notice alone is no reason to look into the room
-			m.read, m.older = r.thread.last+1, 0
+			m.read = r.thread.last + 1
+			m.older = 0
 			s.touchMark(m.account, r.thread.id)
 		}
 	}

@@ -69,7 +69,8 @@ func (c CleanRooms) apply(s *State, x execution) {
 		x.out.Result.Code = NoSuchUser
 		return
 	}
-	spares, spared := x.at.Level >= Upkeep && !c.Spam, uint64(0)
+	spares := x.at.Level >= Upkeep && !c.Spam
+	spared := uint64(0)
 	archived := s.archiveWhere(uint64(s.sizes.Cleaned), func(r *room) bool { return r.createdBy(bearers) && !(spares && r.isGroup()) })
 	var unwanted []*membership
 	for _, r := range s.rooms.all {
@@ -85,7 +86,7 @@ func (c CleanRooms) apply(s *State, x execution) {
 }
 
 // hasPrivateHistory says that the room has messages which a member loses for good by leaving. The notice of its creation does not count.
-func (r *room) hasPrivateHistory() bool { return r.isGroup() || r.private && r.thread.last > 1 }
+func (r *room) hasPrivateHistory() bool { return r.isGroup() || (r.private && r.thread.last > 1) }
 
 // LeaveRooms takes the caller out of the rooms to which an account has invited it, unless the caller has written there.
 // Result.Discarded counts them. One command does a bounded part of the work: repeat it until that is 0.
@@ -145,14 +146,14 @@ func (r *room) createdBy(bearers []*account) bool {
 		return r.creator == uid
 	}
 	created := Chain{}.Next(1, uid, createdNotice)
-	return t.chain == created || r.archived && t.chain == created.Next(2, uid, archivedNotice)
+	return t.chain == created || (r.archived && t.chain == created.Next(2, uid, archivedNotice))
 }
 
 // appendUnwanted appends the memberships that one of the bearers of a name has made, and whose members have written nothing. Where
 // no row says who made one, the room's creator is taken for it.
 func appendUnwanted(list, from []*membership, bearers []*account) []*membership {
 	for _, m := range from {
-		if !m.hasWritten() && (lookup(bearers, m.inviter(), compareUID) != nil || m.by == 0 && m.room.createdBy(bearers)) {
+		if !m.hasWritten() && (lookup(bearers, m.inviter(), compareUID) != nil || (m.by == 0 && m.room.createdBy(bearers))) {
 			list = append(list, m)
 		}
 	}

@@ -58,11 +58,13 @@ const (
 )
 
 func (c ConfigureRoom) apply(s *State, x execution) {
-	r, caller := s.room(c.Room), x.caller()
+	r := s.room(c.Room)
+	caller := x.caller()
 	if x.out.Result.Code = s.refuseConfiguring(r, caller, c.Op); x.out.Result.Code != OK {
 		return
 	}
-	name, oldNames := r.name, len(r.oldNames)
+	name := r.name
+	oldNames := len(r.oldNames)
 	notice, refusal := s.configure(x.at, r, c)
 	x.out.Result = refusal
 	if refusal.Code != OK {
@@ -89,10 +91,11 @@ func (c ConfigureRoom) audit(out *Outcome) string {
 }
 
 func (s *State) refuseConfiguring(r *room, caller *account, op ConfigureOp) Code {
-	if r == nil || r.archived && op != UnarchiveRoom {
+	if r == nil || (r.archived && op != UnarchiveRoom) {
 		return NoSuchRoom
 	}
-	manages, member := s.manages(caller, r), r.member(caller) != nil
+	manages := s.manages(caller, r)
+	member := r.member(caller) != nil
 	shares := op == ShareHistory || op == HideHistory
 	switch {
 	case !manages && !r.readableBy(caller):

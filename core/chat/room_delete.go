@@ -40,7 +40,8 @@ func (c DeleteRoom) apply(s *State, x execution) {
 	}
 	x.out.Result.Conversation = c.Room
 	if !r.isDeleted() {
-		x.out.Name, x.out.Result.Discarded = r.name, r.thread.kept()
+		x.out.Name = r.name
+		x.out.Result.Discarded = r.thread.kept()
 		s.rememberDeleted(x.at, r)
 		s.deleteRoom(x.at, r, x.out)
 	}

@@ -18,7 +18,7 @@ func (s *State) sendToRoom(at Stamp, from *account, c *Send, out *Outcome) {
 }
 
 func (s *State) refuseRoomSend(r *room, from *account, c *Send) Code {
-	if r == nil || !r.readableBy(from) || c.ToUID != 0 && c.ToUID != UID(r.thread.id) {
+	if r == nil || !r.readableBy(from) || (c.ToUID != 0 && c.ToUID != UID(r.thread.id)) {
 		return NoSuchRoom
 	}
 	m := r.member(from)
@@ -40,9 +40,16 @@ func (s *State) write(at Stamp, t *conversation, from *account, msg Message, out
 	s.chained = appendLink(s.chained[:0], t.chain, t.last, from.uid, msg.Body)
 	t.chain = checksum.Of(s.chained).Bytes()
 	s.place(t, at.Index, out)
-	msg.Index, msg.Time, msg.Date, msg.Program = at.Index, at.Time, at.Date, from.program
-	msg.Conversation, msg.Seq, msg.Author, msg.Chain = t.id, t.last, from.uid, t.chain
-	out.said, out.Message = msg, &out.said
+	msg.Index = at.Index
+	msg.Time = at.Time
+	msg.Date = at.Date
+	msg.Program = from.program
+	msg.Conversation = t.id
+	msg.Seq = t.last
+	msg.Author = from.uid
+	msg.Chain = t.chain
+	out.Message = &out.said
+	out.said = msg
 	out.Effects = append(out.Effects, s.insertMessage(out.Message))
 }
 

@@ -97,7 +97,7 @@ func (m *membership) hasWritten() bool { return m.own != "" }
 // chosen says that a membership counts against the member's own limit. Where no row says who made it, it counts once the member
 // has written in the room, as every creator has.
 func (m *membership) chosen() bool {
-	return !m.room.archived && (m.by == m.account.uid || m.by == 0 && !m.room.isClusters() && m.hasWritten())
+	return !m.room.archived && (m.by == m.account.uid || (m.by == 0 && !m.room.isClusters() && m.hasWritten()))
 }
 
 // A room's creator is the member who joined before its first message. So a room needs a row only once its creator has left, and
@@ -199,8 +199,9 @@ func (r *room) creatorRow() row.Row {
 }
 
 func (s *State) loadCreator(v []row.Value) error {
-	r, uid := s.roomByID(ConversationID(v[0].Int)), UID(v[1].Int)
-	if r == nil || uid != 0 && s.byUID(uid) == nil {
+	r := s.roomByID(ConversationID(v[0].Int))
+	uid := UID(v[1].Int)
+	if r == nil || (uid != 0 && s.byUID(uid) == nil) {
 		return fmt.Errorf("no room %d, or no account %d", v[0].Int, v[1].Int)
 	}
 	r.hasCreatorRow = true
@@ -241,7 +242,8 @@ func (m *membership) makerRow() row.Row {
 }
 
 func (s *State) loadMaker(v []row.Value) error {
-	m, by := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)}), s.byUID(UID(v[2].Int))
+	m := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)})
+	by := s.byUID(UID(v[2].Int))
 	if m == nil || m.by != 0 || by == nil {
 		return fmt.Errorf("no membership of %d in room %d that account %d can have made", v[1].Int, v[0].Int, v[2].Int)
 	}

@@ -31,7 +31,7 @@ func validRoomName(name string, level uint8) bool {
 	}
 	name = name[1:]
 	foreign := func(r rune) bool {
-		return !visible(r) || r < utf8.RuneSelf && !alphanumeric(byte(r)) && !oneOf(byte(r), "._-")
+		return !visible(r) || (r < utf8.RuneSelf && !alphanumeric(byte(r)) && !oneOf(byte(r), "._-"))
 	}
 	return name != "" && !oneOf(name[0], "._-") && utf8.RuneCountInString(name) <= MaxRoomName &&
 		!strings.ContainsFunc(name, foreign) && !reservedName(name)
@@ -47,7 +47,8 @@ type oldName struct {
 func compareOldName(n *oldName, key string) int { return strings.Compare(n.key, key) }
 
 func (s *State) rename(at Stamp, r *room, name string) (notice string, refusal Result) {
-	key, bearer := fold(name), s.room(Where{Name: name})
+	key := fold(name)
+	bearer := s.room(Where{Name: name})
 	switch {
 	case name == r.name:
 		return "", Result{}
@@ -147,7 +148,8 @@ func (n *oldName) row() row.Row {
 }
 
 func (s *State) loadOldName(v []row.Value) error {
-	r, name := s.roomByID(ConversationID(v[0].Int)), strings.Clone(v[2].Str)
+	r := s.roomByID(ConversationID(v[0].Int))
+	name := strings.Clone(v[2].Str)
 	if r == nil || r.archived || !validRoomName(name, Teams) || s.room(Where{Name: name}) != nil {
 		return fmt.Errorf("no active room %d, or its old name %q is bad or taken", v[0].Int, name)
 	}

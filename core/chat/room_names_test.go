@@ -8,7 +8,8 @@ import (
 
 // An old name leads to its room, and nobody else can take it, until the owner frees it or archives the room.
 func TestOldNameLeadsToRoom(t *testing.T) {
-	w, old := withLimits(t), Where{Name: "#ops"}
+	w := withLimits(t)
+	old := Where{Name: "#ops"}
 	id := w.must(dev("ada"), ChangeRoom{Op: CreateRoom, Room: old}).Conversation
 	w.must(dev("ada"), ConfigureRoom{RenameRoom, old, "#infra"})
 	equal(t, "notice", w.out.Message.Body, "renamed the room from #ops to #infra")
@@ -29,7 +30,8 @@ func TestOldNameLeadsToRoom(t *testing.T) {
 
 // A room with twenty old names can take one of them again, but no new one.
 func TestOldNamesAreBounded(t *testing.T) {
-	w, in := withLimits(t), Where{Name: "#ops"}
+	w := withLimits(t)
+	in := Where{Name: "#ops"}
 	w.inRoom("ada", "#ops", CreateRoom)
 	for i := range MaxOldNames {
 		w.must(dev("ada"), ConfigureRoom{RenameRoom, in, fmt.Sprint("#", i)})
@@ -41,7 +43,8 @@ func TestOldNamesAreBounded(t *testing.T) {
 
 // From level Teams on a name has up to 80 visible characters of any script. An older entry is held to the older rule.
 func TestRoomNamesInAnyScript(t *testing.T) {
-	older, w := withRooms(t), withLimits(t)
+	older := withRooms(t)
+	w := withLimits(t)
 	for _, name := range []string{"#ärger", "#开发", "#отдел-2", "#🎉", "#" + strings.Repeat("x", 33), "#" + strings.Repeat("開", 80)} {
 		older.refused(dev("ada"), ChangeRoom{Op: CreateRoom, Room: Where{Name: name}}, BadName)
 		w.inRoom("ada", name, CreateRoom)

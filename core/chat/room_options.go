@@ -39,7 +39,8 @@ func (o RoomOption) known() bool { return o == OwnersOnly || o == AutoJoin }
 func (c SetRoomOption) info() Info {
 	info := Info{Kind: 176, Name: "setroomoption", Level: Upkeep, From: FromAccounts | FromOperators, Rate: Writing, In: c.Room, Quiet: true}
 	if c.Option == OwnersOnly { // its notice counts against the daily limit
-		info.Bytes, info.Quiet = len(noticeOwnersOnly), false
+		info.Bytes = len(noticeOwnersOnly)
+		info.Quiet = false
 	}
 	return info
 }
@@ -53,12 +54,13 @@ func (SetRoomOption) decode(r *reader) Command {
 }
 
 func (c SetRoomOption) apply(s *State, x execution) {
-	r, caller := s.room(c.Room), s.byUID(x.by())
+	r := s.room(c.Room)
+	caller := s.byUID(x.by())
 	if x.out.Result.Code = c.refuse(s, r, caller); x.out.Result.Code != OK {
 		return
 	}
 	x.out.Result = Result{Conversation: r.thread.id, Seq: r.thread.last}
-	if r.options[c.Option] == c.On || c.Option == AutoJoin && r.key == General {
+	if r.options[c.Option] == c.On || (c.Option == AutoJoin && r.key == General) {
 		return
 	}
 	s.putRoomOption(r, c.Option, c.On)
@@ -75,7 +77,7 @@ func (c SetRoomOption) refuse(s *State, r *room, caller *account) Code {
 	switch {
 	case c.Option == OwnersOnly && caller != nil:
 		return s.refuseConfiguring(r, caller, RenameRoom) // it needs the same rights
-	case r == nil || r.archived || caller != nil && !r.readableBy(caller):
+	case r == nil || r.archived || (caller != nil && !r.readableBy(caller)):
 		return NoSuchRoom
 	case c.Option != AutoJoin, caller != nil && !caller.admin, r.private, r.key == General && !c.On:
 		return NotAllowed
@@ -141,8 +143,9 @@ var roomOptionState = &table{
 }
 
 func (s *State) loadRoomOption(v []row.Value) error {
-	r, o := s.roomByID(ConversationID(v[0].Int)), RoomOption(v[1].Int)
-	if r == nil || r.importing || r.isGroup() || int64(o) != v[1].Int || !o.known() || o == AutoJoin && r.private {
+	r := s.roomByID(ConversationID(v[0].Int))
+	o := RoomOption(v[1].Int)
+	if r == nil || r.importing || r.isGroup() || int64(o) != v[1].Int || !o.known() || (o == AutoJoin && r.private) {
 		return fmt.Errorf("room %d cannot have the option %d", v[0].Int, v[1].Int)
 	}
 	r.options[o] = true

@@ -78,7 +78,10 @@ func (r *room) row() row.Row {
 	t := &r.thread
 	made := numberRow(roomTable, uint64(t.id), t.last, bit(r.private), bit(r.archived), bit(t.edited))
 	v := made.Values
-	v[5].Str, v[6].Str, v[7].Str, v[8].Str = r.name, r.topic, string(t.chain[:]), string(t.places)
+	v[5].Str = r.name
+	v[6].Str = r.topic
+	v[7].Str = string(t.chain[:])
+	v[8].Str = string(t.places)
 	return made
 }
 
@@ -105,27 +108,31 @@ func roomOf(v []row.Value) *room {
 }
 
 func (s *State) loadMembership(v []row.Value) error {
-	r, a := s.roomByID(ConversationID(v[0].Int)), s.byUID(UID(v[1].Int))
+	r := s.roomByID(ConversationID(v[0].Int))
+	a := s.byUID(UID(v[1].Int))
 	if r == nil || a == nil || a.ended != 0 {
 		return fmt.Errorf("no room %d, or no living account %d", v[0].Int, v[1].Int)
 	}
 	m := s.addMembership(r, a, uint64(v[2].Int))
 	m.deferFrom(uint64(v[3].Int))
-	m.unannounced, m.owner = v[4].Int != 0, v[5].Int != 0
+	m.unannounced = v[4].Int != 0
+	m.owner = v[5].Int != 0
 	return nil
 }
 
 func (s *State) checkRooms() error {
-	live, memberships := 0, 0
+	live := 0
+	memberships := 0
 	for i, r := range s.rooms.all {
 		id := r.thread.id
-		if i > 0 && s.rooms.all[i-1].thread.id >= id || s.byID[id] != nil || !r.archived && s.room(Where{Name: r.key}) != r {
+		if (i > 0 && s.rooms.all[i-1].thread.id >= id) || s.byID[id] != nil || (!r.archived && s.room(Where{Name: r.key}) != r) {
 			return fmt.Errorf("room %d (%s) is not found by its id or name", id, r.name)
 		}
 		if err := r.check(); err != nil {
 			return fmt.Errorf("room %d (%s): %w", id, r.name, err)
 		}
-		live, memberships = live+int(bit(!r.archived)), memberships+len(r.members)
+		live = live + int(bit(!r.archived))
+		memberships = memberships + len(r.members)
 	}
 	ofAccounts := 0
 	for _, a := range s.accounts {
@@ -148,7 +155,7 @@ func (s *State) checkRooms() error {
 func (r *room) check() error {
 	t := &r.thread
 	switch {
-	case !validRoomName(r.name, Teams) && r.name != WarningRoom && !(r.private && validGroupName(r.name)) || refuseTopic(r.topic) != OK:
+	case (!validRoomName(r.name, Teams) && r.name != WarningRoom && !(r.private && validGroupName(r.name))) || refuseTopic(r.topic) != OK:
 		return errors.New("bad name or topic")
 	case (t.last == 0) != (t.chain == Chain{}):
 		return fmt.Errorf("last %d, chain %x", t.last, t.chain)

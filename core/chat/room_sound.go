@@ -26,7 +26,8 @@ func (m *mender) learnRoom(stored row.Row) {
 func (m *mender) learnMembership(r row.Row) {
 	v := r.Values
 	t := m.thread(ConversationID(v[0].Int))
-	t.isRoom, t.members = true, append(t.members, UID(v[1].Int))
+	t.isRoom = true
+	t.members = append(t.members, UID(v[1].Int))
 	m.note(t, uint64(max(v[2].Int, v[3].Int-v[4].Int)), 0) // an unannounced join defers a message that is yet to come
 }
 

@@ -51,7 +51,8 @@ func crowd(n int) (*State, func(who int, cmd Command) *Outcome) {
 	s, ids, at := town(n, 0)
 	ids = append(ids, dev("newcomer"))
 	var out Outcome
-	at.Index, at.Level = at.Index+1, Rooms
+	at.Index = at.Index + 1
+	at.Level = Rooms
 	s.ApplyInternal(at, Raise{Level: Rooms}, &out)
 	return s, func(who int, cmd Command) *Outcome {
 		at.Index++
@@ -153,7 +154,8 @@ func TestListsOfConversations(t *testing.T) {
 	w.must(dev("ada"), ChangeRoom{Op: CreateRoom, Room: Where{Name: "#hidden"}, Private: true})
 	w.must(dev("ada"), ChangeRoom{Op: CreateRoom, Room: Where{Name: "#Zoo"}})
 	w.must(dev("bob"), ChangeRoom{Op: CreateRoom, Room: Where{Name: "#bobs"}, Private: true})
-	bob, names := w.uid("bob"), ""
+	bob := w.uid("bob")
+	names := ""
 	for page, more := []Summary{{}}, true; more; names += page[0].Name + " " {
 		page, more = w.s.Conversations(bob, page[0].ID, 1)
 	}
@@ -178,12 +180,14 @@ func TestUnreadCounts(t *testing.T) {
 				own = append(own, last)
 			}
 			if len(own) == 33 {
-				read, own = own[0], own[1:]
+				read = own[0]
+				own = own[1:]
 			}
 			got := w.summary("ada", in)
 			equal(t, "mark, unread, position", [3]uint64{got.Read, got.Unread, got.LastIndex}, [3]uint64{read, last - read - uint64(len(own)), w.at.Index})
 			if last%150 == 0 {
-				read, own = w.must(dev("ada"), MarkRead{In: in, Seq: math.MaxUint64}).Seq, nil
+				read = w.must(dev("ada"), MarkRead{In: in, Seq: math.MaxUint64}).Seq
+				own = nil
 				equal(t, "mark", read, last)
 			}
 			if last%23 == 0 {
@@ -221,7 +225,8 @@ func TestMentions(t *testing.T) {
 
 // A message that is taken back leaves its chain value, and no text in any row. After a day memory forgets it.
 func TestUnsendLeavesNoText(t *testing.T) {
-	w, in := withRooms(t), Where{Name: "bob"}
+	w := withRooms(t)
+	in := Where{Name: "bob"}
 	sent := w.send("ada", "bob", "secret")
 	equal(t, "without evidence", w.try(dev("ada"), Unsend{In: in, Seq: 1}, Evidence{}).Code, Retry)
 	w.refused(dev("bob"), Unsend{In: Where{Name: "ada"}, Seq: 1}, NotAllowed)
@@ -296,7 +301,8 @@ func BenchmarkMillionMemberships(b *testing.B) {
 				}
 				for _, a := range s.accounts[1:] {
 					m := s.join(s.room(in), a)
-					m.own, m.mentions = setOf(seqs, kept), setOf(seqs, kept)
+					m.own = setOf(seqs, kept)
+					m.mentions = setOf(seqs, kept)
 				}
 				s.Flush(nil)
 			}

@@ -10,8 +10,11 @@ import (
 
 // ChangesAfter asks for the first n messages after an index, and for the first n edits.
 func ChangesAfter(index uint64, n int) []row.Range {
-	messages, edits := MessageAt(index+1), EditLogRange(index+1, maxKey)
-	messages.To, messages.Limit, edits.Limit = maxKey, n, n
+	messages := MessageAt(index + 1)
+	edits := EditLogRange(index+1, maxKey)
+	messages.To = maxKey
+	messages.Limit = n
+	edits.Limit = n
 	return []row.Range{messages, edits}
 }
 
@@ -117,6 +120,7 @@ func (s *State) authorsCalled(name string) (list []*account) {
 
 // Blocks says whether one account blocks another.
 func (s *State) Blocks(uid, other UID) bool {
-	a, b := s.byUID(uid), s.byUID(other)
+	a := s.byUID(uid)
+	b := s.byUID(other)
 	return a != nil && b != nil && a.blocks(b)
 }

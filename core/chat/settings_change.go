@@ -110,7 +110,8 @@ func (s *Settings) options() []option {
 		return option{name: name, meaning: meaning, number: stored[i], unit: 1}
 	}
 	lease := number("lease", "lease_ns", "seconds for which a device still counts as in use after its last command or connection")
-	lease.unit, lease.number.min = second, minLeaseNs
+	lease.unit = second
+	lease.number.min = minLeaseNs
 	return append([]option{
 		{name: "auth", meaning: "whether a login needs a password; fixed", words: []string{"password", "open"}, flags: []*bool{&s.OpenAuth}},
 		{name: "login-policy", meaning: "whether an account uses one device at a time, or several", words: []string{"exclusive", "multi"}, flags: []*bool{&s.MultiLogin}},
@@ -135,9 +136,11 @@ func (o *option) describe() Setting {
 		d.Value = formatPeriod(cmp.Or(o.number.value(), o.unset))
 		d.Allowed = formatPeriod(o.number.min) + " to " + formatPeriod(o.number.max)
 	} else if o.period {
-		d.Value, d.Allowed = formatPeriod(o.number.value()), "off or "+formatPeriod(max(1, o.number.min))+" to "+formatPeriod(o.number.max)
+		d.Value = formatPeriod(o.number.value())
+		d.Allowed = "off or " + formatPeriod(max(1, o.number.min)) + " to " + formatPeriod(o.number.max)
 	} else if o.size {
-		d.Value, d.Allowed = formatSize(cmp.Or(o.number.value(), o.unset)), "1B to "+formatSize(o.number.max)
+		d.Value = formatSize(cmp.Or(o.number.value(), o.unset))
+		d.Allowed = "1B to " + formatSize(o.number.max)
 		if o.number.min == 0 {
 			d.Allowed = "off or " + d.Allowed
 		}
@@ -162,7 +165,7 @@ func (o *option) set(value string) bool {
 	} else if o.size {
 		n, err = parseSize(value)
 	}
-	if o.words != nil || err != nil || n < o.number.min/o.unit && !(o.period && n == 0 && o.unset == 0) || n > o.number.max/o.unit {
+	if o.words != nil || err != nil || (n < o.number.min/o.unit && !(o.period && n == 0 && o.unset == 0)) || n > o.number.max/o.unit {
 		return false
 	}
 	o.number.set(n * o.unit)

@@ -11,7 +11,8 @@ import (
 // settingsReference writes the tables of docs/reference/settings.md, and names the settings that lack a text.
 func settingsReference(list []Setting) (page string, lacking []string) {
 	head := []string{"name", "default", "allowed", "meaning", "level"}
-	settings, limits := [][]string{head}, [][]string{head}
+	settings := [][]string{head}
+	limits := [][]string{head}
 	for _, s := range list {
 		if s.Meaning == "" || s.Allowed == "" {
 			lacking = append(lacking, s.Name)

@@ -41,7 +41,8 @@ func parseSize(text string) (bytes int64, err error) {
 	unit := int64(1)
 	for _, u := range sizeUnits {
 		if number, found := strings.CutSuffix(fold(text), fold(u.name)); found {
-			text, unit = strings.TrimSuffix(number, " "), u.bytes
+			text = strings.TrimSuffix(number, " ")
+			unit = u.bytes
 			break
 		}
 	}

@@ -46,9 +46,17 @@ func (s *Settings) teamList() []setting {
 
 func (s *Settings) teamOptions() []option {
 	list := s.teamList()
-	password, every, keep, file, own, all := list[0], list[1], list[2], list[3], list[4], list[5]
-	names, guests := list[8], list[9]
-	idle, age, doubt := list[11], list[12], list[14]
+	password := list[0]
+	every := list[1]
+	keep := list[2]
+	file := list[3]
+	own := list[4]
+	all := list[5]
+	names := list[8]
+	guests := list[9]
+	idle := list[11]
+	age := list[12]
+	doubt := list[14]
 	doubt.min = 1
 	idle.min = minIdleSec
 	keep.min = 1
@@ -135,7 +143,8 @@ func parsePeriod(text string) (seconds int64, err error) {
 			if err != nil {
 				return 0, err
 			}
-			seconds, text = seconds+int64(n)*u.seconds, text[i+1:]
+			seconds = seconds + int64(n)*u.seconds
+			text = text[i+1:]
 		}
 	}
 	if text != "" || seconds == 0 {
@@ -171,7 +180,9 @@ func teamRows(settings Settings) (rows []row.Row) {
 }
 
 func (s *Settings) takeForTeam(v []row.Value) error {
-	list, id, value := s.teamList(), v[0].Int, v[1].Int
+	list := s.teamList()
+	id := v[0].Int
+	value := v[1].Int
 	if id < 0 || id >= int64(len(list)) || value == 0 || list[id].bound(value) != nil {
 		return fmt.Errorf("there is no setting %d that can be %d", id, value)
 	}

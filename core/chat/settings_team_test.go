@@ -2,14 +2,19 @@ package chat
 
 import "testing"
 
-func forTeam(s *Settings) { s.InviteOnly, s.MinPassword, s.BackupEverySec = true, 10, daySec }
+func forTeam(s *Settings) {
+	s.InviteOnly = true
+	s.MinPassword = 10
+	s.BackupEverySec = daySec
+}
 
 // A cluster that is founded with these settings has them in its first rows, also for whoever reads a backup.
 func TestFoundedWithTeamSettings(t *testing.T) {
 	want := DefaultSettings()
 	forTeam(&want)
 	rows := GenesisWithInvite(want, InviteHash{1})
-	loaded, empty := New(Settings{}), New(want)
+	loaded := New(Settings{})
+	empty := New(want)
 	equal(t, "load", loaded.Load(rows), nil)
 	equal(t, "loaded", loaded.Clone().Settings(), want)
 	equal(t, "load nothing", empty.Load(nil), nil)
@@ -55,7 +60,8 @@ func TestOlderEntryKnowsNoLaterSetting(t *testing.T) {
 
 // Only an operator lets authors edit at any age. At level Teams there is no such setting, as in version 0.3.
 func TestOnlyOperatorsSetEdit(t *testing.T) {
-	w, always := administeredAt(t, Teams), Set{"edit", "always"}
+	w := administeredAt(t, Teams)
+	always := Set{"edit", "always"}
 	w.refused(dev("ada"), always, BadSetting)
 	w.internal(Raise{Level: Upkeep})
 	w.at.Level = Upkeep

@@ -45,7 +45,8 @@ func (c SignIn) apply(s *State, x execution) {
 		s.announceAdmission(x, a, who)
 	}
 	s.enter(x, a, c.Label)
-	x.out.Result.Label, x.out.Result.Sent = a.name, who.account == nil
+	x.out.Result.Label = a.name
+	x.out.Result.Sent = who.account == nil
 	if x.evidence.proof().Way == ByRescue {
 		s.rescued(x, a)
 	}
@@ -63,18 +64,21 @@ type admission struct {
 // identify finds the account of a SignIn, and changes nothing.
 func (s *State) identify(c SignIn, ev Evidence, now int64) (admission, Result) {
 	var a *account
-	p, refusal := ev.proof(), BadProof
+	p := ev.proof()
+	refusal := BadProof
 	switch p.Way {
 	case ByProvider:
 		if refusal = s.refuseClaims(p); refusal == OK {
 			return s.admissionOf(p.Claims, ev.Invite, now)
 		}
 	case ByPasskey:
-		a, refusal = s.byUID(p.Account), cmp.Or(p.Refusal, BadProof)
+		a = s.byUID(p.Account)
+		refusal = cmp.Or(p.Refusal, BadProof)
 	case ByApproval:
 		a = s.grantor(c.Name, p.Way, ApprovalOf(c.Token).hash(), now)
 	case ByRescue:
-		a, refusal = s.grantor(c.Name, p.Way, ev.Invite, now), NoSuchReset
+		a = s.grantor(c.Name, p.Way, ev.Invite, now)
+		refusal = NoSuchReset
 	}
 	if a == nil || a.ended != 0 {
 		return admission{}, Result{Code: refusal}
@@ -130,7 +134,8 @@ const suspendedName = "suspended-name" // a Label of NotAdmitted
 // suspendedNamesake finds a suspended person whom the claims may stand for, or nil. Without a link only names can tell. They prove
 // nothing, so they never give an account: they leave the decision to an administrator, who can invite the person.
 func (s *State) suspendedNamesake(c Claims) *account {
-	names, shown := c.knownAs(), fold(c.DisplayName)
+	names := c.knownAs()
+	shown := fold(c.DisplayName)
 	for i, text := range names {
 		names[i] = fold(nameIn(text))
 	}
@@ -138,7 +143,7 @@ func (s *State) suspendedNamesake(c Claims) *account {
 		if !a.suspended || a.program || s.isLinked(a) {
 			continue
 		}
-		if slices.Contains(names, a.key) || shown != "" && fold(a.profile().displayName) == shown {
+		if slices.Contains(names, a.key) || (shown != "" && fold(a.profile().displayName) == shown) {
 			return a
 		}
 	}
@@ -159,7 +164,8 @@ func (s *State) refuseSignIn(x execution, c SignIn, who admission) Result {
 
 // admit links an account to the caller's identity. It makes the account if there is none.
 func (s *State) admit(x execution, c SignIn, who admission) *account {
-	a, claims := who.account, x.evidence.Proof.Claims
+	a := who.account
+	claims := x.evidence.Proof.Claims
 	if a != nil {
 		s.setPassword(x.at, a, noPassword)
 		s.endAllDevices(x.at, a, byProvider, x.out)
@@ -197,7 +203,7 @@ func (s *State) nameFor(wish string, c Claims) string {
 func nameIn(text string) string {
 	var name []byte
 	for i := 0; i < len(text) && text[i] != '@' && len(name) < maxName; i++ {
-		if c := text[i]; alphanumeric(c) || len(name) > 0 && (c == '.' || c == '_' || c == '-') {
+		if c := text[i]; alphanumeric(c) || (len(name) > 0 && (c == '.' || c == '_' || c == '-')) {
 			name = append(name, c)
 		}
 	}

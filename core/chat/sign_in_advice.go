@@ -25,12 +25,14 @@ func (s *State) NameToConfirm(c SignIn, ev Evidence, now int64) (proposal string
 // StrandedPasskeys names the people who have passkeys, but none for one of the hosts, and the hosts that they have.
 func (s *State) StrandedPasskeys(hosts []string) (people, madeAt []string) {
 	for _, a := range s.byKey {
-		keys, works := a.factors().passkeys, false
+		keys := a.factors().passkeys
+		works := false
 		for _, k := range keys {
 			works = works || slices.Contains(hosts, k.Host)
 		}
 		if len(keys) > 0 && !works && !a.suspended {
-			people, madeAt = append(people, a.name), append(madeAt, keys[len(keys)-1].Host)
+			people = append(people, a.name)
+			madeAt = append(madeAt, keys[len(keys)-1].Host)
 		}
 	}
 	slices.Sort(madeAt)

@@ -40,8 +40,9 @@ func (s *State) signInOf(d *device) (in deviceSignIn, found bool) {
 func (s *State) entered(x execution, a *account) {
 	way := x.evidence.proof().Way
 	if in, found := s.signInOf(s.devices[x.id]); found || way != ByPassword || s.limitsAges() {
-		in.since, in.origin = x.at.Time, s.originOf(x, a)
-		if way == ByPassword || way == BySinglePassword || way == ByApproval && x.device == nil {
+		in.since = x.at.Time
+		in.origin = s.originOf(x, a)
+		if way == ByPassword || way == BySinglePassword || (way == ByApproval && x.device == nil) {
 			in.freshUntil = 0
 		}
 		s.signIns.put(s, in)

@@ -201,19 +201,23 @@ func (m *mender) thread(id ConversationID) *remainder {
 func (m *mender) note(t *remainder, seq, index uint64) {
 	t.last = max(t.last, seq)
 	if index != 0 {
-		t.places[seq], m.made[index] = index, true
+		t.places[seq] = index
+		m.made[index] = true
 	}
 }
 
 func (m *mender) learnConversation(r row.Row) {
-	v, id := r.Values, ConversationID(r.Values[0].Int)
-	t, last := m.thread(id), uint64(v[3].Int)
+	v := r.Values
+	id := ConversationID(r.Values[0].Int)
+	t := m.thread(id)
+	last := uint64(v[3].Int)
 	t.row = v
 	m.note(t, last, 0)
 	start := placesStart(last)
 	c := conversation{id: id, last: last}
 	if c.loadPlaces(v[9].Str) == nil {
-		t.authors, t.edited = c.authors, c.edited
+		t.authors = c.authors
+		t.edited = c.edited
 	}
 	places, err := c.decodePlaces()
 	for i := 0; i < len(places) && err == nil; i++ {
@@ -296,7 +300,10 @@ func (m *mender) accounts(rows []row.Row) {
 	for _, r := range slices.Backward(rows) { // of two with one name the later one lives
 		if l.account(r.Values) != nil {
 			v := slices.Clone(r.Values)
-			v[3], v[4], v[5], v[6] = row.I(0), row.I(0), row.S(""), row.I(int64(m.left.Applied))
+			v[3] = row.I(0)
+			v[4] = row.I(0)
+			v[5] = row.S("")
+			v[6] = row.I(int64(m.left.Applied))
 			_ = l.account(v) // one that has ended is never refused
 		}
 	}
@@ -337,7 +344,8 @@ func (m *mender) pointed(uid UID) *account {
 // mailboxes brings in the feeds. One that is not whole begins anew, behind all numbers that it may have had.
 func (m *mender) mailboxes(rows []row.Row) {
 	slices.SortFunc(m.s.byKey, func(a, b *account) int { return compareKey(a, b.key) })
-	l, has := loader{s: m.s}, map[UID]bool{}
+	l := loader{s: m.s}
+	has := map[UID]bool{}
 	for _, r := range rows {
 		if l.mailbox(r.Values) == nil {
 			has[UID(r.Values[0].Int)] = true
@@ -345,7 +353,8 @@ func (m *mender) mailboxes(rows []row.Row) {
 	}
 	m.leases = l.leases
 	for _, a := range m.s.byKey {
-		blocks, whole := m.feeds[a.uid], has[a.uid]
+		blocks := m.feeds[a.uid]
+		whole := has[a.uid]
 		for b := a.floor / blockEvents; b < a.length/blockEvents; b++ {
 			_, there := blocks[b]
 			whole = whole && there
@@ -374,14 +383,18 @@ func (m *mender) renumber(a *account, blocks map[uint64]row.Row) {
 		n += m.left.Applied
 	}
 	n = (n/feedBlock + 1) * feedBlock
-	a.length, a.cursor, a.floor, a.tail = n, n, n, nil
+	a.length = n
+	a.cursor = n
+	a.floor = n
+	a.tail = nil
 	m.broken = append(m.broken, a)
 	m.lose(Lost{What: LostFeed, Account: a.name})
 }
 
 // devices brings in those whose accounts live, and their leases.
 func (m *mender) devices(rows []row.Row) {
-	s, l := m.s, loader{s: m.s}
+	s := m.s
+	l := loader{s: m.s}
 	for _, r := range rows {
 		_ = l.device(r.Values) // a device that does not fit has to log in again
 	}
@@ -443,7 +456,8 @@ func (m *mender) conversation(id ConversationID, t *remainder) {
 	c := &conversation{id: id, members: [2]*account{m.s.byUID(t.members[0]), m.s.byUID(t.members[1])}, last: t.last}
 	if v := t.row; v != nil {
 		c.chain = Chain([]byte(v[4].Str))
-		c.authors, c.edited = t.authors, t.edited
+		c.authors = t.authors
+		c.edited = t.edited
 		c.sides = [2]side{{uint64(v[5].Int), uint64(v[7].Int)}, {uint64(v[6].Int), uint64(v[8].Int)}}
 		for i, a := range c.members {
 			if a.ended != 0 || slices.Contains(m.broken, a) {
@@ -526,22 +540,29 @@ func (m *mender) again(c *conversation, msg Message, before Chain, next *Message
 	}
 	said, known := m.left.Said[msg.Index]
 	if known {
-		msg.Body, msg.ReplyTo, msg.Time, msg.Date = said.Send.Body, said.Send.ReplyTo, said.Time, said.Date
+		msg.Body = said.Send.Body
+		msg.ReplyTo = said.Send.ReplyTo
+		msg.Time = said.Time
+		msg.Date = said.Date
 		msg.Placement = said.Send.Placement
 		authors := c.members[:]
 		if IsRoom(authors[0].name) || IsGroup(authors[0].name) {
 			authors = m.s.accounts
 		}
 		for _, a := range authors {
-			msg.Author, msg.Chain = a.uid, before.Next(msg.Seq, a.uid, msg.Body)
-			if d := m.s.devices[said.Device]; d != nil && d.owner == a ||
-				next != nil && next.Chain == msg.Chain.Next(next.Seq, next.Author, next.Body) || next == nil && msg.Chain == end {
+			msg.Author = a.uid
+			msg.Chain = before.Next(msg.Seq, a.uid, msg.Body)
+			if d := m.s.devices[said.Device]; (d != nil && d.owner == a) ||
+				(next != nil && next.Chain == msg.Chain.Next(next.Seq, next.Author, next.Body)) || (next == nil && msg.Chain == end) {
 				return &msg
 			}
 		}
 	}
 	m.lose(Lost{What: LostMessage, Conversation: c.id, Members: c.names(), Seq: msg.Seq, Date: msg.Date})
-	msg.Author, msg.Body, msg.ReplyTo, msg.Placement = c.members[0].uid, lostBody, 0, InConversation
+	msg.Author = c.members[0].uid
+	msg.Body = lostBody
+	msg.ReplyTo = 0
+	msg.Placement = InConversation
 	msg.Chain = before.Next(msg.Seq, msg.Author, msg.Body)
 	return &msg
 }

@@ -100,11 +100,13 @@ func TestSoundKeepsErasures(t *testing.T) {
 
 // wantReadable reads a salvaged store as a replica does. Reactions and pins must be those of the rows that were left.
 func (g *generator) wantReadable(left []row.Row) {
-	rows, messages := g.store.sorted(), map[ConversationID][]Message{}
+	rows := g.store.sorted()
+	messages := map[ConversationID][]Message{}
 	there := map[uint64]bool{}
 	for _, r := range rows[messageTable] {
 		msg, _ := MessageOf(r)
-		messages[msg.Conversation], there[msg.Index] = append(messages[msg.Conversation], msg), true
+		messages[msg.Conversation] = append(messages[msg.Conversation], msg)
+		there[msg.Index] = true
 	}
 	for _, r := range slices.Concat(rows[pinTable], rows[mentionTable], rows[followedTable]) {
 		_, entry := Listed(r)
@@ -115,7 +117,8 @@ func (g *generator) wantReadable(left []row.Row) {
 	}
 	for id, list := range messages {
 		slices.SortFunc(list, func(a, b Message) int { return cmp.Compare(a.Seq, b.Seq) })
-		w, replies := Window{From: 1, To: uint64(len(list)), Limit: len(list)}, map[uint64][]uint64{}
+		w := Window{From: 1, To: uint64(len(list)), Limit: len(list)}
+		replies := map[uint64][]uint64{}
 		var shown []uint64
 		for _, msg := range list {
 			if msg.Placement != InThread {

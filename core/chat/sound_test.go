@@ -50,7 +50,7 @@ func soundRowsStand(rooms bool) func(*rapid.T) {
 		}
 		rows, lost := Sound(left)
 		for _, r := range rows { // the next entry may make an account, too, and messages
-			if r.Table == accountTable && uint64(r.Values[0].Int) > left.Applied || r.Table == messageTable && uint64(r.Values[0].Int)>>placeBits > left.Applied {
+			if (r.Table == accountTable && uint64(r.Values[0].Int) > left.Applied) || (r.Table == messageTable && uint64(r.Values[0].Int)>>placeBits > left.Applied) {
 				t.Fatalf("%s is of an entry behind %d", storeKey(r), left.Applied)
 			}
 		}
@@ -108,7 +108,8 @@ func randomRoomCommand(s *State, draw func(n int) int) Command {
 	if n := len(s.rooms.all) - 1; n > 0 && draw(6) == 0 { // all but #general
 		in.ID = s.rooms.all[1+draw(n)].thread.id
 	}
-	seq, user := uint64(0), []string{"ada", "bob", "eve", "nobody"}[draw(4)]
+	seq := uint64(0)
+	user := []string{"ada", "bob", "eve", "nobody"}[draw(4)]
 	if r := s.room(in); r != nil {
 		seq = uint64(max(int(r.thread.last)+1-draw(5), 0))
 	}
@@ -138,7 +139,9 @@ func same(a, b row.Row) bool { return a.Table == b.Table && slices.Equal(a.Value
 
 // stands loads rows, and follows everything that points at a message.
 func stands(t rapid.TB, rows []row.Row) store {
-	s, st, messages := New(Settings{}), store{}, map[uint64]row.Row{}
+	s := New(Settings{})
+	st := store{}
+	messages := map[uint64]row.Row{}
 	for _, r := range rows {
 		if _, twice := st[storeKey(r)]; twice {
 			t.Fatalf("%s is there twice", storeKey(r))

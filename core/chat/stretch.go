@@ -54,7 +54,7 @@ func (s *State) Pass(at Stamp, term, sum uint64) {
 }
 
 func (a stretch) goesOnWith(b stretch) bool {
-	return a.term == b.term && (b.offset == 0 || a.offset != 0 && max(a.offset-b.offset, b.offset-a.offset) < dateJumpMs)
+	return a.term == b.term && (b.offset == 0 || (a.offset != 0 && max(a.offset-b.offset, b.offset-a.offset) < dateJumpMs))
 }
 
 // StretchAt gives the last entry up to index that lies in a stretch, and the checksum of that stretch. Both are 0 if none is known.
@@ -98,7 +98,7 @@ var stretchState = &table{
 	},
 	loadRow: func(s *State, v []row.Value) error {
 		a := stretch{uint64(v[0].Int), uint64(v[1].Int), uint64(v[2].Int), v[3].Int, uint64(v[4].Int)}
-		if n := len(s.stretches); n == s.sizes.KeptStretches || n > 0 && s.stretches[n-1].last >= a.first || a.last < a.first {
+		if n := len(s.stretches); n == s.sizes.KeptStretches || (n > 0 && s.stretches[n-1].last >= a.first) || a.last < a.first {
 			return fmt.Errorf("the stretch from entry %d is out of order, or one too many", a.first)
 		}
 		s.stretches = append(s.stretches, a)

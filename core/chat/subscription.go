@@ -107,7 +107,8 @@ func validOrigin(page string) bool {
 
 func (s *State) subscribe(a *account, sub Subscription, out *Outcome) {
 	if old, ok := s.SubscriptionOf(sub.Device); ok { // what waits for the device goes to the new endpoint
-		sub.Through, old.ID = old.Through, sub.ID
+		sub.Through = old.Through
+		old.ID = sub.ID
 		if sub == old {
 			return
 		}

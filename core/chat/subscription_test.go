@@ -114,7 +114,8 @@ func TestSubscriptionEnds(t *testing.T) {
 			w.must(dev("cy"), c)
 		},
 	} {
-		w, c := withWebPush(t), subscription("")
+		w := withWebPush(t)
+		c := subscription("")
 		w.send("ada", "bob", "hi")
 		w.operate(Set{"push-hosts", "push.test"})
 		c.Endpoint = "https://push.test/bob"
@@ -205,7 +206,8 @@ func TestAlertIsCheckedAgain(t *testing.T) {
 
 // Quiet hours may span midnight, and count in the account's zone.
 func TestSilent(t *testing.T) {
-	night, noon := NotifySettings{QuietFrom: 22 * 60, QuietTo: 7 * 60}, NotifySettings{QuietFrom: 12 * 60, QuietTo: 13 * 60}
+	night := NotifySettings{QuietFrom: 22 * 60, QuietTo: 7 * 60}
+	noon := NotifySettings{QuietFrom: 12 * 60, QuietTo: 13 * 60}
 	at := func(hour, minute int) int64 { return time.Date(2027, 1, 1, hour, minute, 0, 0, time.UTC).UnixMilli() }
 	for i, c := range []struct {
 		settings NotifySettings
@@ -223,7 +225,8 @@ func TestSilent(t *testing.T) {
 
 // SetNotify changes only the parts that it names, and none if one is bad.
 func TestSetNotify(t *testing.T) {
-	w, quiet := withWebPush(t), NotifySettings{QuietFrom: 1, QuietTo: 2, Zone: "America/Port-au-Prince", OffsetMin: -300}
+	w := withWebPush(t)
+	quiet := NotifySettings{QuietFrom: 1, QuietTo: 2, Zone: "America/Port-au-Prince", OffsetMin: -300}
 	w.must(dev("bob"), SetNotify{NotifyQuiet, quiet})
 	w.must(dev("bob"), SetNotify{NotifyText, NotifySettings{PausedUntil: 5, HideText: true}})
 	for _, bad := range []NotifySettings{{PausedUntil: -1}, {QuietTo: 1440}, {QuietFrom: -1}, {Zone: "../etc"}, {OffsetMin: 2000}} {

@@ -18,7 +18,8 @@ func missing(t *table) (fields []string) {
 			fields = append(fields, name)
 		}
 	}
-	plain, fast := t.Hot && t.fast == nil, t.fast != nil
+	plain := t.Hot && t.fast == nil
+	fast := t.fast != nil
 	need("forget", true, t.forget != nil)
 	need("salvage", !plain, t.salvage != nil)
 	need("rows", t.Hot, t.rows != nil)

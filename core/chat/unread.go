@@ -28,9 +28,11 @@ type numberSet string
 
 // setOf keeps the last n of a rising list.
 func setOf(list []uint64, n int) numberSet {
-	b, before := make([]byte, 0, 2*keptMentions), uint64(0)
+	b := make([]byte, 0, 2*keptMentions)
+	before := uint64(0)
 	for _, seq := range list[max(len(list)-n, 0):] {
-		b, before = appendNumber(b, seq-before), seq
+		b = appendNumber(b, seq-before)
+		before = seq
 	}
 	return numberSet(b)
 }
@@ -46,7 +48,8 @@ func (n numberSet) appendTo(list []uint64) []uint64 {
 func (n numberSet) list() []uint64 { return n.appendTo(make([]uint64, 0, KeptNumbers+maxAuthors)) }
 
 func (n numberSet) has(seq uint64) bool {
-	r, at := reader{rest: []byte(n)}, uint64(0)
+	r := reader{rest: []byte(n)}
+	at := uint64(0)
 	for at < seq && len(r.rest) > 0 {
 		at += r.number()
 	}
@@ -116,7 +119,8 @@ func (c *conversation) markOf(side, kept int) readMark {
 }
 
 func (s *State) settleMarks(c *conversation) {
-	c.marks, c.authors = &[2]readMark{c.markOf(0, s.sizes.KeptNumbers), c.markOf(1, s.sizes.KeptNumbers)}, 0
+	c.marks = &[2]readMark{c.markOf(0, s.sizes.KeptNumbers), c.markOf(1, s.sizes.KeptNumbers)}
+	c.authors = 0
 	s.touchConversation(c)
 	for _, a := range c.members {
 		s.touchMark(a, c.id)
@@ -185,7 +189,8 @@ func (s *State) mention(at Stamp, r *room, from *account, out *Outcome) {
 
 // reviseMentions counts a message whose text has changed for the members that it addresses, and for no others.
 func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, out *Outcome) {
-	named, keeps := s.addressed(at, r, from, msg.Body), keepsMentions(msg, at.Level)
+	named := s.addressed(at, r, from, msg.Body)
+	keeps := keepsMentions(msg, at.Level)
 	var changes []mentionChange
 	for _, m := range r.members {
 		switch isNamed := lookup(named, m.account.uid, compareMember) != nil; {
@@ -210,7 +215,8 @@ func (s *State) named(at Stamp, r *room, from *account, body string) (list []*me
 
 // setMention notes whether message seq mentions a member, and says whether that is news.
 func (s *State) setMention(at Stamp, m *membership, seq uint64, mentions bool) bool {
-	list, kept := m.mentions.appendTo(make([]uint64, 0, keptMentions+1)), s.sizes.KeptNumbers
+	list := m.mentions.appendTo(make([]uint64, 0, keptMentions+1))
+	kept := s.sizes.KeptNumbers
 	if at.Level >= Teams {
 		kept = s.sizes.KeptMentions
 	}
@@ -262,7 +268,8 @@ func (s *State) markRows(each func(row.Row)) {
 }
 
 func (s *State) markAt(key rowKey) (row.Row, bool) {
-	a, id := s.byUID(UID(key[0])), ConversationID(key[1])
+	a := s.byUID(UID(key[0]))
+	id := ConversationID(key[1])
 	if c := s.byID[id]; c != nil {
 		return markRow(a, id, c.marks[c.sideOf(a)]), true
 	}
@@ -276,7 +283,8 @@ func (m *membership) hasMarkRow() bool { return m.readMark != readMark{read: m.j
 
 func markRow(a *account, id ConversationID, m readMark) row.Row {
 	r := numberRow(readMarkTable, uint64(a.uid), uint64(id), m.read)
-	r.Values[3].Str, r.Values[4].Str = string(m.own), string(m.mentions)
+	r.Values[3].Str = string(m.own)
+	r.Values[4].Str = string(m.mentions)
 	if m.older > 0 {
 		r.Values[3].Str = string(appendNumber([]byte{0}, m.older)) + string(m.own)
 	}
@@ -284,7 +292,8 @@ func markRow(a *account, id ConversationID, m readMark) row.Row {
 }
 
 func (s *State) loadMark(v []row.Value) error {
-	a, id := s.byUID(UID(v[0].Int)), ConversationID(v[1].Int)
+	a := s.byUID(UID(v[0].Int))
+	id := ConversationID(v[1].Int)
 	if a == nil {
 		return fmt.Errorf("no account %d", v[0].Int)
 	}
@@ -292,7 +301,8 @@ func (s *State) loadMark(v []row.Value) error {
 	if code != OK {
 		return fmt.Errorf("account %d is no member of conversation %d", a.uid, id)
 	}
-	m, t := readMark{read: uint64(v[2].Int), own: numberSet(v[3].Str), mentions: numberSet(v[4].Str)}, in.thread
+	m := readMark{read: uint64(v[2].Int), own: numberSet(v[3].Str), mentions: numberSet(v[4].Str)}
+	t := in.thread
 	if rest, counts := strings.CutPrefix(v[3].Str, "\x00"); counts {
 		r := reader{rest: []byte(rest)}
 		if m.older = r.number(); m.older == 0 {

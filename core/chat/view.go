@@ -88,8 +88,13 @@ func (s *State) summary(v view) Summary {
 		sum.LastIndex = t.lastIndex()
 	}
 	if r := v.room; r != nil {
-		sum.Name, sum.Topic, sum.Members, sum.Private, sum.Archived = r.name, r.topic, len(r.members), r.private, r.archived
-		sum.Group, sum.SharedHistory = r.isGroup(), r.shared
+		sum.Name = r.name
+		sum.Topic = r.topic
+		sum.Members = len(r.members)
+		sum.Private = r.private
+		sum.Archived = r.archived
+		sum.Group = r.isGroup()
+		sum.SharedHistory = r.shared
 		sum.OwnersOnly, sum.AutoJoin, sum.RepliesOnly = r.options[OwnersOnly], r.options[AutoJoin], s.repliesOnly(v.viewer, r)
 		sum.Guests = r.guests
 		if v.member != nil {
@@ -100,14 +105,18 @@ func (s *State) summary(v view) Summary {
 		return sum
 	}
 	p := t.partner(v.viewer)
-	sum.Name, sum.Partner = p.shownName(), p.uid
+	sum.Name = p.shownName()
+	sum.Partner = p.uid
 	sum.count(t, s.mark(v))
 	return sum
 }
 
 func (sum *Summary) count(c *conversation, m readMark) {
-	sum.Member, sum.Read, sum.UnreadReplies = true, m.read, c.unreadReplies(m)
-	sum.Unread, sum.Mentions = m.unread(sum.Last), m.mentions.countAfter(m.read)
+	sum.Member = true
+	sum.Read = m.read
+	sum.UnreadReplies = c.unreadReplies(m)
+	sum.Unread = m.unread(sum.Last)
+	sum.Mentions = m.mentions.countAfter(m.read)
 }
 
 func (a *account) shownName() string {
@@ -169,16 +178,19 @@ func (s *State) Conversations(uid UID, after ConversationID, limit int) (list []
 // ListConversations is Conversations for a client that may know groups.
 func (s *State) ListConversations(uid UID, after ConversationID, limit int, groups bool) (list []Summary, more bool) {
 	a := s.byUID(uid)
-	direct, rooms := following(a.conversations, after, compareConversation), following(a.rooms, after, compareJoined)
+	direct := following(a.conversations, after, compareConversation)
+	rooms := following(a.rooms, after, compareJoined)
 	for len(direct)+len(rooms) > 0 {
 		v := view{viewer: a}
-		if len(direct) == 0 || len(rooms) > 0 && rooms[0].room.thread.id < direct[0].id {
-			v, rooms = rooms[0].room.view(a), rooms[1:]
+		if len(direct) == 0 || (len(rooms) > 0 && rooms[0].room.thread.id < direct[0].id) {
+			v = rooms[0].room.view(a)
+			rooms = rooms[1:]
 			if !groups && v.room.isGroup() {
 				continue
 			}
 		} else {
-			v.thread, direct = direct[0], direct[1:]
+			v.thread = direct[0]
+			direct = direct[1:]
 			if a.blocks(v.thread.partner(a)) {
 				continue
 			}
@@ -226,11 +238,12 @@ func following[T, K any](list []T, key K, compare func(T, K) int) []T {
 
 // RoomMembers describes a room and its members, by name, to an account that may read or manage it.
 func (s *State) RoomMembers(uid UID, w Where) (Summary, []RoomMember, Code) {
-	a, r := s.byUID(uid), s.room(w)
+	a := s.byUID(uid)
+	r := s.room(w)
 	if w.ID == 0 && IsGroup(w.Name) {
 		_, r, _ = s.groupOf(a, w.Name)
 	}
-	if r == nil || !r.readableBy(a) && !s.manages(a, r) {
+	if r == nil || (!r.readableBy(a) && !s.manages(a, r)) {
 		return Summary{}, nil, NoSuchRoom
 	}
 	var list []RoomMember

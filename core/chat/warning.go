@@ -115,7 +115,8 @@ func (s *State) repeatWarnings(x execution, a *account) {
 	}
 	text := "Still open, repeated for a new administrator:"
 	for i, w := range s.warnings {
-		line, rest := "\nWarning: "+w.text, fmt.Sprintf("\n`parleyd status` shows %d more.", len(s.warnings)-i)
+		line := "\nWarning: " + w.text
+		rest := fmt.Sprintf("\n`parleyd status` shows %d more.", len(s.warnings)-i)
 		if i > 0 && len(text)+len(line)+len(rest) > s.settings.MaxBody {
 			text += rest
 			break
@@ -138,7 +139,8 @@ func (s *State) tellAdministrators(at Stamp, text string, out *Outcome) bool {
 	r := s.room(Where{Name: WarningRoom})
 	if r == nil { // this is the first warning, or the room was archived
 		r = s.openRoom(at, WarningRoom)
-		r.private, r.topic = true, warningRoomTopic
+		r.private = true
+		r.topic = warningRoomTopic
 	}
 	for _, a := range s.byKey { // before others leave: a private room without members is archived
 		if a.isWarned() && r.member(a) == nil && len(r.members) < mostMembers {

@@ -32,7 +32,8 @@ func (w *world) lastTold() string {
 
 // Administrators hear once of a warning and once of its end. Only those who have the role at that moment do.
 func TestWarningsReachAdministratorsOnce(t *testing.T) {
-	w, room := withRooms(t), Where{Name: WarningRoom}
+	w := withRooms(t)
+	room := Where{Name: WarningRoom}
 	w.raiseToTeams()
 	w.refused(dev("ada"), ChangeRoom{Op: CreateRoom, Room: room}, BadName)
 	w.operate(SetRole{Name: "eve", Admin: false})
@@ -64,14 +65,16 @@ func TestWarningsReachAdministratorsOnce(t *testing.T) {
 
 // Whoever becomes an administrator hears of the open warnings, in one message. The command keeps its own result.
 func TestNewAdministratorHearsOfOpenWarnings(t *testing.T) {
-	w, invite := withProvider(t), InviteHash{1}
+	w := withProvider(t)
+	invite := InviteHash{1}
 	w.signup("ada")
 	told := func(cmd Command) string {
 		t.Helper()
 		equal(t, "result", w.operated(cmd, OK), Result{UID: w.s.recipient("ada").uid})
 		return w.lastTold()
 	}
-	appoint, demote := SetRole{Name: "ada", Admin: true}, SetRole{Name: "ada"}
+	appoint := SetRole{Name: "ada", Admin: true}
+	demote := SetRole{Name: "ada"}
 	equal(t, "nothing is open", told(appoint)+told(demote), "")
 	w.warned("n1 disk", "the disk is full")
 	w.warned("n1 backups", "backups fail")
@@ -103,7 +106,8 @@ func TestWarningWatch(t *testing.T) {
 		"wwwwwwwwwww--..":          "10m15s begins; 14m15s ends; ",
 		"wwwww-----wwwww":          "",
 	} {
-		watch, got := WarningWatch{After: 10 * time.Minute}, ""
+		watch := WarningWatch{After: 10 * time.Minute}
+		got := ""
 		var l WarningLook
 		for _, minute := range script {
 			if minute == 'r' {
@@ -111,7 +115,10 @@ func TestWarningWatch(t *testing.T) {
 				continue
 			}
 			for range time.Minute / watch.Interval() {
-				l.Now, l.Leads, l.Seen, l.Silent = l.Now+watch.Interval(), minute != 'W', nil, nil
+				l.Now = l.Now + watch.Interval()
+				l.Leads = minute != 'W'
+				l.Seen = nil
+				l.Silent = nil
 				switch minute {
 				case '-':
 					continue
@@ -125,7 +132,8 @@ func TestWarningWatch(t *testing.T) {
 					if warn.Text == "" {
 						got += fmt.Sprint(l.Now, " ends; ")
 					} else {
-						l.Told, got = []string{warn.Topic}, got+fmt.Sprint(l.Now, " begins; ")
+						l.Told = []string{warn.Topic}
+						got = got + fmt.Sprint(l.Now, " begins; ")
 					}
 				}
 			}
@@ -140,7 +148,8 @@ func TestOutageIsToldAfterwards(t *testing.T) {
 		outage, leaderFor time.Duration
 		want              int
 	}{{time.Hour, time.Second, 1}, {time.Minute, time.Second, 0}, {time.Hour, time.Hour, 0}} {
-		watch, told := WarningWatch{After: 10 * time.Minute}, 0
+		watch := WarningWatch{After: 10 * time.Minute}
+		told := 0
 		for now := time.Duration(0); now < 2*time.Hour; now += watch.Interval() {
 			told += len(watch.Look(WarningLook{Now: now, NoMajority: now < c.outage, LeaderFor: c.leaderFor}))
 		}

@@ -49,13 +49,15 @@ func (w *WarningWatch) Interval() time.Duration { return min(w.After/40, longest
 // Look returns the commands that are due. One that has no effect comes again: a warning after another After, an end at the next look.
 func (w *WarningWatch) Look(l WarningLook) (due []Warn) {
 	if !w.watching || l.Now-w.looked > longestBlindness { // nothing is known of the time before
-		w.sightings, w.looked = nil, l.Now
+		w.sightings = nil
+		w.looked = l.Now
 		for _, topic := range l.Told {
 			w.sight(topic, l.Now)
 		}
 	}
 	due = w.followOutage(l)
-	w.watching, w.looked = true, l.Now
+	w.watching = true
+	w.looked = l.Now
 	for _, topic := range l.Told {
 		if server, _, _ := strings.Cut(topic, " "); slices.Contains(l.Silent, server) {
 			w.sight(topic, l.Now)
@@ -63,7 +65,8 @@ func (w *WarningWatch) Look(l WarningLook) (due []Warn) {
 	}
 	for _, seen := range l.Seen {
 		if s := w.sight(seen.Topic, l.Now); l.Leads && l.Now-s.since >= w.After && !slices.Contains(l.Told, seen.Topic) {
-			due, s.since = append(due, seen), l.Now
+			due = append(due, seen)
+			s.since = l.Now
 		}
 	}
 	w.sightings = slices.DeleteFunc(w.sightings, func(s sighting) bool { return l.Now-s.last >= w.After/10 })

@@ -113,7 +113,8 @@ func (s *State) removeCredentials(at Stamp, a *account) {
 
 // setCredential also ends what stood in for the old one: grants, an address to claim the account by, and a link to a former provider.
 func (s *State) setCredential(at Stamp, a *account, hash string) {
-	a.hash, a.version = hash, at.Index
+	a.hash = hash
+	a.version = at.Index
 	s.touch(a)
 	s.grants.removeAll(s, a)
 	s.addresses.removeAll(s, a)

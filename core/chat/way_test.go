@@ -101,7 +101,8 @@ func underDemand(t *testing.T, impose func(*world)) *world {
 
 // bestEvidence is what the leader gives to a caller who has all of ada's secrets.
 func (w *world) bestEvidence(cmd Command, way Way, code InviteHash) Evidence {
-	ev, p := w.evidence(DeviceID{}, cmd), &Proof{Way: way, Account: w.uid("ada"), Challenge: w.at.Index}
+	ev := w.evidence(DeviceID{}, cmd)
+	p := &Proof{Way: way, Account: w.uid("ada"), Challenge: w.at.Index}
 	switch way {
 	case ByPassword:
 		p = nil
@@ -119,7 +120,9 @@ func (w *world) bestEvidence(cmd Command, way Way, code InviteHash) Evidence {
 	case BySinglePassword:
 		_, p.Version, _ = w.s.SinglePassword("ada", w.at.Time)
 	}
-	ev.Hash, ev.Invite, ev.Proof = "new hash", code, p
+	ev.Hash = "new hash"
+	ev.Invite = code
+	ev.Proof = p
 	return ev
 }
 
@@ -129,8 +132,10 @@ func TestNoWayInIsWeaker(t *testing.T) {
 		base := underDemand(t, demand.impose)
 		for _, in := range waysIn {
 			w := *base
-			w.s, w.store = base.s.Clone(), maps.Clone(base.store)
-			ev, opened := w.bestEvidence(in.cmd, in.way, in.code), 0
+			w.s = base.s.Clone()
+			w.store = maps.Clone(base.store)
+			ev := w.bestEvidence(in.cmd, in.way, in.code)
+			opened := 0
 			for _, from := range []DeviceID{dev("first"), dev("second")} {
 				w.try(from, in.cmd, ev)
 				if w.s = w.reload(); w.s.Whoami(from).Name == reflect.ValueOf(in.cmd).FieldByName("Name").String() {
@@ -146,7 +151,8 @@ func TestNoWayInIsWeaker(t *testing.T) {
 
 // Every way of every command that can begin a device has a row in waysIn, or is refused. No other code opens a device.
 func TestEveryWayInIsListed(t *testing.T) {
-	w, listed := underDemand(t, func(*world) {}), map[string]bool{}
+	w := underDemand(t, func(*world) {})
+	listed := map[string]bool{}
 	for _, in := range waysIn {
 		listed[fmt.Sprint(in.cmd.info().Name, in.way)] = true
 	}
@@ -188,7 +194,8 @@ func TestGrantsEnd(t *testing.T) {
 		"a password":    {func(w *world) { w.must(dev("ada"), Passwd{}) }, 0},
 		"a suspension":  {func(w *world) { w.operateAll(Suspend{"ada"}, Resume{"ada"}) }, 0},
 	} {
-		w, opened := underDemand(t, func(*world) {}), 0
+		w := underDemand(t, func(*world) {})
+		opened := 0
 		single := w.bestEvidence(Login{Name: "ada"}, BySinglePassword, InviteHash{})
 		c.end(w)
 		opened += int(bit(w.try(dev("old"), Login{Name: "ada"}, single).Code == OK))

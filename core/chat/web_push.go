@@ -95,7 +95,8 @@ func (SetPushKey) decode(r *reader) Command {
 
 func (c SetPushKey) apply(s *State, x execution) {
 	if w := s.webPush; w.Key == (PushKey{}) && c.Key.wellFormed() {
-		w.Key, w.Epoch = PushKey{strings.Clone(c.Key.Private), strings.Clone(c.Key.Public)}, c.Epoch
+		w.Key = PushKey{strings.Clone(c.Key.Private), strings.Clone(c.Key.Public)}
+		w.Epoch = c.Epoch
 		s.putWebPush(w)
 		x.out.WebPushChanged = true
 	}
@@ -137,7 +138,7 @@ func (w WebPush) service(endpoint string) PushService {
 	host, ok := pushHostOf(endpoint)
 	matches := func(pattern string) bool {
 		domain, wild := strings.CutPrefix(pattern, "*")
-		return ok && (host == pattern || wild && strings.HasSuffix(host, domain))
+		return ok && (host == pattern || (wild && strings.HasSuffix(host, domain)))
 	}
 	for added := range strings.SplitSeq(w.hosts, ",") {
 		if matches(added) {
@@ -173,7 +174,7 @@ func validPushHost(host string) bool {
 	name, port, hasPort := strings.Cut(host, ":")
 	n, err := strconv.ParseUint(port, 10, 16)
 	return len(name) <= maxDomainName && !slices.ContainsFunc(strings.Split(name, "."), badLabel) &&
-		(!hasPort || err == nil && n != 0 && n != 443 && port[0] != '0')
+		(!hasPort || (err == nil && n != 0 && n != 443 && port[0] != '0'))
 }
 
 // The names of the settings.
@@ -224,7 +225,7 @@ func parsePushHosts(value string) (string, error) {
 	}
 	for i := range hosts {
 		hosts[i] = strings.TrimSuffix(strings.TrimSuffix(strings.TrimPrefix(hosts[i], "https://"), "/"), ":443")
-		if name, wild := strings.CutPrefix(hosts[i], "*."); !validPushHost(name) || wild && (!strings.Contains(name, ".") || strings.Contains(name, "/")) {
+		if name, wild := strings.CutPrefix(hosts[i], "*."); !validPushHost(name) || (wild && (!strings.Contains(name, ".") || strings.Contains(name, "/"))) {
 			return "", fmt.Errorf("%s cannot have %.60q, want HOST, HOST:PORT, *.DOMAIN or %sPORT", pushHostsName, hosts[i], loopbackPush)
 		}
 	}
@@ -267,14 +268,16 @@ var webPushState = &table{
 func (s *State) webPushRow(rowKey) (row.Row, bool) {
 	w := &s.webPush
 	r := numberRow(webPushTable, 0, w.Epoch, bit(w.Off), uint64(w.delaySec))
-	r.Values[4].Str, r.Values[5].Str, r.Values[6].Str = w.hosts, w.Key.Private, w.Key.Public
+	r.Values[4].Str = w.hosts
+	r.Values[5].Str = w.Key.Private
+	r.Values[6].Str = w.Key.Public
 	return r, *w != WebPush{}
 }
 
 func (s *State) loadWebPush(v []row.Value) error {
 	hosts, err := parsePushHosts(v[4].Str)
 	w := WebPush{PushKey{strings.Clone(v[5].Str), strings.Clone(v[6].Str)}, uint64(v[1].Int), v[2].Int != 0, v[3].Int, hosts}
-	if err != nil || v[0].Int != 0 || w.delaySec < 0 || w.delaySec > maxPushDelaySec || w.Key != (PushKey{}) && !w.Key.wellFormed() {
+	if err != nil || v[0].Int != 0 || w.delaySec < 0 || w.delaySec > maxPushDelaySec || (w.Key != (PushKey{}) && !w.Key.wellFormed()) {
 		return fmt.Errorf("row %d has no key and settings for Web Push", v[0].Int)
 	}
 	s.webPush = w

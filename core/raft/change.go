@@ -58,7 +58,8 @@ func (m *Machine) installConfig(c *Members) {
 
 // setConfigs puts the last of them in force. A leader keeps what it knows of those who stay.
 func (m *Machine) setConfigs(configs []*Members) {
-	m.configs, m.heirs = configs, 0
+	m.configs = configs
+	m.heirs = 0
 	c := m.Members()
 	peers := make([]peer, 0, len(c.Servers))
 	for _, s := range c.Servers {
@@ -108,7 +109,7 @@ func (m *Machine) mayChange() bool {
 // Answers says that a member has just answered this leader, follows its log, and has room for more.
 func (m *Machine) Answers(id ID) bool {
 	p := m.peer(id)
-	return id == m.cfg.ID || p != nil && m.alive(p) && p.state == stream && p.match >= m.leading.first && !p.full
+	return id == m.cfg.ID || (p != nil && m.alive(p) && p.state == stream && p.match >= m.leading.first && !p.full)
 }
 
 // towards is the configuration that follows c on the way to another.
@@ -142,7 +143,8 @@ func (m *Machine) putConfig(c *Members) {
 
 // leaveJoint ends a change, whoever began it. An unfit leader does not: those who go may have the only good state.
 func (m *Machine) leaveJoint(out *Output) {
-	c, l := m.Members(), &m.leading
+	c := m.Members()
+	l := &m.leading
 	switch {
 	case !c.Joint() || !m.mayChange() || l.transfer.to != 0 || m.unfit || m.full:
 	case slices.Contains(c.Voters, m.cfg.ID):

@@ -50,7 +50,8 @@ const (
 func Founders(voters []ID) *Members {
 	c := &Members{Voters: slices.Clone(voters)}
 	for _, id := range voters {
-		c.Servers, c.Next = append(c.Servers, Server{ID: id}), id+1
+		c.Servers = append(c.Servers, Server{ID: id})
+		c.Next = id + 1
 	}
 	return c
 }
@@ -117,7 +118,10 @@ func majority(half []ID, agrees func(ID) bool) bool {
 // Clone is a copy that may be changed.
 func (c *Members) Clone() *Members {
 	d := *c
-	d.Voters, d.Old, d.Servers, d.Tickets = slices.Clone(c.Voters), slices.Clone(c.Old), slices.Clone(c.Servers), slices.Clone(c.Tickets)
+	d.Voters = slices.Clone(c.Voters)
+	d.Old = slices.Clone(c.Old)
+	d.Servers = slices.Clone(c.Servers)
+	d.Tickets = slices.Clone(c.Tickets)
 	for i := range d.Tickets {
 		d.Tickets[i].UsedBy = slices.Clone(d.Tickets[i].UsedBy)
 	}
@@ -138,7 +142,7 @@ func (c *Members) Check() error {
 	}
 	for _, ids := range [][]ID{c.IDs(), c.Voters, c.Old} {
 		for i, id := range ids {
-			if id == 0 || id >= c.Next || !c.Has(id) || i > 0 && ids[i-1] >= id {
+			if id == 0 || id >= c.Next || !c.Has(id) || (i > 0 && ids[i-1] >= id) {
 				return fmt.Errorf("%v are not distinct members in order, below %v", ids, c.Next)
 			}
 		}

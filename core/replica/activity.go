@@ -37,7 +37,9 @@ func (m *Machine) pushActivity(out *Output) {
 func (m *Machine) pushLive(uid chat.UID, p Push, out *Output) {
 	for _, sub := range m.feeds.hub.Subs(uint64(uid)) {
 		if s := m.feeds.find(sub); s.live {
-			p.Conn, p.Sub, p.Pos = s.conn, s.client, m.pos(m.applied)
+			p.Conn = s.conn
+			p.Sub = s.client
+			p.Pos = m.pos(m.applied)
 			out.Pushes = append(out.Pushes, p)
 		}
 	}
@@ -74,7 +76,8 @@ func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message
 	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int { return cmp.Compare(a.Message, index) }); found {
 		msg.Activity = m.chat.Activity(uid, &f.activities[i])
 		if msg.Unsent() {
-			msg.Activity.Reactions, msg.Activity.PinnedBy = nil, ""
+			msg.Activity.Reactions = nil
+			msg.Activity.PinnedBy = ""
 		}
 	}
 	return msg

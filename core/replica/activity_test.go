@@ -168,13 +168,15 @@ func TestReactionCountsOnce(t *testing.T) {
 		}
 		a.settle()
 		held := new([]replica.Fetch)
-		a.held, a.replies = held, nil
+		a.held = held
+		a.replies = nil
 		a.step(replica.Calls{List: burst(people)})
 		var late []replica.Input
 		for i := 0; len(*held)+len(late) > 0; i++ {
 			a.held = nil
 			late = append(late, a.perform(&replica.Output{Fetches: *held})...)
-			*held, a.held = nil, held
+			*held = nil
+			a.held = held
 			next := i * 7 % len(late)
 			in := late[next]
 			late = slices.Delete(late, next, next+1)
@@ -194,7 +196,9 @@ func TestReactionCountsOnce(t *testing.T) {
 		c := newTeam(t, names...)
 		c.call(c.leader, c.people[0].command(chat.Send{To: chat.General, Body: "lunch?"}))
 		c.pass(time.Second)
-		calls, old, sent := burst(c.people), raft.ID(c.leader+1), 0
+		calls := burst(c.people)
+		old := raft.ID(c.leader + 1)
+		sent := 0
 		c.loses = func(m *replica.PeerMessage) bool {
 			if m.From == old && m.Raft != nil && len(m.Raft.Entries) > 0 {
 				sent++
@@ -221,7 +225,11 @@ func TestReactionCountsOnce(t *testing.T) {
 // lists later. Other members see the thread grow, and have nothing unread in it.
 func TestFollowersHearOfEveryReply(t *testing.T) {
 	a, people := inTeam(t, "ada", "bob", "cy", "dee", "eve")
-	ada, bob, cy, dee, eve := people[0], people[1], people[2], people[3], people[4]
+	ada := people[0]
+	bob := people[1]
+	cy := people[2]
+	dee := people[3]
+	eve := people[4]
 	for i, p := range people {
 		a.watch(replica.Conn(10+i), p)
 	}
@@ -256,7 +264,9 @@ func TestFollowersHearOfEveryReply(t *testing.T) {
 // A newcomer to a private room finds nothing from before the join in a thread, a list or a push, unless the history is shared.
 func TestNewcomerReadsNoPastThroughThreadsOrPins(t *testing.T) {
 	a, people := inTeam(t, "ada", "bob")
-	ada, bob, invite := people[0], people[1], chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"}
+	ada := people[0]
+	bob := people[1]
+	invite := chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"}
 	a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true}, invite,
 		toOps("root @bob"), replyTo("#ops", 2, "early"), chat.Pin{In: ops, Seq: 2},
 		chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, invite) // so he has old entries in his lists
@@ -298,9 +308,10 @@ func TestNoActivityFromAfterRemoval(t *testing.T) {
 		a.step(replica.Calls{List: []replica.Call{people[1].query(q)}})
 		a.held = nil
 		a.apply(people[0], chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, chat.React{In: ops, Seq: 2, Emoji: "👍"})
-		a.held, a.replies = held, nil
+		a.held = held
+		a.replies = nil
 		a.answerHeld()
-		if r := a.replies[0]; r.Thread != nil || r.Found != nil && len(r.Found.Hits) > 0 {
+		if r := a.replies[0]; r.Thread != nil || (r.Found != nil && len(r.Found.Hits) > 0) {
 			t.Errorf("%+v is answered with %+v %+v", q, r.Thread, r.Found)
 		}
 	}
@@ -309,7 +320,8 @@ func TestNoActivityFromAfterRemoval(t *testing.T) {
 // A message that was taken back loses its reactions, its pin and its mentions. Its thread stays.
 func TestUnsentMessageKeepsOnlyItsThread(t *testing.T) {
 	a, people := inTeam(t, "ada", "bob")
-	ada, bob := people[0], people[1]
+	ada := people[0]
+	bob := people[1]
 	a.apply(ada, chat.Send{To: chat.General, Body: "@bob"}, chat.React{In: general, Seq: 1, Emoji: "👍"}, chat.Pin{In: general, Seq: 1},
 		replyTo(chat.General, 1, "one"), replyTo(chat.General, 1, "two"), chat.Unsend{In: general, Seq: 1}, chat.Unsend{In: general, Seq: 2})
 	a.settle()
@@ -324,7 +336,8 @@ func TestUnsentMessageKeepsOnlyItsThread(t *testing.T) {
 // The pages of a list have each message once and in order, also while the store still has rows that were deleted or moved.
 func TestListsArePagedPastDeletedRows(t *testing.T) {
 	a, people := inTeam(t, "ada", "bob")
-	ada, bob := people[0], people[1]
+	ada := people[0]
+	bob := people[1]
 	for seq := uint64(1); seq <= 9; seq++ {
 		a.apply(ada, chat.Send{To: chat.General, Body: fmt.Sprint(seq, " @bob")}, chat.Pin{In: general, Seq: seq})
 		a.apply(bob, chat.Follow{In: general, Seq: seq})
@@ -388,7 +401,9 @@ func TestOlderClientsAndNewFeatures(t *testing.T) {
 		chat.Teams:      "root|reply|all three",
 	} {
 		a, people := inTeam(t, "ada", "bob", "cy")
-		ada, bob, in := people[0], people[1], chat.Where{Name: "bob"}
+		ada := people[0]
+		bob := people[1]
+		in := chat.Where{Name: "bob"}
 		a.watch(8, ada)
 		a.step(replica.Attach{Conn: 9, Sub: 1, Device: bob.dev, Token: bob.tok, Level: level, Reads: true})
 		a.apply(ada, chat.Send{To: "bob", Body: "root"}, replyTo("bob", 1, "reply"), chat.React{In: in, Seq: 1, Emoji: "👍"}, chat.Pin{In: in, Seq: 1},
@@ -400,7 +415,7 @@ func TestOlderClientsAndNewFeatures(t *testing.T) {
 		a.wantBodies(a.pushedMessages(), bodies)
 		want(t, "what the reply quotes", a.pushedMessages()[1].ReplyTo, 1)
 		for _, p := range a.pushes {
-			if p.Activity != nil || p.Typist != nil || level < chat.Teams && (p.Room != "" || p.Read != nil && p.Read.Group) {
+			if p.Activity != nil || p.Typist != nil || (level < chat.Teams && (p.Room != "" || (p.Read != nil && p.Read.Group))) {
 				t.Errorf("level %d gets %+v", level, p)
 			}
 		}
@@ -414,7 +429,8 @@ func TestOlderClientsAndNewFeatures(t *testing.T) {
 func TestOlderClientHearsOfARename(t *testing.T) {
 	for level, rooms := range map[uint8]string{chat.Rooms: "[#old #new]", chat.Teams: "[#new #new]"} {
 		a, people := inTeam(t, "ada")
-		ada, room := people[0], chat.Where{Name: "#old"}
+		ada := people[0]
+		room := chat.Where{Name: "#old"}
 		a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: room})
 		a.step(replica.Attach{Conn: 9, Sub: 1, Device: ada.dev, Token: ada.tok, Level: level, After: 1})
 		a.apply(ada, chat.ConfigureRoom{Op: chat.RenameRoom, Room: room, Name: "#new"}, chat.Send{To: "#old", Body: "renamed the room from #a to #b"})

@@ -51,7 +51,8 @@ func (rs *relays) rateCommand(m *Machine, bot chat.UID, hash chat.InviteHash) ti
 	if set.SendPerSec == 0 {
 		return 0
 	}
-	now, cell := time.Duration(m.clusterNow(m.now)), time.Second/time.Duration(set.SendPerSec)
+	now := time.Duration(m.clusterNow(m.now))
+	cell := time.Second / time.Duration(set.SendPerSec)
 	full := max(m.door.rates[usage{bot, postingAnywhere}], now)
 	for i := range rs.waiting {
 		if post := rs.waiting[i].Post; post != nil && post.Hash == hash {

@@ -20,7 +20,8 @@ func (FindAttachments) price(*Machine) (messages, bytes int) { return 1, 0 }
 
 func (q FindAttachments) answer(m *Machine, a asking) {
 	f := a.fetch
-	f.call, f.step = new(*a.call), readsLayout
+	f.call = new(*a.call)
+	f.step = readsLayout
 	m.fetch(f, []row.Range{chat.LayoutRange(q.Conversation, q.Seq, q.Seq)}, a.out)
 }
 
@@ -33,7 +34,8 @@ func (*relays) layoutFetched(m *Machine, f fetch, rows []row.Row, out *Output) {
 		m.rejectQuery(f.call, code, out)
 		return
 	}
-	q, layout := f.call.Query.(FindAttachments), chat.Layout{}
+	q := f.call.Query.(FindAttachments)
+	layout := chat.Layout{}
 	in, code := m.chat.Find(uid, chat.Where{ID: q.Conversation})
 	if code == chat.OK && q.Seq >= in.First && len(rows) > 0 {
 		layout = chat.LayoutOf(rows[0])

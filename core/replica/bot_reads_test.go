@@ -17,7 +17,8 @@ func (a *alone) askByToken(hash chat.InviteHash, q replica.Query) replica.Reply 
 // botWithDevice is a team with the bot ci, whose token has hookHash. reads has each kind of query that a token may ask, but for Upload.
 func botWithDevice(t *testing.T) (a *alone, ada, bot *person, reads []replica.Query) {
 	a, people := inTeam(t, "ada", "bob")
-	ada, bot = people[0], device(9)
+	ada = people[0]
+	bot = device(9)
 	a.operator(chat.CreateBot{Name: "ci", Hash: hookHash})
 	a.apply(bot, chat.Login{Name: "ci", Token: chat.Token(bot.tok)})
 	a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true})
@@ -55,7 +56,8 @@ func TestTokenReadsLikeADevice(t *testing.T) {
 		c.change()
 		a.settle()
 		for _, q := range reads {
-			byDevice, byToken := a.ask(bot, q), a.askByToken(hookHash, q)
+			byDevice := a.ask(bot, q)
+			byToken := a.askByToken(hookHash, q)
 			byToken.ID = byDevice.ID
 			if !reflect.DeepEqual(byToken, byDevice) {
 				t.Errorf("%s, %#v:\n by token %+v\nby device %+v", c.as, q, byToken, byDevice)
@@ -74,7 +76,8 @@ func TestOtherTokensReadNothing(t *testing.T) {
 			want(t, what+", "+reflect.TypeOf(call.Query).Name(), a.call(call).Code, code)
 		}
 	}
-	token, webhook := replica.Call{Token: session.Token(hookHash), Bot: true}, chat.InviteHash{8}
+	token := replica.Call{Token: session.Token(hookHash), Bot: true}
+	webhook := chat.InviteHash{8}
 	reads = append(reads, uploadOf("b"))
 	a.apply(ada, chat.CreateHook{Room: ops, Name: "alerts", Hash: webhook})
 	refused("a webhook", replica.Call{Token: session.Token(webhook), Bot: true}, string(chat.NoSuchHook), reads...)

@@ -23,7 +23,8 @@ const (
 
 // pauseAfter returns the pause that follows so many bytes to so many members, or 0 if that is no broadcast.
 func (m *Machine) pauseAfter(members, bytes int) time.Duration {
-	work, unit := time.Duration(members)*time.Duration(deliveryBytes+bytes), time.Duration(m.cfg.BroadcastBytes)
+	work := time.Duration(members) * time.Duration(deliveryBytes+bytes)
+	unit := time.Duration(m.cfg.BroadcastBytes)
 	rate := time.Duration(m.chat.Settings().SendPerSec)
 	if unit == 0 || rate == 0 || work < unit/smallestShare || m.chat.Level() < chat.Upkeep {
 		return 0

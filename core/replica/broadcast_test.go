@@ -25,7 +25,8 @@ func inLargeRoom(t *testing.T) (a *alone, ada, bob *person) {
 func TestBroadcastsAreSpaced(t *testing.T) {
 	for bytes, pause := range map[int]time.Duration{1: 200 * time.Millisecond, 16384: time.Second} {
 		a, ada, bob := inLargeRoom(t)
-		send, began := chat.Send{To: chat.General, Body: strings.Repeat("x", bytes)}, a.now
+		send := chat.Send{To: chat.General, Body: strings.Repeat("x", bytes)}
+		began := a.now
 		a.apply(ada, send)
 		for range 30 {
 			a.want(a.do(ada, send), session.NotApplied, string(replica.Rate)) // these leave the burst to the direct message
@@ -57,7 +58,8 @@ func TestPostsToLargeRoomAreSpaced(t *testing.T) {
 	for i, hash := range []byte{1, 2, 3, 3} {
 		post := replica.Post{Hash: chat.InviteHash{hash}, Key: chat.PostKey{byte(i + 1)}, Body: "down"}
 		if hash == 3 {
-			post.Body, post.Command = "", chat.Send{To: chat.General, Body: "up"}
+			post.Body = ""
+			post.Command = chat.Send{To: chat.General, Body: "up"}
 		}
 		r := a.call(replica.Call{Query: post})
 		if i%2 == 1 {
@@ -75,14 +77,16 @@ func TestBurstsToLargeRoomAreTaken(t *testing.T) {
 	_ = a.store.Close()
 	a.takeBursts = true
 	a.open()
-	general, send := chat.Where{Name: chat.General}, chat.Send{To: chat.General, Body: strings.Repeat("x", 16384)}
+	general := chat.Where{Name: chat.General}
+	send := chat.Send{To: chat.General, Body: strings.Repeat("x", 16384)}
 	a.operator(chat.SetRole{Name: "ada", Admin: true})
 	a.apply(ada, chat.CreateHook{Room: general, Name: "one", Hash: chat.InviteHash{1}})
 	a.apply(ada, chat.CreateHook{Room: general, Name: "two", Hash: chat.InviteHash{2}})
 	posts := byte(0)
 	post := func(token byte, q replica.Post) replica.Reply {
 		posts++
-		q.Hash, q.Key = chat.InviteHash{token}, chat.PostKey{posts}
+		q.Hash = chat.InviteHash{token}
+		q.Key = chat.PostKey{posts}
 		return a.call(replica.Call{Query: q})
 	}
 	for _, bot := range []byte{3, 4} {
@@ -137,7 +141,10 @@ func TestPauseAfterPostHoldsAtAllServers(t *testing.T) {
 func TestNotificationsYieldToBroadcasts(t *testing.T) {
 	t.Run("with pauses", func(t *testing.T) { notificationsYield(t, longestPauses) })
 	t.Run("with bursts", func(t *testing.T) {
-		notificationsYield(t, func(cfg *replica.Config) { cfg.BroadcastBytes, cfg.TakeBursts = 1, true })
+		notificationsYield(t, func(cfg *replica.Config) {
+			cfg.BroadcastBytes = 1
+			cfg.TakeBursts = true
+		})
 	})
 }
 

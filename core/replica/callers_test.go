@@ -28,7 +28,8 @@ func TestReelectedLeaderTakesCommandsThatWereCut(t *testing.T) {
 		t.Fatalf("n%d leads, want %v again", c.lead()+1, old)
 	}
 
-	again, before := people.calls[9], c.applied
+	again := people.calls[9]
+	before := c.applied
 	again.ID++
 	c.step(people.leader, replica.Calls{List: []replica.Call{again}})
 	if c.applied != before+1 {

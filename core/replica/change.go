@@ -100,7 +100,8 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 		return nil, "this token is not known, or has expired" + another
 	}
 	t := &from.Tickets[i]
-	used, known := slices.Contains(t.UsedBy, s.Key), WithKey(from, s.Key)
+	used := slices.Contains(t.UsedBy, s.Key)
+	known := WithKey(from, s.Key)
 	taken := addressTaken(from, s.Address, t.InsteadOf)
 	switch {
 	case used && known != 0 && !from.Votes(known): // a voter that asks again has lost its directory
@@ -119,11 +120,13 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 	if len(to.Servers) == raft.MaxServers {
 		return nil, fmt.Sprintf("a cluster has at most %d servers: parleyd members remove NAME takes one out", raft.MaxServers)
 	}
-	s.ID, s.InsteadOf = to.Next, t.InsteadOf
+	s.ID = to.Next
+	s.InsteadOf = t.InsteadOf
 	if !from.Votes(s.InsteadOf) { // it takes over what that learner came for
 		s.InsteadOf = from.Server(s.InsteadOf).InsteadOf
 	}
-	to.Servers, to.Next = append(to.Servers, s), to.Next+1
+	to.Servers = append(to.Servers, s)
+	to.Next = to.Next + 1
 	to.Tickets[i].UsedBy = append(to.Tickets[i].UsedBy, s.Key)
 	if len(to.Servers) == len(from.Servers) {
 		endTickets(to) // a learner has made way

@@ -99,7 +99,7 @@ func TestRulesOfChanges(t *testing.T) {
 		if got == "" {
 			got = planned(to)
 		}
-		if !strings.Contains(got, c.want) || to != nil && to.Check() != nil || string(c.from.Encode()) != before {
+		if !strings.Contains(got, c.want) || (to != nil && to.Check() != nil) || string(c.from.Encode()) != before {
 			t.Errorf("%s: %q after %v, want %q", c.name, got, c.from, c.want)
 		}
 	}

@@ -40,7 +40,8 @@ func (c *Crowd[T]) Arrive(g *Guest[T], origin string) (goes *Guest[T], why Exces
 	if c.from == nil {
 		c.from = map[string]int{}
 	}
-	g.origin, g.counted = origin, true
+	g.origin = origin
+	g.counted = true
 	c.all++
 	c.from[origin]++
 	c.append(g)
@@ -107,7 +108,8 @@ func (c *Crowd[T]) remove(g *Guest[T]) {
 	} else {
 		g.after.before = g.before
 	}
-	g.before, g.after = nil, nil
+	g.before = nil
+	g.after = nil
 }
 
 // Holder is a connection that holds memory of a server.
@@ -125,7 +127,9 @@ func Shed[T any](all []Holder[T], keep int) (goes []Holder[T]) {
 		origin string
 		known  bool
 	}
-	total, strangers, sums := 0, 0, map[group]int{}
+	total := 0
+	strangers := 0
+	sums := map[group]int{}
 	all = slices.DeleteFunc(all, func(h Holder[T]) bool { return h.Bytes <= 0 })
 	for _, h := range all {
 		total += h.Bytes
@@ -143,10 +147,13 @@ func Shed[T any](all []Holder[T], keep int) (goes []Holder[T]) {
 			rest = append(rest, h)
 			continue
 		}
-		goes, total, strangers = append(goes, h), total-h.Bytes, strangers-h.Bytes
+		goes = append(goes, h)
+		total = total - h.Bytes
+		strangers = strangers - h.Bytes
 	}
 	for ; total > keep; rest = rest[1:] {
-		goes, total = append(goes, rest[0]), total-rest[0].Bytes
+		goes = append(goes, rest[0])
+		total = total - rest[0].Bytes
 	}
 	return goes
 }

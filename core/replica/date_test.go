@@ -10,7 +10,8 @@ import (
 // A clock that was 30 years ahead dates no message once it is corrected.
 func TestDatesFollowACorrectedClock(t *testing.T) {
 	const right, wrong = 1000, 950_000_000_000 // the first is that of a.call
-	a, p := start(t, nil), device(1)
+	a := start(t, nil)
+	p := device(1)
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	a.step(replica.Calls{List: []replica.Call{{Conn: 2, Date: wrong, Query: replica.Barrier{}}}})
 	a.do(p, chat.Signup{Name: "ada", Token: chat.Token(p.tok)})

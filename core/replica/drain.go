@@ -36,7 +36,8 @@ func (m *Machine) drain(now time.Duration, out *Output) {
 
 // moveReaders ends the feeds whose time has come. It resigns after the last one.
 func (m *Machine) moveReaders(now time.Duration, out *Output) {
-	d, f := &m.draining, &m.feeds
+	d := &m.draining
+	f := &m.feeds
 	if !m.Draining() || m.resigning {
 		return
 	}

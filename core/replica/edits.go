@@ -27,7 +27,8 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 			ranges = append(ranges, next)
 		}
 	}
-	f.withEdits, f.withRemovals = len(ranges) > 0, m.chat.Level() >= chat.Teams
+	f.withEdits = len(ranges) > 0
+	f.withRemovals = m.chat.Level() >= chat.Teams
 	for i := range len(ranges) {
 		ranges = append(ranges, chat.EditedRange(ranges[i]))
 		if f.withRemovals {
@@ -36,7 +37,8 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 	}
 	if f.call != nil { // a feed has no activities
 		activities := m.activityRanges(f.got)
-		ranges, f.withActivities = append(ranges, activities...), len(activities) > 0
+		ranges = append(ranges, activities...)
+		f.withActivities = len(activities) > 0
 	}
 	if f.editing = len(ranges) > 0; f.editing {
 		m.fetch(f, ranges, out)
@@ -74,7 +76,8 @@ func (e edits) after(pos Pos) bool {
 // updatePage moves the answer to a History to the present position, if the query would get the same messages now. Reading
 // the page again after each edit would never end while somebody keeps editing.
 func (m *Machine) updatePage(f *fetch, r *Reply) bool {
-	q, t := f.call.Query.(History), r.Thread
+	q := f.call.Query.(History)
+	t := r.Thread
 	uid, access := m.access(f.call)
 	in, code := m.chat.Find(uid, chat.Where{ID: t.Conversation})
 	switch {
@@ -82,13 +85,14 @@ func (m *Machine) updatePage(f *fetch, r *Reply) bool {
 		return false
 	case in.Archived && q.Conversation == 0, t.Room == "" && m.names(t.Members) != t.Names: // the name has become free
 		return false
-	case t.Room != "" && (in.Name != t.Room || q.Conversation == 0 && !m.leadsTo(uid, q.With, in.ID)): // it was renamed
+	case t.Room != "" && (in.Name != t.Room || (q.Conversation == 0 && !m.leadsTo(uid, q.With, in.ID))): // it was renamed
 		return false
 	case q.hasGaps():
-		if f.limit != m.pageLimit(q) || in.Last != t.Last && (q.Before == 0 || q.Before > t.Last+1) {
+		if f.limit != m.pageLimit(q) || (in.Last != t.Last && (q.Before == 0 || q.Before > t.Last+1)) {
 			return false
 		}
-		r.Pos, t.Last = m.pos(m.applied), in.Last
+		r.Pos = m.pos(m.applied)
+		t.Last = in.Last
 		return true
 	}
 	q.After = max(q.After, in.First-1)
@@ -97,7 +101,8 @@ func (m *Machine) updatePage(f *fetch, r *Reply) bool {
 	if _, before := q.span(t.Last, limit); to != before || to+1-max(from, in.First) != uint64(len(t.Messages)) {
 		return false
 	}
-	r.Pos, t.Last = m.pos(m.applied), in.Last
+	r.Pos = m.pos(m.applied)
+	t.Last = in.Last
 	return true
 }
 

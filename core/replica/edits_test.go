@@ -16,7 +16,9 @@ import (
 // A feed that is read late shows the present text, but none that was written after a block. Taking back always shows.
 func TestFeedShowsNoEditFromAfterABlock(t *testing.T) {
 	edit := func(body string) chat.Command { return chat.Edit{In: chat.Where{Name: "bob"}, Seq: 1, Body: body} }
-	block, unblock, unsend := chat.Block{Name: "ada"}, chat.Unblock{Name: "ada"}, chat.Unsend{In: chat.Where{Name: "bob"}, Seq: 1}
+	block := chat.Block{Name: "ada"}
+	unblock := chat.Unblock{Name: "ada"}
+	unsend := chat.Unsend{In: chat.Where{Name: "bob"}, Seq: 1}
 	for _, test := range []struct {
 		commands    []chat.Command
 		want, want1 string // with this version's client, and with one of version 0.1
@@ -31,7 +33,8 @@ func TestFeedShowsNoEditFromAfterABlock(t *testing.T) {
 	} {
 		a := start(t, nil)
 		a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
-		ada, bob := a.signup(1, "ada"), a.signup(2, "bob")
+		ada := a.signup(1, "ada")
+		bob := a.signup(2, "bob")
 		a.call(replica.Call{Query: replica.Require{Level: chat.Rooms}})
 		a.apply(ada, chat.Send{To: "bob", Body: "hi"})
 		for _, cmd := range test.commands {
@@ -81,7 +84,8 @@ func TestRowsOfASnapshotThatIsNotToldYet(t *testing.T) {
 	a.apply(ada, chat.Send{To: "bob", Body: "soon erased"})
 	a.settle()
 	var held []replica.Fetch
-	a.held, a.replies = &held, nil
+	a.held = &held
+	a.replies = nil
 	a.step(replica.Calls{List: []replica.Call{{Conn: 1, ID: 99, Device: ada.dev, Token: ada.tok, Query: replica.History{With: "bob"}}}})
 	rows := replica.Rows{Index: a.m.Status().Applied + 10, Sets: make([][]row.Row, len(held[0].Ranges))}
 	a.step(replica.Fetched{ID: held[0].ID, Rows: rows})
@@ -96,7 +100,8 @@ func (a *alone) readUpTo(p *person, table string) (finish func() []chat.Message)
 	for !slices.ContainsFunc((*held)[0].Ranges, func(r row.Range) bool { return r.Table.Name == table }) {
 		a.held = nil
 		answer := a.perform(&replica.Output{Fetches: *held})[0]
-		*held, a.held = nil, held
+		*held = nil
+		a.held = held
 		a.step(answer)
 	}
 	a.held = nil

@@ -19,7 +19,8 @@ func TestRestarts(t *testing.T) {
 		{fmt.Errorf("open: %w", &Failure{AwaitRoom, errors.New("no space left")}), 100},
 	} {
 		var r Restarts
-		lives, waited := 0, time.Duration(0)
+		lives := 0
+		waited := time.Duration(0)
 		for lives < 100 {
 			pause, again := r.Next(c.err, time.Millisecond)
 			if !again {
@@ -28,9 +29,10 @@ func TestRestarts(t *testing.T) {
 			if pause <= 0 || pause > longestPause {
 				t.Fatalf("%v: a pause of %v", c.err, pause)
 			}
-			lives, waited = lives+1, waited+pause
+			lives = lives + 1
+			waited = waited + pause
 		}
-		if lives != c.lives || lives == mostRestarts && waited < 30*time.Second {
+		if lives != c.lives || (lives == mostRestarts && waited < 30*time.Second) {
 			t.Errorf("%v: %d more lives in %v, want %d", c.err, lives, waited, c.lives)
 		}
 		if _, again := r.Next(c.err, time.Hour); again != (c.lives > 0) {
@@ -41,8 +43,11 @@ func TestRestarts(t *testing.T) {
 
 // Damage is believed if it is found twice and nothing was refused meanwhile. All else is tried again, or waits for room.
 func TestLookTwice(t *testing.T) {
-	clean, rows, entry := Look{}, Look{Verdict: StateDamaged, Why: "a row"}, Look{Verdict: EntryDamaged, Why: "an entry"}
-	failed, full := rows, rows
+	clean := Look{}
+	rows := Look{Verdict: StateDamaged, Why: "a row"}
+	entry := Look{Verdict: EntryDamaged, Why: "an entry"}
+	failed := rows
+	full := rows
 	failed.Failed = errors.New("read: input/output error")
 	full.Failed = fmt.Errorf("open: %w", &Failure{AwaitRoom, errors.New("too many open files")})
 	for _, c := range []struct {

@@ -33,7 +33,8 @@ func (e *erasure) readers() (sweeper, expirer reader) { return &e.sweeper, &e.ex
 
 // summary is for Machine.Hash. It is empty as long as there is neither an erasure nor a retention.
 func (e *erasure) summary(m *Machine) string {
-	x, w := &e.expirer, &e.sweeper
+	x := &e.expirer
+	w := &e.sweeper
 	if m.chat.LastErasure() == 0 && (x.lookAt == 0 || x.lookAt == never) {
 		return ""
 	}

@@ -124,13 +124,17 @@ func (v *survey) takeStep(s *chat.State) chat.Command {
 // next gives a range for each probe that goes on. None: all conversations are searched.
 func (v *survey) next(s *chat.State) (ranges []row.Range) {
 	probes := v.probes
-	v.probes, v.found, v.dated = nil, slices.Clip(v.found), slices.Clip(v.dated)
-	for len(probes) > 0 || len(v.left) > 0 && len(v.probes) < maxProbes {
+	v.probes = nil
+	v.found = slices.Clip(v.found)
+	v.dated = slices.Clip(v.dated)
+	for len(probes) > 0 || (len(v.left) > 0 && len(v.probes) < maxProbes) {
 		var p probe
 		if len(probes) > 0 {
-			p, probes = probes[0], probes[1:]
+			p = probes[0]
+			probes = probes[1:]
 		} else {
-			p, v.left = probe{Aging: v.left[0]}, v.left[1:]
+			p = probe{Aging: v.left[0]}
+			v.left = v.left[1:]
 		}
 		if erased := s.ErasedThrough(p.Conversation); p.seq <= erased { // most often not even the first message is too old
 			p = probe{Aging: p.Aging, young: p.Last + 1, seq: erased + 1}
@@ -139,7 +143,8 @@ func (v *survey) next(s *chat.State) (ranges []row.Range) {
 			if places := s.Places(p.Conversation, p.seq, p.seq); len(places) > 0 {
 				p.index = places[0]
 			}
-			v.probes, ranges = append(v.probes, p), append(ranges, p.asks())
+			v.probes = append(v.probes, p)
+			ranges = append(ranges, p.asks())
 		} else if p.old.Through != 0 && p.ByDate {
 			v.dated = append(v.dated, p.old)
 		} else if p.old.Through != 0 {
@@ -200,7 +205,8 @@ func (p *probe) take(rows []row.Row, erases bool) error {
 			return nil
 		}
 	}
-	p.seq, p.index = (p.old.Through+p.young+1)/2, 0
+	p.seq = (p.old.Through + p.young + 1) / 2
+	p.index = 0
 	if p.ByDate && erases {
 		p.seq = p.old.Through + 1
 	}

@@ -106,7 +106,8 @@ func (q PreviewErasure) preview(m *Machine, a asking) {
 		return
 	}
 	f := a.fetch
-	f.call, f.reply = new(*a.call), &Reply{Preview: &p}
+	f.call = new(*a.call)
+	f.reply = &Reply{Preview: &p}
 	if q.Pins {
 		f.pins = &pinCount{}
 	}
@@ -121,7 +122,8 @@ func previewFetched(m *Machine, f fetch, v view, out *Output) {
 // surveyFor goes on with the survey of a preview, and then with its pins.
 func surveyFor(m *Machine, f fetch, v survey, out *Output) {
 	if ranges := v.next(m.chat); len(ranges) > 0 {
-		f.step, f.survey = readsAges, &v
+		f.step = readsAges
+		f.survey = &v
 		m.charge(&m.turns.people[f.place], reading, time.Duration(len(ranges))*costOfMessage)
 		m.fetch(f, ranges, out)
 		return
@@ -177,7 +179,8 @@ func pinsFetched(m *Machine, f fetch, v view, out *Output) {
 // countPins reads the pins that are left, and then answers the preview.
 func countPins(m *Machine, f fetch, pins pinCount, out *Output) {
 	if n := min(len(pins.left), maxProbes); n > 0 {
-		f.step, f.pins = readsPins, &pinCount{pins.left[n:], pins.found}
+		f.step = readsPins
+		f.pins = &pinCount{pins.left[n:], pins.found}
 		m.charge(&m.turns.people[f.place], reading, time.Duration(n)*costOfMessage)
 		m.fetch(f, pins.left[:n:n], out)
 		return

@@ -49,7 +49,8 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 		return
 	}
 	p := m.chat.NextPiece(w.walked, cmp.Or(w.size, firstPiece))
-	w.piece, w.since = p, m.now
+	w.piece = p
+	w.since = m.now
 	if p.Conversation == 0 {
 		w.takeStep(m, chat.BlankErased{Walk: p.Walk}, out)
 		return
@@ -65,7 +66,10 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 // unplaced is the last message of the piece whose place is not known.
 func (w *sweeper) unplaced() uint64 { return w.piece.To - uint64(len(w.places)) }
 
-func (w *sweeper) rest(now time.Duration) { w.entry, w.nextAt = 0, now+min(now-w.since, longestRest) }
+func (w *sweeper) rest(now time.Duration) {
+	w.entry = 0
+	w.nextAt = now + min(now-w.since, longestRest)
+}
 
 func (w *sweeper) sweepDeadline(m *Machine) time.Duration {
 	if w.sweeps(m) {
@@ -115,7 +119,8 @@ func (w *sweeper) take(m *Machine, v view, out *Output) {
 
 func (w *sweeper) stepFor(m *Machine, answer view, out *Output) (err error) {
 	p := w.piece
-	messages, bytes := make([]chat.Message, len(w.places)), 0
+	messages := make([]chat.Message, len(w.places))
+	bytes := 0
 	for i, index := range w.places {
 		rows := answer.stored(i)
 		if said, ok := m.overlay.find(chat.MessageAt(index), raft.Index(index)); ok && len(rows) == 0 {
@@ -160,7 +165,8 @@ func (w *sweeper) blankingFor(m *Machine, messages []chat.Message, others []row.
 	case slices.ContainsFunc(step.Messages, func(b chat.Blanked) bool { return b.Activity != "" && changing[b.Message.Index] }):
 		w.rest(m.now)
 	case len(step.Messages) == 0 && w.skips < maxSkips:
-		w.walked, w.skips = w.piece, w.skips+1
+		w.walked = w.piece
+		w.skips = w.skips + 1
 		w.rest(m.now)
 	default:
 		w.skips = 0

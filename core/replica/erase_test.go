@@ -154,7 +154,8 @@ func TestRemoveAndReport(t *testing.T) {
 // Only the operator can let authors take old messages back. That never allows an edit, or a second Unsend.
 func TestTakeBackAtAnyAge(t *testing.T) {
 	a, ada, _, cat := withAdmin(t)
-	unsend, always := chat.Unsend{In: ops, Seq: a.apply(ada, toOps("old")).Seq}, chat.Set{Name: "take-back", Value: "always"}
+	unsend := chat.Unsend{In: ops, Seq: a.apply(ada, toOps("old")).Seq}
+	always := chat.Set{Name: "take-back", Value: "always"}
 	skipADay := func() { a.now += 25 * time.Hour; a.wait(2 * time.Second) }
 	skipADay()
 	a.want(a.do(ada, unsend), session.Rejected, "E_TOO_LATE")
@@ -334,7 +335,12 @@ func TestSweepOvertakesReaders(t *testing.T) {
 		p := device(byte(10 + i))
 		a.apply(cat, chat.Set{Name: "login-policy", Value: "multi"})
 		a.apply(p, chat.Login{Name: "bob", Token: chat.Token(p.tok)})
-		c.Conn, c.ID, c.Device, c.Token, c.DSeq, c.Through = 2, uint64(100+i), p.dev, p.tok, p.next, p.next-1
+		c.Conn = 2
+		c.ID = uint64(100 + i)
+		c.Device = p.dev
+		c.Token = p.tok
+		c.DSeq = p.next
+		c.Through = p.next - 1
 		a.step(replica.Calls{List: []replica.Call{c}})
 	}
 	a.held = nil

@@ -188,7 +188,8 @@ func (d *door) activityChanged(changed *chat.StoredActivity) {
 }
 
 func (w *waiting) takeActivity(bytes string) {
-	w.evidence.Activity, w.lookup = bytes, lookup{activity: true}
+	w.evidence.Activity = bytes
+	w.lookup = lookup{activity: true}
 }
 
 // lookUp goes on until the evidence is there or the store is asked.
@@ -275,7 +276,8 @@ func (w *waiting) takeMessage(msg chat.Message, s *chat.State) {
 	if w.isReply() && !s.IsErased(msg.Author) {
 		w.evidence.Named = s.NamedIn(msg.Body)
 	}
-	w.evidence.Unsent, msg.Body = s.Level() >= chat.Teams && msg.Unsent(), ""
+	w.evidence.Unsent = s.Level() >= chat.Teams && msg.Unsent()
+	msg.Body = ""
 	w.evidence.Message = &msg
 	if !w.lookup.activity {
 		w.lookup = lookup{}

@@ -48,7 +48,8 @@ func addsManyPasskeys(a *alone) (r replica.Reply) {
 // The operator hears whose code was wrong or used. A stranger without the reset link cannot cause that note.
 func TestRefusedCodeIsNoted(t *testing.T) {
 	a := start(t, func(s *chat.Settings) { s.OpenAuth = false })
-	ada, wrong := enrolled(a), chat.Proof{Way: chat.ByCode, Refusal: chat.BadCode}
+	ada := enrolled(a)
+	wrong := chat.Proof{Way: chat.ByCode, Refusal: chat.BadCode}
 	try := func(p *person, cmd chat.Command, proof chat.Proof, want chat.Code) {
 		t.Helper()
 		a.notes = nil
@@ -60,7 +61,8 @@ func TestRefusedCodeIsNoted(t *testing.T) {
 	}
 	try(ada, chat.Prove{}, chat.Proof{Way: chat.ByCode}, chat.CodeUsed)
 	try(ada, chat.Prove{}, chat.Proof{Way: chat.ByRecoveryCode, Data: "wrong"}, chat.BadCode)
-	thief, stranger := device(10), device(11)
+	thief := device(10)
+	stranger := device(11)
 	try(thief, chat.Login{Name: "ADA", Token: chat.Token(thief.tok)}, wrong, chat.BadCode)
 	try(stranger, chat.UseReset{Name: "ada", Token: chat.Token(stranger.tok)}, wrong, chat.NoSuchReset)
 }

@@ -153,25 +153,36 @@ func (fs *files) hear(m *Machine, in Input) {
 	switch in := in.(type) {
 	case FilesDisk:
 		if !in.Away {
-			fs.ownDisk, fs.ownRoom, fs.written = true, in.Room, 0
+			fs.ownDisk = true
+			fs.ownRoom = in.Room
+			fs.written = 0
 			return
 		}
-		fs.copies, fs.bytes = nil, 0
-		fs.scanned, fs.away, fs.indexed, fs.lookAt = true, true, false, 0
+		fs.copies = nil
+		fs.bytes = 0
+		fs.scanned = true
+		fs.away = true
+		fs.indexed = false
+		fs.lookAt = 0
 	case FilesFound:
 		if fs.scanned && !fs.away {
 			fs.foundMore(m, in.List)
 			return
 		}
-		fs.copies, fs.bytes = make([]fileCopy, len(in.List)), 0
+		fs.copies = make([]fileCopy, len(in.List))
+		fs.bytes = 0
 		for i, f := range in.List {
-			fs.copies[i], fs.bytes = fileCopy{f.Key, f.Size, f.Damaged}, fs.bytes+f.Size
+			fs.copies[i] = fileCopy{f.Key, f.Size, f.Damaged}
+			fs.bytes = fs.bytes + f.Size
 		}
 		slices.SortFunc(fs.copies, func(a, b fileCopy) int { return a.key.Compare(b.key) })
 		if n := len(fs.copies); n > 0 { // so that short lives do not all check the same files
 			fs.scrubbed = fs.copies[m.cfg.Raft.Seed%uint64(n)].key
 		}
-		fs.scanned, fs.away, fs.indexed, fs.lookAt = true, false, false, 0
+		fs.scanned = true
+		fs.away = false
+		fs.indexed = false
+		fs.lookAt = 0
 	case FileDamaged:
 		fs.suspect(in.Key)
 		for i := range fs.jobs {
@@ -217,9 +228,15 @@ func (fs *files) known(m *Machine) bool {
 
 // indexFiles compares all copies with all rows.
 func (fs *files) indexFiles(m *Machine) {
-	fs.indexed, fs.bucket = false, m.chat.Bucket()
-	fs.lacking, fs.unsettled, fs.movable, fs.leaving, fs.retries = nil, nil, nil, nil, nil
-	fs.removal, fs.moving = fileRemoval{logged: m.raft.Status().Last.Index}, bucketMove{}
+	fs.indexed = false
+	fs.bucket = m.chat.Bucket()
+	fs.lacking = nil
+	fs.unsettled = nil
+	fs.movable = nil
+	fs.leaving = nil
+	fs.retries = nil
+	fs.removal = fileRemoval{logged: m.raft.Status().Last.Index}
+	fs.moving = bucketMove{}
 	for f := range m.chat.FilesAfter(0) {
 		fs.indexFile(m, f.ID)
 	}
@@ -228,14 +245,16 @@ func (fs *files) indexFiles(m *Machine) {
 			fs.noteOrphan(m, c.key, "")
 		}
 	}
-	fs.indexed, fs.reports.sendAt, fs.lookAt = true, 0, 0
+	fs.indexed = true
+	fs.reports.sendAt = 0
+	fs.lookAt = 0
 }
 
 // indexFile puts a file into the lists that it belongs in now.
 func (fs *files) indexFile(m *Machine, id chat.FileID) {
 	f := m.chat.File(id)
 	stored, held, inBucket := f != nil && f.State == chat.FileStored, f != nil && fs.holds(f), f != nil && inBucket(m, f)
-	if len(fs.lacking) == 0 || held && fs.lacking.has(id) {
+	if len(fs.lacking) == 0 || (held && fs.lacking.has(id)) {
 		fs.fetchedAt = m.now
 	}
 	fs.lacking.set(id, stored && !inBucket && !held)
@@ -332,7 +351,9 @@ func (fs *files) deadline(m *Machine) time.Duration {
 
 func (fs *files) startJob(m *Machine, j fileJob, out *Output) {
 	fs.lastJob++
-	j.ID, j.since, j.applied = fs.lastJob, fs.bucket.Since, m.applied
+	j.ID = fs.lastJob
+	j.since = fs.bucket.Since
+	j.applied = m.applied
 	fs.jobs = append(fs.jobs, j)
 	out.FileJobs = append(out.FileJobs, j.FileJob)
 }
@@ -355,7 +376,8 @@ func (fs *files) jobDone(m *Machine, in *FileDone, out *Output) {
 	i := slices.IndexFunc(fs.jobs, func(j fileJob) bool { return j.ID == in.ID })
 	invariant(i >= 0, "file job %d is not out", in.ID)
 	j := fs.jobs[i]
-	fs.jobs, fs.lookAt = slices.Delete(fs.jobs, i, i+1), 0
+	fs.jobs = slices.Delete(fs.jobs, i, i+1)
+	fs.lookAt = 0
 	if j.Bucket != "" && (in.Failure == 0 || in.Failure == FileFailed) {
 		fs.moving.failure = in.Why
 	}
@@ -376,7 +398,8 @@ func (fs *files) jobDone(m *Machine, in *FileDone, out *Output) {
 // checkCopies hashes those that readers have complained of, and slowly all others.
 func (fs *files) checkCopies(m *Machine, out *Output) {
 	if len(fs.suspects) == 0 && m.now >= fs.recheckAt {
-		fs.suspects, fs.unreadable = fs.unreadable, nil
+		fs.suspects = fs.unreadable
+		fs.unreadable = nil
 	}
 	for len(fs.suspects) > 0 && fs.running(CheckFile, true) == 0 && !fs.busy(fs.suspects[0]) {
 		fs.checkCopy(m, fs.suspects[0], true, out)
@@ -387,7 +410,8 @@ func (fs *files) checkCopies(m *Machine, out *Output) {
 	}
 	i, found := slices.BinarySearchFunc(fs.copies, fs.scrubbed, compareCopy)
 	c := fs.copies[(i+int(flag(found)))%len(fs.copies)]
-	fs.scrubbed, fs.scrubAt = c.key, m.now+max(m.cfg.ScrubEvery/10, time.Duration(c.size/scrubRate)*time.Second)
+	fs.scrubbed = c.key
+	fs.scrubAt = m.now + max(m.cfg.ScrubEvery/10, time.Duration(c.size/scrubRate)*time.Second)
 	if !fs.busy(c.key) {
 		fs.checkCopy(m, c.key, false, out)
 	}
@@ -403,12 +427,13 @@ func (fs *files) checkCopy(m *Machine, key chat.FileKey, urgent bool, out *Outpu
 func (fs *files) copyChecked(m *Machine, j *fileJob, failure FileFailure) {
 	c := fs.copyOf(j.Key)
 	if c != nil && failure == FileFailed && !slices.Contains(fs.unreadable, j.Key) { // the error may pass, and the scrubber takes days
-		fs.unreadable, fs.recheckAt = append(fs.unreadable, j.Key), m.now+recheckAfter
+		fs.unreadable = append(fs.unreadable, j.Key)
+		fs.recheckAt = m.now + recheckAfter
 	}
 	switch {
 	case c == nil:
 		return
-	case c.damaged && (j.doubted || failure != 0 && slices.Contains(fs.suspects, j.Key)): // news has overtaken this job, and another check follows
+	case c.damaged && (j.doubted || (failure != 0 && slices.Contains(fs.suspects, j.Key))): // news has overtaken this job, and another check follows
 		return
 	case failure == 0 && !c.damaged && c.size == j.Size, failure != 0 && failure != FileMissing && c.damaged:
 		return
@@ -490,13 +515,15 @@ func (fs *files) status(m *Machine) FileStatus {
 		s.Scanned = false
 		return s
 	}
-	s.Held, s.NoRoom = chat.FileCount{Files: int64(len(fs.copies)), Bytes: fs.bytes}, fs.roomForFiles(m) <= 0
+	s.Held = chat.FileCount{Files: int64(len(fs.copies)), Bytes: fs.bytes}
+	s.NoRoom = fs.roomForFiles(m) <= 0
 	if !fs.known(m) {
 		return s
 	}
 	for _, id := range fs.lacking {
 		f := m.chat.File(id)
-		s.Lacking.Files, s.Lacking.Bytes = s.Lacking.Files+1, s.Lacking.Bytes+f.Size
+		s.Lacking.Files = s.Lacking.Files + 1
+		s.Lacking.Bytes = s.Lacking.Bytes + f.Size
 		s.LackingFor = m.now - fs.fetchedAt
 		s.Damaged += int64(flag(fs.copyOf(f.Key()) != nil))
 		s.NoRoom = s.NoRoom || f.Size > fs.roomForFiles(m)
@@ -509,13 +536,23 @@ func (fs *files) status(m *Machine) FileStatus {
 
 func (fs *files) clone() files {
 	c := *fs
-	c.copies, c.jobs, c.retries = slices.Clone(fs.copies), slices.Clone(fs.jobs), slices.Clone(fs.retries)
-	c.lacking, c.unsettled, c.movable = slices.Clone(fs.lacking), slices.Clone(fs.unsettled), slices.Clone(fs.movable)
-	c.suspects, c.waiters, c.moving.put = slices.Clone(fs.suspects), slices.Clone(fs.waiters), slices.Clone(fs.moving.put)
-	c.reports.heard, c.reports.proposed = slices.Clone(fs.reports.heard), slices.Clone(fs.reports.proposed)
-	c.reports.reserving, c.unreadable, c.leaving = slices.Clone(fs.reports.reserving), slices.Clone(fs.unreadable), slices.Clone(fs.leaving)
+	c.copies = slices.Clone(fs.copies)
+	c.jobs = slices.Clone(fs.jobs)
+	c.retries = slices.Clone(fs.retries)
+	c.lacking = slices.Clone(fs.lacking)
+	c.unsettled = slices.Clone(fs.unsettled)
+	c.movable = slices.Clone(fs.movable)
+	c.suspects = slices.Clone(fs.suspects)
+	c.waiters = slices.Clone(fs.waiters)
+	c.moving.put = slices.Clone(fs.moving.put)
+	c.reports.heard = slices.Clone(fs.reports.heard)
+	c.reports.proposed = slices.Clone(fs.reports.proposed)
+	c.reports.reserving = slices.Clone(fs.reports.reserving)
+	c.unreadable = slices.Clone(fs.unreadable)
+	c.leaving = slices.Clone(fs.leaving)
 	c.removal.objects = slices.Clone(fs.removal.objects)
-	c.removal.orphans, c.removal.cache = slices.Clone(fs.removal.orphans), slices.Clone(fs.removal.cache)
+	c.removal.orphans = slices.Clone(fs.removal.orphans)
+	c.removal.cache = slices.Clone(fs.removal.cache)
 	return c
 }
 

@@ -171,7 +171,7 @@ func (q OpenFile) answer(m *Machine, a asking) {
 		return
 	}
 	switch f := m.chat.File(q.ID); {
-	case f == nil || f.State == chat.FileReserved || !q.ByOperator && !m.chat.MayReadFile(a.uid, q.ID):
+	case f == nil || f.State == chat.FileReserved || (!q.ByOperator && !m.chat.MayReadFile(a.uid, q.ID)):
 		m.rejectQuery(a.call, chat.NoSuchFile, a.out)
 	case m.files.holds(f) || q.Describe:
 		if inBucket(m, f) && m.files.holds(f) {
@@ -187,11 +187,12 @@ func (q SurveyFiles) answer(m *Machine, a asking) {
 	if !m.files.takesFiles(m, a) {
 		return
 	}
-	survey, ids := &FileSurvey{}, m.raft.Members().IDs()
+	survey := &FileSurvey{}
+	ids := m.raft.Members().IDs()
 	for f := range m.chat.FilesAfter(q.After) {
 		s := SurveyedFile{File: f.File}
 		s.Holders = slices.DeleteFunc(slices.Clone(ids), func(id raft.ID) bool { return m.files.holding(m, id, f) != holdsIt })
-		if f.State == chat.FileReserved || inBucket(m, f) || f.State == chat.FileStored && len(s.Holders) == len(ids) {
+		if f.State == chat.FileReserved || inBucket(m, f) || (f.State == chat.FileStored && len(s.Holders) == len(ids)) {
 			continue
 		}
 		if survey.More = len(survey.List) == clampPage(q.Limit, 100, 1000); survey.More {
@@ -204,8 +205,10 @@ func (q SurveyFiles) answer(m *Machine, a asking) {
 }
 
 func (fs *files) waitForFile(m *Machine, w fileWaiter) {
-	w.call, w.until = new(*w.call), m.now+fileCallWaits
-	fs.waiters, fs.lookAt = append(fs.waiters, w), 0
+	w.call = new(*w.call)
+	w.until = m.now + fileCallWaits
+	fs.waiters = append(fs.waiters, w)
+	fs.lookAt = 0
 }
 
 // serveWaiters takes each call that waits a step further.
@@ -225,7 +228,8 @@ func (fs *files) serveWaiters(m *Machine, out *Output) {
 			m.refuseFor(w.call, Busy, 0, out)
 		default:
 			if w.file == 0 && m.now >= w.sendAt {
-				reserve, w.sendAt = append(reserve, w.wants), m.now+forwardEvery
+				reserve = append(reserve, w.wants)
+				w.sendAt = m.now + forwardEvery
 			}
 			fs.soon(w.until)
 			if w.file == 0 {

@@ -65,7 +65,8 @@ func TestDamageDuringACheckOutweighsIt(t *testing.T) {
 // A file is not declared lost while a copy waits for its check, which may find it good.
 func TestSuspectCopiesAreCheckedFirst(t *testing.T) {
 	c := newSharers(t)
-	first, second := c.upload(0, "a"), c.upload(0, "b")
+	first := c.upload(0, "a")
+	second := c.upload(0, "b")
 	c.files.fails = pullsFailAt(0, 1, 2)
 	for _, at := range []int{1, 2} {
 		c.damage(at, first)
@@ -104,7 +105,8 @@ func TestFileForgetsTheBucketThatItHasLeft(t *testing.T) {
 func TestRestoredClusterLeavesFilesInTheBucket(t *testing.T) {
 	c := newSharers(t, func(cfg *replica.Config) { cfg.FileCache = 1 })
 	c.ask(0, replica.Operate{Command: chat.SetBucket{URL: "s3", Folder: "f", Epoch: 1}})
-	asked, other := c.upload(0, "a"), c.upload(0, "b")
+	asked := c.upload(0, "a")
+	other := c.upload(0, "b")
 	c.pass(4 * time.Second)
 	c.ask(0, replica.Operate{Command: chat.SetBucket{URL: "s3", Epoch: 7}})
 	want(t, "download", c.ask(1, replica.OpenFile{ID: asked.ID}).Code, "")

@@ -94,8 +94,8 @@ func (fs *files) sources(m *Machine, f *chat.FileRow, asked bool) []source {
 		}
 	}
 	// An ancestor's bucket may have more than the disks take, so nothing moves out of it by itself.
-	moves := fs.bucket.URL == "" || usesBucket(m) && m.leads() && len(fs.movable) < maxToMove
-	if place := m.chat.BucketSince(f.Bucket).Place(); place != "" && (asked || f.State == chat.FileStored && moves) {
+	moves := fs.bucket.URL == "" || (usesBucket(m) && m.leads() && len(fs.movable) < maxToMove)
+	if place := m.chat.BucketSince(f.Bucket).Place(); place != "" && (asked || (f.State == chat.FileStored && moves)) {
 		sure = append(sure, source{bucket: place})
 	}
 	return append(sure, others...)

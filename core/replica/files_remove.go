@@ -120,7 +120,8 @@ func (fs *files) noteCached(m *Machine, f *chat.FileRow) {
 	if fs.indexed { // else the list is being made, and has no file twice
 		r.uncache(f.Key())
 	}
-	r.cache, r.cacheBytes = append(r.cache, cachedCopy{f.Key(), f.Size, m.now}), r.cacheBytes+f.Size
+	r.cache = append(r.cache, cachedCopy{f.Key(), f.Size, m.now})
+	r.cacheBytes = r.cacheBytes + f.Size
 }
 
 func (r *fileRemoval) uncache(key chat.FileKey) {
@@ -142,7 +143,8 @@ func (fs *files) trimCache(m *Machine, out *Output) {
 		if m.now < c.used+keepCached || fs.busy(c.key) {
 			return
 		}
-		r.cache, r.cacheBytes = r.cache[1:], r.cacheBytes-c.size
+		r.cache = r.cache[1:]
+		r.cacheBytes = r.cacheBytes - c.size
 		if f := rowOf(m, c.key); f != nil && inBucket(m, f) && fs.copyOf(c.key) != nil {
 			fs.removeCopy(m, c.key, out)
 		}
@@ -159,7 +161,8 @@ func (fs *files) addOrphansTo(m *Machine, s *ErasureStatus) {
 		s.Files = max(s.Files, len(fs.removal.objects))
 	}
 	if o := fs.removal.orphans; len(o) > 0 && o[0].at < m.now && !rowsAreProven(m) {
-		s.Purged, s.Waiting = 0, max(s.Waiting, m.now-o[0].at+m.cfg.FileGrace)
+		s.Purged = 0
+		s.Waiting = max(s.Waiting, m.now-o[0].at+m.cfg.FileGrace)
 		s.Why = "it deletes no files until a majority of the servers has confirmed its rows"
 	}
 }

@@ -104,10 +104,11 @@ func (fs *files) reported(m *Machine, from raft.ID, r *FileReport) {
 	i, known := slices.BinarySearchFunc(rs.heard, from, func(h heardReport, id raft.ID) int { return compareUint(uint64(h.from), uint64(id)) })
 	if !known {
 		rs.heard = slices.Insert(rs.heard, i, heardReport{})
-	} else if old := rs.heard[i]; r.Boot < old.Boot || r.Boot == old.Boot && r.Seq <= old.Seq {
+	} else if old := rs.heard[i]; r.Boot < old.Boot || (r.Boot == old.Boot && r.Seq <= old.Seq) {
 		return
 	}
-	rs.heard[i], fs.lookAt = heardReport{r, from, m.now + reportLife}, 0
+	rs.heard[i] = heardReport{r, from, m.now + reportLife}
+	fs.lookAt = 0
 }
 
 // reportOf is what a peer has told lately, or nil.
@@ -173,7 +174,9 @@ func (fs *files) hasRoom(m *Machine, id raft.ID, size int64) bool {
 // deposed forgets what only a leader knows.
 func (fs *files) deposed() {
 	rs := &fs.reports
-	rs.proposed, rs.reserving, rs.change = nil, nil, waitingChange{}
+	rs.proposed = nil
+	rs.reserving = nil
+	rs.change = waitingChange{}
 }
 
 // leadFiles commits what the reports show.
@@ -249,7 +252,7 @@ func (fs *files) wouldDelayChange(m *Machine, f *chat.FileRow) bool {
 	}
 	next := &raft.Members{Voters: change.voters}
 	return !fs.heldBy(m, next, f) && next.Quorum(func(id raft.ID) bool {
-		return fs.holding(m, id, f) == holdsIt || (id == m.cfg.Raft.ID || fs.reportOf(m, id) != nil) && fs.hasRoom(m, id, f.Size)
+		return fs.holding(m, id, f) == holdsIt || ((id == m.cfg.Raft.ID || fs.reportOf(m, id) != nil) && fs.hasRoom(m, id, f.Size))
 	})
 }
 
@@ -284,7 +287,8 @@ func (fs *files) delaysChange(m *Machine, voters []raft.ID) string {
 	if !fs.known(m) {
 		fs.indexFiles(m)
 	}
-	next, change := &raft.Members{Voters: voters}, &rs.change
+	next := &raft.Members{Voters: voters}
+	change := &rs.change
 	var f *chat.FileRow
 	if change.missing != 0 { // servers fetch in the order of ids, so this is mostly quicker than a look at all files
 		f = fs.firstUnsafe(m, next, change.missing-1)
@@ -297,9 +301,11 @@ func (fs *files) delaysChange(m *Machine, voters []raft.ID) string {
 		return ""
 	}
 	if f.ID != change.missing {
-		change.missing, change.since = f.ID, m.now
+		change.missing = f.ID
+		change.since = m.now
 	}
-	change.voters, change.until = voters, m.now+changeWaitsFor
+	change.voters = voters
+	change.until = m.now + changeWaitsFor
 	change.why = fmt.Sprintf("a majority of %s must have all files first, and file %d is still missing (%s). parleyd files shows who has what",
 		names(voters), f.ID, fs.whoLacks(m, voters, f))
 	if f.Bucket != 0 && bucketIsAncestors(m) {
@@ -317,7 +323,7 @@ func (fs *files) firstUnsafe(m *Machine, next *raft.Members, after chat.FileID) 
 		}
 	}
 	for f := range m.chat.FilesAfter(after) {
-		if (f.State == chat.FileStored && !inBucket(m, f) || storing.has(f.ID)) && !fs.heldBy(m, next, f) {
+		if ((f.State == chat.FileStored && !inBucket(m, f)) || storing.has(f.ID)) && !fs.heldBy(m, next, f) {
 			return f
 		}
 	}

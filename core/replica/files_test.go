@@ -24,9 +24,11 @@ type folders struct {
 
 func (d *folders) do(at int, j replica.FileJob) replica.Input {
 	if d.bucket == nil {
-		d.good, d.bucket = [3]map[chat.FileKey]bool{{}, {}, {}}, map[chat.FileKey]bool{}
+		d.good = [3]map[chat.FileKey]bool{{}, {}, {}}
+		d.bucket = map[chat.FileKey]bool{}
 	}
-	done, own := replica.FileDone{ID: j.ID}, d.good[at]
+	done := replica.FileDone{ID: j.ID}
+	own := d.good[at]
 	move := func(from, to map[chat.FileKey]bool) {
 		if good, there := from[j.Key]; good {
 			to[j.Key] = true
@@ -39,7 +41,8 @@ func (d *folders) do(at int, j replica.FileJob) replica.Input {
 	}
 	switch {
 	case d.fails != nil && d.fails(at, j):
-		done.Failure, done.Why = replica.FileFailed, "no route"
+		done.Failure = replica.FileFailed
+		done.Why = "no route"
 	case j.Kind == replica.KeepFile:
 		own[j.Key] = true
 	case j.Kind == replica.PullFile && j.From != 0:
@@ -123,7 +126,10 @@ func (c *sharers) upload(at int, name string) *chat.File {
 
 func (c *sharers) do(cmd chat.Command) {
 	k := &c.person
-	k.ID, k.DSeq, k.Through, k.Command = k.ID+1, k.DSeq+1, k.DSeq, cmd
+	k.ID = k.ID + 1
+	k.Through = k.DSeq
+	k.DSeq = k.DSeq + 1
+	k.Command = cmd
 	c.step(0, replica.Calls{List: []replica.Call{*k}})
 }
 
@@ -161,7 +167,8 @@ func TestChangeWaitsForFiles(t *testing.T) {
 			t.Errorf("remove n3: %+v", r)
 		}
 		if declared {
-			c.files.good[0][f.Key()], c.files.fails = false, pullsFailAt(0, 1)
+			c.files.good[0][f.Key()] = false
+			c.files.fails = pullsFailAt(0, 1)
 			c.pass(3 * time.Second)
 			c.ask(0, replica.Operate{Command: chat.LoseFiles{Files: chat.FileIDsOf(f.ID)}})
 		} else {
@@ -199,7 +206,8 @@ func TestLostFileIsRevived(t *testing.T) {
 // The bytes of a file go a grace period after its row. A copy whose id the log has not reached stays.
 func TestOrphansGoAfterTheGrace(t *testing.T) {
 	c := newSharers(t)
-	f, future := c.upload(0, "a"), &chat.File{ID: 1000}
+	f := c.upload(0, "a")
+	future := &chat.File{ID: 1000}
 	c.files.good[1][future.Key()] = true
 	c.step(1, replica.FilesFound{List: []replica.FoundFile{{Key: future.Key()}}})
 	c.do(chat.DropFile{File: f.ID})
@@ -229,7 +237,8 @@ func TestFilesMoveToABucketAndBack(t *testing.T) {
 	c := newSharers(t, func(cfg *replica.Config) { cfg.FileCache = 1 })
 	old := c.upload(0, "old")
 	c.ask(1, replica.Operate{Command: chat.SetBucket{URL: "s3", Folder: "f", Epoch: 1}})
-	f, dropped := c.upload(1, "new"), c.upload(2, "dropped")
+	f := c.upload(1, "new")
+	dropped := c.upload(2, "dropped")
 	want(t, "a new file", c.files.holders(f), "2 bucket")
 	c.do(chat.DropFile{File: dropped.ID})
 	c.pass(15 * time.Second)

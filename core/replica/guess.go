@@ -56,9 +56,10 @@ func (m *Machine) guess(now time.Duration, w *waiting) (Code, time.Duration) {
 	var taken []guesser
 	few := false // were tried by this one
 	for i, g := range list {
-		p, b := g.pace(m.cfg.Guesses), d.guesses[g]
+		p := g.pace(m.cfg.Guesses)
+		b := d.guesses[g]
 		full, after := spend(now, b.full, p.every, p.burst)
-		few = few || i == 0 && full <= now+alwaysFree*p.every
+		few = few || (i == 0 && full <= now+alwaysFree*p.every)
 		switch {
 		case after == 0:
 			taken = append(taken, g)

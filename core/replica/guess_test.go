@@ -12,7 +12,10 @@ import (
 // Guessing at a password soon has to wait, from one address and from many. The owner gets in all the same: with the device
 // that is logged in, and from an address that has not tried much.
 func TestGuessesHaveToWait(t *testing.T) {
-	a := start(t, func(s *chat.Settings) { s.OpenAuth, s.MultiLogin = false, true })
+	a := start(t, func(s *chat.Settings) {
+		s.OpenAuth = false
+		s.MultiLogin = true
+	})
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	owner := a.signup(1, "ada")
 	device2 := byte(2)
@@ -61,7 +64,10 @@ func TestGuessesHaveToWait(t *testing.T) {
 // Many devices of one account may log in at once from one address: who comes while the others' passwords are being looked at
 // is asked to come again, and nobody is told of wrong ones.
 func TestRightPasswordsAtOnce(t *testing.T) {
-	a := start(t, func(s *chat.Settings) { s.OpenAuth, s.MultiLogin = false, true })
+	a := start(t, func(s *chat.Settings) {
+		s.OpenAuth = false
+		s.MultiLogin = true
+	})
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	a.signup(1, "ada")
 	var calls []replica.Call

@@ -37,7 +37,7 @@ func (q History) price(m *Machine) (messages, bytes int) {
 }
 
 func (q History) answer(m *Machine, a asking) {
-	if q.level() == chat.Rooms && m.modern() || chat.IsGroup(q.With) && m.chat.Level() >= chat.Teams {
+	if (q.level() == chat.Rooms && m.modern()) || (chat.IsGroup(q.With) && m.chat.Level() >= chat.Teams) {
 		m.roomHistory(a.fetch, a.call, q, a.uid, a.out)
 		return
 	}
@@ -86,7 +86,8 @@ func (m *Machine) thread(f fetch, c *Call, q History, uid chat.UID, out *Output)
 		return
 	}
 	if erased := m.chat.ErasedThrough(id); erased > 0 {
-		t.First, q.After = erased+1, max(q.After, erased)
+		t.First = erased + 1
+		q.After = max(q.After, erased)
 	}
 	m.page(f, c, q, t, out)
 }
@@ -97,7 +98,8 @@ func (m *Machine) page(f fetch, c *Call, q History, t *Thread, out *Output) {
 		m.pageWithGaps(f, c, q, t, out)
 		return
 	}
-	id, last := t.Conversation, t.Last
+	id := t.Conversation
+	last := t.Last
 	r := Reply{Class: session.Applied, Pos: m.pos(m.applied), Thread: t}
 	from, to := q.span(last, m.pageLimit(q))
 	from = max(from, t.First)
@@ -105,7 +107,8 @@ func (m *Machine) page(f fetch, c *Call, q History, t *Thread, out *Output) {
 		m.reply(c, r, out)
 		return
 	}
-	r.Conn, r.ID = c.Conn, c.ID
+	r.Conn = c.Conn
+	r.ID = c.ID
 	call := *c
 	f.call, f.reply, f.places = &call, &r, m.chat.Places(id, from, to)
 	if stored := to - uint64(len(f.places)); stored >= from {

@@ -42,7 +42,8 @@ func (q History) window(t *Thread, limit uint64) chat.Window {
 
 // pageWithGaps is page for a History that hasGaps.
 func (m *Machine) pageWithGaps(f fetch, c *Call, q History, t *Thread, out *Output) {
-	f.call, f.reply = new(*c), &Reply{Conn: c.Conn, ID: c.ID, Class: session.Applied, Pos: m.pos(m.applied), Thread: t}
+	f.call = new(*c)
+	f.reply = &Reply{Conn: c.Conn, ID: c.ID, Class: session.Applied, Pos: m.pos(m.applied), Thread: t}
 	f.limit = m.pageLimit(q)
 	switch w := q.window(t, f.limit); {
 	case q.Root > t.Last:
@@ -51,7 +52,9 @@ func (m *Machine) pageWithGaps(f fetch, c *Call, q History, t *Thread, out *Outp
 		m.indexFetched(f, nil, out)
 	case q.Root != 0:
 		replies := chat.ReplyRange(t.Conversation, q.Root, w.From, w.To)
-		replies.Desc, replies.Limit, f.step = w.Last, w.Limit, readsReplies
+		replies.Desc = w.Last
+		replies.Limit = w.Limit
+		f.step = readsReplies
 		m.fetch(f, []row.Range{replies}, out)
 	default:
 		f.step = readsRuns
@@ -61,9 +64,12 @@ func (m *Machine) pageWithGaps(f fetch, c *Call, q History, t *Thread, out *Outp
 
 // indexFetched goes on with the rows of replies or runs.
 func (m *Machine) indexFetched(f fetch, rows []row.Row, out *Output) {
-	q, r, t := f.call.Query.(History), *f.reply, *f.reply.Thread
+	q := f.call.Query.(History)
+	r := *f.reply
+	t := *f.reply.Thread
 	w := q.window(&t, f.limit)
-	f.reply, r.Thread = &r, &t
+	f.reply = &r
+	r.Thread = &t
 	if q.Root == 0 {
 		f.seqs, t.More = inOrder(w.WithoutReplies(rows), w)
 		m.findPlaces(f, out)
@@ -105,7 +111,8 @@ func (m *Machine) findPlaces(f fetch, out *Output) {
 			blocks = append(blocks, next)
 		}
 	}
-	f.seqs, f.step = stored, readsPlaces
+	f.seqs = stored
+	f.step = readsPlaces
 	if len(stored) == 0 {
 		m.placesFound(f, nil, out)
 		return

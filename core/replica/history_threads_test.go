@@ -32,7 +32,7 @@ func (a *alone) pages(p *person, q replica.History) (all []uint64) {
 		} else {
 			all = append(all, page...)
 		}
-		if len(page) > q.Limit || thread.More && len(page) < q.Limit || len(page) == 0 && len(all) > 0 {
+		if len(page) > q.Limit || (thread.More && len(page) < q.Limit) || (len(page) == 0 && len(all) > 0) {
 			a.t.Fatalf("%+v gives %v, more: %t", q, page, thread.More)
 		}
 		switch {
@@ -53,9 +53,11 @@ func (a *alone) cost(p *person, q replica.Query) (fetches, rows int) {
 	for a.step(replica.Calls{List: []replica.Call{p.query(q)}}); len(*held) > 0; {
 		a.held = nil
 		answers := a.perform(&replica.Output{Fetches: *held})
-		*held, a.held = nil, held
+		*held = nil
+		a.held = held
 		for _, in := range answers {
-			fetches, rows = fetches+1, rows+len(slices.Concat(in.(replica.Fetched).Rows.Sets...))
+			fetches = fetches + 1
+			rows = rows + len(slices.Concat(in.(replica.Fetched).Rows.Sets...))
 			a.step(in)
 		}
 	}
@@ -76,7 +78,8 @@ func TestHistoryWithoutReplies(t *testing.T) {
 				}
 				send := chat.Send{To: with, Body: "x"}
 				if replies = replies != (draw(1+2*int(seed)) == 0); replies {
-					send.ReplyTo, send.Placement = roots[draw(min(len(roots), 3))], []chat.Placement{chat.InThread, chat.InBoth}[draw(8)/7]
+					send.ReplyTo = roots[draw(min(len(roots), 3))]
+					send.Placement = []chat.Placement{chat.InThread, chat.InBoth}[draw(8)/7]
 				}
 				if seq := a.apply(ada, send).Seq; !replies {
 					roots = append(roots, seq)
@@ -86,7 +89,7 @@ func TestHistoryWithoutReplies(t *testing.T) {
 			want(t, "messages", len(whole), 81)
 			for _, root := range append([]uint64{0}, roots[:3]...) {
 				wanted := seqs(slices.DeleteFunc(slices.Clone(whole), func(m chat.Message) bool {
-					return root == 0 && m.Placement == chat.InThread || root != 0 && m.ReplyTo != root
+					return (root == 0 && m.Placement == chat.InThread) || (root != 0 && m.ReplyTo != root)
 				}))
 				for _, limit := range []int{1, 2 + draw(8), max(len(wanted), 1)} {
 					for _, latest := range []bool{false, true} {
@@ -101,13 +104,15 @@ func TestHistoryWithoutReplies(t *testing.T) {
 	t.Run("cost", func(t *testing.T) {
 		cost := func(replies int) (list []string) {
 			a, people := inTeam(t, "ada")
-			ada, say := people[0], chat.Send{To: chat.General, Body: "x"}
+			ada := people[0]
+			say := chat.Send{To: chat.General, Body: "x"}
 			a.apply(ada, say)
 			a.apply(ada, slices.Repeat([]chat.Command{replyTo(chat.General, 1, "x")}, replies)...)
 			a.apply(ada, say, say)
 			a.settle()
 			for _, q := range []replica.History{{WithoutReplies: true}, {WithoutReplies: true, Latest: true}, {Root: 1}, {Root: 1, Latest: true}} {
-				q.With, q.Limit = chat.General, 5
+				q.With = chat.General
+				q.Limit = 5
 				fetches, rows := a.cost(ada, q)
 				list = append(list, fmt.Sprint(fetches, " fetches, ", rows, " rows"))
 				if fetches == 0 || fetches > 4 {

@@ -25,9 +25,11 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 	if !m.relays.takesRelay(m, a) {
 		return
 	}
-	size, level := 0, chat.Teams
+	size := 0
+	level := chat.Teams
 	for i := range q.List {
-		size, level = size+q.List[i].Size(), max(level, chat.LevelOf(q.List[i]))
+		size = size + q.List[i].Size()
+		level = max(level, chat.LevelOf(q.List[i]))
 	}
 	switch list := notImported(m, q.List); {
 	case level > m.chat.Level():

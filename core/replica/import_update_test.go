@@ -11,7 +11,8 @@ import (
 // A reaction that reaches the leader behind a step of an update waits for it, so both count.
 func TestReactionWaitsForAnUpdate(t *testing.T) {
 	a, people := inTeam(t, "ada")
-	ada, operate := people[0], func(cmd chat.Command) chat.Result {
+	ada := people[0]
+	operate := func(cmd chat.Command) chat.Result {
 		return a.call(replica.Call{Query: replica.Operate{Command: cmd}}).Result
 	}
 	uid, _ := a.m.Chat().Lookup("ada")

@@ -186,7 +186,7 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 	if _, operator := c.Query.(Operate); operator && level > lastOnDemand {
 		return false // operate looks again, once the state is known to be the present one
 	}
-	if c.Command != nil && level > lastOnDemand || chat.InfoOf(c.Command).Background {
+	if (c.Command != nil && level > lastOnDemand) || chat.InfoOf(c.Command).Background {
 		// Only a leader that has applied its log knows that the level is missing.
 		if m.leads() && m.ready {
 			m.refuseBelow(level, c, out)

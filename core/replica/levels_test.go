@@ -132,7 +132,10 @@ func TestTheLeaderSaysWhoseLevelIsMissing(t *testing.T) {
 		}
 	}
 	call := people.calls[0]
-	call.ID, call.DSeq, call.Through, call.Command = 2, 2, 1, chat.Block{Name: "u1"}
+	call.ID = 2
+	call.DSeq = 2
+	call.Through = 1
+	call.Command = chat.Block{Name: "u1"}
 	ask := func(at int) replica.Reply {
 		t.Helper()
 		c.step(at, replica.Calls{List: []replica.Call{call}})
@@ -180,7 +183,10 @@ func TestCutOffServerSendsAwayACommandThatNeedsALevel(t *testing.T) {
 			secondsLater(replica.Tick{})
 		}
 		call := people.calls[0]
-		call.ID, call.DSeq, call.Through, call.Command = 2, 2, 1, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops}
+		call.ID = 2
+		call.DSeq = 2
+		call.Through = 1
+		call.Command = chat.ChangeRoom{Op: chat.CreateRoom, Room: ops}
 		secondsLater(replica.Calls{List: []replica.Call{call}})
 		secondsLater(replica.Tick{})
 		if len(codes) != 1 || codes[0] != string(tt.code) {
@@ -255,7 +261,8 @@ func TestANewerLevelStopsTheReplica(t *testing.T) {
 	for i := range raft.Index(4) {
 		e := raft.Entry{Index: i + 1, Term: 9, Kind: raft.Command, Time: 1, Data: []byte{chat.NewestLevel + 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0}}
 		e.Chain = raft.ChainNext(chain, &e)
-		chain, in.Entries = e.Chain, append(in.Entries, e)
+		chain = e.Chain
+		in.Entries = append(in.Entries, e)
 	}
 	var out replica.Output
 	a.m.Step(a.now, replica.Peer{Message: &replica.PeerMessage{From: 2, To: 1, Raft: in}}, &out)
@@ -299,9 +306,14 @@ func TestOnlyAnUpgradeBringsLevelTeams(t *testing.T) {
 	operator := func(cmd chat.Command) replica.Call {
 		return replica.Call{Conn: 9, ID: 1, Query: replica.Operate{Command: cmd}}
 	}
-	revoke, list := people.calls[0], people.calls[0]
-	revoke.DSeq, revoke.Through, revoke.Command = 2, 1, chat.RevokeInvite{Hash: chat.InviteHash{1}}
-	list.DSeq, list.Command, list.Query = 0, nil, replica.ListInvites{}
+	revoke := people.calls[0]
+	list := people.calls[0]
+	revoke.DSeq = 2
+	revoke.Through = 1
+	revoke.Command = chat.RevokeInvite{Hash: chat.InviteHash{1}}
+	list.DSeq = 0
+	list.Command = nil
+	list.Query = replica.ListInvites{}
 	if r := ask(people.leader, list); r.Code != string(chat.NotAdmin) || r.Invites != nil {
 		t.Errorf("a member lists invites: %+v", r)
 	}
@@ -351,9 +363,16 @@ func TestTheFoundingLevelDoesNotHoldUpALowerOne(t *testing.T) {
 		c.step(people.leader, replica.Calls{List: []replica.Call{call}})
 		return c.replies[0]
 	}
-	block, rooms := people.calls[0], people.calls[0]
-	block.ID, block.DSeq, block.Through, block.Command = 2, 2, 1, chat.Block{Name: "u1"}
-	rooms.ID, rooms.DSeq, rooms.Command, rooms.Query = 3, 0, nil, replica.ListRooms{}
+	block := people.calls[0]
+	rooms := people.calls[0]
+	block.ID = 2
+	block.DSeq = 2
+	block.Through = 1
+	block.Command = chat.Block{Name: "u1"}
+	rooms.ID = 3
+	rooms.DSeq = 0
+	rooms.Command = nil
+	rooms.Query = replica.ListRooms{}
 	if r := ask(rooms); r.Code != string(replica.OlderServer) {
 		t.Errorf("a query for a level that is not on its way is answered %s, want %s", r.Code, replica.OlderServer)
 	}

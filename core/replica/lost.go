@@ -56,7 +56,8 @@ func (l *losses) has(id raft.ID) bool { return slices.Contains(l.lost, id) }
 func (l *losses) heardAt(id raft.ID, now time.Duration) *time.Duration {
 	i := slices.IndexFunc(l.heard, func(h lastHeard) bool { return h.member == id })
 	if i < 0 {
-		i, l.heard = len(l.heard), append(l.heard, lastHeard{id, now})
+		i = len(l.heard)
+		l.heard = append(l.heard, lastHeard{id, now})
 	}
 	return &l.heard[i].at
 }
@@ -71,7 +72,8 @@ func (m *Machine) markLost(id raft.ID) {
 // setLost keeps those of ids that are other members.
 func (m *Machine) setLost(ids []raft.ID) {
 	l := &m.losses
-	l.lost, l.until = nil, m.now+believeLostFor*m.cfg.Raft.Base
+	l.lost = nil
+	l.until = m.now + believeLostFor*m.cfg.Raft.Base
 	for _, s := range m.raft.Members().Servers {
 		if s.ID != m.cfg.Raft.ID && slices.Contains(ids, s.ID) {
 			l.lost = append(l.lost, s.ID)
@@ -102,7 +104,9 @@ func (m *Machine) noteAlive(from raft.ID) {
 
 // findLost compares each member's silence with that of a majority. So a leader that is cut off blames nobody.
 func (m *Machine) findLost() {
-	l, self, members := &m.losses, m.cfg.Raft.ID, m.raft.Members()
+	l := &m.losses
+	self := m.cfg.Raft.ID
+	members := m.raft.Members()
 	for i := range members.Servers {
 		id := members.Servers[i].ID
 		if id == self || l.has(id) {
@@ -119,7 +123,8 @@ func (m *Machine) findLost() {
 // elected forgets the silence of all members but the last leader: they had no reason to talk to this one.
 func (l *losses) elected() {
 	l.heard = slices.DeleteFunc(l.heard, func(h lastHeard) bool { return h.member != l.leader })
-	l.leader, l.told = 0, nil
+	l.leader = 0
+	l.told = nil
 }
 
 // lostTold takes the leader's list.
@@ -137,11 +142,12 @@ func (m *Machine) tellLost(now time.Duration, out *Output) {
 		m.stepRaft(now, raft.NoSpare{On: noSpare}, out)
 	}
 	repeat := len(l.lost) > 0 && now >= l.tellAt
-	if !m.leads() || !repeat && slices.Equal(l.lost, l.told) {
+	if !m.leads() || (!repeat && slices.Equal(l.lost, l.told)) {
 		return
 	}
 	m.setLost(l.lost) // some may have been removed
-	l.told, l.tellAt = l.lost, now+tellLostEvery*m.cfg.Raft.Base
+	l.told = l.lost
+	l.tellAt = now + tellLostEvery*m.cfg.Raft.Base
 	for _, s := range m.raft.Members().Servers {
 		if s.ID != m.cfg.Raft.ID && !l.has(s.ID) {
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: s.ID, Presence: &Presence{Lost: l.lost}})
@@ -173,10 +179,11 @@ func (m *Machine) feedsEndAt() time.Duration {
 // electionUnderWay says that a majority was heard around the loss of the leader, or since. So this replica is not cut
 // off, and a vote may just be waiting for a disk.
 func (m *Machine) electionUnderWay() bool {
-	l, since := &m.losses, m.feeds.leaderlessSince-m.cfg.Raft.Base/2
+	l := &m.losses
+	since := m.feeds.leaderlessSince - m.cfg.Raft.Base/2
 	return m.cfg.TrackLost && m.raft.Members().Quorum(func(id raft.ID) bool {
 		heardSince := func(h lastHeard) bool { return h.member == id && h.at > since }
-		return id == m.cfg.Raft.ID || !l.has(id) && slices.ContainsFunc(l.heard, heardSince)
+		return id == m.cfg.Raft.ID || (!l.has(id) && slices.ContainsFunc(l.heard, heardSince))
 	})
 }
 

@@ -46,8 +46,9 @@ func TestLostMemberIsAnnounced(t *testing.T) {
 		want := func(lost ...raft.ID) {
 			t.Helper()
 			for i, m := range c.machines {
-				got, isSilent := m.Lost(c.now), raft.ID(i+1) == silent
-				if isSilent && len(got) > 0 || !isSilent && !slices.Equal(got, lost) {
+				got := m.Lost(c.now)
+				isSilent := raft.ID(i+1) == silent
+				if (isSilent && len(got) > 0) || (!isSilent && !slices.Equal(got, lost)) {
 					t.Errorf("%v is silent: at %v, n%d has lost %v", silent, c.now, i+1, got)
 				}
 			}
@@ -99,7 +100,7 @@ func TestShortStallWithoutASpareKeepsFeeds(t *testing.T) {
 func TestSlowElectionKeepsFeeds(t *testing.T) {
 	c, _ := withReaders(t, trackLost)
 	c.loses = func(m *replica.PeerMessage) bool {
-		return m.From == 1 || m.To == 1 || m.Raft != nil && m.Raft.Kind == raft.VoteReply
+		return m.From == 1 || m.To == 1 || (m.Raft != nil && m.Raft.Kind == raft.VoteReply)
 	}
 	for _, want := range []int{1, 0} {
 		c.pass(1200 * time.Millisecond)
@@ -158,7 +159,10 @@ func TestSteadyReaderForcesNoCommit(t *testing.T) {
 		pause       time.Duration
 		forced      raft.Index
 	}{{true, 50 * time.Millisecond, 0}, {false, 50 * time.Millisecond, 4}, {true, 0, 4}} {
-		c := newTrio(t, 0, func(cfg *replica.Config) { cfg.CountQueued, cfg.Level = test.countQueued, chat.Rooms })
+		c := newTrio(t, 0, func(cfg *replica.Config) {
+			cfg.CountQueued = test.countQueued
+			cfg.Level = chat.Rooms
+		})
 		p := c.signup(1)
 		for id := range raft.ID(3) {
 			c.tell(id+1, chat.NewestLevel)

@@ -185,10 +185,11 @@ func (m *Machine) tickChanges(out *Output) {
 // log: the first one puts a feature level in force.
 func (m *Machine) hasNews() bool {
 	c := m.raft.Members()
-	if c.Level == 0 && !m.cfg.Moved || m.role.Leader == 0 || m.resigning || !m.knowsChanges(m.role.Leader) {
+	if (c.Level == 0 && !m.cfg.Moved) || m.role.Leader == 0 || m.resigning || !m.knowsChanges(m.role.Leader) {
 		return false
 	}
-	s, self := c.Server(m.cfg.Raft.ID), &m.cfg.Self
+	s := c.Server(m.cfg.Raft.ID)
+	self := &m.cfg.Self
 	return s.ID != 0 && (s.Address != self.Address || s.Key != self.Key || m.readyToVote())
 }
 
@@ -342,14 +343,17 @@ func (m *Machine) handTo(id raft.ID, out *Output) ChangeAnswer {
 
 // announced takes what a member says of itself.
 func (m *Machine) announced(id raft.ID, c *Change, out *Output) {
-	from, ch := m.raft.Members(), &m.changes
+	from := m.raft.Members()
+	ch := &m.changes
 	ch.ready = slices.DeleteFunc(slices.Clone(ch.ready), func(l readyLearner) bool { return l.id == id || m.now >= l.until })
 	if c.Ready {
 		ch.ready = append(ch.ready, readyLearner{id, m.now + 4*announceEvery})
 	}
 	to := planPromotion(from, m.readyLearners())
 	if s := from.Server(id); s.ID != 0 && (s.Address != c.Server.Address || s.Key != c.Server.Key) {
-		s.Address, s.Key, to = c.Server.Address, c.Server.Key, from.Clone()
+		s.Address = c.Server.Address
+		s.Key = c.Server.Key
+		to = from.Clone()
 		to.Servers[to.Place(id)] = s
 	}
 	if to != nil {

@@ -68,7 +68,8 @@ func TestRemovalNeedsAMajorityOfThoseLeft(t *testing.T) {
 func TestAFailedHandOverIsNotRepeatedAtOnce(t *testing.T) {
 	c := upgradedTrio(t)
 	c.loses = func(m *replica.PeerMessage) bool { return m.Raft != nil && m.Raft.Kind == raft.TimeoutNow }
-	blocked, told := 0, 0
+	blocked := 0
+	told := 0
 	for range 100 {
 		if strings.Contains(c.change(0, replica.Change{Kind: replica.Lead, IDs: []raft.ID{2}}).Why, "n2 has not taken over") {
 			told++
@@ -87,7 +88,9 @@ func TestAFailedHandOverIsNotRepeatedAtOnce(t *testing.T) {
 func splitTrio(t *testing.T) *trio {
 	c := upgradedTrio(t)
 	c.wait(time.Second)
-	c.loses = func(m *replica.PeerMessage) bool { return m.From == 3 || m.To == 3 || m.From == 2 && m.Digests != nil }
+	c.loses = func(m *replica.PeerMessage) bool {
+		return m.From == 3 || m.To == 3 || (m.From == 2 && m.Digests != nil)
+	}
 	for _, id := range []raft.ID{2, 3} {
 		told := &replica.Digests{Index: 1, Of: []replica.VoterDigest{{Voter: id, Digest: row.Digest{uint64(id)}}}}
 		c.step(0, replica.Peer{Message: &replica.PeerMessage{From: id, To: 1, Digests: told}})
@@ -102,9 +105,10 @@ func splitTrio(t *testing.T) *trio {
 func TestASplitOutlastsLaterComparisons(t *testing.T) {
 	c := splitTrio(t)
 	c.pass(2 * time.Minute)
-	loses, told := c.loses, false
+	loses := c.loses
+	told := false
 	c.loses = func(m *replica.PeerMessage) bool {
-		told = told || m.From == 1 && m.Digests != nil && m.Digests.Index == 1
+		told = told || (m.From == 1 && m.Digests != nil && m.Digests.Index == 1)
 		return loses(m)
 	}
 	c.pass(10 * time.Second)

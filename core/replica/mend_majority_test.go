@@ -33,7 +33,8 @@ func newSurvivors(t *testing.T, log []raft.Entry, all ...stored) *survivors {
 	c := &survivors{t: t, name: fmt.Sprintf("%+v", all), spools: map[[2]uint64]replica.Spool{}}
 	voters := []raft.ID{1, 2, 3, 4, 5}[:2*len(all)-1]
 	for i, s := range all {
-		id, chain := raft.ID(i+1), raft.Chain{1}
+		id := raft.ID(i + 1)
+		chain := raft.Chain{1}
 		site := storagetest.NewMemory(storagetest.Birth{Node: id, Chain: chain, Genesis: replica.Genesis(chat.DefaultSettings()), Tables: replica.Catalogue()})
 		store, err := site.Open([16]byte{}, id)
 		c.must(err)
@@ -42,12 +43,15 @@ func newSurvivors(t *testing.T, log []raft.Entry, all ...stored) *survivors {
 		rec, err := store.Recover()
 		c.must(err)
 		if s.holeFrom != 0 {
-			rec.Verdict, rec.End, rec.Why = replica.EntryDamaged, markOf(log[s.last-1]), "entries are damaged"
+			rec.Verdict = replica.EntryDamaged
+			rec.End = markOf(log[s.last-1])
+			rec.Why = "entries are damaged"
 			rec.Raft.Entries = slices.DeleteFunc(rec.Raft.Entries, func(e raft.Entry) bool { return s.holeFrom <= e.Index && e.Index <= s.holeTo })
 		}
 		m, err := replica.New(replica.Config{Raft: raft.Config{ID: id, Voters: voters, Seed: uint64(id), Chain: chain}, Epoch: 1}, rec, 0)
 		c.must(err)
-		c.machines, c.stores = append(c.machines, m), append(c.stores, store)
+		c.machines = append(c.machines, m)
+		c.stores = append(c.stores, store)
 	}
 	return c
 }
@@ -62,7 +66,8 @@ func (c *survivors) must(err error) {
 func (c *survivors) step(at int, in replica.Input) {
 	for todo := []happening{{at, in}}; len(todo) > 0; todo = todo[1:] {
 		var out replica.Output
-		at, store := todo[0].at, c.stores[todo[0].at]
+		at := todo[0].at
+		store := c.stores[todo[0].at]
 		c.machines[at].Step(c.now, todo[0].in, &out)
 		if out.Fatal != "" {
 			c.t.Fatalf("%s: n%d: %s", c.name, at+1, out.Fatal)

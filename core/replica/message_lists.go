@@ -79,7 +79,8 @@ func (q ListMessages) answer(m *Machine, a asking) {
 		return
 	}
 	f := a.fetch
-	f.call, f.step = new(*a.call), readsList
+	f.call = new(*a.call)
+	f.step = readsList
 	m.fetch(f, lists, a.out)
 }
 
@@ -130,7 +131,9 @@ func pageOfLists(uid chat.UID, v view, limit int) (messages []uint64, next uint6
 
 // listedFetched answers with the messages of a list, in its order.
 func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
-	kind, r, found := f.call.Query.(ListMessages).Kind, *f.reply, *f.reply.Found
+	kind := f.call.Query.(ListMessages).Kind
+	r := *f.reply
+	found := *f.reply.Found
 	uid, code := m.chat.Access(chat.DeviceID(f.call.Device))
 	if code != chat.OK {
 		f.overtaken(m, 0) // and is refused as any read

@@ -60,7 +60,8 @@ func (q ListReports) messages(m *Machine) (entries []uint64) {
 
 // reportsFetched answers with the reports as they are now, unless those need other messages.
 func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
-	q, dev := f.call.Query.(ListReports), chat.DeviceID(f.call.Device)
+	q := f.call.Query.(ListReports)
+	dev := chat.DeviceID(f.call.Device)
 	uid, code := m.chat.Access(dev)
 	if code != chat.OK || !m.chat.Whoami(dev).Admin || !slices.Equal(q.messages(m), f.places) {
 		f.overtaken(m, 0)
@@ -115,8 +116,11 @@ func (q ListActions) price(*Machine) (messages, bytes int) { return loadingEach,
 
 func (q ListActions) answer(m *Machine, a asking) {
 	if m.admitsAdmin(a) {
-		f, before := a.fetch, uint64(m.applied)+1
-		f.call, f.step, f.reply = new(*a.call), readsActions, &Reply{Class: session.Applied, Pos: m.pos(m.applied)}
+		f := a.fetch
+		before := uint64(m.applied) + 1
+		f.call = new(*a.call)
+		f.step = readsActions
+		f.reply = &Reply{Class: session.Applied, Pos: m.pos(m.applied)}
 		if q.Before != 0 {
 			before = min(before, q.Before)
 		}
@@ -125,7 +129,8 @@ func (q ListActions) answer(m *Machine, a asking) {
 }
 
 func (m *Machine) actionsFetched(f fetch, rows []row.Row, out *Output) {
-	r, limit := *f.reply, f.call.Query.(ListActions).limit()
+	r := *f.reply
+	limit := f.call.Query.(ListActions).limit()
 	r.Actions = &ActionList{}
 	for _, stored := range rows[:min(len(rows), limit)] {
 		r.Actions.Actions = append(r.Actions.Actions, chat.ActionOf(stored))

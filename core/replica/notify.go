@@ -181,7 +181,8 @@ func (n *notifier) target(uid chat.UID, sub *chat.Subscription) *target {
 // dueAlerts lists what is to be sent to a device now, the oldest first. It moves t.through up to the first alert that needs sending.
 // With onlyFirst it stops there: a round must not go through all that waits for a dead service.
 func dueAlerts(m *Machine, t *target, dev chat.DeviceID, alerts []chat.Alert, onlyFirst bool) (due []*chat.Alert) {
-	now, delay := m.clusterNow(m.now), m.chat.WebPush().DelayNs()
+	now := m.clusterNow(m.now)
+	delay := m.chat.WebPush().DelayNs()
 	i, _ := slices.BinarySearchFunc(alerts, t.through+1, func(a chat.Alert, message uint64) int { return cmp.Compare(a.Message, message) })
 	for ; i < len(alerts) && now-alerts[i].Time >= delay && !(onlyFirst && len(due) > 0); i++ {
 		if alert := &alerts[i]; !t.hasHanded(alert) && m.chat.Notifies(dev, alert, now) {
@@ -211,7 +212,9 @@ func (n *notifier) stillLeads(m *Machine) bool {
 // leadConfirmed takes the read index that stillLeads has asked for. It counts for twice Config.HoldCalls from the asking.
 func (n *notifier) leadConfirmed(m *Machine, p *pendingRead) {
 	if n.confirming {
-		n.confirming, n.leadsUntil, n.lookAt = false, p.until+m.cfg.HoldCalls, 0
+		n.confirming = false
+		n.leadsUntil = p.until + m.cfg.HoldCalls
+		n.lookAt = 0
 	}
 }
 
@@ -254,7 +257,8 @@ func (t *target) take(r *request, in *NotificationDone, now time.Duration) {
 	t.request = 0
 	switch in.Outcome {
 	case Accepted:
-		t.failures, t.sendAt = 0, now+sendEvery
+		t.failures = 0
+		t.sendAt = now + sendEvery
 		if r.conversation == 0 {
 			t.through = max(t.through, r.message)
 		} else {
@@ -277,13 +281,14 @@ func (n *notifier) commitNotified(m *Machine, out *Output) {
 	}
 	var items []chat.NotifiedItem
 	n.targets = slices.DeleteFunc(n.targets, func(t target) bool {
-		list, alerts := m.chat.Subscriptions(t.account), m.chat.Alerts(t.account)
+		list := m.chat.Subscriptions(t.account)
+		alerts := m.chat.Alerts(t.account)
 		i := slices.IndexFunc(list, func(sub chat.Subscription) bool { return sub.ID == t.subscription })
 		if i >= 0 && (t.gone || t.through > list[i].Through) {
 			items = append(items, chat.NotifiedItem{Account: t.account, Subscription: t.subscription, Through: t.through, Gone: t.gone})
 			return false
 		}
-		return i < 0 || t.request == 0 && m.now >= t.sendAt && (len(alerts) == 0 || alerts[len(alerts)-1].Message <= t.through)
+		return i < 0 || (t.request == 0 && m.now >= t.sendAt && (len(alerts) == 0 || alerts[len(alerts)-1].Message <= t.through))
 	})
 	n.commitAt = m.now + commitEvery
 	for part := range slices.Chunk(items, chat.MaxItems) {
@@ -313,11 +318,15 @@ func (n *notifier) deposed() {
 
 func (n *notifier) clone() notifier {
 	c := *n
-	c.requests, c.services, c.targets = slices.Clone(n.requests), slices.Clone(n.services), slices.Clone(n.targets)
+	c.requests = slices.Clone(n.requests)
+	c.services = slices.Clone(n.services)
+	c.targets = slices.Clone(n.targets)
 	for i := range c.targets {
 		c.targets[i].handed = slices.Clone(c.targets[i].handed)
 	}
-	c.texts.list, c.texts.asked, c.texts.wanted = slices.Clone(n.texts.list), slices.Clone(n.texts.asked), slices.Clone(n.texts.wanted)
+	c.texts.list = slices.Clone(n.texts.list)
+	c.texts.asked = slices.Clone(n.texts.asked)
+	c.texts.wanted = slices.Clone(n.texts.wanted)
 	c.clock.zones = slices.Clone(n.clock.zones)
 	return c
 }

@@ -97,7 +97,8 @@ func (TryNotify) answer(m *Machine, a asking) {
 	refuse := func(code Code, why string) {
 		m.reply(a.call, Reply{Class: session.Rejected, Code: string(code), Pos: m.pos(m.applied), Why: why}, a.out)
 	}
-	n, caller := &m.notifier, key{a.call.Conn, a.call.ID}
+	n := &m.notifier
+	caller := key{a.call.Conn, a.call.ID}
 	sub, subscribed := m.chat.SubscriptionOf(chat.DeviceID(a.call.Device))
 	switch out := slices.IndexFunc(n.requests, func(r request) bool { return r.subscription == sub.ID && r.testers != nil }); {
 	case a.call.Stale: // the device may have ended
@@ -125,7 +126,8 @@ func testDone(m *Machine, caller key, in *NotificationDone, out *Output) {
 	reply := Reply{Conn: caller.conn, ID: caller.id, Class: session.Rejected, Code: string(PushFailed), Pos: m.pos(m.applied), Why: in.Why}
 	switch in.Outcome {
 	case Accepted:
-		reply.Class, reply.Code = session.Applied, ""
+		reply.Class = session.Applied
+		reply.Code = ""
 	case Gone:
 		reply.Code = string(NotSubscribed)
 	}

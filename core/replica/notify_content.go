@@ -31,7 +31,7 @@ func (n *notifier) contentOf(m *Machine, uid chat.UID, due []*chat.Alert) (c Con
 		}
 	}
 	late := m.clusterNow(m.now)-due[0].Time >= lateAfter*m.chat.WebPush().DelayNs()
-	if n := len(conversations); n > maxSingle || n > 1 && late {
+	if n := len(conversations); n > maxSingle || (n > 1 && late) {
 		return Content{Kind: OfSummary, Index: due[len(due)-1].Message, Messages: len(due), Conversations: n}, true
 	}
 	due = slices.DeleteFunc(due, func(alert *chat.Alert) bool { return alert.Conversation != conversations[0] })
@@ -47,7 +47,8 @@ func (n *notifier) contentOf(m *Machine, uid chat.UID, due []*chat.Alert) (c Con
 		return c, true
 	}
 	text, ok := n.texts.get(alert)
-	c.Date, c.Text = text.date, text.body
+	c.Date = text.date
+	c.Text = text.body
 	return c, ok
 }
 
@@ -102,7 +103,8 @@ func (n *notifier) fetchTexts(m *Machine, out *Output) {
 	for i := range wanted {
 		ranges = append(ranges, rangesOf(&wanted[i])...)
 	}
-	t.asked, t.read = wanted, m.startRead(ranges, out)
+	t.asked = wanted
+	t.read = m.startRead(ranges, out)
 }
 
 // The notifier is a reader whose texts are validated one by one. The next round asks again for those that it still misses.
@@ -114,7 +116,8 @@ func (n *notifier) overtaken(*Machine, raft.Index) {}
 func (n *notifier) take(m *Machine, v view, _ *Output) {
 	t := &n.texts
 	asked := t.asked
-	t.asked, n.lookAt = nil, 0
+	t.asked = nil
+	n.lookAt = 0
 	for _, alert := range asked {
 		own, ok := v.next(m, len(rangesOf(&alert)), need{conversation: alert.Conversation, from: alert.Seq})
 		if !ok {
@@ -156,7 +159,8 @@ const clockGoodFor = 10 * time.Second
 
 // isSilent says whether an account's alerts have to wait: for the end of a pause or of quiet hours, or for the clock.
 func (n *notifier) isSilent(m *Machine, uid chat.UID) bool {
-	settings, c := m.chat.NotifySettings(uid), &n.clock
+	settings := m.chat.NotifySettings(uid)
+	c := &n.clock
 	if settings.PausedUntil == 0 && !settings.HasQuietHours() {
 		return false
 	}
@@ -178,13 +182,16 @@ func (n *notifier) isSilent(m *Machine, uid chat.UID) bool {
 func (n *notifier) readClock(out *Output) {
 	c := &n.clock
 	if c.outdated && c.asked == nil {
-		c.asked, out.Clock = c.zones, &ClockQuery{Zones: c.zones}
+		c.asked = c.zones
+		out.Clock = &ClockQuery{Zones: c.zones}
 	}
-	c.zones, c.outdated = nil, false
+	c.zones = nil
+	c.outdated = false
 }
 
 func (n *notifier) clockRead(m *Machine, in ClockRead) {
 	if c := &n.clock; c.asked != nil {
-		*c, n.lookAt = wallClock{read: in, readAt: m.now, covered: c.asked}, 0
+		*c = wallClock{read: in, readAt: m.now, covered: c.asked}
+		n.lookAt = 0
 	}
 }

@@ -37,16 +37,20 @@ func (s *service) count(account chat.UID, in *NotificationDone, now time.Duratio
 	s.out--
 	switch in.Outcome {
 	case Accepted:
-		s.accepted, s.failure = s.accepted+1, ""
+		s.accepted = s.accepted + 1
+		s.failure = ""
 	case Gone:
 		s.gone++
 	case Failed:
 		if !s.isFailing(now) {
-			s.first, s.account = now, account
+			s.first = now
+			s.account = account
 		} else if account != s.account {
 			s.account = 0
 		}
-		s.failed, s.failure, s.lastFailed = s.failed+1, cmp.Or(in.Why, "no reason is known"), now
+		s.failed = s.failed + 1
+		s.failure = cmp.Or(in.Why, "no reason is known")
+		s.lastFailed = now
 	}
 }
 
@@ -71,9 +75,12 @@ func (n *notifier) status(m *Machine) WebPushStatus {
 	}
 	for _, s := range n.services {
 		l := line(s.name)
-		l.Accepted, l.Gone, l.Failed = s.accepted, s.gone, s.failed
+		l.Accepted = s.accepted
+		l.Gone = s.gone
+		l.Failed = s.failed
 		if s.isFailing(m.now) {
-			l.FailingFor, l.Failure = s.lastFailed-s.first, s.failure
+			l.FailingFor = s.lastFailed - s.first
+			l.Failure = s.failure
 		}
 	}
 	for _, uid := range m.chat.Subscribers() {

@@ -71,7 +71,10 @@ func newNotified(t *testing.T, people int, alter ...func(*replica.Config)) *noti
 func (c *notified) do(who int, cmd chat.Command) chat.Result {
 	c.t.Helper()
 	k := &c.calls[who]
-	k.ID, k.DSeq, k.Through, k.Command = k.ID+1, k.DSeq+1, k.DSeq, cmd
+	k.ID = k.ID + 1
+	k.Through = k.DSeq
+	k.DSeq = k.DSeq + 1
+	k.Command = cmd
 	c.step(c.leader, replica.Calls{List: []replica.Call{*k}})
 	if len(c.replies) != 1 || c.replies[0].Code != "" {
 		c.t.Fatalf("%T: %+v", cmd, c.replies)
@@ -134,7 +137,8 @@ func TestNextLeaderSends(t *testing.T) {
 	c.push.answer = always(0)
 	c.do(0, chat.Send{To: "u1", Body: "hi"})
 	c.sends(12*time.Second, "u0: hi")
-	c.push.answer, c.push.got = nil, nil
+	c.push.answer = nil
+	c.push.got = nil
 	c.cutOff()
 	c.pass(12 * time.Second)
 	if len(c.push.got) != 1 {

@@ -61,7 +61,8 @@ func (m *Machine) asDirectMessage(p Push, words string) Push {
 	from, name := chat.UID(e.Conversation), cmp.Or(p.Room, "system") // no account has a conversation's id, or such a name
 	msg := chat.Message{Index: e.Index, Seq: e.N, Author: from, Date: m.date, Body: words}
 	if p.Message != nil {
-		msg.Time, msg.Date = p.Message.Time, p.Message.Date
+		msg.Time = p.Message.Time
+		msg.Date = p.Message.Date
 		if p.Message.Author == e.Account { // else a program that answers each message would answer itself
 			msg.Author = e.Account
 		}

@@ -117,6 +117,8 @@ func (c *counting) take(rows []row.Row) (err error) {
 			c.Own++
 		}
 	}
-	c.done, c.places, c.atHand = c.done+uint64(len(rows)), nil, nil
+	c.done = c.done + uint64(len(rows))
+	c.places = nil
+	c.atHand = nil
 	return err
 }

@@ -63,7 +63,9 @@ func aimed(zero any, name string, id, number uint64) any {
 // nothing, and no list or search shows one.
 func TestGuestSeesOnlyItsRooms(t *testing.T) {
 	a, people := inTeam(t, "ada", "secret")
-	ada, secret, gil := people[0], people[1], device(9)
+	ada := people[0]
+	secret := people[1]
+	gil := device(9)
 	a.call(replica.Call{Query: replica.Operate{Command: chat.CreateInvite{Hash: chat.InviteHash{1}, Uses: 1, LifeNs: int64(time.Hour), Guest: true}}})
 	signup := gil.command(chat.Signup{Name: "gil", Token: chat.Token(gil.tok)})
 	signup.Invite = chat.InviteHash{1}
@@ -86,7 +88,9 @@ func TestGuestSeesOnlyItsRooms(t *testing.T) {
 		case replica.Query:
 			r = a.ask(gil, what)
 		}
-		r.ID, r.Pos, r.Check = 0, replica.Pos{}, 0
+		r.ID = 0
+		r.Pos = replica.Pos{}
+		r.Check = 0
 		if r.Found != nil {
 			r.Found.Indexed = 0
 		}
@@ -118,9 +122,10 @@ func TestGuestSeesOnlyItsRooms(t *testing.T) {
 		}{{"SECRET", 0}, {"#SECRET", 0}, {"ada,SECRET", 0}, {"#SECRET", room}, {"SECRET", direct.Conversation}} {
 			var tried []any
 			for number := uint64(1); number <= 8; number++ {
-				there, absent := aimed(zero, c.name, uint64(c.id), number), aimed(zero, strings.Replace(c.name, "SECRET", "SECRETS", 1), 1000*uint64(c.id), number)
+				there := aimed(zero, c.name, uint64(c.id), number)
+				absent := aimed(zero, strings.Replace(c.name, "SECRET", "SECRETS", 1), 1000*uint64(c.id), number)
 				cmd, _ := there.(chat.Command)
-				if slices.Contains(tried, there) || cmd != nil && chat.InfoOf(cmd).From == 0 { // no such operation
+				if slices.Contains(tried, there) || (cmd != nil && chat.InfoOf(cmd).From == 0) { // no such operation
 					continue
 				}
 				tried = append(tried, there)
@@ -156,7 +161,9 @@ func TestGuestSeesOnlyItsRooms(t *testing.T) {
 // who blocks the typist hear nothing.
 func TestTypingEntersNoLog(t *testing.T) {
 	c := newTeam(t, "ada", "bob", "cy", "eve")
-	ada, cy, eve := c.people[0], c.people[2], c.people[3]
+	ada := c.people[0]
+	cy := c.people[2]
+	eve := c.people[3]
 	id := c.call(c.leader, ada.command(chat.Send{To: "bob,cy", Body: "hi"}))[0].Result.Conversation
 	c.call(c.leader, cy.command(chat.Block{Name: "ada"}))
 	c.pass(time.Second)
@@ -194,7 +201,8 @@ func TestDirectory(t *testing.T) {
 	for q, page := range map[replica.ListPeople]string{
 		{Limit: 2}: "ada// Bob/Bób/away true", {After: "BOB", Limit: 1}: "cy// false", {Only: "cy,nobody,bob"}: "cy// Bob/Bób/away false",
 	} {
-		got, r := "", a.ask(people[0], q).People
+		got := ""
+		r := a.ask(people[0], q).People
 		for _, p := range r.List {
 			got += fmt.Sprintf("%s/%s%s/%s ", p.Name, p.DisplayName, p.Title, p.Status)
 		}

@@ -58,7 +58,8 @@ func isSecondFactor(way chat.Way) bool {
 
 // admitWay takes a command that names a way. It reports false if the command must first pass the stage for passwords.
 func (m *Machine) admitWay(now time.Duration, w *waiting, out *Output) bool {
-	way, info := w.call.Way, chat.InfoOf(w.call.Command)
+	way := w.call.Way
+	info := chat.InfoOf(w.call.Command)
 	w.evidence.Proof = &chat.Proof{Way: way}
 	switch {
 	case !info.Ways.Has(way) || way == chat.BySinglePassword || m.chat.Settings().OpenAuth:
@@ -106,7 +107,7 @@ func (m *Machine) askProof(w waiting, out *Output) {
 	if check.Way == chat.ByProvider {
 		check.Provider = m.chat.Provider()
 	}
-	if !w.call.Secret || check.Way == chat.ByProvider && check.Provider.Issuer == "" {
+	if !w.call.Secret || (check.Way == chat.ByProvider && check.Provider.Issuer == "") {
 		w.evidence.Proof = &chat.Proof{Way: check.Way, Refusal: chat.BadProof}
 		m.enqueue(w, out)
 		return
@@ -122,17 +123,22 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 	if i < 0 {
 		return
 	}
-	asked, w, proof := m.door.proofs[i].asked, m.door.proofs[i].waiting, in.Proof
-	proof.Account, proof.Version = m.door.proofs[i].owner, m.door.proofs[i].factor
+	asked := m.door.proofs[i].asked
+	w := m.door.proofs[i].waiting
+	proof := in.Proof
+	proof.Account = m.door.proofs[i].owner
+	proof.Version = m.door.proofs[i].factor
 	m.door.proofs = slices.Delete(m.door.proofs, i, i+1)
 	if proof.Way = asked.Way; proof.Way == chat.ByProvider {
-		proof.Version, proof.Claims = asked.Provider.Version, asked.Provider.Trim(proof.Claims)
+		proof.Version = asked.Provider.Version
+		proof.Claims = asked.Provider.Trim(proof.Claims)
 		proof.Claims = m.refresher.signedIn(m, proof.Claims)
 	}
 	if proof.Way == chat.ByProvider && !m.unfit() { // an unfit server may have discarded its state
 		proof.Claims = m.chat.FitAliases(proof.Claims, w.call.Invite)
 		if m.refusesResetLink(&w, proof) {
-			proof.Refusal, proof.Claims = chat.NotAdmitted, chat.Claims{}
+			proof.Refusal = chat.NotAdmitted
+			proof.Claims = chat.Claims{}
 		}
 	}
 	w.evidence.Proof = &proof

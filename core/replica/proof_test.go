@@ -21,7 +21,8 @@ type identityProvider struct {
 }
 
 func (p *identityProvider) do(out *replica.Output) (answers []replica.Input) {
-	p.proofs, p.refreshes = append(p.proofs, out.Proofs...), append(p.refreshes, out.Refreshes...)
+	p.proofs = append(p.proofs, out.Proofs...)
+	p.refreshes = append(p.refreshes, out.Refreshes...)
 	for _, check := range out.Proofs {
 		if !p.silent {
 			answers = append(answers, replica.ProofChecked{ID: check.ID, Proof: p.answer, ConfirmName: p.confirm})
@@ -54,7 +55,8 @@ func signInAfter(proof chat.Proof) func(*alone) replica.Reply {
 
 // The provider sees a code once, however often the call is repeated, and also after a restart.
 func TestRepeatedSignInSpendsOneCode(t *testing.T) {
-	a, call := start(t, withPasswords), signInCall(3, chat.ByProvider)
+	a := start(t, withPasswords)
+	call := signInCall(3, chat.ByProvider)
 	a.setProvider(1)
 	a.provider.silent = true
 	a.step(replica.Calls{List: []replica.Call{call}})
@@ -171,7 +173,8 @@ func TestNewAccountWaitsForItsName(t *testing.T) {
 
 // Below level Continuity it is the leader that keeps a reset link from linking an identity outside the rules.
 func TestLeaderChecksResetLinks(t *testing.T) {
-	a, code := start(t, withPasswords), chat.InviteHash{1}
+	a := start(t, withPasswords)
+	code := chat.InviteHash{1}
 	a.signup(1, "ada")
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	a.call(replica.Call{Query: replica.Require{Level: chat.Upkeep}})

@@ -45,7 +45,7 @@ const purgeAgain = time.Second
 
 func (p *purging) purge(m *Machine, out *Output) {
 	last := raft.Index(m.chat.LastErasure())
-	if toDelete, walking := m.chat.Sweeps(); toDelete == 0 && !walking || p.sweptAt == 0 {
+	if toDelete, walking := m.chat.Sweeps(); (toDelete == 0 && !walking) || p.sweptAt == 0 {
 		p.sweptAt = m.now
 	}
 	if last <= p.done || m.unfit() {
@@ -55,7 +55,10 @@ func (p *purging) purge(m *Machine, out *Output) {
 		p.later = max(m.now, 1)
 	}
 	if p.through == 0 && !p.out {
-		p.through, p.since, p.later, p.dueAt = last, p.later, 0, m.now
+		p.through = last
+		p.since = p.later
+		p.later = 0
+		p.dueAt = m.now
 		if last > m.log.compact {
 			p.dueAt += m.cfg.PurgeAfter
 		}
@@ -68,7 +71,8 @@ func (p *purging) purge(m *Machine, out *Output) {
 		p.dueAt = m.now + min(purgeAgain, m.cfg.PurgeAfter)
 	} else if m.store.compacted >= p.through {
 		m.courier.dropArrivingBefore(p.through)
-		p.out, out.Purge = true, &Purge{Through: p.through}
+		p.out = true
+		out.Purge = &Purge{Through: p.through}
 	} else if to := min(p.through, m.store.durable, m.log.compact+cutAtOnce); to > m.log.compact && m.log.save != m.store.seq {
 		m.cutLog(to, out)
 	}
@@ -96,9 +100,13 @@ func (p *purging) purged(m *Machine, in Purged) {
 	case in.Through != p.through: // a snapshot was installed meanwhile
 		p.out = false
 	case in.Why != "":
-		p.out, p.why, p.dueAt = false, in.Why, m.now+m.cfg.PurgeAfter/8
+		p.out = false
+		p.why = in.Why
+		p.dueAt = m.now + m.cfg.PurgeAfter/8
 	default:
-		p.done, p.through, p.out = p.through, 0, false
+		p.done = p.through
+		p.through = 0
+		p.out = false
 	}
 }
 

@@ -102,7 +102,8 @@ func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
 
 // answerNow sends the reply to a query that needed nothing of the store.
 func (m *Machine) answerNow(a asking, r Reply) {
-	r.Class, r.Pos = session.Applied, m.pos(m.applied)
+	r.Class = session.Applied
+	r.Pos = m.pos(m.applied)
 	m.reply(a.call, r, a.out)
 }
 

@@ -15,7 +15,10 @@ import (
 // An account marks all its conversations at once, also below level 7. After that it gets only the rate.
 func TestMarksOfAllRoomsDoNotWait(t *testing.T) {
 	const rooms = 30
-	a, ada, bob := inRoom(t, func(s *chat.Settings) { s.SendPerSec, s.SendBurst = 5, 20 })
+	a, ada, bob := inRoom(t, func(s *chat.Settings) {
+		s.SendPerSec = 5
+		s.SendBurst = 20
+	})
 	for i := range rooms - 2 { // beside #general and #ops
 		in := chat.Where{Name: fmt.Sprint("#", i)}
 		a.wait(400 * time.Millisecond)
@@ -66,7 +69,8 @@ func TestRefusedLoginsLeaveRoom(t *testing.T) {
 	for n := range session.MaxRefused / 2 / 100 {
 		origin := fmt.Sprint("address ", n)
 		if n < 10 { // as fast as one address may
-			origin, a.now = "pest", a.now+1000*time.Second
+			origin = "pest"
+			a.now = a.now + 1000*time.Second
 		}
 		a.want(a.firstLogins(100, "nobody", origin), session.Rejected, string(chat.NoSuchUser))
 	}

@@ -104,7 +104,8 @@ func (r *refresher) tend(m *Machine, now time.Duration, out *Output) {
 		return
 	}
 	p := m.chat.Provider()
-	r.version, r.lookAt = p.Version, now+retryPause(p)
+	r.version = p.Version
+	r.lookAt = now + retryPause(p)
 	r.findDue(m)
 	mayAsk := m.raft.Transferring() == 0 && (!m.room.full || m.usesReserve()) // or the answer could not be committed
 	if mayAsk && m.cfg.CompareRenewals {
@@ -133,7 +134,8 @@ func (r *refresher) tend(m *Machine, now time.Duration, out *Output) {
 	slices.SortStableFunc(waiting, func(a, b *refreshJob) int { return cmp.Compare(a.at, b.at) }) // those that failed must not hold up the others
 	for _, j := range waiting[:min(len(waiting), maxRefreshes-open)] {
 		r.lastID++
-		j.id, j.version = r.lastID, p.Version
+		j.id = r.lastID
+		j.version = p.Version
 		out.Refreshes = append(out.Refreshes, Refresh{j.id, p, j.token.Subject, j.token.Token})
 	}
 }
@@ -144,7 +146,8 @@ func retryPause(p chat.Provider) time.Duration {
 
 // findDue brings the jobs in line with the state. One that the shell still works on stays, so that it counts against maxRefreshes.
 func (r *refresher) findDue(m *Machine) {
-	was, clock := r.jobs, m.clusterNow(m.now)
+	was := r.jobs
+	clock := m.clusterNow(m.now)
 	r.jobs = slices.DeleteFunc(slices.Clone(was), func(j refreshJob) bool { return j.id == 0 })
 	for t := range m.chat.RefreshTokens {
 		due := r.dueAt(m, t)
@@ -167,7 +170,8 @@ func (j *refreshJob) follow(t chat.RefreshToken) bool {
 		if !j.isFailureStored(t) {
 			return false
 		}
-		j.answer, j.at = nil, j.doubt.retryAt
+		j.answer = nil
+		j.at = j.doubt.retryAt
 	}
 	if j.token.Spare && !t.Spare && j.answer == nil { // it speaks for the person now, so begin anew at once
 		return false
@@ -222,9 +226,12 @@ func (r *refresher) done(m *Machine, in RefreshDone, out *Output) {
 	if i < 0 || in.ID == 0 {
 		return
 	}
-	j, p := &r.jobs[i], m.chat.Provider()
+	j := &r.jobs[i]
+	p := m.chat.Provider()
 	r.lookAt = min(r.lookAt, m.now+refreshLookGap)
-	j.id, j.trouble, in.Claims = 0, in.Trouble, p.Trim(in.Claims)
+	j.id = 0
+	j.trouble = in.Trouble
+	in.Claims = p.Trim(in.Claims)
 	switch failure := in.failure(); {
 	case failure == 0:
 		r.renewWithinNs = max(r.renewWithinNs, in.Claims.RenewWithinNs())
@@ -264,16 +271,17 @@ func (j *refreshJob) refreshed(m *Machine, in RefreshDone, revoked bool) chat.Re
 
 // failed returns the command for a renewal that has failed, or nil if the state has nothing to learn from it.
 func (j *refreshJob) failed(m *Machine, in RefreshDone, final bool) chat.Command {
-	t, refused := j.token, in.failure().IsRefusal()
+	t := j.token
+	refused := in.failure().IsRefusal()
 	rotated := cmp.Or(in.Claims.RefreshToken, t.Token) != t.Token
 	overdue := m.clusterNow(m.now)-cmp.Or(t.DoubtSince, j.doubt.since) >= m.chat.Settings().UnconfirmedNs()
 	if m.chat.Level() < chat.Continuity { // doubt cannot be stored, and its only end is a removal
-		if revoked := final || overdue && refused; revoked || rotated {
+		if revoked := final || (overdue && refused); revoked || rotated {
 			return j.refreshed(m, in, revoked)
 		}
 		return nil
 	}
-	if isNews := t.DoubtSince == 0 || refused && t.RefusedSince == 0; !isNews && !final && !overdue && !rotated {
+	if isNews := t.DoubtSince == 0 || (refused && t.RefusedSince == 0); !isNews && !final && !overdue && !rotated {
 		return nil
 	}
 	return chat.RefreshFailed{
@@ -306,7 +314,8 @@ func (r *refresher) warning(m *Machine) string {
 			j = r.jobs[i]
 		}
 		if !t.Spare && (t.DoubtSince != 0 || j.trouble != "") {
-			names, trouble = append(names, t.Name), cmp.Or(trouble, j.trouble)
+			names = append(names, t.Name)
+			trouble = cmp.Or(trouble, j.trouble)
 		}
 	}
 	if len(names) == 0 {
@@ -322,7 +331,8 @@ func (r *refresher) warning(m *Machine) string {
 
 func (r *refresher) clone() refresher {
 	c := *r
-	c.jobs, c.inquiry.renewed = slices.Clone(r.jobs), slices.Clone(r.inquiry.renewed)
+	c.jobs = slices.Clone(r.jobs)
+	c.inquiry.renewed = slices.Clone(r.inquiry.renewed)
 	return c
 }
 

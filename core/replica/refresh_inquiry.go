@@ -60,8 +60,12 @@ type doubt struct {
 
 // isFinal notes a failure, and says whether it ends the token.
 func (r *refresher) isFinal(m *Machine, j *refreshJob, in RefreshDone) bool {
-	d, was, clock := &j.doubt, j.doubt, m.clusterNow(m.now)
-	d.since, d.failure, d.finalAfter = cmp.Or(d.since, clock), in.failure(), 0
+	d := &j.doubt
+	was := j.doubt
+	clock := m.clusterNow(m.now)
+	d.since = cmp.Or(d.since, clock)
+	d.failure = in.failure()
+	d.finalAfter = 0
 	d.retryAt = j.at
 	if was.since == 0 && !j.token.Spare {
 		r.inquiry.noteFirstFailure(d.failure)
@@ -71,11 +75,12 @@ func (r *refresher) isFinal(m *Machine, j *refreshJob, in RefreshDone) bool {
 	}
 	// An end that the provider has announced needs no witness, unless an outage may have caused it.
 	t := j.token
-	announced := d.failure == chat.TokenExpired || t.Expires != 0 && clock >= t.Expires
-	if t.LoggedOut || announced && was.since == 0 {
+	announced := d.failure == chat.TokenExpired || (t.Expires != 0 && clock >= t.Expires)
+	if t.LoggedOut || (announced && was.since == 0) {
 		return true
 	}
-	d.refusedSince, d.refusedID = cmp.Or(d.refusedSince, clock), cmp.Or(d.refusedID, r.lastID)
+	d.refusedSince = cmp.Or(d.refusedSince, clock)
+	d.refusedID = cmp.Or(d.refusedID, r.lastID)
 	if was.finalAfter != 0 && d.failure >= was.failure {
 		if in.ID > was.finalAfter {
 			return true
@@ -86,7 +91,8 @@ func (r *refresher) isFinal(m *Machine, j *refreshJob, in RefreshDone) bool {
 	switch q := &r.inquiry; {
 	case t.Spare:
 	case was.refusedID == 0 && !q.undecided:
-		q.wanted, q.nextAt = true, 0
+		q.wanted = true
+		q.nextAt = 0
 	case q.undecided || r.isRipe(m, j): // in between, witnesses could decide nothing
 		q.wanted = true
 	}
@@ -95,7 +101,8 @@ func (r *refresher) isFinal(m *Machine, j *refreshJob, in RefreshDone) bool {
 
 // confirmed notes that a renewal has worked. It is also a witness for the account's other tokens.
 func (r *refresher) confirmed(m *Machine, j *refreshJob, id uint64) {
-	q, account := &r.inquiry, j.token.Account
+	q := &r.inquiry
+	account := j.token.Account
 	j.doubt = doubt{}
 	if i, found := slices.BinarySearch(q.renewed, account); !found && q.after != 0 && id > q.after {
 		q.renewed = slices.Insert(q.renewed, i, account)
@@ -111,10 +118,11 @@ func (r *refresher) confirmed(m *Machine, j *refreshJob, id uint64) {
 // outage: a provider may come back for one account after another. Other errors are judged before the token expires,
 // or a departure would pass for an expiry.
 func (r *refresher) isRipe(m *Machine, j *refreshJob) bool {
-	d, expires := j.doubt, j.token.Expires
+	d := j.doubt
+	expires := j.token.Expires
 	expiresSoon := expires != 0 && time.Duration(expires-m.clusterNow(m.now)) <= 2*retryPause(m.chat.Provider())
-	needsNoTime := d.failure >= chat.TokenInvalid || d.failure.IsRefusal() && expiresSoon
-	return needsNoTime && d.refusedSince > r.inquiry.outageAt || r.hasLasted(m, d)
+	needsNoTime := d.failure >= chat.TokenInvalid || (d.failure.IsRefusal() && expiresSoon)
+	return (needsNoTime && d.refusedSince > r.inquiry.outageAt) || r.hasLasted(m, d)
 }
 
 // hasLasted says whether a token was refused for a whole interval without an outage.
@@ -124,7 +132,8 @@ func (r *refresher) hasLasted(m *Machine, d doubt) bool {
 }
 
 func (r *refresher) askLastTime(j *refreshJob) {
-	j.doubt.finalAfter, j.doubt.retryAt = r.lastID, 0
+	j.doubt.finalAfter = r.lastID
+	j.doubt.retryAt = 0
 	if !j.isOpen() {
 		j.at = 0
 	}
@@ -132,17 +141,22 @@ func (r *refresher) askLastTime(j *refreshJob) {
 
 // inquire begins an inquiry, makes witnesses due, or ends it. The jobs are in line with the state.
 func (r *refresher) inquire(m *Machine) {
-	q, pause := &r.inquiry, retryPause(m.chat.Provider())
+	q := &r.inquiry
+	pause := retryPause(m.chat.Provider())
 	if m.now-q.tendedAt > 2*pause { // another server has led meanwhile, so the evidence is old
-		q.after, q.renewed = 0, nil
+		q.after = 0
+		q.renewed = nil
 		for i := range r.jobs {
 			r.jobs[i].doubt.finalAfter = 0
 		}
 	}
 	q.tendedAt = m.now
 	if q.after == 0 && q.wanted && m.now >= q.nextAt {
-		q.wanted, q.after, q.nextAt = false, r.lastID, m.now+pause/2
-		q.failed, q.unanswered = 0, 0
+		q.wanted = false
+		q.after = r.lastID
+		q.nextAt = m.now + pause/2
+		q.failed = 0
+		q.unanswered = 0
 	}
 	if q.after != 0 {
 		c := r.takeCensus(m)
@@ -210,9 +224,10 @@ func (r *refresher) conclude(m *Machine, c census) {
 		j := &r.jobs[i]
 		// A team's only linked account never has a witness, so time alone must tell.
 		alone := c.all == 1 && j.doubt.failure >= chat.TokenInvalid && r.hasLasted(m, j.doubt)
-		if alone || works && j.doubt.refusedID <= q.after && r.isRipe(m, j) {
+		if alone || (works && j.doubt.refusedID <= q.after && r.isRipe(m, j)) {
 			r.askLastTime(j)
 		}
 	}
-	q.after, q.renewed = 0, nil
+	q.after = 0
+	q.renewed = nil
 }

@@ -41,7 +41,8 @@ func startCompany(t *testing.T, level uint8, size int, lifeSec uint64) *company 
 }
 
 func (c *company) signIn(person, token int) {
-	name, text := fmt.Sprint("p", person), fmt.Sprint(token)
+	name := fmt.Sprint("p", person)
+	text := fmt.Sprint(token)
 	c.provider.answer.Claims = chat.Claims{Subject: name, Username: name, Session: text, RefreshToken: text, TokenLifeSec: c.lifeSec}
 	call := signInCall(byte(10+token), chat.ByProvider)
 	call.Origin = text
@@ -228,7 +229,8 @@ func TestOtherSessionIsAWitness(t *testing.T) {
 func TestRotationKeepsTheDoubt(t *testing.T) {
 	for _, level := range []uint8{chat.Upkeep, chat.Continuity} {
 		c := startCompany(t, level, 3, 0)
-		c.fails, c.rotates = failFirst(1, chat.TokenRefused), true
+		c.fails = failFirst(1, chat.TokenRefused)
+		c.rotates = true
 		c.run(3 * renewEvery)
 		c.wantSignedIn(fmt.Sprint("at level ", level), 2)
 	}

@@ -116,7 +116,8 @@ func (rs *relays) tend(m *Machine, out *Output) {
 	var due []Relay
 	for i := range rs.waiting {
 		if w := &rs.waiting[i]; w.sendAt <= m.now {
-			due, w.sendAt = append(due, w.Relay), m.now+forwardEvery
+			due = append(due, w.Relay)
+			w.sendAt = m.now + forwardEvery
 		}
 	}
 	inLine := len(m.door.batch)
@@ -135,7 +136,7 @@ func (rs *relays) tend(m *Machine, out *Output) {
 // propose is the leader's part. What it cannot take now is sent again.
 func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	rs.proposed = slices.DeleteFunc(rs.proposed, func(p proposedRelay) bool { return p.index <= m.applied })
-	if r.Post == nil && len(r.Messages) == 0 || !m.decides() || m.room.short || len(rs.proposed) >= maxRelays ||
+	if (r.Post == nil && len(r.Messages) == 0) || !m.decides() || m.room.short || len(rs.proposed) >= maxRelays ||
 		slices.ContainsFunc(rs.proposed, func(p proposedRelay) bool { return p.name == r.name() }) {
 		return
 	}

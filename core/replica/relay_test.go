@@ -52,7 +52,8 @@ func TestPostIsRelayedOnce(t *testing.T) {
 		return m.Relay != nil && lost == 1
 	}
 	post := replica.Post{Hash: hookHash, Key: chat.PostKey{1}, To: "u0", Body: strings.Repeat("long ", 10_000)}
-	first, again := c.shellAsks((leader+1)%3, post), c.shellAsks((leader+2)%3, post)
+	first := c.shellAsks((leader+1)%3, post)
+	again := c.shellAsks((leader+2)%3, post)
 	if first.Code != "" || first.Replayed || lost != 2 || !again.Replayed || again.Pos != first.Pos || again.Result.Seq != 1 {
 		t.Errorf("after %d relays: %+v, then %+v", lost, first, again)
 	}
@@ -92,7 +93,10 @@ func TestImportBatchAfterALostTerm(t *testing.T) {
 
 // A program's posts have the rate of an account. Repeats cost nothing.
 func TestRateOfPosts(t *testing.T) {
-	a := start(t, func(s *chat.Settings) { s.SendPerSec, s.SendBurst = 1, 2 })
+	a := start(t, func(s *chat.Settings) {
+		s.SendPerSec = 1
+		s.SendBurst = 2
+	})
 	newest(a)
 	a.operator(chat.CreateBot{Name: "ci", Hash: hookHash})
 	for _, c := range []struct {

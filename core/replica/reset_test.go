@@ -17,11 +17,15 @@ func (a *alone) useReset(n byte, origin string, code chat.InviteHash) replica.Re
 		Command: chat.UseReset{Name: "Bob", Token: chat.Token(p.tok)}})
 }
 
-func withPasswords(s *chat.Settings) { s.OpenAuth, s.MultiLogin = false, true }
+func withPasswords(s *chat.Settings) {
+	s.OpenAuth = false
+	s.MultiLogin = true
+}
 
 // Wrong codes are refused by the log, and soon have to wait. Wrong passwords do not hold up a link, and its answer can be had again.
 func TestResetLinkAtTheDoor(t *testing.T) {
-	a, code := start(t, withPasswords), chat.InviteHash{1}
+	a := start(t, withPasswords)
+	code := chat.InviteHash{1}
 	a.want(a.do(administrator(a), chat.CreateReset{Name: "bob", Hash: code, LifeNs: int64(time.Hour)}), session.Applied, "")
 	for n := range byte(10) {
 		a.want(a.useReset(10+n, "elsewhere", chat.InviteHash{2}), session.Rejected, "E_NO_SUCH_RESET")
@@ -51,7 +55,8 @@ func TestResetLinkWaitsForTheLevel(t *testing.T) {
 // An ended device is told who did it: at once on its feed, and when it comes back. Nobody else is.
 func TestEndedDeviceIsToldWhy(t *testing.T) {
 	const why = "the administrator ada"
-	a, bob := start(t, withPasswords), device(2)
+	a := start(t, withPasswords)
+	bob := device(2)
 	ada := administrator(a)
 	a.step(replica.Attach{Conn: 5, Sub: 1, Device: bob.dev, Token: bob.tok})
 	a.want(a.do(ada, chat.EndDevices{Name: "bob", All: true}), session.Applied, "")
@@ -72,7 +77,8 @@ func TestEndedDeviceIsToldWhy(t *testing.T) {
 
 // A member gets its own devices, and none of the other lists.
 func TestListsAreForAdministrators(t *testing.T) {
-	a, bob := start(t, withPasswords), device(2)
+	a := start(t, withPasswords)
+	bob := device(2)
 	ada := administrator(a)
 	for _, q := range []replica.Query{replica.ListDevices{Name: "ada"}, replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListSettings{}} {
 		a.want(a.ask(ada, q), session.Applied, "")

@@ -46,7 +46,8 @@ func (m *Machine) checkAt(i raft.Index) uint64 {
 	}
 	var c check
 	if entry, sum := m.chat.StretchAt(uint64(i)); entry != 0 {
-		c.stretch, c.back = sum, uint64(i)-entry
+		c.stretch = sum
+		c.back = uint64(i) - entry
 	}
 	if mark, ok := m.markAt(i); ok {
 		c.entry = chainSum(mark.Chain)
@@ -81,7 +82,8 @@ const (
 )
 
 func (m *Machine) judge(a session.Anchor) anchorVerdict {
-	index, c := raft.Index(a.Index), unpackCheck(a.Check)
+	index := raft.Index(a.Index)
+	c := unpackCheck(a.Check)
 	if index == 0 || m.unfit() {
 		return anchorHolds
 	}
@@ -108,7 +110,7 @@ func (m *Machine) ahead(a session.Anchor, pos Pos) bool {
 // lost tells whether a device has seen something that the cluster lacks. current says that a read index was granted after its
 // request came, and is applied.
 func (m *Machine) lost(a session.Anchor, pos Pos, current bool) bool {
-	return m.judge(a) == anchorLost || current && m.ahead(a, pos)
+	return m.judge(a) == anchorLost || (current && m.ahead(a, pos))
 }
 
 // refuseLost refuses a call of such a device, and reports whether it did.

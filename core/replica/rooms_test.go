@@ -17,7 +17,8 @@ var ops = chat.Where{Name: "#ops"}
 func inRoom(t *testing.T, alter func(*chat.Settings)) (a *alone, ada, bob *person) {
 	a = start(t, alter)
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
-	ada, bob = a.signup(1, "ada"), a.signup(2, "bob")
+	ada = a.signup(1, "ada")
+	bob = a.signup(2, "bob")
 	a.call(replica.Call{Query: replica.Require{Level: chat.Rooms}})
 	a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true}, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"})
 	return a, ada, bob
@@ -91,7 +92,8 @@ func TestEditKeepsItsPlaceAmongCommands(t *testing.T) {
 		a.apply(ada, toOps(fmt.Sprint(i)))
 	}
 	a.wait(5 * time.Second)
-	a.held, a.replies = new([]replica.Fetch), nil
+	a.held = new([]replica.Fetch)
+	a.replies = nil
 	for i, cmd := range []chat.Command{chat.Edit{In: ops, Seq: 2, Body: "zero"}, chat.Unsend{In: ops, Seq: 3}, toOps("last")} {
 		a.step(replica.Calls{List: []replica.Call{{Conn: 2, ID: uint64(i), Device: ada.dev, Token: ada.tok, DSeq: ada.next + uint64(i), Command: cmd}}})
 	}
@@ -114,7 +116,8 @@ func TestHistoryIsReadAgainAfterAnEdit(t *testing.T) {
 	a.step(replica.Calls{List: []replica.Call{{Conn: 2, ID: 1, Device: bob.dev, Token: bob.tok, Query: replica.History{With: "ada"}}}})
 	a.held = nil
 	a.apply(ada, chat.Send{To: "bob", Body: "second"}, chat.Edit{In: chat.Where{Name: "bob"}, Seq: 1, Body: "new"})
-	a.held, a.replies = held, nil
+	a.held = held
+	a.replies = nil
 	a.answerHeld()
 	a.wantBodies(a.replies[0].Thread.Messages, "new|second")
 }
@@ -164,7 +167,10 @@ func TestDevicesGetTheEventsOfTheirLevel(t *testing.T) {
 	} {
 		a, _, bob := inRoom(t, nil)
 		in := c.attach
-		in.Conn, in.Sub, in.Device, in.Token = 9, 1, bob.dev, bob.tok
+		in.Conn = 9
+		in.Sub = 1
+		in.Device = bob.dev
+		in.Token = bob.tok
 		a.step(in)
 		if len(a.pushes) != 1 || a.pushes[0].Event.Kind != c.want {
 			t.Errorf("level %d, rooms %t: pushed %+v, want one event of kind %d", in.Level, in.Rooms, a.pushes, c.want)
@@ -187,7 +193,10 @@ func TestBusyRoomDefersNothingForAFastReader(t *testing.T) {
 
 // Edits and changes of rooms count against the rate of messages. Read marks have a rate of their own.
 func TestRoomCommandsAreRateLimited(t *testing.T) {
-	a, ada, _ := inRoom(t, func(s *chat.Settings) { s.SendPerSec, s.SendBurst = 1, 2 })
+	a, ada, _ := inRoom(t, func(s *chat.Settings) {
+		s.SendPerSec = 1
+		s.SendBurst = 2
+	})
 	for _, cmd := range []chat.Command{toOps("x"), chat.Edit{In: ops}, chat.Unsend{In: ops}, chat.ChangeRoom{Op: chat.SetTopic, Room: ops}} {
 		a.want(a.do(ada, cmd), session.NotApplied, string(replica.Rate))
 	}
@@ -231,7 +240,8 @@ func TestEditsDoNotStarveHistory(t *testing.T) {
 		last := a.apply(ada, toOps("status")).Seq
 		a.wait(5 * time.Second)
 		held := new([]replica.Fetch)
-		a.held, a.replies = held, nil
+		a.held = held
+		a.replies = nil
 		a.step(replica.Calls{List: []replica.Call{{Conn: 2, ID: 1, Device: bob.dev, Token: bob.tok, Query: q}}})
 		edits := 0
 		for len(a.replies) == 0 {
@@ -244,7 +254,9 @@ func TestEditsDoNotStarveHistory(t *testing.T) {
 			}
 			a.apply(ada, chat.Edit{In: ops, Seq: 2, Body: fmt.Sprint(edits)})
 			answers := a.perform(&replica.Output{Fetches: *held})
-			*held, a.held, a.replies = nil, held, nil
+			*held = nil
+			a.held = held
+			a.replies = nil
 			for _, in := range answers {
 				a.step(in)
 			}
@@ -269,7 +281,8 @@ func TestHistoryShowsNoEditFromAfterRemoval(t *testing.T) {
 		a.held = nil
 		a.apply(ada, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, chat.Edit{In: ops, Seq: 2, Body: "secret"},
 			chat.ChangeRoom{Op: then, Room: ops, User: "bob"})
-		a.held, a.replies = held, nil
+		a.held = held
+		a.replies = nil
 		a.answerHeld()
 		a.wantBodies(a.replies[0].Thread.Messages, "")
 	}

@@ -101,7 +101,7 @@ func (f Filter) allowsTraits(m *chat.Message) bool {
 	if m.Files != nil {
 		has |= HasFile
 	}
-	if m.Placement != chat.InConversation || m.Activity != nil && m.Activity.Replies > 0 {
+	if m.Placement != chat.InConversation || (m.Activity != nil && m.Activity.Replies > 0) {
 		has |= IsThread
 	}
 	return has&f.With == f.With && has&f.Without == 0
@@ -139,7 +139,8 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 			m.reply(c, Reply{Class: session.Rejected, Code: string(BadSearch), Why: "from: names nobody who has or had an account", Pos: r.Pos}, out)
 			return
 		}
-		f.filter.Author, f.namesakes = authors[0], authors[1:]
+		f.filter.Author = authors[0]
+		f.namesakes = authors[1:]
 	}
 	match := Match{Words: q.Words, Before: uint64(m.applied) + 1, Limit: q.limit() + 1, Through: m.applied, Filter: f.filter, Namesakes: f.namesakes}
 	match.Forgiving = q.Forgiving
@@ -150,7 +151,9 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 	case q.In == "" && m.chat.IsGuest(uid):
 		match.Spans = m.chat.Spans(uid)
 	case q.In == "":
-		match.Account, match.Spans, match.Hidden = uid, m.chat.PrivateRooms(uid), m.chat.HiddenFrom(uid)
+		match.Account = uid
+		match.Spans = m.chat.PrivateRooms(uid)
+		match.Hidden = m.chat.HiddenFrom(uid)
 	case code == chat.OK:
 		match.Spans = []chat.Span{{Conversation: in.ID, First: in.First}}
 	case code != chat.NoSuchMessage: // else the two have said nothing yet
@@ -164,7 +167,10 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 	m.storeNow()
 	m.fetches.nextID++
 	match.ID = m.fetches.nextID
-	f.id, f.at, f.call, f.reply = match.ID, noView, new(*c), &r
+	f.id = match.ID
+	f.at = noView
+	f.call = new(*c)
+	f.reply = &r
 	m.reserve(&f)
 	m.fetches.out = append(m.fetches.out, f)
 	out.Matches = append(out.Matches, match)
@@ -206,10 +212,13 @@ func (m *Machine) matched(in Matched, out *Output) {
 		m.done(&f)
 		m.reply(f.call, Reply{Class: session.Rejected, Code: string(in.Code), Why: in.Why, Pos: f.reply.Pos}, out)
 	default:
-		r, entries := *f.reply, in.Entries
-		f.reply, r.Found = &r, &Found{Indexed: in.Indexed}
+		r := *f.reply
+		entries := in.Entries
+		f.reply = &r
+		r.Found = &Found{Indexed: in.Indexed}
 		if n := f.call.Query.(Search).limit(); len(entries) > n {
-			entries, r.Found.Next = entries[:n], entries[n-1]
+			r.Found.Next = entries[n-1]
+			entries = entries[:n]
 		}
 		m.fetchMessages(f, slices.Sorted(slices.Values(entries)), out)
 	}
@@ -217,7 +226,8 @@ func (m *Machine) matched(in Matched, out *Output) {
 
 // hitsFetched answers with those messages that the account may read now, and whose present text the index has seen.
 func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
-	r, found := *f.reply, *f.reply.Found
+	r := *f.reply
+	found := *f.reply.Found
 	uid, code := m.chat.Access(chat.DeviceID(f.call.Device))
 	if code != chat.OK {
 		f.overtaken(m, 0) // and is refused as any read
@@ -241,7 +251,8 @@ func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
 			found.Hits = append(found.Hits, Hit{msg, in.FullName(), m.chat.ShownName(msg.Author)})
 		}
 	}
-	r.Found, found.Indexed = &found, min(found.Indexed, r.Pos.Index)
+	r.Found = &found
+	found.Indexed = min(found.Indexed, r.Pos.Index)
 	m.reply(f.call, r, out)
 }
 

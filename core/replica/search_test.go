@@ -11,7 +11,9 @@ import (
 // While the index does not answer, an account's second search is turned away, and its other calls go on. When it names others'
 // messages, entries that are none, or a text that was edited since, they are left out.
 func TestSearchDoesNotRelyOnTheIndex(t *testing.T) {
-	a, ada, bob := start(t, nil), device(1), device(2)
+	a := start(t, nil)
+	ada := device(1)
+	bob := device(2)
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	a.call(replica.Call{Query: replica.Require{Level: chat.Rooms}})
 	a.do(ada, chat.Signup{Name: "ada", Token: chat.Token(ada.tok)})
@@ -44,7 +46,10 @@ func TestSearchDoesNotRelyOnTheIndex(t *testing.T) {
 
 // The index is asked with a search's filters, and what it names against them is left out. An author is the last account of a name.
 func TestSearchFilters(t *testing.T) {
-	a, ada, bob, namesake := start(t, nil), device(1), device(2), device(3)
+	a := start(t, nil)
+	ada := device(1)
+	bob := device(2)
+	namesake := device(3)
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	a.call(replica.Call{Query: replica.Require{Level: chat.Rooms}})
 	a.do(ada, chat.Signup{Name: "ada", Token: chat.Token(ada.tok)})

@@ -75,7 +75,8 @@ func (s *shares) alone(uid chat.UID, now time.Duration) bool {
 
 // charge counts work that was done for a person.
 func (m *Machine) charge(p *person, kind work, cost time.Duration) {
-	s, u := &m.shares, usage{p.who.uid, kind}
+	s := &m.shares
+	u := usage{p.who.uid, kind}
 	small := cost < smallCost && p.open <= 1 && len(p.line) == 0
 	if m.cfg.Share <= 0 || m.cfg.Share >= 100 || u.uid == 0 || small || s.alone(u.uid, m.now) {
 		return
@@ -121,12 +122,13 @@ func (m *Machine) resumeShares() {
 // share takes those commands out of a batch that can be proposed now. The others wait until less of the same person is in
 // the log: else everybody's next message would wait until all of that is on the disks.
 func (m *Machine) share(batch []waiting) (now, later []waiting) {
-	t, n := &m.turns, 0
+	t := &m.turns
+	n := 0
 	for i := range batch {
 		k := key{batch[i].call.Conn, batch[i].call.ID}
 		if c, ok := t.tickets[k]; ok && !c.logged {
 			p := &t.people[c.place]
-			if p.behind = p.behind || p.logged > 0 && p.logged+c.bytes > loggedEach || m.overShare(p, writing); p.behind {
+			if p.behind = p.behind || (p.logged > 0 && p.logged+c.bytes > loggedEach) || m.overShare(p, writing); p.behind {
 				later = append(later, batch[i])
 				continue
 			}
@@ -164,7 +166,8 @@ func (m *Machine) mayHash(c *Call) bool {
 		return false
 	}
 	m.charge(p, hashing, costOfPassword)
-	p.hashed, ticket.hashed = p.hashed+1, true
+	p.hashed = p.hashed + 1
+	ticket.hashed = true
 	m.turns.tickets[k] = ticket
 	return true
 }

@@ -13,7 +13,8 @@ import (
 func sharing(t *testing.T) (a *alone, ada, bob *person) {
 	a, ada, bob = greedy(t, 1<<30)
 	_ = a.store.Close()
-	a.share, a.held = 10, nil
+	a.share = 10
+	a.held = nil
 	a.open()
 	a.replies = nil
 	return a, ada, bob
@@ -85,7 +86,8 @@ func TestSendsKeepToTheirShare(t *testing.T) {
 func TestPasswordsOfOneAddressLeaveRoom(t *testing.T) {
 	a := start(t, func(s *chat.Settings) { s.OpenAuth = false })
 	_ = a.store.Close()
-	a.share, a.slow = 10, true
+	a.share = 10
+	a.slow = true
 	a.open()
 	login := func(n byte, origin string) {
 		p := device(n)

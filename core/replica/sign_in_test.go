@@ -13,7 +13,10 @@ import (
 // With hide-names, an unknown name costs a check of the password, gets the very reply of a wrong one, and leaves no entry.
 // The operator hears of both, but not what was typed as the unknown name.
 func TestHiddenNames(t *testing.T) {
-	a := start(t, func(s *chat.Settings) { s.OpenAuth, s.HideNames = false, true })
+	a := start(t, func(s *chat.Settings) {
+		s.OpenAuth = false
+		s.HideNames = true
+	})
 	newest(a)
 	a.slow = true
 	var replies []replica.Reply
@@ -35,7 +38,11 @@ func TestHiddenNames(t *testing.T) {
 
 // With hide-names, only somebody with the password learns that an account is at max-logins.
 func TestHiddenNameAtMaxLogins(t *testing.T) {
-	a := start(t, func(s *chat.Settings) { s.OpenAuth, s.HideNames, s.SendPerSec = false, true, 5 })
+	a := start(t, func(s *chat.Settings) {
+		s.OpenAuth = false
+		s.HideNames = true
+		s.SendPerSec = 5
+	})
 	a.apply(administrator(a), chat.Set{Name: "max-logins", Value: "1"})
 	a.slow = true
 	login := func(n byte, right bool) replica.Reply {
@@ -52,7 +59,10 @@ func TestHiddenNameAtMaxLogins(t *testing.T) {
 
 // Thousands of threads are marked at once, and conversations after them. A flood still gets only the rate.
 func TestMarksOfThreadsDoNotWait(t *testing.T) {
-	a := start(t, func(s *chat.Settings) { s.SendPerSec, s.SendBurst = 5, 20 })
+	a := start(t, func(s *chat.Settings) {
+		s.SendPerSec = 5
+		s.SendBurst = 20
+	})
 	ada := newest(a)
 	a.apply(ada, chat.Send{To: chat.General, Body: "root"})
 	mark := chat.MarkThread{In: general, Root: 1, Seq: 1}

@@ -110,9 +110,12 @@ func (l *salvagedLog) voidSkippedNumbers(e *raft.Entry) {
 	dev := ent.request.Device
 	for n := l.lastDSeq[dev] + 1; n < ent.request.DSeq && l.voided < len(l.gone); n++ {
 		void := ent
-		void.request.DSeq, void.command, void.evidence = n, chat.EncodeCommand(chat.Void{}), nil
+		void.command = chat.EncodeCommand(chat.Void{})
+		void.request.DSeq = n
+		void.evidence = nil
 		filler := &l.entries[l.gone[l.voided]-l.from-1]
-		filler.Kind, filler.Data = raft.Command, void.encode()
+		filler.Kind = raft.Command
+		filler.Data = void.encode()
 		l.voided++
 	}
 	l.lastDSeq[dev] = ent.request.DSeq

@@ -16,8 +16,10 @@ func TestErasingInTheReserve(t *testing.T) {
 	a.useReserve = true
 	a.site.Crash()
 	a.open()
-	ada, send := people[0], chat.Send{To: "ada", Body: "secret"}
-	unsend, retention := chat.Unsend{In: chat.Where{Name: "ada"}, Seq: 1}, replica.Operate{Command: chat.SetRetention{}}
+	ada := people[0]
+	send := chat.Send{To: "ada", Body: "secret"}
+	unsend := chat.Unsend{In: chat.Where{Name: "ada"}, Seq: 1}
+	retention := replica.Operate{Command: chat.SetRetention{}}
 	asked := func() bool { return slices.Contains(a.notes, replica.Note{Kind: replica.BallastWanted}) }
 	a.want(a.do(ada, send), session.Applied, "")
 

@@ -12,7 +12,10 @@ import (
 // staleRead gives the reason for which a replica refuses a stale read; empty: it answers.
 func (c *trio) staleRead(at int, p *crowd) string {
 	call := p.calls[0]
-	call.ID, call.Command, call.Query, call.Stale = 1000+uint64(c.now), nil, replica.Whoami{}, true
+	call.ID = 1000 + uint64(c.now)
+	call.Command = nil
+	call.Query = replica.Whoami{}
+	call.Stale = true
 	c.step(at, replica.Calls{List: []replica.Call{call}})
 	if len(c.replies) != 1 || (c.replies[0].Identity == nil) == (c.replies[0].Why == "") {
 		c.b.Fatalf("n%d replies %+v", at+1, c.replies)
@@ -56,12 +59,14 @@ func TestStaleReadsEndWithoutAMajority(t *testing.T) {
 func TestStaleLimitCountsEarlierLives(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, 0, func(cfg *replica.Config) {
-		cfg.StaleFor, cfg.CutOff = 240*time.Hour, 240*time.Hour-time.Second
+		cfg.StaleFor = 240 * time.Hour
+		cfg.CutOff = 240*time.Hour - time.Second
 		if cfg.Raft.ID == 1 {
 			cfg.Raft.Voters = []raft.ID{1}
 		}
 	})
-	alone, cutOff := c.machines[0], c.machines[1]
+	alone := c.machines[0]
+	cutOff := c.machines[1]
 	if why := cutOff.TooStale(time.Second); why != "" {
 		t.Errorf("at the limit: %s", why)
 	}

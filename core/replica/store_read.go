@@ -169,7 +169,8 @@ func (v view) meets(m *Machine, n need) (after raft.Index, ok bool) {
 // which one may be overtaken while the others are good.
 func (v *view) next(m *Machine, count int, n need) (first view, ok bool) {
 	first = view{v.ranges[:count], Rows{v.rows.Index, v.rows.Sets[:count]}, v.overlay}
-	v.ranges, v.rows.Sets = v.ranges[count:], v.rows.Sets[count:]
+	v.ranges = v.ranges[count:]
+	v.rows.Sets = v.rows.Sets[count:]
 	_, ok = first.meets(m, n)
 	return first, ok
 }

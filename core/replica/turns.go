@@ -101,11 +101,13 @@ func (t *turns) person(w who) int {
 		return i
 	}
 	if t.places == nil {
-		t.places, t.tickets = map[who]int{}, map[key]ticket{}
+		t.places = map[who]int{}
+		t.tickets = map[key]ticket{}
 	}
 	i := len(t.people)
 	if n := len(t.free); n > 0 {
-		i, t.free = t.free[n-1], t.free[:n-1]
+		i = t.free[n-1]
+		t.free = t.free[:n-1]
 		t.people[i] = person{who: w}
 	} else {
 		t.people = append(t.people, person{who: w})
@@ -138,8 +140,10 @@ func (t *turns) asks(w who, k key, bytes int, cfg *Config) (why string, known bo
 	case p.open > 0 && p.said+bytes > min(saidInAll/shareOfOne, saidInAll-t.said):
 		why = fmt.Sprintf("%d bytes of this account's messages wait to be stored, of %d in all (--answers)", p.said, t.said)
 	default:
-		p.open, p.said = p.open+1, p.said+bytes
-		t.open, t.said = t.open+1, t.said+bytes
+		p.open = p.open + 1
+		p.said = p.said + bytes
+		t.open = t.open + 1
+		t.said = t.said + bytes
 		t.tickets[k] = ticket{place: i, bytes: bytes}
 		return "", false
 	}
@@ -161,8 +165,10 @@ func (t *turns) answered(k key) {
 	if c.hashed {
 		p.hashed--
 	}
-	p.open, p.said = p.open-1, p.said-c.bytes
-	t.open, t.said = t.open-1, t.said-c.bytes
+	p.open = p.open - 1
+	p.said = p.said - c.bytes
+	t.open = t.open - 1
+	t.said = t.said - c.bytes
 	t.leave(c.place)
 }
 
@@ -180,7 +186,8 @@ func (t *turns) line(i int, r turn) {
 // enter lets a person have a turn, if there is something to be read.
 func (t *turns) enter(i int) {
 	if p := &t.people[i]; !p.waiting && len(p.line) > 0 {
-		p.waiting, t.stuck = true, false
+		p.waiting = true
+		t.stuck = false
 		t.ring = append(t.ring, i)
 	}
 }
@@ -254,7 +261,8 @@ func (m *Machine) takeTurns(now time.Duration, out *Output) {
 	short, at := false, 0 // those before at wait for memory
 	for effort := 0; !t.stuck && m.fatal == ""; {
 		if at == len(t.ring) {
-			t.stuck, t.short = short, short
+			t.stuck = short
+			t.short = short
 			break
 		}
 		if effort >= stepEffort {
@@ -272,7 +280,8 @@ func (m *Machine) takeTurns(now time.Duration, out *Output) {
 		}
 		switch {
 		case s == noStore:
-			t.stuck, t.short = true, short
+			t.stuck = true
+			t.short = short
 			continue
 		case m.resigning && s != may:
 			m.sendAway(i, out)
@@ -295,7 +304,8 @@ func (m *Machine) takeTurns(now time.Duration, out *Output) {
 		t.enter(i)
 		t.leave(i)
 		if t.owed < owed {
-			short, at = false, 0
+			short = false
+			at = 0
 		}
 	}
 	m.cutIdle(now, out)
@@ -406,7 +416,8 @@ func (r *Reply) size() int {
 
 // deliver gives an answer to the shell. A long one counts until the client has taken it.
 func (m *Machine) deliver(r Reply, out *Output) {
-	t, k := &m.turns, key{r.Conn, r.ID}
+	t := &m.turns
+	k := key{r.Conn, r.ID}
 	if n := r.size(); n > m.cfg.AnswerBytes/longShare {
 		if c, ok := t.tickets[k]; ok {
 			r.Long = true
@@ -453,7 +464,9 @@ func (m *Machine) gone(conn Conn) {
 	m.reads.pending = slices.DeleteFunc(m.reads.pending, func(p pendingRead) bool { return theirs(p.query) })
 	for i := range m.fetches.out {
 		if f := &m.fetches.out[i]; theirs(f.call) {
-			f.call, f.reply, f.got = nil, nil, nil
+			f.call = nil
+			f.reply = nil
+			f.got = nil
 		}
 	}
 	for i := range t.people {
@@ -503,8 +516,12 @@ func (m *Machine) dropLine(i int, unwanted func(*turn) bool) {
 
 func (t *turns) clone() turns {
 	c := *t
-	c.people, c.free, c.ring, c.untaken = slices.Clone(t.people), slices.Clone(t.free), slices.Clone(t.ring), slices.Clone(t.untaken)
-	c.places, c.tickets = maps.Clone(t.places), maps.Clone(t.tickets)
+	c.people = slices.Clone(t.people)
+	c.free = slices.Clone(t.free)
+	c.ring = slices.Clone(t.ring)
+	c.untaken = slices.Clone(t.untaken)
+	c.places = maps.Clone(t.places)
+	c.tickets = maps.Clone(t.tickets)
 	for i := range c.people {
 		c.people[i].line = slices.Clone(t.people[i].line)
 	}
@@ -553,7 +570,10 @@ func (t *turns) check() error {
 	var open, said, loading, owed, waiting int
 	for i := range t.people {
 		p := &t.people[i]
-		open, said, loading, owed = open+p.open, said+p.said, loading+p.loading, owed+p.owed
+		open = open + p.open
+		said = said + p.said
+		loading = loading + p.loading
+		owed = owed + p.owed
 		if p.waiting {
 			waiting++
 		}

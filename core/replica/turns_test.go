@@ -17,7 +17,8 @@ func greedy(t *testing.T, answers int) (a *alone, ada, bob *person) {
 	_ = a.store.Close()
 	a.answers = answers
 	a.open()
-	ada, bob = a.signup(1, "ada"), a.signup(2, "bob")
+	ada = a.signup(1, "ada")
+	bob = a.signup(2, "bob")
 	for range 500 {
 		a.do(ada, chat.Send{To: "ada", Body: strings.Repeat("x", 1000)})
 	}
@@ -173,11 +174,16 @@ func TestSendsGoInTurn(t *testing.T) {
 	var many []replica.Call
 	for i := range uint64(100) {
 		k := people.calls[0]
-		k.ID, k.DSeq, k.Through, k.Command = 10+i, 2+i, 1, chat.Send{To: "u0", Body: body}
+		k.ID = 10 + i
+		k.DSeq = 2 + i
+		k.Through = 1
+		k.Command = chat.Send{To: "u0", Body: body}
 		many = append(many, k)
 	}
 	k := people.calls[1]
-	k.ID, k.DSeq, k.Through = 10, 2, 1
+	k.ID = 10
+	k.DSeq = 2
+	k.Through = 1
 	c.step(people.leader, replica.Calls{List: append(many, k)})
 	before := 0
 	for _, r := range c.replies {

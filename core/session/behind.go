@@ -32,7 +32,12 @@ func (n *number) usedBefore(r Reply) bool {
 // takeBack has a command wait for another number, as its own was used already.
 func (c *Client) takeBack(i int) {
 	n := &c.numbers[i]
-	n.open, n.maybe, n.sent, n.due, n.gaps, n.code = nil, false, false, true, 0, ""
+	n.open = nil
+	n.maybe = false
+	n.sent = false
+	n.due = true
+	n.gaps = 0
+	n.code = ""
 	n.from = c.route.attempt
 	c.fallBehind(n.DSeq)
 }
@@ -40,7 +45,8 @@ func (c *Client) takeBack(i int) {
 // fallBehind asks which number is free, for all from this one on.
 func (c *Client) fallBehind(dseq uint64) {
 	if c.behind == 0 {
-		c.behind, c.current = dseq, false
+		c.behind = dseq
+		c.current = false
 		c.asks = append(c.asks, ask{probe: true, due: true, deadline: Never})
 	}
 }
@@ -71,7 +77,8 @@ func (c *Client) probed(from int, r Reply, out *ClientOutput) {
 			continue
 		}
 		if n.persist {
-			c.outbox.gone, n.dirty = append(c.outbox.gone, n.DSeq), true
+			c.outbox.gone = append(c.outbox.gone, n.DSeq)
+			n.dirty = true
 		}
 		if c.ahead == n.DSeq {
 			c.ahead = next

@@ -5,7 +5,10 @@ import "testing"
 // A client whose outbox was restored from a backup sends its commands under free numbers, in order.
 func TestRestoredOutbox(t *testing.T) {
 	old := ClientRecovered{NextDSeq: 5, Through: 4}
-	earlier := func(r *Reply) { r.Replayed, r.Earlier = true, true }
+	earlier := func(r *Reply) {
+		r.Replayed = true
+		r.Earlier = true
+	}
 	for name, used := range map[string]func(*rig) Answered{
 		"by another command": func(r *rig) Answered { return r.answer(5, Rejected, string(SeqReused)) },
 		"and forgotten":      func(r *rig) Answered { return r.answer(5, Rejected, string(Window)) },
@@ -30,7 +33,10 @@ func TestRestoredOutbox(t *testing.T) {
 func TestRestoredLineKeepsItsNumber(t *testing.T) {
 	r := newRig(t, ClientRecovered{NextDSeq: 6, Through: 4, Lines: []Line{{DSeq: 5, Command: []byte("a")}}}, nil)
 	r.want(Tick{}, "send s0 5:a")
-	r.want(r.answer(5, Applied, "", func(r *Reply) { r.Replayed, r.Earlier = true, true }), "done 0: 5 applied ")
+	r.want(r.answer(5, Applied, "", func(r *Reply) {
+		r.Replayed = true
+		r.Earlier = true
+	}), "done 0: 5 applied ")
 }
 
 // A device that is closed meanwhile has no free number, and says so.

@@ -102,7 +102,8 @@ func (c *Client) saw(from int, r Reply) {
 		}
 		if r.Check != 0 && r.Pos.Epoch == c.pos.Epoch && r.Pos.Index >= c.history.Anchor.Index {
 			c.history.Anchor = Anchor{r.Pos.Index, r.Check}
-			c.anchorServer, c.anchorAttempt = from, c.route.attempt
+			c.anchorServer = from
+			c.anchorAttempt = c.route.attempt
 		}
 	}
 }
@@ -110,9 +111,11 @@ func (c *Client) saw(from int, r Reply) {
 // enter makes pos the client's position, in a history of which it knows nothing else.
 func (c *Client) enter(pos Pos) {
 	if pos.Epoch != c.pos.Epoch {
-		c.history.Left, c.history.FalseEpoch = c.pos.Epoch, c.inFuture(pos.Epoch)
+		c.history.Left = c.pos.Epoch
+		c.history.FalseEpoch = c.inFuture(pos.Epoch)
 	}
-	c.pos, c.history.Anchor = pos, Anchor{}
+	c.pos = pos
+	c.history.Anchor = Anchor{}
 }
 
 // clockSlack is how far the clocks of a device and a server may differ.
@@ -128,12 +131,12 @@ func (c *Client) inFuture(epoch uint64) bool {
 func (c *Client) Supersedes(a, b uint64) bool {
 	h := &c.history
 	isFalse := func(e uint64) bool {
-		return c.inFuture(e) || e == c.pos.Epoch && h.FalseEpoch || e == h.Left && e > c.pos.Epoch
+		return c.inFuture(e) || (e == c.pos.Epoch && h.FalseEpoch) || (e == h.Left && e > c.pos.Epoch)
 	}
-	if a <= 1 || a == b || a == h.Left && a != c.pos.Epoch && (b == c.pos.Epoch || a > c.pos.Epoch) {
+	if a <= 1 || a == b || (a == h.Left && a != c.pos.Epoch && (b == c.pos.Epoch || a > c.pos.Epoch)) {
 		return false
 	}
-	return a > b || isFalse(b) && !isFalse(a)
+	return a > b || (isFalse(b) && !isFalse(a))
 }
 
 // otherHistory takes in a reply from another history, or to an attempt of another history. It reports whether r was one.
@@ -170,23 +173,29 @@ func (c *Client) otherHistory(from int, r Reply, out *ClientOutput) bool {
 
 // part is step 1, towards the history that stands at pos.
 func (c *Client) part(pos Pos) {
-	c.crossing, c.foreign, c.behind, c.parted = probing, pos, 0, c.route.attempt
+	c.crossing = probing
+	c.foreign = pos
+	c.behind = 0
+	c.parted = c.route.attempt
 	c.asks = append(slices.DeleteFunc(c.asks, func(a ask) bool { return a.probe }), ask{probe: true, due: true, deadline: Never})
 }
 
 // cross takes in the cluster's answer to the probe.
 func (c *Client) cross(from int, r Reply, out *ClientOutput) {
 	c.found(from, out)
-	free, rollback := r.Expected, c.foreign.Epoch == c.pos.Epoch
+	free := r.Expected
+	rollback := c.foreign.Epoch == c.pos.Epoch
 	if r.Code != string(SeqGap) {
-		if unopened := c.next == 1 || len(c.numbers) > 0 && c.numbers[0].First && !c.numbers[0].settled; !unopened {
+		if unopened := c.next == 1 || (len(c.numbers) > 0 && c.numbers[0].First && !c.numbers[0].settled); !unopened {
 			c.crossing = noDevice
 			return
 		}
 		free = 1
 	}
 	free = max(free, 1)
-	c.crossing, c.floor, c.outbox.crossed = notCrossing, free-1, true
+	c.crossing = notCrossing
+	c.floor = free - 1
+	c.outbox.crossed = true
 	c.outbox.lost = c.FeedPos()
 	c.enter(c.foreign)
 	c.history.Crossings++
@@ -197,7 +206,12 @@ func (c *Client) cross(from int, r Reply, out *ClientOutput) {
 		if n.settled {
 			continue
 		}
-		n.maybe, n.open, n.from, n.sent, n.due, n.gaps = !n.clean(), nil, c.route.attempt, false, true, 0
+		n.maybe = !n.clean()
+		n.open = nil
+		n.from = c.route.attempt
+		n.sent = false
+		n.due = true
+		n.gaps = 0
 		if c.holds(n) {
 			c.unknown(n, Reply{Code: c.stopped, Pos: c.pos}, out)
 		}
@@ -213,12 +227,16 @@ func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 	if rollback {
 		safe = min(c.next, free+MaxAhead)
 	}
-	old, ahead := c.numbers, c.ahead
-	c.numbers, c.next, c.ahead = nil, free, min(ahead, free-1)
+	old := c.numbers
+	ahead := c.ahead
+	c.numbers = nil
+	c.next = free
+	c.ahead = min(ahead, free-1)
 	for _, n := range old {
 		if n.DSeq >= free {
 			if n.persist {
-				c.outbox.gone, n.dirty = append(c.outbox.gone, n.DSeq), true
+				c.outbox.gone = append(c.outbox.gone, n.DSeq)
+				n.dirty = true
 			}
 			if n.settled {
 				continue

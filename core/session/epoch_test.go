@@ -25,7 +25,11 @@ func (w *world) backUpOrRestore() {
 	w.epoch++
 	w.log("cluster restored to %d, epoch %d", b.pos, w.epoch)
 	w.takenBack = append(w.takenBack, w.ran[b.ran:]...)
-	w.decide, w.ran, w.pos, w.fenced, w.proposals = b.table.Clone(), w.ran[:b.ran], b.pos, b.fenced, nil
+	w.decide = b.table.Clone()
+	w.ran = w.ran[:b.ran]
+	w.pos = b.pos
+	w.fenced = b.fenced
+	w.proposals = nil
 	w.outdated = w.rng.IntN(4) - 1
 }
 
@@ -42,7 +46,9 @@ func TestExactlyOnceAcrossRestores(t *testing.T) {
 	for seed := range *seedsFlag / 6 {
 		play := func(story []string) (*world, error) {
 			w := newWorld(seed, NewTable())
-			w.faults.restore, w.faults.epochs, w.story = 0, 8, story
+			w.faults.restore = 0
+			w.faults.epochs = 8
+			w.story = story
 			return w, w.run(30)
 		}
 		w, err := play(nil)
@@ -95,14 +101,20 @@ func TestLaterRestoreWins(t *testing.T) {
 		{"an earlier one, on a device whose clock is behind", now + year, now + year - hour, History{}, false},
 	} {
 		r := newRig(t, ClientRecovered{Pos: Pos{c.at, 500}, NextDSeq: 5, Through: 4, History: c.history},
-			func(cfg *ClientConfig) { cfg.FollowRestore, cfg.Date = true, now })
-		there := func(r *Reply) { r.Pos, r.Expected = Pos{c.other, 30}, 3 }
+			func(cfg *ClientConfig) {
+				cfg.FollowRestore = true
+				cfg.Date = now
+			})
+		there := func(r *Reply) {
+			r.Pos = Pos{c.other, 30}
+			r.Expected = 3
+		}
 		r.do(quick(1, "a"))
 		r.do(r.answer(5, NotApplied, otherHistory, there))
 		if r.c.crossing == probing {
 			r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
 		}
-		if got := r.c.Pos().Epoch == c.other; got != c.supersedes || got && r.c.Supersedes(c.at, c.other) {
+		if got := r.c.Pos().Epoch == c.other; got != c.supersedes || (got && r.c.Supersedes(c.at, c.other)) {
 			t.Errorf("%s: the client is in epoch %d, with %+v", c.name, r.c.Pos().Epoch, r.c.History())
 		}
 	}
@@ -114,13 +126,17 @@ func TestClientCrossesARollback(t *testing.T) {
 	for _, code := range []string{otherHistory, string(SeqGap)} {
 		r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, History: History{Anchor: Anchor{500, 7}}},
 			func(c *ClientConfig) { c.FollowRestore = true })
-		there := func(r *Reply) { r.Pos, r.Expected = Pos{1, 600}, 3 }
+		there := func(r *Reply) {
+			r.Pos = Pos{1, 600}
+			r.Expected = 3
+		}
 		r.do(quick(1, "a"))
 		lost := r.c.route.attempt
 		r.do(r.answer(5, NotApplied, code, there))
 		r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
 		r.do(Answered{Reply: Reply{ID: lost, DSeq: 5, Class: Applied, Pos: Pos{1, 700}, Check: 9}})
-		lines, h := r.c.Outbox(), r.c.History()
+		lines := r.c.Outbox()
+		h := r.c.History()
 		void := r.c.cfg.Void
 		want := []Line{{DSeq: 3, Void: true, Command: void}, {DSeq: 4, Void: true, Command: void}, {DSeq: 5, Command: []byte("a")}}
 		if !reflect.DeepEqual(lines, want) || h != (History{Crossings: 1}) || r.c.Pos() != (Pos{1, 600}) {
@@ -131,8 +147,12 @@ func TestClientCrossesARollback(t *testing.T) {
 
 // Feeds show the lost position until the crossing is saved, unless the cluster does not know the device.
 func TestFeedsWaitUntilTheCrossingIsSaved(t *testing.T) {
-	lost, present := Pos{1, 500}, Pos{1, 400}
-	there := func(r *Reply) { r.Pos, r.Expected = present, 5 }
+	lost := Pos{1, 500}
+	present := Pos{1, 400}
+	there := func(r *Reply) {
+		r.Pos = present
+		r.Expected = 5
+	}
 	for code, want := range map[Code][]Pos{SeqGap: {lost, lost, present}, NoSession: {lost, present, present}} {
 		r := newRig(t, ClientRecovered{Pos: lost, NextDSeq: 5, Through: 4}, func(c *ClientConfig) { c.FollowRestore = true })
 		var got []Pos
@@ -164,9 +184,13 @@ func TestBoundCommandDoesNotCross(t *testing.T) {
 	} {
 		lines := []Line{{DSeq: 5, Command: []byte("bound")}, {DSeq: 6, Command: []byte("b")}}
 		r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 7, Through: 4, Lines: lines}, func(cfg *ClientConfig) {
-			cfg.FollowRestore, cfg.BoundToHistory = true, func(command []byte) bool { return string(command) == "bound" }
+			cfg.FollowRestore = true
+			cfg.BoundToHistory = func(command []byte) bool { return string(command) == "bound" }
 		})
-		there := func(r *Reply) { r.Pos, r.Expected = c.there, c.free }
+		there := func(r *Reply) {
+			r.Pos = c.there
+			r.Expected = c.free
+		}
 		r.do(Tick{})
 		r.do(r.answer(5, NotApplied, otherHistory, there))
 		got := r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
@@ -190,7 +214,12 @@ func TestBusyRestoredClusterDoesNotMoveTheClient(t *testing.T) {
 // The cluster goes back once more before a client without FollowRestore is resumed. The client still finds its free number.
 func TestResumeAfterTwoRollbacks(t *testing.T) {
 	r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, History: History{Anchor: Anchor{500, 7}}}, func(*ClientConfig) {})
-	at := func(index uint64) func(*Reply) { return func(r *Reply) { r.Pos, r.Expected = Pos{1, index}, 3 } }
+	at := func(index uint64) func(*Reply) {
+		return func(r *Reply) {
+			r.Pos = Pos{1, index}
+			r.Expected = 3
+		}
+	}
 	r.do(quick(1, "a"))
 	r.do(r.answer(5, NotApplied, otherHistory, at(400)))
 	r.do(Resume{})
@@ -212,7 +241,8 @@ func TestLoginPassesCommandsThatWereTurnedAway(t *testing.T) {
 	r.do(Tick{})
 	r.do(r.answer(5, Rejected, fenced))
 	login := quick(1, "login")
-	login.Ahead, login.Alone = true, true
+	login.Ahead = true
+	login.Alone = true
 	r.do(login)
 	r.do(r.answer(6, NotApplied, string(NoSession)))
 	r.do(r.answer(7, NotApplied, string(NoSession)))
@@ -231,7 +261,8 @@ func TestCommandsBeforeALoginKeepToTheWindow(t *testing.T) {
 	r.do(Tick{})
 	r.do(r.answer(5, Rejected, fenced))
 	login := quick(1, "login")
-	login.Ahead, login.Alone = true, true
+	login.Ahead = true
+	login.Alone = true
 	r.do(login)
 	for dseq := uint64(6); dseq <= 10; dseq++ {
 		r.do(r.answer(dseq, NotApplied, string(NoSession))) // the rig checks the window after each step
@@ -246,10 +277,16 @@ func TestCommandsBeforeALoginKeepToTheWindow(t *testing.T) {
 func TestCommandOnItsWayKeepsItsNumberAcrossARollback(t *testing.T) {
 	rec := ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, Current: true, History: History{Anchor: Anchor{500, 7}}}
 	r := newRig(t, rec, func(c *ClientConfig) { c.FollowRestore = true })
-	there := func(r *Reply) { r.Pos, r.Expected = Pos{1, 505}, 5 }
+	there := func(r *Reply) {
+		r.Pos = Pos{1, 505}
+		r.Expected = 5
+	}
 	r.do(quick(1, "a"))
 	r.do(quick(2, "b"))
-	r.do(r.answer(5, Applied, "", func(r *Reply) { r.Pos, r.Check = Pos{1, 510}, 9 }))
+	r.do(r.answer(5, Applied, "", func(r *Reply) {
+		r.Pos = Pos{1, 510}
+		r.Check = 9
+	}))
 	r.do(quick(3, "c"))
 	r.do(r.answer(7, NotApplied, otherHistory, there))
 	r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
@@ -263,9 +300,15 @@ func TestCommandOnItsWayKeepsItsNumberAcrossARollback(t *testing.T) {
 func TestAnsweredNumberIsNotGivenAgainAfterARollback(t *testing.T) {
 	rec := ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, Current: true, History: History{Anchor: Anchor{500, 7}}}
 	r := newRig(t, rec, func(c *ClientConfig) { c.FollowRestore = true })
-	there := func(r *Reply) { r.Pos, r.Expected = Pos{1, 505}, 5 }
+	there := func(r *Reply) {
+		r.Pos = Pos{1, 505}
+		r.Expected = 5
+	}
 	r.do(quick(1, "a"))
-	late := r.answer(5, Applied, "", func(r *Reply) { r.Pos, r.Check = Pos{1, 510}, 9 })
+	late := r.answer(5, Applied, "", func(r *Reply) {
+		r.Pos = Pos{1, 510}
+		r.Check = 9
+	})
 	r.now = r.c.Deadline()
 	r.do(Tick{})
 	r.do(late)
@@ -283,7 +326,10 @@ func TestLostNumbersAreVoidedAfterARestart(t *testing.T) {
 	for lost, want := range map[uint64]int{0: 0, 1: 1, 3: 3, 200: MaxAhead} {
 		rec := ClientRecovered{Pos: Pos{1, 900}, NextDSeq: 5 + lost, Through: 3 + lost}
 		r := newRig(t, rec, func(c *ClientConfig) { c.FollowRestore = true })
-		there := func(r *Reply) { r.Pos, r.Expected = Pos{1, 505}, 5 }
+		there := func(r *Reply) {
+			r.Pos = Pos{1, 505}
+			r.Expected = 5
+		}
 		r.do(Ask{ID: 1})
 		r.do(r.answer(0, NotApplied, otherHistory, there))
 		r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
@@ -298,7 +344,10 @@ func TestRecoveredCommandKeepsItsNumberAcrossARollback(t *testing.T) {
 	rec := ClientRecovered{Pos: Pos{1, 510}, NextDSeq: 7, Through: 5, Current: true, History: History{Anchor: Anchor{510, 9}},
 		Lines: []Line{{DSeq: 6, Command: []byte("b")}}}
 	r := newRig(t, rec, func(c *ClientConfig) { c.FollowRestore = true })
-	there := func(r *Reply) { r.Pos, r.Expected = Pos{1, 505}, 5 }
+	there := func(r *Reply) {
+		r.Pos = Pos{1, 505}
+		r.Expected = 5
+	}
 	r.do(Tick{})
 	r.do(r.answer(6, NotApplied, otherHistory, there))
 	r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
@@ -344,7 +393,10 @@ func TestLateRefusalAfterResume(t *testing.T) {
 // Whatever the other server says, the client keeps its anchor, and asks again with it.
 func TestRepliesOfTwoServersDoNotMixHistories(t *testing.T) {
 	at := func(index, check uint64) func(*Reply) {
-		return func(r *Reply) { r.Pos, r.Check = Pos{1, index}, check }
+		return func(r *Reply) {
+			r.Pos = Pos{1, index}
+			r.Check = check
+		}
 	}
 	for _, c := range []struct {
 		dseq       uint64

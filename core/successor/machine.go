@@ -82,9 +82,11 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	switch in := in.(type) {
 	case Tick:
 		if m.phase == starting {
-			m.phase, m.began = checking, now
+			m.phase = checking
+			m.began = now
 		}
-		m.tick, out.Look = in, now >= m.lookAt
+		m.tick = in
+		out.Look = now >= m.lookAt
 		if out.Look {
 			m.lookAt = now + m.lookInterval()
 		}
@@ -105,10 +107,12 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		m.endPoll(in, out)
 	}
 	if m.phase == checking && m.checkIsOver(now-m.began) {
-		m.phase, m.awaited = deciding, m.lastPoll
+		m.phase = deciding
+		m.awaited = m.lastPoll
 	}
 	if m.phase == deciding && (len(m.polls) == 0 || m.polls[0].id > m.awaited) {
-		m.phase, out.Begin = serving, true
+		m.phase = serving
+		out.Begin = true
 	}
 }
 
@@ -120,14 +124,18 @@ func (m *Machine) lookInterval() time.Duration {
 }
 
 func (m *Machine) checkIsOver(waited time.Duration) bool {
-	present, running, checked := 0, false, false
+	present := 0
+	running := false
+	checked := false
 	for _, met := range m.met {
 		if met.Present {
-			present, running, checked = present+1, running || met.Status.Running, checked || met.Status.Checked
+			present = present + 1
+			running = running || met.Status.Running
+			checked = checked || met.Status.Checked
 		}
 	}
 	allAsked := len(m.met) >= m.tick.Peers
-	return !m.tick.Known || running || waited >= checkWithin || allAsked && (present == len(m.met) || checked || waited >= awaitCall)
+	return !m.tick.Known || running || waited >= checkWithin || (allAsked && (present == len(m.met) || checked || waited >= awaitCall))
 }
 
 // wouldStop judges a proof. One that is not dismissed is judged anew when it comes again.
@@ -151,7 +159,8 @@ func (m *Machine) wouldStop(now time.Duration, p Proof, out *Output) bool {
 }
 
 func (m *Machine) dismiss(p Proof, out *Output) {
-	m.cfg.Dismissed, out.Dismiss = append(m.cfg.Dismissed, p.By), true
+	m.cfg.Dismissed = append(m.cfg.Dismissed, p.By)
+	out.Dismiss = true
 }
 
 func (m *Machine) beginPoll(p Proof, out *Output) {
@@ -160,7 +169,8 @@ func (m *Machine) beginPoll(p Proof, out *Output) {
 	if p.InPlace != nil {
 		next.recovered = p.Signer
 	}
-	m.polls, out.Poll = append(m.polls, next), next.id
+	m.polls = append(m.polls, next)
+	out.Poll = next.id
 }
 
 // endPoll takes silence for consent. Any answer of a member that is said to be recovered is an objection, whatever its version.
@@ -170,7 +180,8 @@ func (m *Machine) endPoll(in Polled, out *Output) {
 		return
 	}
 	if !slices.ContainsFunc(in.Answers, func(a Answer) bool { return a.Objects || a.Member == m.polls[i].recovered }) {
-		m.phase, out.Stop = stopped, true
+		m.phase = stopped
+		out.Stop = true
 	}
 	m.polls = slices.Delete(m.polls, i, i+1)
 }

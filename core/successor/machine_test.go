@@ -16,8 +16,11 @@ func step(m *Machine, now time.Duration, in Input) (out Output) {
 func TestWhichProofsStopAServer(t *testing.T) {
 	recovered := &replica.Kept{Boot: 2, Last: 9}
 	recovered.Hard.Term = 5
-	ignore, dismiss, stop := Output{}, Output{Dismiss: true}, Output{Poll: 1}
-	running, electing := []Leader{{true}}, []Leader{{true}, {false}}
+	ignore := Output{}
+	dismiss := Output{Dismiss: true}
+	stop := Output{Poll: 1}
+	running := []Leader{{true}}
+	electing := []Leader{{true}, {false}}
 	for _, c := range []struct {
 		name    string
 		at      *replica.Kept
@@ -28,15 +31,27 @@ func TestWhichProofsStopAServer(t *testing.T) {
 		{"recovered", recovered, nil, func(*Proof) {}, stop},
 		{"recovered behind a partition", recovered, running, func(*Proof) {}, stop},
 		{"of another cluster", recovered, nil, func(p *Proof) { p.Of = "other" }, ignore},
-		{"signed by a removed server", recovered, nil, func(p *Proof) { p.Member, p.AtMember = false, true }, ignore},
-		{"dismissed before", recovered, nil, func(p *Proof) { p.By, p.AtMember = "drill", true }, ignore},
+		{"signed by a removed server", recovered, nil, func(p *Proof) {
+			p.Member = false
+			p.AtMember = true
+		}, ignore},
+		{"dismissed before", recovered, nil, func(p *Proof) {
+			p.By = "drill"
+			p.AtMember = true
+		}, ignore},
 		{"a clone of this server", recovered, nil, func(p *Proof) { p.Signer = 1 }, dismiss},
 		{"a clone of one that has restarted", recovered, nil, func(p *Proof) { p.Seen.Boot++ }, ignore},
 		{"a clone of one that has acknowledged more", recovered, nil, func(p *Proof) { p.Seen.Acked++ }, ignore},
-		{"an older image at its old address", recovered, nil, func(p *Proof) { p.Seen.Boot, p.AtMember = 7, true }, stop},
+		{"an older image at its old address", recovered, nil, func(p *Proof) {
+			p.Seen.Boot = 7
+			p.AtMember = true
+		}, stop},
 		{"a backup elsewhere", nil, nil, func(*Proof) {}, ignore},
 		{"a backup at a member's address", nil, nil, func(p *Proof) { p.AtMember = true }, stop},
-		{"this server's backup there", nil, nil, func(p *Proof) { p.AtMember, p.Signer = true, 1 }, stop},
+		{"this server's backup there", nil, nil, func(p *Proof) {
+			p.AtMember = true
+			p.Signer = 1
+		}, stop},
 		{"a backup there during an election", nil, electing, func(p *Proof) { p.AtMember = true }, ignore},
 		{"a backup there while the cluster runs", nil, running, func(p *Proof) { p.AtMember = true }, dismiss},
 	} {
@@ -54,7 +69,9 @@ func TestWhichProofsStopAServer(t *testing.T) {
 
 // A server waits for the polls that began during its check, and not for later ones: those could follow each other for ever.
 func TestStartWaitsForItsPolls(t *testing.T) {
-	m, tick, shown := New(Config{Self: 1}), Tick{Peers: 2, Known: true}, Shown{Member: true, AtMember: true}
+	m := New(Config{Self: 1})
+	tick := Tick{Peers: 2, Known: true}
+	shown := Shown{Member: true, AtMember: true}
 	step(m, 0, tick)
 	first := step(m, 0, shown).Poll
 	if step(m, checkWithin, tick).Begin {

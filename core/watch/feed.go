@@ -41,7 +41,9 @@ type watched struct {
 
 func (m *Machine) start(in Start, out *Output) {
 	f := &watched{name: in.Feed, from: in.From}
-	f.Server, f.reader.Cursor, f.pos.Epoch = in.Server, in.From.After, in.From.Epoch
+	f.Server = in.Server
+	f.reader.Cursor = in.From.After
+	f.pos.Epoch = in.From.Epoch
 	m.feeds = append(m.feeds, f)
 	if !f.from.Cursor {
 		f.skips.Shown(f.from.After) // a skipped event must not acknowledge those before the beginning
@@ -57,14 +59,16 @@ func (m *Machine) start(in Start, out *Output) {
 // attach asks f.Server for the feed, from where the reader stands.
 func (m *Machine) attach(f *watched, out *Output) {
 	m.lastSub++
-	f.Sub, f.deadline = m.lastSub, m.now+attachTimeout
-	if !m.cfg.FollowRestore || f.pos.Epoch == 0 || f.pos.Epoch == m.pos.Epoch && f.pos.Index < m.pos.Index {
+	f.Sub = m.lastSub
+	f.deadline = m.now + attachTimeout
+	if !m.cfg.FollowRestore || f.pos.Epoch == 0 || (f.pos.Epoch == m.pos.Epoch && f.pos.Index < m.pos.Index) {
 		f.pos = m.pos
 	}
 	a := replica.Attach{Conn: replica.Conn(f.Server), Sub: f.Sub, After: f.reader.Cursor, Pos: f.pos, Anchor: m.shownAnchor(f),
 		Rooms: f.from.Rooms || f.from.Level >= chat.Rooms, Reads: f.from.Reads, Level: f.from.Level, Live: f.from.Live}
 	if f.lacksCursor() {
-		a.FromCursor, a.After = true, 0
+		a.FromCursor = true
+		a.After = 0
 	}
 	out.Attaches = append(out.Attaches, a)
 }
@@ -83,7 +87,9 @@ func (m *Machine) attached(f *watched, a replica.Attached, out *Output) {
 		m.endAtGap(f, a.After+1, out)
 		return
 	}
-	f.Granted, f.tries, f.deadline = true, 0, session.Never
+	f.Granted = true
+	f.tries = 0
+	f.deadline = session.Never
 	if f.begun {
 		f.resumed(&a, out)
 	} else {
@@ -168,7 +174,8 @@ func (f *watched) sendAck(now bool, out *Output) {
 }
 
 func (m *Machine) closing(f *watched, c replica.Closing, out *Output) {
-	f.Sub, f.Granted = 0, false
+	f.Sub = 0
+	f.Granted = false
 	switch {
 	case c.WentBack:
 		m.wentBack(f, &c, out)
@@ -221,7 +228,8 @@ func (f *watched) detach(out *Output) {
 	if f.Sub != 0 {
 		out.Detaches = append(out.Detaches, replica.Detach{Conn: replica.Conn(f.Server), Sub: f.Sub})
 	}
-	f.Sub, f.Granted = 0, false
+	f.Sub = 0
+	f.Granted = false
 }
 
 func (m *Machine) end(f *watched, c *replica.Closing, out *Output) {
@@ -240,6 +248,8 @@ func (m *Machine) remove(f *watched, out *Output) {
 }
 
 func (f *watched) note(n Note, out *Output) {
-	n.Feed, n.Server, n.Anchor = f.name, f.Server, f.anchor
+	n.Feed = f.name
+	n.Server = f.Server
+	n.Anchor = f.anchor
 	out.Notes = append(out.Notes, n)
 }

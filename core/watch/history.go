@@ -46,13 +46,14 @@ func (m *Machine) saw(p replica.Pos) {
 	case p.Epoch == m.pos.Epoch:
 		m.pos.Index = max(m.pos.Index, p.Index)
 	case p.Epoch > m.pos.Epoch && (m.pos.Epoch == 0 || !m.cfg.FollowRestore):
-		m.pos, m.lastFed = p, session.Anchor{}
+		m.pos = p
+		m.lastFed = session.Anchor{}
 	}
 }
 
 // saved follows the outbox, if that has reached another history.
 func (m *Machine) saved(in Saved, out *Output) {
-	out.Crossed = in.Crossings > m.crossings || m.cfg.FollowRestore && m.pos.Epoch != 0 && in.Pos.Epoch > m.pos.Epoch
+	out.Crossed = in.Crossings > m.crossings || (m.cfg.FollowRestore && m.pos.Epoch != 0 && in.Pos.Epoch > m.pos.Epoch)
 	switch {
 	case !out.Crossed:
 		return
@@ -61,7 +62,8 @@ func (m *Machine) saved(in Saved, out *Output) {
 	default:
 		m.lastFed = session.Anchor{}
 	}
-	m.pos, m.crossings = replicaPos(in.Pos), in.Crossings
+	m.pos = replicaPos(in.Pos)
+	m.crossings = in.Crossings
 	for _, f := range m.feeds {
 		if f.pos.Epoch != 0 && m.cfg.Session().Supersedes(m.pos.Epoch, f.pos.Epoch) {
 			m.cross(f, m.pos, out)
@@ -82,8 +84,14 @@ func (m *Machine) otherEpoch(f *watched, pos replica.Pos, out *Output) {
 
 // cross has a feed begin again in the epoch of pos.
 func (m *Machine) cross(f *watched, pos replica.Pos, out *Output) {
-	f.pos, f.crossed, f.begun, f.from.Cursor = pos, true, false, true
-	f.reader, f.skips, f.acked, f.marks = feed.Reader{}, feed.Skips{}, 0, nil
+	f.pos = pos
+	f.crossed = true
+	f.begun = false
+	f.from.Cursor = true
+	f.reader = feed.Reader{}
+	f.skips = feed.Skips{}
+	f.acked = 0
+	f.marks = nil
 	m.setAnchor(f, session.Anchor{})
 	m.tryNextServer(f, "restored", out)
 }

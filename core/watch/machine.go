@@ -135,7 +135,8 @@ func (m *Machine) find(is func(*watched) bool) *watched {
 func (m *Machine) dropSubscriptions(server int) (feeds []*watched) {
 	for _, f := range m.feeds {
 		if f.Sub != 0 && f.Server == server {
-			f.Sub, f.Granted = 0, false
+			f.Sub = 0
+			f.Granted = false
 			feeds = append(feeds, f)
 		}
 	}

@@ -25,7 +25,8 @@ func TestPageProposesTheSameNames(t *testing.T) {
 		}
 		source = append(source, text...)
 	}
-	vm, script := goja.New(), regexp.MustCompile(`(?m)^import [^;]*;|^export `).ReplaceAllString(string(source), "")
+	vm := goja.New()
+	script := regexp.MustCompile(`(?m)^import [^;]*;|^export `).ReplaceAllString(string(source), "")
 	if _, err := vm.RunString("const on = () => {};" + script); err != nil {
 		t.Fatal(err)
 	}

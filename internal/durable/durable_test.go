@@ -21,7 +21,8 @@ func TestOldDraftIsNotUsed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			path, other := filepath.Join(dir, "key"), filepath.Join(dir, "other")
+			path := filepath.Join(dir, "key")
+			other := filepath.Join(dir, "other")
 			ok(t, os.WriteFile(other, []byte("other"), 0o600))
 			ok(t, leave(other, path+".new"))
 			ok(t, Replace(path, Bytes([]byte("secret"))))
@@ -35,7 +36,8 @@ func TestOldDraftIsNotUsed(t *testing.T) {
 // If the content or the rename fails, the old file stays and the draft goes.
 func TestFailureChangesNothing(t *testing.T) {
 	dir := t.TempDir()
-	path, folder := filepath.Join(dir, "key"), filepath.Join(dir, "folder")
+	path := filepath.Join(dir, "key")
+	folder := filepath.Join(dir, "folder")
 	ok(t, Replace(path, Bytes([]byte("old"))))
 	full := errors.New("the disk is full")
 	half := func(draft *os.File) error { return errors.Join(Bytes([]byte("ne"))(draft), full) }

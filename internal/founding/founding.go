@@ -168,7 +168,8 @@ func (m *Machine) endRound(answers Answers, out *Output) {
 		}
 		m.ask(Promise, m.seen, out)
 	case round == Promise && m.allPromised(answers):
-		m.state.Cluster, m.state.Volumes = m.cfg.Cluster, m.seen
+		m.state.Cluster = m.cfg.Cluster
+		m.state.Volumes = m.seen
 		out.Save = new(m.state)
 	case round == Create && m.allServed(answers):
 		out.Create = m.state.Cluster
@@ -177,7 +178,7 @@ func (m *Machine) endRound(answers Answers, out *Output) {
 
 // prevents reports whether an answer to Look keeps this founder from going on.
 func (m *Machine) prevents(a Answer) bool {
-	return a.Volume == 0 || a.Promised != 0 && a.Promised != m.state.Volume
+	return a.Volume == 0 || (a.Promised != 0 && a.Promised != m.state.Volume)
 }
 
 func (m *Machine) allPromised(answers Answers) bool {

@@ -25,7 +25,8 @@ type engine struct {
 }
 
 func engines(p page) []engine {
-	install, lowPorts := p.command("sudo install"), p.command("--sysctl")
+	install := p.command("sudo install")
+	lowPorts := p.command("--sysctl")
 	return []engine{
 		{name: "docker", program: "docker", prepare: []string{enableDocker}, installToken: install, tokenFolder: "/etc/parley"},
 		{name: "podman", program: "sudo podman", prepare: []string{p.command("sudo systemctl enable podman-restart")},
@@ -54,7 +55,8 @@ func TestPublishedPorts(t *testing.T) {
 }
 
 func (e engine) followManual(t *testing.T) {
-	s, page := startSite(t), manual(t, containersPage)
+	s := startSite(t)
+	page := manual(t, containersPage)
 	command := func(text string) string { return e.adapt(page.command(text)) }
 	for _, step := range e.prepare {
 		s.enter(step)
@@ -85,7 +87,8 @@ func (e engine) followManual(t *testing.T) {
 // Docker Compose runs the newest release's three servers. They keep a message through an upgrade, a reboot, and a replacement.
 func TestComposeUnderDocker(t *testing.T) {
 	tier.Nightly(t, "compose")
-	m, page := boot(t, hardware{memoryMiB: 1536, cpus: 1, ownClock: true}), manual(t, containersPage)
+	m := boot(t, hardware{memoryMiB: 1536, cpus: 1, ownClock: true})
+	page := manual(t, containersPage)
 	awaitStatus := func(texts ...string) string {
 		return m.awaitAs("ada", page.command("first parleyd status"), append(texts, "3 of 3 up", "can lose 1 more")...)
 	}

@@ -145,7 +145,9 @@ func (c *crowd) progress() error {
 	defer c.hurrying.Store(false)
 	var facts []func() bool
 	for _, p := range c.people {
-		texts, files, event := p.texts.Load()+5, p.files.Load()+1, p.event.Load()+5
+		texts := p.texts.Load() + 5
+		files := p.files.Load() + 1
+		event := p.event.Load() + 5
 		facts = append(facts, func() bool { return p.texts.Load() >= texts && p.files.Load() >= files && p.event.Load() >= event })
 	}
 	for i, fact := range facts {
@@ -181,11 +183,13 @@ func (p *person) send(m message, count *atomic.Int64) error {
 	if err != nil {
 		return fmt.Errorf("send: %w", err)
 	}
-	m.seq, m.body = r.Result.Seq, send.Body
+	m.seq = r.Result.Seq
+	m.body = send.Body
 	count.Add(1)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.general, p.acknowledged = r.Result.Conversation, append(p.acknowledged, m)
+	p.general = r.Result.Conversation
+	p.acknowledged = append(p.acknowledged, m)
 	return nil
 }
 
@@ -262,7 +266,8 @@ func (p *person) readGeneral() (map[uint64]chat.Message, error) {
 			return stored, err
 		}
 		for _, m := range r.Thread.Messages {
-			stored[m.Seq], page.After = m, m.Seq
+			stored[m.Seq] = m
+			page.After = m.Seq
 		}
 	}
 }
@@ -315,7 +320,8 @@ func (c *crowd) judge() error {
 	if err != nil {
 		return err
 	}
-	judge, porcupine := lin.Check(history, lin.Options{}), crosscheck.Check(history, crosscheck.Options{})
+	judge := lin.Check(history, lin.Options{})
+	porcupine := crosscheck.Check(history, crosscheck.Options{})
 	verdicts := fmt.Sprintf("the judge: %v\n%v", strings.TrimSpace(judge.String()), porcupine)
 	if judge.Verdict != lin.Pass || porcupine.Verdict != lin.Pass {
 		return errors.New(verdicts)

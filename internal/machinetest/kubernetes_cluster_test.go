@@ -35,7 +35,8 @@ func newWorkplace(t *testing.T) workplace {
 // command inherits only PATH, so it cannot find a real cluster.
 func (w workplace) command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Dir, cmd.WaitDelay = w.dir, time.Second
+	cmd.Dir = w.dir
+	cmd.WaitDelay = time.Second
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + w.dir, "GOGC=400",
 		"KUBECONFIG=" + filepath.Join(w.dir, "kubeconfig"), "SSL_CERT_FILE=" + filepath.Join(w.dir, "cert.pem")}
 	return cmd

@@ -138,11 +138,13 @@ func buildServer(t *testing.T, flags ...string) string {
 
 // plant applies a patch of testdata to a copy of its file, and returns an overlay for go build.
 func plant(t *testing.T, bug string) string {
-	patch, dir := filepath.Join("testdata", bug+".patch"), t.TempDir()
+	patch := filepath.Join("testdata", bug+".patch")
+	dir := t.TempDir()
 	text, err := os.ReadFile(patch)
 	check(t, err)
 	file := strings.TrimPrefix(find(t, `\+\+\+ b/.*`, string(text)), "+++ b/")
-	patched, overlay := filepath.Join(dir, "patched.go"), filepath.Join(dir, "overlay.json")
+	patched := filepath.Join(dir, "patched.go")
+	overlay := filepath.Join(dir, "overlay.json")
 	host(t, tier.Tool(t, "patch"), "--output", patched, filepath.Join(repository, file), patch)
 	text, err = json.Marshal(map[string]any{"Replace": map[string]string{file: patched}})
 	check(t, err)

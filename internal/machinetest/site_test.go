@@ -73,8 +73,11 @@ func (s *site) addRecord(name, address string) {
 
 // startCA runs Pebble, and returns the root of what it issues.
 func (s *site) startCA() (root string) {
-	t, dir := s.t, s.t.TempDir()
-	cert, key, config := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), filepath.Join(dir, "pebble.json")
+	t := s.t
+	dir := s.t.TempDir()
+	cert := filepath.Join(dir, "cert.pem")
+	key := filepath.Join(dir, "key.pem")
+	config := filepath.Join(dir, "pebble.json")
 	host(t, tier.Tool(t, "openssl"), "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=Pebble",
 		"-addext", "subjectAltName=IP:"+hostIP, "-out", cert, "-keyout", key)
 	s.put(cert, caFile)
@@ -122,7 +125,8 @@ var fillIn = strings.NewReplacer("HOST1", guestIP, "HOST2", guestIP, "HOST", gue
 // joinPeers adds n2 and n3 to the machine's cluster.
 func (s *site) joinPeers(parleyd, token string) {
 	for n := 2; n <= 3; n++ {
-		p, address := &peer{parleyd: parleyd, data: s.t.TempDir() + "/parley"}, fmt.Sprint("10.0.0.", n)
+		p := &peer{parleyd: parleyd, data: s.t.TempDir() + "/parley"}
+		address := fmt.Sprint("10.0.0.", n)
 		s.addRecord(domain, address)
 		s.addRecord(fmt.Sprintf("n%d.%s", n, domain), address)
 		join := p.command("join", "--no-serve", "--advertise", address+":2056", "--domain-listen", address+":443",

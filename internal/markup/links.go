@@ -66,7 +66,8 @@ func linkAt(s string) string {
 // linkEnd finds the first character that cannot belong to the link whose host begins at s[start].
 func linkEnd(s string, start int) int {
 	var open []int // where the brackets stand that are still open
-	end, inHost := start, true
+	end := start
+	inHost := true
 	unspaced := false // this part of the link has a letter of an unspacedScript
 	for end < len(s) {
 		r, size := utf8.DecodeRuneInString(s[end:])

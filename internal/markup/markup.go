@@ -81,7 +81,8 @@ var (
 
 // piece adds the piece that begins at at, if there is one, and the prose before it. It returns how far to go on.
 func (p *parser) piece(at int) int {
-	rest, before := p.text[at:], p.text[at-1]
+	rest := p.text[at:]
+	before := p.text[at-1]
 	switch {
 	case rest[0] == '`':
 		return p.code(at)
@@ -98,7 +99,7 @@ func (p *parser) piece(at int) int {
 			p.add(Name, "@"+strings.TrimRight(word, "._-"))
 		}
 		return 1 + len(word)
-	case scheme(rest) > 0 || hasPrefix(rest, "www.") && !isOneOf(before, "./-"):
+	case scheme(rest) > 0 || (hasPrefix(rest, "www.") && !isOneOf(before, "./-")):
 		n := 1
 		for n < len(rest) && rest[n] > ' ' && !isOneOf(rest[n], "<>\"`") && (rest[n] != '@' || rest[n-1] < 0x80) {
 			n++
@@ -118,7 +119,7 @@ func (p *parser) code(at int) int {
 		end = strings.Index(rest, "```")
 	}
 	closing := run(rest[max(end, 0):], '`')
-	if end < 0 || opening < 3 && closing != opening {
+	if end < 0 || (opening < 3 && closing != opening) {
 		return opening
 	}
 	p.prose(at)
@@ -223,7 +224,7 @@ func nameCharacters(s string) string {
 	return s[:n]
 }
 
-func isAlphanumeric(c byte) bool { return '0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z' }
+func isAlphanumeric(c byte) bool { return ('0' <= c && c <= '9') || ('a' <= c|0x20 && c|0x20 <= 'z') }
 
 func isOneOf(c byte, list string) bool { return strings.IndexByte(list, c) >= 0 }
 

@@ -91,7 +91,8 @@ var styles = map[string]Style{"*": Bold, "**": Bold, "***": Bold | Italic, "_": 
 
 // style takes a run of *, _ or ~. It closes the style that the same mark opened last in this line, or may open one.
 func (p *parser) style(mark string) {
-	before, after := p.text[:p.done], p.text[p.done+len(mark):]
+	before := p.text[:p.done]
+	after := p.text[p.done+len(mark):]
 	spans := p.line().Spans
 	if first, open := p.open[mark]; open && closes(before, mark, after) {
 		spans[first].Text = ""

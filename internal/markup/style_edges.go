@@ -28,7 +28,7 @@ func opens(before, mark, after string) bool {
 	if quoted || strings.ContainsRune("\t\n )]},;./", inside) {
 		return false
 	}
-	return isEdge(outside, "([{>") || isUnspacedEdge(mark, outside, inside) && !meansItself(before, mark, after)
+	return isEdge(outside, "([{>") || (isUnspacedEdge(mark, outside, inside) && !meansItself(before, mark, after))
 }
 
 func closes(before, mark, after string) bool {
@@ -56,7 +56,7 @@ func isEdge(r rune, also string) bool {
 
 // isUnspacedEdge is for writing without spaces, where a word may end at any character. user_名前_id is one word.
 func isUnspacedEdge(mark string, outside, inside rune) bool {
-	return unspacedScript.MatchString(string(outside)) || mark != "_" && unspacedScript.MatchString(string(inside))
+	return unspacedScript.MatchString(string(outside)) || (mark != "_" && unspacedScript.MatchString(string(inside)))
 }
 
 // meansItself finds the usual other meanings of a mark within such writing: a long vowel (はい~。), a file's name

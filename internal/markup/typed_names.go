@@ -54,7 +54,8 @@ func NewDirectory(people []Person) Directory {
 				}
 			}
 		}
-		account, shown := strings.ToLower(p.Name), accountname.Plain(p.DisplayName)
+		account := strings.ToLower(p.Name)
+		shown := accountname.Plain(p.DisplayName)
 		whole := []string{account, shown, strings.ReplaceAll(shown, " ", "")}
 		d.accounts[account] = p
 		add(d.whole, whole)
@@ -104,7 +105,8 @@ func (d Directory) TypedNames(text, earlier string) (list []TypedName) {
 		n := d.nameIn(text[start+utf8.RuneLen(sign):])
 		isStored := sign == '＠' && strings.Contains(earlier, "＠"+n.Typed)
 		if n.Typed != "" && !isStored {
-			n.Start, n.Typed = start, string(sign)+n.Typed
+			n.Start = start
+			n.Typed = string(sign) + n.Typed
 			list = append(list, n)
 		}
 	}
@@ -113,7 +115,8 @@ func (d Directory) TypedNames(text, earlier string) (list []TypedName) {
 
 // nameIn reads what follows an @.
 func (d Directory) nameIn(rest string) TypedName {
-	word, typed := d.accountNameIn(rest), d.longestName(rest)
+	word := d.accountNameIn(rest)
+	typed := d.longestName(rest)
 	account, exists := d.accounts[strings.ToLower(word)]
 	switch {
 	case chat.ReachOf("@"+word) != chat.ReachesNamed, typed == "" && !hasNoLetter(word) && !exists:

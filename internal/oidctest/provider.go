@@ -134,7 +134,8 @@ func (p *Provider) Behave(b Behavior) {
 // RotateKey replaces the signing key.
 func (p *Provider) RotateKey() {
 	defer p.lock()()
-	p.key, p.keyID = must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), rand.Text()
+	p.key = must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	p.keyID = rand.Text()
 }
 
 // Requests returns how many requests a path has got.
@@ -268,7 +269,8 @@ func (p *Provider) issue(g grant) string {
 func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
 	id, secret, inHeader := r.BasicAuth()
 	if !inHeader {
-		id, secret = r.Form.Get("client_id"), r.Form.Get("client_secret")
+		id = r.Form.Get("client_id")
+		secret = r.Form.Get("client_secret")
 	}
 	if id != ClientID || secret != ClientSecret {
 		Refuse(http.StatusUnauthorized, "invalid_client", "wrong client or secret")(w, r)

@@ -14,7 +14,7 @@ func TestStepsOfTheRFC(t *testing.T) {
 	for at, code := range map[int64]string{1111111109: "081804", 1234567890: "005 924\r\n", 2000000000: "\ufeff279\u00a0037", 20000000000: "３５３１３０"} {
 		for skew := int64(-2); skew <= 2; skew++ {
 			step, ok := Step("12345678901234567890", code, time.Unix(at+30*skew, 0))
-			if ok != (skew*skew <= 1) || ok && step != uint64(at/30) || WayOf(code) != chat.ByCode {
+			if ok != (skew*skew <= 1) || (ok && step != uint64(at/30)) || WayOf(code) != chat.ByCode {
 				t.Errorf("%q, %d steps off: step %d, %v", code, skew, step, ok)
 			}
 		}

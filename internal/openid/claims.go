@@ -91,12 +91,14 @@ func (c *Client) identify(ctx context.Context, d *discovery, tokens *oauth2.Toke
 	}
 	person := c.personOf(all)
 	if gap != nil {
-		person.Gap, person.Doubts = gap, append(person.Doubts, "only the ID token was read: "+gap.Cause.Error())
+		person.Gap = gap
+		person.Doubts = append(person.Doubts, "only the ID token was read: "+gap.Cause.Error())
 	}
 	if person.Subject == "" {
 		return Person{}, errors.New("the provider has named no subject (sub, or oid at Entra)")
 	}
-	person.RefreshToken, person.OldSession = tokens.RefreshToken, oldSession
+	person.RefreshToken = tokens.RefreshToken
+	person.OldSession = oldSession
 	return person, nil
 }
 
@@ -118,8 +120,8 @@ func (c *Client) needsUserInfo(all claimSet) bool {
 	if c.vendor == entra { // its UserInfo has less than its ID token
 		return false
 	}
-	return all["email"] == nil || all["email_verified"] == nil || all["name"] == nil && all["preferred_username"] == nil ||
-		len(c.provider.Groups) > 0 && all.find(c.groupsClaim()) == nil
+	return all["email"] == nil || all["email_verified"] == nil || (all["name"] == nil && all["preferred_username"] == nil) ||
+		(len(c.provider.Groups) > 0 && all.find(c.groupsClaim()) == nil)
 }
 
 // withUserInfo adds the claims that the ID token lacks. ofToken is nil if there was no ID token.
@@ -132,10 +134,10 @@ func withUserInfo(ctx context.Context, d *discovery, accessToken string, ofToken
 	if err != nil {
 		return nil, unavailable("ask UserInfo", err)
 	}
-	if all.text("sub") == "" || ofToken != nil && all.text("sub") != ofToken.text("sub") {
+	if all.text("sub") == "" || (ofToken != nil && all.text("sub") != ofToken.text("sub")) {
 		return nil, errors.New("the subject of UserInfo is not that of the ID token")
 	}
-	if ofToken["email"] == nil || ofToken["email_verified"] == nil && all["email_verified"] != nil { // these two count only together
+	if ofToken["email"] == nil || (ofToken["email_verified"] == nil && all["email_verified"] != nil) { // these two count only together
 		delete(ofToken, "email")
 		delete(ofToken, "email_verified")
 	}
@@ -162,7 +164,7 @@ func (c *Client) personOf(all claimSet) Person {
 	p.Aliases = aliasesOf(all, p.Username, p.Address)
 	switch {
 	case len(c.provider.Groups) == 0 || p.Groups != nil:
-	case all.find("_claim_names."+c.groupsClaim()) != nil || c.groupsClaim() == "groups" && all.isTrue("hasgroups"):
+	case all.find("_claim_names."+c.groupsClaim()) != nil || (c.groupsClaim() == "groups" && all.isTrue("hasgroups")):
 		p.GroupsOmitted = true
 		p.Doubts = append(p.Doubts, "the provider has left the groups out, as Entra does above 200: use application roles, with --groups-claim roles")
 	default:
@@ -173,7 +175,8 @@ func (c *Client) personOf(all claimSet) Person {
 
 // addressOf returns the address and the domain for which the provider vouches, or why there are none.
 func (c *Client) addressOf(all claimSet) (address, domain, doubt string) {
-	address, verified := all.text("email"), "email_verified"
+	address = all.text("email")
+	verified := "email_verified"
 	if c.vendor == entra {
 		verified = "xms_edov"
 	}

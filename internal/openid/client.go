@@ -147,11 +147,13 @@ func (c *Client) Address(ctx context.Context, state, challenge string, fresh boo
 		oauth2.SetAuthURLParam("code_challenge", challenge), oauth2.SetAuthURLParam("code_challenge_method", "S256")}
 	var prompt []string
 	if fresh && c.vendor != google { // max_age obliges a provider to send auth_time (OpenID Connect Core, section 3.1.2.1)
-		params, prompt = append(params, oauth2.SetAuthURLParam("max_age", fmt.Sprint(recentSec/2))), []string{"login"}
+		params = append(params, oauth2.SetAuthURLParam("max_age", fmt.Sprint(recentSec/2)))
+		prompt = []string{"login"}
 	}
 	switch {
 	case c.vendor == google: // it gives a refresh token only with a consent, and may take any account unasked
-		params, prompt = append(params, oauth2.AccessTypeOffline), []string{"consent", "select_account"}
+		params = append(params, oauth2.AccessTypeOffline)
+		prompt = []string{"consent", "select_account"}
 	case c.vendor == entra: // "consent" locks people out where only administrators may consent
 	case slices.Contains(config.Scopes, oidc.ScopeOfflineAccess): // OpenID Connect Core, section 11
 		prompt = append(prompt, "consent")

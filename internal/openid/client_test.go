@@ -52,7 +52,8 @@ func start(t testing.TB, issuer string, o Options) fixture {
 	f.transport.allowsLoopback = true
 	f.transport.next = roundTripper(func(r *http.Request) (*http.Response, error) {
 		r = r.Clone(r.Context())
-		r.URL.Scheme, r.URL.Host = "http", strings.TrimPrefix(mock.Issuer, "http://")
+		r.URL.Scheme = "http"
+		r.URL.Host = strings.TrimPrefix(mock.Issuer, "http://")
 		if strings.HasSuffix(r.URL.Path, oidctest.DiscoveryPath) {
 			r.URL.Path = oidctest.DiscoveryPath
 		}
@@ -377,7 +378,8 @@ func TestRefresh(t *testing.T) {
 
 // Only the provider's own, recent logout tokens for this client count. An ID token is none.
 func TestLogoutTokens(t *testing.T) {
-	f, now := start(t, "", Options{}), in(0)
+	f := start(t, "", Options{})
+	now := in(0)
 	got, err := f.VerifyLogout(t.Context(), f.mock.LogoutToken("ada", claims{"sid": "s", "iat": now, "jti": "j"}))
 	if want := (Logout{"j", chat.EndProviderSession{Version: 7, Subject: "id-ada", Session: "s", IssuedAt: now}}); got != want {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
@@ -421,7 +423,8 @@ func TestFailedUserInfo(t *testing.T) {
 		{"example.com", "others", "email_verified", true},
 	} {
 		f := start(t, "", Options{})
-		f.provider.Domains, f.provider.Groups = strings.Fields(row.domains), strings.Fields(row.groups)
+		f.provider.Domains = strings.Fields(row.domains)
+		f.provider.Groups = strings.Fields(row.groups)
 		b := at(oidctest.UserInfoPath, oidctest.Refuse(http.StatusUnauthorized, "", ""))
 		b.IDToken = claims{row.missing: nil}
 		f.behave(b)
@@ -486,7 +489,7 @@ func FuzzTexts(f *testing.F) {
 		_, asLogout := x.VerifyLogout(t.Context(), text)
 		var all claimSet
 		json.Unmarshal([]byte(text), &all)
-		if p := x.personOf(all); asProof == nil || asLogout == nil || p.IssuedAt < 0 || p.Address+p.Domain != "" && !all.isTrue("email_verified") {
+		if p := x.personOf(all); asProof == nil || asLogout == nil || p.IssuedAt < 0 || (p.Address+p.Domain != "" && !all.isTrue("email_verified")) {
 			t.Errorf("%v, %v, %+v", asProof, asLogout, p)
 		}
 		if page, err := ParsePage(text); err == nil && strings.Count(page, "/") != 2 {

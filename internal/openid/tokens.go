@@ -71,7 +71,8 @@ func (c *Client) Refresh(ctx context.Context, secret, token string) (Person, err
 		return Person{}, c.forLog(err, secret, token)
 	}
 	person, err := c.identify(ctx, d, tokens, "")
-	person.RefreshToken, person.TokenLifeSec = tokens.RefreshToken, tokenLifeSec(tokens)
+	person.RefreshToken = tokens.RefreshToken
+	person.TokenLifeSec = tokenLifeSec(tokens)
 	return person, c.forLog(classifyClaims(err), secret, tokens.AccessToken, tokens.RefreshToken)
 }
 
@@ -103,7 +104,8 @@ func (c *Client) askForTokens(ctx context.Context, doing, secret string, ask fun
 	var tokens *oauth2.Token
 	for _, style := range styles {
 		config := c.config(d)
-		config.ClientSecret, config.Endpoint.AuthStyle = secret, style
+		config.ClientSecret = secret
+		config.Endpoint.AuthStyle = style
 		tokens, err = ask(config)
 		if err = classify(explainTokenError(doing, err), err); !errors.Is(err, errClientRefused) {
 			break

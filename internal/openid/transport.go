@@ -43,7 +43,8 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	defer answer.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer+1))
-	hasSecret, redirects := r.Method == http.MethodPost || r.Header.Get("Authorization") != "", answer.StatusCode/100 == 3
+	hasSecret := r.Method == http.MethodPost || r.Header.Get("Authorization") != ""
+	redirects := answer.StatusCode/100 == 3
 	switch {
 	case err != nil:
 		return nil, err

@@ -58,14 +58,19 @@ type watch struct {
 
 func newWatch(now, trip time.Duration, last watch) watch {
 	w := watch{since: now, heard: now, asked: now, trip: min(trip, maxTrip), strikes: last.strikes, spread: hiddenReturn}
-	w.crowd, w.rushUntil, w.refusedAt = last.crowd, now+rushFor, Never
+	w.crowd = last.crowd
+	w.rushUntil = now + rushFor
+	w.refusedAt = Never
 	if last.phase == suspected {
 		w.strikes = min(w.strikes+1, maxStrikes)
 	}
 	return w
 }
 
-func (w *watch) enter(next phase, now time.Duration) { w.phase, w.since = next, now }
+func (w *watch) enter(next phase, now time.Duration) {
+	w.phase = next
+	w.since = now
+}
 
 func (w *watch) opened(now time.Duration) {
 	w.heard = now
@@ -73,7 +78,8 @@ func (w *watch) opened(now time.Duration) {
 }
 
 func (w *watch) hear(now time.Duration) {
-	w.heard, w.inquired = now, false
+	w.heard = now
+	w.inquired = false
 	if w.phase == suspected {
 		w.enter(probed, now)
 	}
@@ -84,17 +90,20 @@ func (w *watch) wantBeats(visible bool, chance int) time.Duration {
 	if w.wanted != 0 {
 		return 0
 	}
-	w.wanted, w.lag = hiddenBeat, chance
+	w.wanted = hiddenBeat
+	w.lag = chance
 	if visible {
-		w.wanted, w.lag = VisibleBeat, 0
+		w.wanted = VisibleBeat
+		w.lag = 0
 	}
 	return w.wanted
 }
 
 func (w *watch) beatHeard(now time.Duration, b Beat, busy bool) {
-	w.beat, w.spread = w.wanted, b.Return
+	w.beat = w.wanted
+	w.spread = b.Return
 	calm := b.Current && b.Lost == 0
-	if b.Return > w.crowd || calm && b.Return > 0 {
+	if b.Return > w.crowd || (calm && b.Return > 0) {
 		w.crowd = b.Return
 	}
 	if b.Lost > w.lost {
@@ -112,7 +121,8 @@ func (w *watch) beatHeard(now time.Duration, b Beat, busy bool) {
 	if !busy {
 		w.strikes = 0
 	}
-	w.since, w.refusedAt = now, Never
+	w.since = now
+	w.refusedAt = Never
 }
 
 func (w *watch) expectRush(now time.Duration) { w.rushUntil = now + rushFor }

@@ -126,7 +126,8 @@ func (p *Page) tick(out *Output) {
 
 func (p *Page) connect(out *Output) {
 	p.watch = newWatch(p.now, p.trip, p.watch)
-	p.hasSocket, p.leaving = true, true
+	p.hasSocket = true
+	p.leaving = true
 	out.Dial = true
 }
 
@@ -158,7 +159,8 @@ func (p *Page) adoptInquiry(out *Output) {
 	p.drop(out)
 	p.server = p.standby
 	p.connect(out)
-	out.Dial, out.Adopt = false, true
+	out.Dial = false
+	out.Adopt = true
 	p.watch.opened(p.now)
 	p.endSearch(out)
 }
@@ -173,7 +175,9 @@ func (p *Page) receive(f Frame, out *Output) {
 	p.endSearch(out)
 	p.endInquiry(out)
 	if f.Attached {
-		p.failures, p.leaving, p.online = 0, false, true
+		p.failures = 0
+		p.leaving = false
+		p.online = true
 		if !p.cfg.Old {
 			out.Beats = p.watch.wantBeats(p.cfg.Visible, Chance(p.cfg.Seed, p.now))
 		}
@@ -192,7 +196,8 @@ func (p *Page) closed(out *Output) {
 	worked := p.online
 	p.drop(out)
 	if worked {
-		p.retryAt, p.toStandby = p.now+p.returnDelay(), true
+		p.retryAt = p.now + p.returnDelay()
+		p.toStandby = true
 	}
 }
 
@@ -212,10 +217,13 @@ func (p *Page) drop(out *Output) { p.dropAndYield(p.Yield()/rushReturns, out) }
 func (p *Page) dropAndYield(yield time.Duration, out *Output) {
 	p.endInquiry(out)
 	out.Close = out.Close || p.hasSocket
-	p.hasSocket, p.online, p.busySince = false, false, Never
+	p.hasSocket = false
+	p.online = false
+	p.busySince = Never
 	pause := min(100*time.Millisecond<<min(p.failures, 5), 2*time.Second) + yield
 	p.failures++
-	p.retryAt, p.toStandby = p.now+pause/2+p.partOf(pause), false
+	p.retryAt = p.now + pause/2 + p.partOf(pause)
+	p.toStandby = false
 }
 
 // abandon is drop for a server that would probably fail again.
@@ -268,7 +276,8 @@ func (p *Page) runSearch(out *Output) {
 		}
 		return
 	}
-	p.server, p.trip = best.server, best.trip
+	p.server = best.server
+	p.trip = best.trip
 	if p.hasSocket || best.verdict == NotReady {
 		p.drop(out)
 	}

@@ -47,7 +47,8 @@ func firstDifference(page, code string) string {
 		if a != b || pageRest+codeRest == "" {
 			return fmt.Sprintf("the page has: %s\nthe code has: %s", a, b)
 		}
-		page, code = pageRest, codeRest
+		page = pageRest
+		code = codeRest
 	}
 }
 

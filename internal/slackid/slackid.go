@@ -48,7 +48,8 @@ func (c Cluster) List(id string) (numbers []uint64) {
 		length, _ := strconv.ParseUint(rest[:1], 36, 8) // the comparison below finds all mistakes
 		end := min(1+int(length), len(rest))
 		n, _ := strconv.ParseUint(rest[1:end], 36, 64)
-		numbers, rest = append(numbers, n), rest[end:]
+		numbers = append(numbers, n)
+		rest = rest[end:]
 	}
 	if numbers == nil || id != c.ListID(id[0], numbers) {
 		return nil

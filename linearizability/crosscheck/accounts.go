@@ -21,7 +21,7 @@ type accounts struct {
 // signsUp says that a call asks for a name. An administrator's command that only repeats an earlier one is answered without a uid.
 func (c *call) signsUp() bool {
 	return c.Op == lin.OpSignup ||
-		c.isAdmin(lin.AdminCreateBot, lin.AdminImportMember, lin.AdminImportGuest, lin.AdminImportBot) && !(c.ok() && c.answer.UID == 0)
+		(c.isAdmin(lin.AdminCreateBot, lin.AdminImportMember, lin.AdminImportGuest, lin.AdminImportBot) && !(c.ok() && c.answer.UID == 0))
 }
 
 func findAccounts(calls []*call) *accounts {
@@ -43,16 +43,20 @@ func findAccounts(calls []*call) *accounts {
 }
 
 func (a *accounts) learn(c *call) {
-	name, uid := lower(c.Name), c.answer.UID
+	name := lower(c.Name)
+	uid := c.answer.UID
 	if c.signsUp() {
 		a.signUps[name] = append(a.signUps[name], c)
 	}
 	if c.ok() && (c.signsUp() || c.isAdmin(lin.AdminImportLabel) || c.inRoom(lin.RoomCreateHook)) {
-		a.made[uid], a.names[uid] = true, name
+		a.made[uid] = true
+		a.names[uid] = name
 	}
 	switch opens := c.Op == lin.OpSignup || c.Op == lin.OpLogin; {
 	case opens && c.ok():
-		a.uids[c.Dev], a.devices[c.Dev], a.names[uid] = uid, []string{name}, name
+		a.uids[c.Dev] = uid
+		a.devices[c.Dev] = []string{name}
+		a.names[uid] = name
 	case opens && a.uids[c.Dev] == 0 && !slices.Contains(a.devices[c.Dev], name):
 		a.devices[c.Dev] = append(a.devices[c.Dev], name)
 	case c.Erase, c.isAdmin(lin.AdminErase):
@@ -125,7 +129,7 @@ func (a *accounts) mayBeBetween(c *call, caller, other uint64) bool {
 // mayBeErased says whether anybody had asked to erase the account by that time.
 func (a *accounts) mayBeErased(uid uint64, at int64) bool {
 	return slices.ContainsFunc(a.erasures, func(c *call) bool {
-		return c.from <= at && (c.UID == uid || c.Erase && (a.uids[c.Dev] == uid || a.uids[c.Dev] == 0))
+		return c.from <= at && (c.UID == uid || (c.Erase && (a.uids[c.Dev] == uid || a.uids[c.Dev] == 0)))
 	})
 }
 

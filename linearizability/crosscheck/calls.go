@@ -59,10 +59,11 @@ func readCalls(h *lin.History) recording {
 		case e.E == lin.Fail, e.Never:
 			delete(byID, e.ID)
 		case e.E == lin.OK, e.E == lin.Err, e.E == lin.Resolved:
-			c.answer, c.to = e, latest
+			c.answer = e
+			c.to = latest
 		}
 	}
-	r.calls = slices.DeleteFunc(r.calls, func(c *call) bool { return byID[c.ID] == nil || c.unknown() && c.IsRead() })
+	r.calls = slices.DeleteFunc(r.calls, func(c *call) bool { return byID[c.ID] == nil || (c.unknown() && c.IsRead()) })
 	r.calls = joinRepeatedPosts(r.calls)
 	return r
 }
@@ -84,7 +85,8 @@ func joinRepeatedPosts(calls []*call) []*call {
 			firsts[key{c.Dev, c.Dseq}] = c
 			return false
 		case c.ok() && (first.unknown() || c.to < first.to):
-			first.answer, first.to = c.answer, c.to
+			first.answer = c.answer
+			first.to = c.to
 		}
 		return true
 	})

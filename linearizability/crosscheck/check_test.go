@@ -72,7 +72,8 @@ func TestRules(t *testing.T) {
 
 // What cannot be decided is no pass, and accuses nobody.
 func TestUnknownVerdicts(t *testing.T) {
-	cut, empty := script(""), &lin.History{}
+	cut := script("")
+	empty := &lin.History{}
 	cut.Events = cut.Events[:len(cut.Events)-1]
 	empty.End(1)
 	for rule, r := range map[string]Report{
@@ -139,14 +140,18 @@ func randomPartition(r *rand.Rand) *partition {
 	var texts []message
 	for i := range int64(7) {
 		m := message{number: uint64(len(texts) + 1), text: fmt.Sprint(r.IntN(2))}
-		optional, op := r.IntN(2) == 0, operation{kind: send + kind(r.IntN(3))}
+		optional := r.IntN(2) == 0
+		op := operation{kind: send + kind(r.IntN(3))}
 		switch happens := !optional || r.IntN(3) > 0; {
 		case op.kind == read:
-			op.number, op.after, optional = uint64(len(texts)), r.Uint64N(m.number), false
+			op.number = uint64(len(texts))
+			op.after = r.Uint64N(m.number)
+			optional = false
 			op.messages = slices.Clone(texts[op.after:])
 		case op.kind == edit && len(texts) > 0:
 			m = message{number: 1 + r.Uint64N(m.number-1), text: m.text[r.IntN(2):], edited: true}
-			op.number, op.messages = m.number, []message{m}
+			op.number = m.number
+			op.messages = []message{m}
 			if happens {
 				texts[m.number-1] = m
 			}

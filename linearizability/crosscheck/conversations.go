@@ -102,7 +102,7 @@ func (v *conversations) mayBeIn(c *call, k kind, o object) bool {
 	if o.room != 0 { // by any name, because rooms are renamed
 		return c.Op == lin.OpRoom && c.unknown() && c.Room == 0 && (c.To == "" || c.namesRoom())
 	}
-	return o.low != 0 && (c.Op == lin.OpSend || k == edit && !c.namesRoom()) &&
+	return o.low != 0 && (c.Op == lin.OpSend || (k == edit && !c.namesRoom())) &&
 		(v.mayBeBetween(c, o.low, o.high) || v.mayBeBetween(c, o.high, o.low))
 }
 

@@ -12,16 +12,19 @@ import (
 
 // explain says how far the longest order of a failed partition gets, and which answer does not fit behind it.
 func (p *partition) explain() (text string, calls []uint64) {
-	ops, model := p.history(), newModel()
+	ops := p.history()
+	model := newModel()
 	_, info := porcupine.CheckOperationsVerbose(model, ops, 0) // the same search has ended within the budget
 	longest := slices.MaxFunc(append(info.PartialLinearizations()[0], nil), func(a, b []int) int {
 		return cmp.Or(len(a)-len(b), slices.Compare(a, b))
 	})
-	s, placed := state{}, make([]bool, len(ops))
+	s := state{}
+	placed := make([]bool, len(ops))
 	states := []state{s}
 	for _, i := range longest {
 		_, s = s.step(&ops[i].Input.(*entry).operation)
-		placed[i], states = true, append(states, s)
+		placed[i] = true
+		states = append(states, s)
 	}
 	first := -1 // of the answers that are left
 	for i, o := range ops {
@@ -144,9 +147,10 @@ func (r Report) HTML(w io.Writer) error {
 		list = r.passed
 	}
 	var histories [][]porcupine.Operation
-	drawn, lanes := 0, 0
+	drawn := 0
+	lanes := 0
 	for _, p := range list {
-		if ops := p.history(); len(ops) > 0 && (drawn+len(ops) <= mostDrawn || drawn == 0 && len(r.failed) > 0) {
+		if ops := p.history(); len(ops) > 0 && (drawn+len(ops) <= mostDrawn || (drawn == 0 && len(r.failed) > 0)) {
 			histories, drawn, lanes = append(histories, ops), drawn+len(ops), lanes+assignLanes(ops, lanes)
 		}
 	}
@@ -178,9 +182,12 @@ func assignLanes(ops []porcupine.Operation, first int) int {
 		o := &ops[i]
 		lane := slices.IndexFunc(busyUntil, func(t int64) bool { return t < o.Call })
 		if lane < 0 {
-			lane, busyUntil = len(busyUntil), append(busyUntil, 0)
+			lane = len(busyUntil)
+			busyUntil = append(busyUntil, 0)
 		}
-		o.ClientId, o.Metadata, busyUntil[lane] = first+lane, o.Output, o.Return
+		o.ClientId = first + lane
+		o.Metadata = o.Output
+		busyUntil[lane] = o.Return
 	}
 	return len(busyUntil)
 }

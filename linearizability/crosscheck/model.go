@@ -106,18 +106,19 @@ func (s state) send(o *operation) (bool, state) {
 
 // edit needs a message that is there, and was not taken back.
 func (s state) edit(o *operation) (bool, state) {
-	if text, edited := s.edits[o.number]; o.number == 0 || o.number > s.count || edited && text == "" {
+	if text, edited := s.edits[o.number]; o.number == 0 || o.number > s.count || (edited && text == "") {
 		return false, s
 	}
 	edits := make(map[uint64]string, len(s.edits)+1)
 	maps.Copy(edits, s.edits)
-	edits[o.number], s.edits = o.messages[0].text, edits
+	edits[o.number] = o.messages[0].text
+	s.edits = edits
 	return true, s
 }
 
 // shows says whether a page has messages of this state, in their order, and with their newest texts.
 func (s state) shows(page *operation) bool {
-	if page.number != s.count || !page.filtered && !page.isComplete() {
+	if page.number != s.count || (!page.filtered && !page.isComplete()) {
 		return false
 	}
 	left := page.messages
@@ -145,7 +146,9 @@ func (o *operation) isComplete() bool {
 
 func (s state) current(m message) message {
 	if text, edited := s.edits[m.number]; edited {
-		m.text, m.edited, m.anyText = text, true, false
+		m.text = text
+		m.edited = true
+		m.anyText = false
 	}
 	return m
 }
@@ -153,7 +156,7 @@ func (s state) current(m message) message {
 // matches compares a message on a page with the one that should be there.
 func (m message) matches(want message) bool {
 	return (want.author == 0 || m.author == want.author) &&
-		(m.anyText || m.edited == want.edited && (want.anyText || m.text == want.text))
+		(m.anyText || (m.edited == want.edited && (want.anyText || m.text == want.text)))
 }
 
 func (s state) equal(t state) bool {

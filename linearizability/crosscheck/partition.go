@@ -71,7 +71,7 @@ func (p *partition) hasGaps() bool { return uint64(len(p.given)) < p.highest }
 
 // isUnseen says that no answer needs an optional operation. If there is an order with it, there is one without it.
 func (p *partition) isUnseen(e *entry) bool {
-	return e.optional && (e.kind == send && !p.hasGaps() || e.kind == edit && !p.edited[message{number: e.number, text: e.messages[0].text}])
+	return e.optional && ((e.kind == send && !p.hasGaps()) || (e.kind == edit && !p.edited[message{number: e.number, text: e.messages[0].text}]))
 }
 
 // mayGet says whether the answers leave a number to an optional send.
@@ -131,7 +131,8 @@ func newModel() porcupine.Model {
 // search has Porcupine look for an order, in at most so many steps. Porcupine has only a limit of time, so the steps are counted here.
 // When they are used up nothing fits any more, and the search unwinds.
 func (p *partition) search(budget int) (result porcupine.CheckResult, steps int) {
-	ops, plain := p.history(), newModel()
+	ops := p.history()
+	plain := newModel()
 	counted := plain
 	counted.Step = func(from, input, output any) (bool, any) {
 		if steps++; steps > budget {

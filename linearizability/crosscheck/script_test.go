@@ -34,7 +34,9 @@ func script(text string) *lin.History {
 			add(lin.Event{E: lin.Fail, ID: open[device].ID})
 		} else if words[1] != "" {
 			e := scriptCall(words[1], words[2], words[3], words[4])
-			e.E, e.ID, e.Dev = lin.Inv, uint64(len(h.Events)+1), device
+			e.E = lin.Inv
+			e.ID = uint64(len(h.Events) + 1)
+			e.Dev = device
 			open[device] = e
 			add(e)
 		}
@@ -65,12 +67,15 @@ func scriptCall(verb, name, a, b string) lin.Event {
 	case verb == "page":
 		return lin.Event{Op: lin.OpHistory, Conv: []uint64{1, 2}, After: number(a), Limit: 3}
 	case verb == "send" && name[0] != '#':
-		e.Op, e.Kind = lin.OpSend, ""
+		e.Op = lin.OpSend
+		e.Kind = ""
 	case verb == "edit", verb == "unsend":
-		e.Seq, e.Body = number(a), b
+		e.Seq = number(a)
+		e.Body = b
 	}
 	if name[0] == '@' {
-		e.To, e.Room = "", number(name)
+		e.To = ""
+		e.Room = number(name)
 	}
 	return e
 }

@@ -17,10 +17,12 @@ func Post(q replica.Post) lin.Event {
 	if q.Command != nil {
 		e = Command(q.Command)
 	} else if q.To == "" {
-		e.Op, e.Kind = lin.OpRoom, lin.RoomSend
+		e.Op = lin.OpRoom
+		e.Kind = lin.RoomSend
 	}
 	key := binary.BigEndian.Uint64(q.Key[:8])*0x9e3779b97f4a7c15 + binary.BigEndian.Uint64(q.Key[8:])*0xc2b2ae3d27d4eb4f
-	e.Dev, e.Dseq = token(q.Hash), (key^key>>32)%maxNumber+1
+	e.Dev = token(q.Hash)
+	e.Dseq = (key^key>>32)%maxNumber + 1
 	return e
 }
 
@@ -52,7 +54,8 @@ func program(cmd chat.Command) lin.Event {
 	case chat.BeginImport:
 		e := lin.Event{Op: lin.OpAdmin, Kind: either(c.Private, lin.AdminImportPrivate, lin.AdminImportBegin), To: c.Name}
 		if c.Pair != [2]chat.UID{} {
-			e.Kind, e.Conv = lin.AdminImportPrivate, uids(c.Pair)
+			e.Kind = lin.AdminImportPrivate
+			e.Conv = uids(c.Pair)
 		}
 		return e
 	case chat.ImportMessage:

@@ -157,7 +157,8 @@ func setRetention(c chat.SetRetention) lin.Event {
 	case c.Cluster == (c.Room != 0):
 		e.Seconds = maxNumber
 	case c.Seconds == chat.KeepForever && !c.Cluster:
-		e.Kind, e.Seconds = lin.AdminKeepForever, 0
+		e.Kind = lin.AdminKeepForever
+		e.Seconds = 0
 	}
 	return e
 }
@@ -165,10 +166,13 @@ func setRetention(c chat.SetRetention) lin.Event {
 func send(c chat.Send) lin.Event {
 	e := lin.Event{Op: lin.OpSend, To: c.To, Body: c.Body}
 	if c.Placement != chat.InConversation {
-		e.Root, e.Both = root(c.ReplyTo), c.Placement == chat.InBoth
+		e.Root = root(c.ReplyTo)
+		e.Both = c.Placement == chat.InBoth
 	}
 	if chat.IsRoom(c.To) || chat.IsGroup(c.To) {
-		e.Op, e.Kind, e.Room = lin.OpRoom, lin.RoomSend, min(uint64(c.ToUID), maxNumber)
+		e.Op = lin.OpRoom
+		e.Kind = lin.RoomSend
+		e.Room = min(uint64(c.ToUID), maxNumber)
 	}
 	return e
 }
@@ -219,7 +223,10 @@ const maxNumber = 1<<53 - 1
 
 // in makes e a call about a conversation.
 func in(where chat.Where, e lin.Event) lin.Event {
-	e.Op, e.Room, e.Seq, e.After = lin.OpRoom, min(uint64(where.ID), maxNumber), min(e.Seq, maxNumber), min(e.After, maxNumber)
+	e.Op = lin.OpRoom
+	e.Room = min(uint64(where.ID), maxNumber)
+	e.Seq = min(e.Seq, maxNumber)
+	e.After = min(e.After, maxNumber)
 	if where.ID == 0 {
 		e.To = where.Name
 	}
@@ -282,11 +289,13 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 	e := lin.Event{E: lin.OK, Pos: uint64(reply.Pos.Index), Code: reply.Code}
 	switch res := &reply.Result; {
 	case reply.Code == string(chat.IsReply):
-		e.E, e.Seq = lin.Err, res.Seq
+		e.E = lin.Err
+		e.Seq = res.Seq
 	case reply.Code != "":
 		e.E = lin.Err
 	case reply.Page != nil:
-		e.Names, e.More = reply.Page.Names, reply.Page.More
+		e.Names = reply.Page.Names
+		e.More = reply.Page.More
 	case reply.Thread != nil:
 		thread(&e, op, reply.Thread)
 	case reply.Listing != nil && len(reply.Listing.Conversations) == 1:
@@ -294,9 +303,12 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 	case op == lin.OpSignup || op == lin.OpBlock || op == lin.OpUnblock:
 		e.UID = uint64(res.UID)
 	case op == lin.OpLogin:
-		e.UID, e.Epoch, e.Cursor = uint64(res.UID), res.Epoch, res.Cursor
+		e.UID = uint64(res.UID)
+		e.Epoch = res.Epoch
+		e.Cursor = res.Cursor
 	case op == lin.OpSend:
-		e.Conv, e.Seq = uids(res.Members), res.Seq
+		e.Conv = uids(res.Members)
+		e.Seq = res.Seq
 	case op == lin.OpAdmin && uint64(res.UID) == e.Pos: // what an entry makes has its position for an id
 		e.UID = e.Pos
 	case op == lin.OpAdmin && uint64(res.Conversation) == e.Pos:
@@ -304,7 +316,9 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 	case op == lin.OpAdmin:
 		e.Last = res.Queued // what cleaning up has spared
 	case op == lin.OpRoom:
-		e.Room, e.UID, e.Seq = uint64(res.Conversation), uint64(res.UID), res.Seq
+		e.Room = uint64(res.Conversation)
+		e.UID = uint64(res.UID)
+		e.Seq = res.Seq
 		if res.UID != 0 && res.Date != 0 && e.UID != e.Pos { // a change of members, and its notice
 			e.Last = res.Seq + 1
 		}
@@ -313,14 +327,17 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 }
 
 func thread(e *lin.Event, op lin.Op, t *replica.Thread) {
-	e.First, e.Last = first(t.First), t.Last
+	e.First = first(t.First)
+	e.Last = t.Last
 	if op == lin.OpRoom {
-		e.Room, e.More = min(uint64(t.Conversation), maxNumber), t.More
+		e.Room = min(uint64(t.Conversation), maxNumber)
+		e.More = t.More
 	}
 	for _, m := range t.Messages {
 		row := lin.Row{Seq: m.Seq, Pos: m.Index, From: uint64(m.Author), Body: m.Body, Edited: m.Edited != 0}
 		if m.Placement != chat.InConversation {
-			row.Root, row.Both = m.ReplyTo, m.Placement == chat.InBoth
+			row.Root = m.ReplyTo
+			row.Both = m.Placement == chat.InBoth
 		}
 		e.Rows = append(e.Rows, row)
 	}
@@ -338,7 +355,10 @@ func listing(e *lin.Event, l *replica.Listing) {
 	c := &l.Conversations[0]
 	e.Room = uint64(c.ID)
 	if len(l.Members) == 0 {
-		e.Seq, e.First, e.Last, e.Unread = c.Read, first(c.First), c.Last, c.Unread
+		e.Seq = c.Read
+		e.First = first(c.First)
+		e.Last = c.Last
+		e.Unread = c.Unread
 	}
 	for _, m := range l.Members {
 		e.Names = append(e.Names, either(m.Owner, "@", "")+m.Name)
@@ -350,16 +370,21 @@ func Push(sub uint64, p *replica.Push) lin.Event {
 	e := lin.Event{E: lin.Push, Sub: sub, N: p.Event.N, Pos: p.Event.Index, Kind: PushKind(p)}
 	switch e.Kind {
 	case lin.PushMessage, lin.PushCatchUp, lin.PushErased:
-		e.Conv, e.Seq = uids(p.Members), p.Event.From
+		e.Conv = uids(p.Members)
+		e.Seq = p.Event.From
 	case lin.PushRoomMessage, lin.PushRoomCatchUp, lin.PushRoomEdit, lin.PushEdit, lin.PushJoined, lin.PushLeft, lin.PushRoomErased:
-		e.Room, e.Seq = uint64(p.Event.Conversation), p.Event.From
+		e.Room = uint64(p.Event.Conversation)
+		e.Seq = p.Event.From
 	default:
 		return e
 	}
 	if p.Event.Kind == chat.CatchUpEvent {
 		e.ToSeq = p.Event.To
 	} else if m := p.Message; m != nil {
-		e.Seq, e.From, e.Body, e.Edited = m.Seq, uint64(m.Author), m.Body, m.Edited != 0
+		e.Seq = m.Seq
+		e.From = uint64(m.Author)
+		e.Body = m.Body
+		e.Edited = m.Edited != 0
 	}
 	return e
 }

@@ -29,7 +29,8 @@ func TestRestoreKeepsConversations(t *testing.T) {
 		defer people[name].Close()
 		people[name].Signup(t)
 	}
-	ops, bob := chat.Where{Name: "#ops"}, people["bob"]
+	ops := chat.Where{Name: "#ops"}
+	bob := people["bob"]
 	do := func(p *realnettest.Person, commands ...chat.Command) {
 		t.Helper()
 		for _, cmd := range commands {

@@ -44,7 +44,8 @@ func TestBackupsAroundAnErasure(t *testing.T) {
 			s, err := sqlite.Open(dir, id, replica.Catalogue())
 			return heldReads{s, &hold}, err
 		}})
-	ada, eve := realnettest.NewPerson("ada", "a password", c.Addresses()), realnettest.NewPerson("eve", "a password", c.Addresses())
+	ada := realnettest.NewPerson("ada", "a password", c.Addresses())
+	eve := realnettest.NewPerson("eve", "a password", c.Addresses())
 	for _, p := range []*realnettest.Person{ada, eve} {
 		defer p.Close()
 		p.Signup(t)

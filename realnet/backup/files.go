@@ -30,17 +30,20 @@ func (s *FileRows) Take(r row.Row) error {
 		return nil
 	}
 	if s.since == nil {
-		s.since, s.places = map[chat.FileID]uint64{}, map[uint64]string{}
+		s.since = map[chat.FileID]uint64{}
+		s.places = map[uint64]string{}
 	}
 	files, err := chat.FilesOf([]row.Row{r})
 	buckets, bad := chat.BucketsOf([]row.Row{r})
 	for _, f := range files {
 		if f.State != chat.FileReserved {
-			s.Files, s.since[f.ID] = append(s.Files, f.File), f.Bucket
+			s.Files = append(s.Files, f.File)
+			s.since[f.ID] = f.Bucket
 		}
 	}
 	for _, b := range buckets {
-		s.places[b.Since], s.latest = b.Place(), max(s.latest, b.Since)
+		s.places[b.Since] = b.Place()
+		s.latest = max(s.latest, b.Since)
 	}
 	return errors.Join(err, bad)
 }
@@ -167,7 +170,8 @@ func (b *Backup) findFiles(size int64) error {
 	if !b.list.Inside {
 		return nil
 	}
-	at, end := b.start+int64(b.Head.Size)+sha256.Size, size-int64(len(b.Files))-sha256.Size
+	at := b.start + int64(b.Head.Size) + sha256.Size
+	end := size - int64(len(b.Files)) - sha256.Size
 	var marks []byte
 	b.Contents = CutShort
 	if end >= at {
@@ -176,14 +180,16 @@ func (b *Backup) findFiles(size int64) error {
 			return err
 		}
 		if sum := sha256.Sum256(tail[:len(b.Files)]); bytes.Equal(sum[:], tail[len(b.Files):]) {
-			b.Contents, marks = Inside, tail
+			b.Contents = Inside
+			marks = tail
 		}
 	}
 	b.offsets = map[chat.FileKey]int64{}
 	for i, f := range b.Files {
 		// Without marks this is a guess, which each file's SHA-256 tests.
-		if marks != nil && marks[i] == 1 || marks == nil && f.State != chat.FileLost {
-			b.offsets[f.Key()], at = at, at+f.Size
+		if (marks != nil && marks[i] == 1) || (marks == nil && f.State != chat.FileLost) {
+			b.offsets[f.Key()] = at
+			at = at + f.Size
 		}
 	}
 	if at != end {

@@ -40,7 +40,8 @@ func rowsWithFiles(t testing.TB) *backup.Backup {
 	t.Helper()
 	h, _ := newborn(t)
 	held, err := replica.Hold(func(put func([]byte) error) (replica.Snapshot, error) {
-		w, rows := replica.NewSnapshotWriter(raft.Mark{Index: 7, Term: 3}, put), replica.Genesis(h.Settings)
+		w := replica.NewSnapshotWriter(raft.Mark{Index: 7, Term: 3}, put)
+		rows := replica.Genesis(h.Settings)
 		for _, table := range replica.Catalogue() {
 			for id := 1; table.Name == "file" && id < len(contents); id++ {
 				rows = append(rows, fileRow(table, id))
@@ -123,7 +124,7 @@ func TestRestoreTakesTheFiles(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "n1")
 		err = b.Restore(dir, realnet.Home{Birth: birth, ID: 1})
 		copies, _ := filepath.Glob(filepath.Join(dir, "files", "0?", "*"))
-		if _, gone := os.Stat(dir); (err == nil) != sound || (gone == nil) != sound || sound && len(copies) != 2 {
+		if _, gone := os.Stat(dir); (err == nil) != sound || (gone == nil) != sound || (sound && len(copies) != 2) {
 			t.Errorf("sound: %v; restored %q, %v", sound, copies, err)
 		}
 	}
@@ -136,11 +137,11 @@ func TestDamageToABackupWithFiles(t *testing.T) {
 	for i := range text {
 		text[i] ^= 1
 		b, err := read(text)
-		if (err == nil) != (i >= files) || err == nil && (b.Contents == backup.Inside) == slices.Equal(held(b), []string{"first", "-", "third"}) {
+		if (err == nil) != (i >= files) || (err == nil && (b.Contents == backup.Inside) == slices.Equal(held(b), []string{"first", "-", "third"})) {
 			t.Errorf("byte %d is another; files begin at %d: %v", i, files, err)
 		}
 		text[i] ^= 1
-		if b, err = read(text[:i]); (err == nil) != (i >= files) || err == nil && (b.Contents != backup.CutShort || i >= files+5 && held(b)[0] != "first") {
+		if b, err = read(text[:i]); (err == nil) != (i >= files) || (err == nil && (b.Contents != backup.CutShort || (i >= files+5 && held(b)[0] != "first"))) {
 			t.Errorf("cut to %d bytes; files begin at %d: %v", i, files, err)
 		}
 	}

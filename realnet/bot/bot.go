@@ -270,7 +270,8 @@ func logNews(news <-chan client.Note, stop <-chan struct{}) {
 				for _, server := range n.Unreachable {
 					reasons = append(reasons, server.Err)
 				}
-				text, reason := "bot: the cluster does not answer; waiting for it", errors.Join(reasons...)
+				text := "bot: the cluster does not answer; waiting for it"
+				reason := errors.Join(reasons...)
 				if errors.As(reason, new(*trust.TLSError)) {
 					text += ". If it has new keys, as after a restore, start the bot with a new invite as Config.Server"
 				}

@@ -24,7 +24,8 @@ func TestAnswersGoWhereTheMessageIs(t *testing.T) {
 	w.person("bob")
 	other := w.newBot("other")
 	other.HearPrograms = true
-	b, second := w.open(w.dir, w.login), w.open(t.TempDir(), other)
+	b := w.open(w.dir, w.login)
+	second := w.open(t.TempDir(), other)
 	file, err := second.Upload(w.ctx, "a.txt", io.MultiReader(strings.NewReader("some bytes")))
 	w.must(err)
 	w.must(second.Send(w.ctx, "#ops", "of a program", file))

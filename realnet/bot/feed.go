@@ -96,7 +96,10 @@ func (r *reader) attach(ctx context.Context) (err error) {
 	from := client.WatchFrom{Cursor: true, Level: chat.NewestLevel}
 	if at := r.state.Place; at != nil {
 		r.at = *at
-		from.Cursor, from.After, from.Anchor, from.Epoch = false, at.Event, at.Anchor, r.history.Epoch
+		from.Cursor = false
+		from.After = at.Event
+		from.Anchor = at.Anchor
+		from.Epoch = r.history.Epoch
 	}
 	if r.feed, err = r.client.Watch(ctx, from); err != nil {
 		return r.feedEnded(err)
@@ -135,7 +138,8 @@ const settleWithin = time.Second
 
 // take handles an event, and acknowledges it once the place behind it is stored.
 func (r *reader) take(ctx context.Context, p *replica.Push) (err error) {
-	e, behind := p.Event, place{Event: p.Event.N}
+	e := p.Event
+	behind := place{Event: p.Event.N}
 	r.answered = false
 	switch {
 	case e.Kind == chat.MessageEvent && p.Message != nil:
@@ -182,7 +186,8 @@ func (r *reader) catchUp(ctx context.Context, p *replica.Push) error {
 	e := p.Event
 	q := replica.History{Conversation: e.Conversation, After: max(e.From-1, r.at.Seq), Limit: catchUpPage}
 	if p.Room == "" {
-		q.Conversation, q.Members = 0, p.Members
+		q.Conversation = 0
+		q.Members = p.Members
 	}
 	for q.After < e.To {
 		reply, err := r.await(ctx, "read missed messages", client.Request{Query: q})
@@ -212,18 +217,20 @@ func (r *reader) catchUp(ctx context.Context, p *replica.Push) error {
 
 // offer yields a message if it is for the bot, and commits the answer with the place behind the message.
 func (r *reader) offer(ctx context.Context, m *chat.Message, room, author string, behind place) error {
-	if m.Author == r.account.UID || m.Notice || m.Unsent() || m.Program && !r.hearPrograms {
+	if m.Author == r.account.UID || m.Notice || m.Unsent() || (m.Program && !r.hearPrograms) {
 		return nil
 	}
 	if err := ctx.Err(); err != nil { // the feed gives what it has even then
 		return err
 	}
 	var failed error // of a Flush; nothing may be committed after it, or a part would be missing
-	message, parts := newMessage(m, room, author, r.account.Name), 0
+	message := newMessage(m, room, author, r.account.Name)
+	parts := 0
 	message.flush = func(part []chat.Command) (refused error) {
 		if parts++; failed == nil && (r.at.Message != m.Index || parts > r.at.Parts) {
 			at := r.at
-			at.Message, at.Parts = m.Index, parts
+			at.Message = m.Index
+			at.Parts = parts
 			refused, failed = r.commit(ctx, part, at)
 		}
 		return errors.Join(failed, refused)
@@ -258,7 +265,8 @@ func (r *reader) commit(ctx context.Context, answer []chat.Command, at place) (r
 		if err := r.save(next); err != nil {
 			return err
 		}
-		r.at, r.answered = at, r.answered || len(answer) > 0
+		r.at = at
+		r.answered = r.answered || len(answer) > 0
 		refused, err = r.sendPending(ctx)
 		return err
 	})

@@ -50,7 +50,8 @@ const beTalkativeBot = "PARLEY_TEST_BE_BOT"
 
 // talkativeBot gives an answer of several messages, whose texts and number differ between runs. It never returns.
 func talkativeBot() {
-	ctx, run := context.Background(), os.Getpid()
+	ctx := context.Background()
+	run := os.Getpid()
 	b, err := Open(ctx, "echo-state", Config{Server: os.Getenv("SERVER"), Name: "echo", Token: os.Getenv("TOKEN")})
 	if err != nil {
 		log.Fatal(err)
@@ -102,7 +103,9 @@ func (w *team) killWhilePeopleWrite(program, lastAnswer string) []*conversation 
 		c.said = append(c.said, "@echo "+text)
 		w.do(c.who, chat.Send{To: c.with, Body: "@echo " + text})
 	}
-	round, unfinished, random := 0, 0, rand.New(rand.NewPCG(1, 1))
+	round := 0
+	unfinished := 0
+	random := rand.New(rand.NewPCG(1, 1))
 	for ; round < *kills || unfinished == 0; round++ {
 		if round > *kills+200 {
 			w.Fatal("no kill falls between storing an answer and finishing it")
@@ -153,7 +156,8 @@ func (w *team) stored() state {
 // startBot gives a token only to a directory that is not logged in.
 func (w *team) startBot(program string) (kill func()) {
 	cmd := exec.CommandContext(w.ctx, program)
-	cmd.Dir, cmd.Stderr = filepath.Dir(w.dir), w.Output()
+	cmd.Dir = filepath.Dir(w.dir)
+	cmd.Stderr = w.Output()
 	cmd.Env = append(os.Environ(), beTalkativeBot+"=1", "SERVER=", "TOKEN=")
 	if w.stored().Account.Name == "" {
 		cmd.Env = append(cmd.Env, "SERVER="+w.login.Server, "TOKEN="+w.login.Token)

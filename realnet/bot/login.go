@@ -25,8 +25,9 @@ func (b *Bot) start(ctx context.Context, cfg Config) (err error) {
 	if known != "" && cfg.Name != "" && !strings.EqualFold(known, cfg.Name) {
 		return fmt.Errorf("it belongs to %s: give %s a directory of its own", known, cfg.Name)
 	}
-	name, token := cmp.Or(cfg.Name, known), strings.TrimSpace(cfg.Token)
-	if known == "" && (name == "" || token == "") || b.state.Device == nil && token == "" {
+	name := cmp.Or(cfg.Name, known)
+	token := strings.TrimSpace(cfg.Token)
+	if (known == "" && (name == "" || token == "")) || (b.state.Device == nil && token == "") {
 		return fmt.Errorf("%w: it needs Config.Name and Config.Token; an administrator gets a token from parley bot create NAME", ErrLoggedOut)
 	}
 	servers, err := b.dir.findServers(ctx, cfg.Server)
@@ -36,7 +37,7 @@ func (b *Bot) start(ctx context.Context, cfg Config) (err error) {
 	if b.state.Device != nil {
 		err = b.resume(ctx, servers, token)
 	}
-	if b.state.Device == nil || errors.Is(err, ErrLoggedOut) && token != "" {
+	if b.state.Device == nil || (errors.Is(err, ErrLoggedOut) && token != "") {
 		err = b.logIn(ctx, servers, name, token)
 	}
 	if err == nil {
@@ -84,8 +85,10 @@ func (b *Bot) logIn(ctx context.Context, servers client.Config, name, token stri
 	if b.hangUp != nil {
 		b.hangUp()
 	}
-	old, next := b.state.Device, b.state
-	next.Device, next.History.Crossings = &device{LoggingIn: true}, 0
+	old := b.state.Device
+	next := b.state
+	next.Device = &device{LoggingIn: true}
+	next.History.Crossings = 0
 	rand.Read(next.Device.ID[:]) // never fails
 	rand.Read(next.Device.Secret[:])
 	if err := b.save(next); err != nil {
@@ -111,20 +114,22 @@ func (b *Bot) finishLogin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	me, next := reply.Identity, b.state
+	me := reply.Identity
+	next := b.state
 	if !me.Bot { // other bots would answer it, and it them
 		_, _ = b.await(ctx, "log out", client.Request{Command: chat.Logout{}}) // else the next run tries again
 		return fmt.Errorf("%s is a person's account: an administrator makes a bot with parley bot create NAME", me.Name)
 	}
 	now := history{reply.Pos.Epoch, b.client.Crossings()}
-	if next.Account.UID != me.UID || next.History.Epoch != now.Epoch || next.Place != nil && next.Place.Event < me.Cursor {
+	if next.Account.UID != me.UID || next.History.Epoch != now.Epoch || (next.Place != nil && next.Place.Event < me.Cursor) {
 		next.Place = nil // in the last case another device has read on
 	}
 	if next.Account.UID != me.UID || next.History.Epoch != now.Epoch {
 		next.dropAnswers()
 	}
 	next.Device = &device{ID: next.Device.ID, Secret: next.Device.Secret}
-	next.Account, next.History = account{me.Name, me.UID}, now
+	next.Account = account{me.Name, me.UID}
+	next.History = now
 	if err := b.save(next); err != nil {
 		return err
 	}
@@ -139,7 +144,9 @@ func (b *Bot) connect(cfg client.Config) error {
 	if err != nil {
 		return err
 	}
-	cfg.Device, cfg.Secret, cfg.Store = d.ID, d.Secret, outbox
+	cfg.Device = d.ID
+	cfg.Secret = d.Secret
+	cfg.Store = outbox
 	c, err := client.New(cfg)
 	if err != nil {
 		return errors.Join(err, outbox.Close())
@@ -147,7 +154,8 @@ func (b *Bot) connect(cfg client.Config) error {
 	var logging sync.WaitGroup
 	stop := make(chan struct{})
 	logging.Go(func() { logNews(c.Events(), stop) })
-	b.client, b.outbox = c, outbox
+	b.client = c
+	b.outbox = outbox
 	b.hangUp = sync.OnceFunc(func() {
 		c.Close()
 		close(stop)

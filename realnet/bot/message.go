@@ -37,7 +37,8 @@ func newMessage(m *chat.Message, room, author, me string) *Message {
 		back: chat.Send{To: room, ToUID: chat.UID(m.Conversation)}, seq: m.Seq,
 	}
 	if room == "" {
-		message.Conversation, message.back = author, chat.Send{To: author, ToUID: m.Author}
+		message.Conversation = author
+		message.back = chat.Send{To: author, ToUID: m.Author}
 	}
 	message.in = chat.Where{Name: message.Conversation, ID: m.Conversation}
 	if m.Files != nil {
@@ -66,7 +67,9 @@ func (m *Message) Reply(text string, files ...File) {
 // ReplyInThread answers in the thread that the message is in, or begins one at the message.
 func (m *Message) ReplyInThread(text string, files ...File) {
 	reply := m.back
-	reply.Body, reply.ReplyTo, reply.Placement = text, m.seq, chat.InThread
+	reply.Body = text
+	reply.ReplyTo = m.seq
+	reply.Placement = chat.InThread
 	if m.root != 0 {
 		reply.ReplyTo = m.root
 	}

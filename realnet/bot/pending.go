@@ -68,7 +68,8 @@ func (b *Bot) decide(ctx context.Context, p pending) (refused, _ error) {
 		return fmt.Errorf("read a stored command: %w", err), nil
 	}
 	info := chat.InfoOf(cmd)
-	what, key := fmt.Sprintf("%s to %.100q", info.Name, info.In.Name), strconv.FormatUint(p.Key, 10)
+	what := fmt.Sprintf("%s to %.100q", info.Name, info.In.Name)
+	key := strconv.FormatUint(p.Key, 10)
 	if err := wire.Check(cmd, nil, &wire.Secrets{}); err != nil {
 		return fmt.Errorf("%s: %w", what, err), nil
 	}
@@ -96,12 +97,14 @@ func (b *Bot) followHistory(ctx context.Context) (same bool, _ error) {
 	if err != nil {
 		return false, err
 	}
-	now, next := history{reply.Pos.Epoch, b.client.Crossings()}, b.state
+	now := history{reply.Pos.Epoch, b.client.Crossings()}
+	next := b.state
 	if now == next.History {
 		return true, nil
 	}
 	slog.Warn("bot: the cluster went back to an earlier time; messages whose answers it has lost are answered again")
-	next.History, next.Place = now, nil
+	next.History = now
+	next.Place = nil
 	next.dropAnswers()
 	return false, b.save(next)
 }

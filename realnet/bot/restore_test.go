@@ -31,14 +31,16 @@ func TestBotFollowsAnotherHistory(t *testing.T) {
 				w.until(b, "answered", echo)
 				w.say("echo", "its answer is lost")
 				w.awaitCursor(b)
-				putBack, numbers := keep(w), w.ada.DSeq
+				putBack := keep(w)
+				numbers := w.ada.DSeq
 				goBack := func() {
 					w.ada.Close()
 					w.cluster.Abort(0)
 					w.must(os.RemoveAll(w.cluster.Dir(0)))
 					putBack()
 					w.cluster.Restart(0)
-					w.ada.Pos, w.ada.DSeq = replica.Pos{}, numbers
+					w.ada.Pos = replica.Pos{}
+					w.ada.DSeq = numbers
 					w.say("echo", "new")
 				}
 				w.say("echo", "lost")

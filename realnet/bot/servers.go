@@ -33,7 +33,7 @@ func (d *directory) findServers(ctx context.Context, server string) (client.Conf
 		return client.Config{}, err
 	}
 	server = strings.TrimSpace(server)
-	if from := fmt.Sprintf("%x", sha256.Sum256([]byte(server))); len(s.Named) == 0 || server != "" && from != s.From {
+	if from := fmt.Sprintf("%x", sha256.Sum256([]byte(server))); len(s.Named) == 0 || (server != "" && from != s.From) {
 		var err error
 		if s, err = meetServers(ctx, server, s.Keys); err != nil {
 			return client.Config{}, err
@@ -88,7 +88,8 @@ func meetServers(ctx context.Context, server string, known trust.ClusterKeys) (s
 	case strings.Contains(server, "://"):
 		var in trust.Invitation
 		in, err = trust.ResolveInvitation(ctx, server)
-		s.Named, s.Keys = in.Servers, in.ClusterKeys()
+		s.Named = in.Servers
+		s.Keys = in.ClusterKeys()
 	default:
 		s.Named, err = client.ServerAddresses(strings.Split(server, ","))
 	}

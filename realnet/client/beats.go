@@ -20,7 +20,8 @@ func (t *trunk) wantBeats(want bool) {
 	if want == t.probing.beatsWanted {
 		return
 	}
-	t.probing.beatsWanted, t.next.Beats = want, &wire.Beats{}
+	t.probing.beatsWanted = want
+	t.next.Beats = &wire.Beats{}
 	if want {
 		t.next.Beats.EveryMs = uint32(beatEvery.Milliseconds())
 	}
@@ -28,7 +29,8 @@ func (t *trunk) wantBeats(want bool) {
 }
 
 func (t *trunk) beatHeard(b *wire.Beat) {
-	now, p := clock(), &t.probing
+	now := clock()
+	p := &t.probing
 	if len(b.GetLost()) > len(p.lost) {
 		p.rushUntil = now + rushFor
 	}

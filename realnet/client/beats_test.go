@@ -23,7 +23,8 @@ func withBeats(electionAt, silentAt time.Duration) (probes int, lateAt time.Dura
 		}
 		if now == beatAt {
 			p.beat(now, now < electionAt)
-			beatAt, received = now+beatEvery, received+1
+			beatAt = now + beatEvery
+			received = received + 1
 		}
 		send, _ := p.tick(now, following, received)
 		if p.late {
@@ -77,11 +78,13 @@ func TestDeadServerIsNotAskedAtOnce(t *testing.T) {
 	c := newTestClient(t, Config{Servers: cluster.addresses(), Device: session.DeviceID{0, 2}})
 	mustWatch(t, c, WatchFrom{})
 	got := inspect(c, func(c *Client) [3]bool {
-		before, first := clock(), c.servers[0].link.trunk
+		before := clock()
+		first := c.servers[0].link.trunk
 		first.beatHeard(&wire.Beat{})
 		first.end(errCut)
 		l := c.servers[1].link
-		soon, later := c.othersThan(l, before), c.othersThan(l, clock()+probeEvery)
+		soon := c.othersThan(l, before)
+		later := c.othersThan(l, clock()+probeEvery)
 		return [3]bool{l.trunk.probing.rushUntil > before, len(soon) == 1, len(later) == 2}
 	})
 	if got != [3]bool{true, true, true} {

@@ -20,7 +20,8 @@ func TestConfiguringByIDIsBoundToHistory(t *testing.T) {
 // When one process takes the outbox into a new epoch, keys follow their lines, and the other process has to load again.
 func TestOutboxChangesEpoch(t *testing.T) {
 	dir := t.TempDir()
-	a, b := openOutbox(t, dir), openOutbox(t, dir)
+	a := openOutbox(t, dir)
+	b := openOutbox(t, dir)
 	under := func(n uint64, text string) []session.Line { return []session.Line{{DSeq: n, Command: []byte(text)}} }
 	must := func(s *session.Save, answers map[uint64][]byte) {
 		t.Helper()

@@ -55,7 +55,8 @@ func Example() {
 func Example_thread() {
 	invitation, stop := startServers(1)
 	defer stop()
-	ada, bob := signUp(newDevice(invitation), "ada"), signUp(newDevice(invitation), "bob")
+	ada := signUp(newDevice(invitation), "ada")
+	bob := signUp(newDevice(invitation), "bob")
 	defer ada.Close()
 	defer bob.Close()
 
@@ -89,7 +90,8 @@ func Example_thread() {
 func ExampleClient_Do() {
 	invitation, stop := startCluster()
 	defer stop()
-	ada, bob := signUp(newDevice(invitation), "ada"), signUp(newDevice(invitation), "bob")
+	ada := signUp(newDevice(invitation), "ada")
+	bob := signUp(newDevice(invitation), "bob")
 	defer ada.Close()
 	defer bob.Close()
 
@@ -115,7 +117,8 @@ func ExampleClient_Do() {
 func ExampleClient_Ask() {
 	invitation, stop := startCluster()
 	defer stop()
-	ada, bob := signUp(newDevice(invitation), "ada"), signUp(newDevice(invitation), "bob")
+	ada := signUp(newDevice(invitation), "ada")
+	bob := signUp(newDevice(invitation), "bob")
 	defer ada.Close()
 	defer bob.Close()
 
@@ -168,11 +171,13 @@ func ExampleOpenOutbox() {
 func Example_files() {
 	invitation, stop := startServers(1)
 	defer stop()
-	ada, bob := signUp(newDevice(invitation), "ada"), signUp(newDevice(invitation), "bob")
+	ada := signUp(newDevice(invitation), "ada")
+	bob := signUp(newDevice(invitation), "bob")
 	defer ada.Close()
 	defer bob.Close()
 
-	ctx, content := context.Background(), strings.NewReader("step 3 failed\n")
+	ctx := context.Background()
+	content := strings.NewReader("step 3 failed\n")
 	file := must(ada.Upload(ctx, client.Upload{Name: "build.log", Size: content.Size(), Content: content}))
 	must(ada.Do(ctx, client.Attach(chat.Send{To: "bob", Body: "It broke at noon."}, file)))
 

@@ -42,7 +42,8 @@ func (e trunkTick) happen(*Client) {
 
 // tick asks the prober, and does what it says.
 func (t *trunk) tick() {
-	now, p := clock(), &t.probing
+	now := clock()
+	p := &t.probing
 	d := t.demand(now)
 	send, leave := p.tick(now, d, t.received.Bytes())
 	if send {
@@ -168,7 +169,7 @@ func (c *Client) currentServer(l *clientLink, now time.Duration) string {
 		if p.replaces(now, &l.trunk.probing.prober) && !c.watcher.Outdated(t.hello.GetEpoch()) {
 			current = append(current, t.key.Address)
 		}
-		if p.wakeAt == 0 || p.sentAt == 0 && p.nextAt <= now {
+		if p.wakeAt == 0 || (p.sentAt == 0 && p.nextAt <= now) {
 			t.tickIn(0)
 		}
 	}
@@ -206,7 +207,7 @@ func (c *Client) wantTrunk(s place, l *clientLink, now time.Duration) (t *trunk)
 // requests have just left without an answer.
 func (c *Client) feedServer() int {
 	i := int(c.cfg.Device[0]) % len(c.servers)
-	if s := c.servers[i]; s.trouble != nil || s.link != nil && len(s.link.sent) > 0 {
+	if s := c.servers[i]; s.trouble != nil || (s.link != nil && len(s.link.sent) > 0) {
 		return c.machine.Server()
 	}
 	return i

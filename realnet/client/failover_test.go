@@ -58,7 +58,8 @@ func TestFeedLeavesServerThatDeclinesIt(t *testing.T) {
 func TestFeedStaysIfAllAreSilent(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	cluster, pool := newFakeCluster(t, 3), NewPool(1, 0)
+	cluster := newFakeCluster(t, 3)
+	pool := NewPool(1, 0)
 	t.Cleanup(func() {
 		pool.Close()
 		if len(pool.owners[0].trunks) > 0 {

@@ -170,7 +170,8 @@ func uploadReply(stream uploadStream) (*wire.File, error) {
 
 // send sends the bytes and their sum.
 func (u *uploading) send(a *attempt, stream uploadStream) error {
-	h, buffer := sha256.New(), make([]byte, min(wire.PartSize, max(u.Size, 0)))
+	h := sha256.New()
+	buffer := make([]byte, min(wire.PartSize, max(u.Size, 0)))
 	for at := int64(0); at < u.Size; {
 		a.reached(at)
 		part := buffer[:min(wire.PartSize, u.Size-at)]
@@ -185,7 +186,7 @@ func (u *uploading) send(a *attempt, stream uploadStream) error {
 	}
 	a.reached(u.Size)
 	sum := h.Sum(nil)
-	if u.sum != nil && !bytes.Equal(sum, u.sum) || versionOf(u.Content) != u.version { // without the sum, the server keeps nothing
+	if (u.sum != nil && !bytes.Equal(sum, u.sum)) || versionOf(u.Content) != u.version { // without the sum, the server keeps nothing
 		return finalError{ErrFileChanged}
 	}
 	u.sum = sum
@@ -210,7 +211,8 @@ func (u *uploading) read(part []byte, at int64) error {
 func Attach(message chat.Send, files ...chat.File) chat.Send {
 	ids := message.Files.List()
 	for _, f := range files {
-		ids, message.Body = append(ids, f.ID), chat.WithFiles(message.Body, f.Name)
+		ids = append(ids, f.ID)
+		message.Body = chat.WithFiles(message.Body, f.Name)
 	}
 	message.Files = chat.FileIDsOf(ids...)
 	return message

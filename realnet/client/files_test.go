@@ -104,7 +104,8 @@ func (s fakeFileServer) Download(r *wire.DownloadRequest, stream grpc.ServerStre
 func withFile(t *testing.T, trouble func(context.Context, *fakeServer, int, int64) error) (*fakeFiles, *Client) {
 	cluster := newFakeCluster(t, 3)
 	f := &cluster.files
-	f.content, f.trouble = make([]byte, 3*wire.PartSize+5), trouble
+	f.content = make([]byte, 3*wire.PartSize+5)
+	f.trouble = trouble
 	_, _ = rand.NewChaCha8([32]byte{}).Read(f.content)
 	return f, newTestClient(t, Config{Servers: cluster.addresses()[:1], Timeout: time.Minute})
 }
@@ -142,7 +143,8 @@ func eachFailure(t *testing.T, test func(*testing.T, *fakeFiles, *Client)) {
 func TestUploadMovesToAnotherServer(t *testing.T) {
 	tier.Slow(t)
 	eachFailure(t, func(t *testing.T, f *fakeFiles, c *Client) {
-		u, sent := f.upload(), int64(0)
+		u := f.upload()
+		sent := int64(0)
 		u.Progress = func(n int64) { sent = n }
 		file, err := c.Upload(t.Context(), u)
 		if err != nil || file != *fileOf(f.content) || sent != u.Size || len(f.keys) != 2 || f.keys[0] != f.keys[1] || f.keys[0] == 0 {

@@ -52,7 +52,8 @@ func TestManualClient(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
 	echo := exec.CommandContext(ctx, program, keys.Invitation(nil).String())
-	echo.Env, echo.Stderr = append(os.Environ(), "PASSWORD=its password"), t.Output()
+	echo.Env = append(os.Environ(), "PASSWORD=its password")
+	echo.Stderr = t.Output()
 	if err := echo.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -17,15 +17,17 @@ import (
 // learnMembers takes in the members that a server names, unless newer ones are known.
 func (c *Client) learnMembers(l *clientLink, h *wire.ServerHello) {
 	c.level = max(c.level, uint8(h.GetLevelInForce()), chat.FirstLevel)
-	before, was := c.hello, c.members
+	before := c.hello
+	was := c.members
 	newer := c.machine.Supersedes(h.GetEpoch(), before.GetEpoch())
 	if before.GetEpoch() == 0 || h.GetEpoch() == before.GetEpoch() {
 		newer = h.GetEpoch() > before.GetEpoch() || h.GetMembersIndex() >= before.GetMembersIndex()
 	}
-	if !newer || c.cfg.FollowRestore && c.watcher.Outdated(h.GetEpoch()) {
+	if !newer || (c.cfg.FollowRestore && c.watcher.Outdated(h.GetEpoch())) {
 		return
 	}
-	c.hello, c.members = h, nil
+	c.hello = h
+	c.members = nil
 	for _, m := range before.GetMembers() {
 		if id := raft.ID(m.GetId()); addressIn(h, id) != m.GetAddress() {
 			delete(c.nodes, id)
@@ -89,7 +91,8 @@ func (c *Client) replace(place int) {
 		return
 	}
 	old := c.servers[place].address
-	c.servers[place].address, c.spare = c.spare[0], c.spare[1:]
+	c.servers[place].address = c.spare[0]
+	c.spare = c.spare[1:]
 	c.unlearn(place)
 	if slices.Contains(c.former, old) {
 		delete(c.reach.failed, old)

@@ -27,7 +27,8 @@ func TestClientFollowsMovingServers(t *testing.T) {
 	for _, given := range []int{1, 3} {
 		for _, writes := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%d addresses, writes %t", given, writes), func(t *testing.T) {
-				cluster, told := newFakeCluster(t, 3), make(chan []string, 8)
+				cluster := newFakeCluster(t, 3)
+				told := make(chan []string, 8)
 				c := newTestClient(t, Config{Servers: cluster.addresses()[:given], MembersChanged: func(list []string) { told <- list }})
 				mustDo(t, c, send("before"))
 				for _, s := range cluster.servers {

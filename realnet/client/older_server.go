@@ -28,7 +28,8 @@ func (t *trunk) refuseUnknownCalls() {
 		if l == nil || uint32(wire.LevelOf(w)) <= knows {
 			return false
 		}
-		lacks, then := "", ""
+		lacks := ""
+		then := ""
 		if wire.LevelOf(w) > chat.Rooms && w.GetSearch() == nil { // filters work whatever level is in force
 			then = "; new features then wait for parleyd upgrade"
 		}

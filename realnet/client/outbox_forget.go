@@ -52,7 +52,8 @@ func RetireOutbox(path, keysPath string) error {
 	if err != nil {
 		return err
 	}
-	kept, box := &OutboxFile{path: keysPath}, newOutboxState()
+	kept := &OutboxFile{path: keysPath}
+	box := newOutboxState()
 	for _, k := range keysToInherit(data) {
 		box.keys[k.key] = k
 	}

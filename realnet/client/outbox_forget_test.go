@@ -94,7 +94,8 @@ func TestWithdrawAfterAnotherProcessHasForgotten(t *testing.T) {
 
 // A retired outbox keeps its keys and no text. Closing it afterwards does not bring the file back.
 func TestRetireOutbox(t *testing.T) {
-	s, keys := openOutbox(t, t.TempDir()), filepath.Join(t.TempDir(), "keys")
+	s := openOutbox(t, t.TempDir())
+	keys := filepath.Join(t.TempDir(), "keys")
 	load(t, s)
 	s.name(1, "answered")
 	s.name(2, "open")

@@ -76,7 +76,8 @@ func TestClientWithOldOutbox(t *testing.T) {
 			t.Fatal(err)
 		}
 		c = newTestClient(t, Config{Servers: cluster.addresses(), Store: openTestOutbox(t, dir)})
-		first, second := c.Submit(send("a")), c.Submit(send("b"))
+		first := c.Submit(send("a"))
+		second := c.Submit(send("b"))
 		for _, o := range []Outcome{<-first, <-second} {
 			if o.Err != nil || o.Reply.Code != "" {
 				t.Errorf("%+v", o)

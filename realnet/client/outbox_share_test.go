@@ -15,7 +15,8 @@ import (
 func TestSlowProcessGetsItsAnswer(t *testing.T) {
 	for name, size := range map[string]int{"in one file": 1, "across compactions": 12 << 10} {
 		t.Run(name, func(t *testing.T) {
-			cluster, dir := newFakeCluster(t, 1), t.TempDir()
+			cluster := newFakeCluster(t, 1)
+			dir := t.TempDir()
 			cluster.setFault(func(int, *replica.Call) fakeFault { return cutBefore })
 			slow := newTestClient(t, Config{Servers: cluster.addresses(), Store: openTestOutbox(t, dir)})
 			answer := slow.Submit(send("slow"))
@@ -44,7 +45,8 @@ func TestOutboxKeepsAwaitedAnswer(t *testing.T) {
 	for _, settleAt := range []uint64{2, 6, 7, 20} {
 		t.Run(fmt.Sprint(settleAt), func(t *testing.T) {
 			dir := t.TempDir()
-			slow, fast := openOutbox(t, dir), openOutbox(t, dir)
+			slow := openOutbox(t, dir)
+			fast := openOutbox(t, dir)
 			load(t, slow)
 			save(t, slow, 2, nil, 1)
 			load(t, fast)

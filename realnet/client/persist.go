@@ -31,7 +31,8 @@ func (c *Client) load(hold bool) error {
 		return err
 	}
 	if c.machine != nil {
-		rec.Server, rec.Current = c.machine.Server(), c.machine.Current()
+		rec.Server = c.machine.Server()
+		rec.Current = c.machine.Current()
 	}
 	c.opened = c.opened || rec.NextDSeq > 1
 	c.machine = session.NewClient(session.ClientConfig{
@@ -126,7 +127,8 @@ func (c *Client) reload() error {
 			o.request.done(out)
 			continue
 		case o.kept != 0:
-			o.request.Retry, o.request.Command = n, nil
+			o.request.Retry = n
+			o.request.Command = nil
 		}
 		c.start(o)
 	}
@@ -153,6 +155,7 @@ func (c *Client) fromOutbox(out *Outcome) {
 		}
 	}
 	if r, err := decodeAnswer(answer); err == nil {
-		out.Reply, out.Err = r, nil
+		out.Reply = r
+		out.Err = nil
 	}
 }

@@ -57,8 +57,12 @@ const (
 // leave says that feeds are to go to any server that replaces this one.
 func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave bool) {
 	if d == noDemand {
-		p.quietSince, p.suspectSince, p.refused, p.wakeAt = 0, 0, false, 0
-		p.beatAt, p.late = 0, false
+		p.quietSince = 0
+		p.suspectSince = 0
+		p.refused = false
+		p.wakeAt = 0
+		p.beatAt = 0
+		p.late = false
 		return false, false
 	}
 	// After a pause of this process, what has arrived meanwhile is read first. Only once: a busy process is always late.
@@ -77,7 +81,7 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 	lateAt, overdueAt := p.limits()
 	p.late = p.quietSince != 0 && now >= lateAt && !p.waited
 	refused := p.refused && now >= p.rushUntil // in a rush, a server that is cut off ends its feeds by itself
-	switch suspect := refused || p.quietSince != 0 && now >= overdueAt; {
+	switch suspect := refused || (p.quietSince != 0 && now >= overdueAt); {
 	case suspect:
 		if p.suspectSince == 0 {
 			p.suspectSince = now
@@ -85,11 +89,14 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 		p.wakeAt = now + min(suspectRecheck+now-p.suspectSince, slowestRecheck)
 		return send, !p.waited
 	case p.late:
-		p.suspectSince, p.wakeAt = 0, min(overdueAt, now+slowestRecheck)
+		p.suspectSince = 0
+		p.wakeAt = min(overdueAt, now+slowestRecheck)
 	case p.quietSince != 0:
-		p.suspectSince, p.wakeAt = 0, min(overdueAt, max(lateAt, now+suspectRecheck))
+		p.suspectSince = 0
+		p.wakeAt = min(overdueAt, max(lateAt, now+suspectRecheck))
 	default:
-		p.suspectSince, p.wakeAt = 0, p.nextAt
+		p.suspectSince = 0
+		p.wakeAt = p.nextAt
 	}
 	return send, false
 }
@@ -102,7 +109,8 @@ func (p *prober) limits() (lateAt, overdueAt time.Duration) {
 		lateAt = max(p.beatAt, p.quietSince-probeEvery) + beatWithin + p.roundTrip
 	}
 	if p.quietSince < p.rushUntil {
-		overdueAt, lateAt = overdueAt+rushPatience, lateAt+rushPatience
+		overdueAt = overdueAt + rushPatience
+		lateAt = lateAt + rushPatience
 	}
 	return lateAt, overdueAt
 }
@@ -116,11 +124,13 @@ func (p *prober) answered(now time.Duration, current bool) {
 	if current {
 		// The estimate falls at once and rises in steps, so one slow answer does not delay the next verdict much.
 		p.roundTrip = min(now-p.sentAt, 2*p.roundTrip+100*time.Millisecond, mostRoundTrip)
-		p.confirmedAt, p.took = p.sentAt, now-p.sentAt
+		p.confirmedAt = p.sentAt
+		p.took = now - p.sentAt
 	} else if !p.refused { // the probe may have met an election: the server gets the same chance as the others
 		p.nextAt = now
 	}
-	p.sentAt, p.refused = 0, !current
+	p.sentAt = 0
+	p.refused = !current
 }
 
 // beat takes a beat. One that is current does for a probe, once a probe has measured the round trip. A tick must follow.

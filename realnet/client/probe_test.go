@@ -20,7 +20,9 @@ type virtualLine struct {
 // run gives the number of probes within a minute, and the first time at which feeds were to leave; 0: never.
 func (l virtualLine) run() (probes int, leaveAt time.Duration) {
 	var p prober
-	now, answerAt, current := milli, forever, true
+	now := milli
+	answerAt := forever
+	current := true
 	for p.granted(now); now < time.Minute; {
 		received := uint64(0)
 		if l.bytes != nil {

@@ -16,7 +16,8 @@ import (
 // An administrator makes a bot and a webhook. The bot logs in with its token, until that is replaced.
 func TestTokensOfBotsAndHooks(t *testing.T) {
 	t.Parallel()
-	ctx, c := t.Context(), realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
+	ctx := t.Context()
+	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
 	invitation := must(realnet.ReadKeys(c.Dir(0))).Invitation(nil).String()
 	ada := signUp(newDevice(invitation), "ada")
 	defer ada.Close()

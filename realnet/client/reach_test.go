@@ -13,7 +13,8 @@ import (
 
 // A leader that others name again and again, and that cannot be reached, is the cause. One that has just died is not.
 func TestLeaderOutOfReach(t *testing.T) {
-	r, refused := reach{leader: "n1:2056"}, errors.New("connection refused")
+	r := reach{leader: "n1:2056"}
+	refused := errors.New("connection refused")
 	r.lost("n1:2056", refused)
 	if r.obstacle() != nil {
 		t.Errorf("when the leader dies: %v", r.obstacle())
@@ -34,7 +35,8 @@ func TestStatusIsAskedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		silent, _ := net.Pipe()
 		_, late := transport.StartTLS(transport.WithGrowingDeadline(t.Context()), silent, "chat.test:1", nil, nil)
-		slow, refused := ServerStatus{Err: late}, ServerStatus{Err: errors.New("connection refused")}
+		slow := ServerStatus{Err: late}
+		refused := ServerStatus{Err: errors.New("connection refused")}
 		long, stop := context.WithTimeout(t.Context(), time.Minute)
 		defer stop()
 		if !askAgain(long, refused, slow) || askAgain(long, refused) || askAgain(long, slow, ServerStatus{}) || askAgain(t.Context(), slow) {

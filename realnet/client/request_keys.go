@@ -261,7 +261,8 @@ func (c *Client) startNamed(o *op) (done bool, err error) {
 	case !open:
 		out := Outcome{DSeq: k.dseq, Err: &UnknownError{DSeq: k.dseq, Code: string(session.Window)}}
 		if r, err := decodeAnswer(k.answer); err == nil {
-			out.Reply, out.Err = r, nil
+			out.Reply = r
+			out.Err = nil
 		}
 		o.request.done(out)
 		return true, nil
@@ -281,7 +282,9 @@ func (c *Client) startNamed(o *op) (done bool, err error) {
 			return false, err
 		}
 	}
-	o.request.Retry, o.request.Command, o.kept = k.dseq, nil, k.dseq
+	o.request.Retry = k.dseq
+	o.request.Command = nil
+	o.kept = k.dseq
 	return false, nil
 }
 

@@ -60,7 +60,8 @@ func TestKeySurvivesCrash(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cluster := newFakeCluster(t, 1)
 			dir := t.TempDir()
-			met, first := make(chan struct{}), once(fault)
+			met := make(chan struct{})
+			first := once(fault)
 			cluster.setFault(func(server int, c *replica.Call) fakeFault {
 				f := first(server, c)
 				if f != honest {
@@ -155,7 +156,8 @@ func TestKeysAreBounded(t *testing.T) {
 // A line that another process has sent, and had answered, is not taken back by who drew it.
 func TestOutboxKeepsAnswerOfOthers(t *testing.T) {
 	dir := t.TempDir()
-	a, b := openOutbox(t, dir), openOutbox(t, dir)
+	a := openOutbox(t, dir)
+	b := openOutbox(t, dir)
 	load(t, a)
 	save(t, a, 2, nil, 1)
 	load(t, b)
@@ -185,9 +187,11 @@ func TestKeyTwiceInOneClient(t *testing.T) {
 // its device was closed before the answer came, or the outbox comes from a backup.
 func TestKeyInDoubt(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
-	dir, next := t.TempDir(), t.TempDir()
+	dir := t.TempDir()
+	next := t.TempDir()
 	path := filepath.Join(dir, "outbox")
-	met, first := make(chan struct{}), once(mute)
+	met := make(chan struct{})
+	first := once(mute)
 	cluster.setFault(func(server int, c *replica.Call) fakeFault {
 		f := first(server, c)
 		if f != honest {

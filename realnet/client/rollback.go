@@ -55,7 +55,9 @@ func readStoredHistory(data []byte) storedHistory {
 func (b *outboxState) currentHistory() storedHistory {
 	h := b.history
 	if h.epoch != b.pos.Epoch {
-		h.Anchor, h.lastFed, h.epoch = session.Anchor{}, session.Anchor{}, b.pos.Epoch
+		h.Anchor = session.Anchor{}
+		h.lastFed = session.Anchor{}
+		h.epoch = b.pos.Epoch
 	}
 	return h
 }
@@ -76,7 +78,9 @@ func (b *outboxState) stepHistory(p []byte, s *session.Save) []byte {
 	case s.Pos.Epoch != b.pos.Epoch && (s.Pos.Epoch > b.pos.Epoch || s.History.Crossings > h.Crossings):
 		b.pos, b.through, h = s.Pos, 0, storedHistory{History: s.History, epoch: s.Pos.Epoch} // numbers go back
 	case s.History.Crossings > h.Crossings:
-		b.pos, b.through, h.History = s.Pos, 0, s.History
+		b.pos = s.Pos
+		b.through = 0
+		h.History = s.History
 		h.lastFed = watch.AfterRollback(h.lastFed)
 	case s.Pos.After(b.pos):
 		b.pos = s.Pos

@@ -101,8 +101,11 @@ func TestDevicesNoticeARollback(t *testing.T) {
 			t.Parallel()
 			ctx := t.Context()
 			c := realnettest.Start(t, realnettest.Options{Size: 1, Tuning: replica.Config{KeepEntries: after.keepEntries}})
-			sender, reader, looker := startDevice(t, c, "sender", true), startDevice(t, c, "reader", true), startDevice(t, c, "looker", true)
-			strict, other := startDevice(t, c, "strict", false), startDevice(t, c, "other", true)
+			sender := startDevice(t, c, "sender", true)
+			reader := startDevice(t, c, "reader", true)
+			looker := startDevice(t, c, "looker", true)
+			strict := startDevice(t, c, "strict", false)
+			other := startDevice(t, c, "other", true)
 			putBack := snapshot(t, c)
 
 			sender.say("reader", "old 1", "old 2", "old 3")
@@ -162,7 +165,8 @@ func TestDevicesNoticeARollback(t *testing.T) {
 func TestFalseRollbackReportChangesNothing(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
-	liar, ada := startDevice(t, c, "liar", false), startDevice(t, c, "ada", false)
+	liar := startDevice(t, c, "liar", false)
+	ada := startDevice(t, c, "ada", false)
 	f := must(ada.Watch(t.Context(), client.WatchFrom{Cursor: true, Rooms: true}))
 	for _, anchor := range []session.Anchor{{Index: 2, Check: 1}, {Index: 1 << 40}} {
 		if _, err := liar.Watch(t.Context(), client.WatchFrom{Anchor: anchor}); !wentBack(err) {

@@ -75,7 +75,8 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 			if t.furthest > before {
 				waited = 0
 			}
-			waited, failures = waited+idle, append(failures, err)
+			waited = waited + idle
+			failures = append(failures, err)
 		}
 		last := worstOf(failures)
 		if refusal, ok := last.(*FileError); ok && refusal.scope != ofMoment {
@@ -182,7 +183,8 @@ func (a *attempt) opened(stream grpc.ClientStream) {
 // reached notes that the attempt has come to a byte of the file.
 func (a *attempt) reached(offset int64) {
 	a.movedAt.Store(int64(clock()))
-	a.moved, a.furthest = true, max(a.furthest, offset)
+	a.moved = true
+	a.furthest = max(a.furthest, offset)
 	if a.progress != nil {
 		a.progress(offset)
 	}

@@ -57,7 +57,8 @@ func (f format) compareWithGolden(t *testing.T) (added []string) {
 
 // describe has a line for each column of today's tables, and for each struct in an input log with the fields that it has in f.
 func (f format) describe() map[string]bool {
-	lines, seen := map[string]bool{}, map[reflect.Type]bool{tableType: true}
+	lines := map[string]bool{}
+	seen := map[reflect.Type]bool{tableType: true}
 	for _, table := range replica.Catalogue() {
 		for i, c := range table.Columns {
 			lines[fmt.Sprintf("column %s %d %s, kind %d", table.Name, i, c.Name, c.Kind)] = true

@@ -25,7 +25,8 @@ import (
 func TestServersKeepNoSecrets(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
-	inputs, settings := t.TempDir(), realnettest.Settings()
+	inputs := t.TempDir()
+	settings := realnettest.Settings()
 	settings.InviteOnly = true
 	c := realnettest.Start(t, realnettest.Options{Size: 1, Settings: &settings, Diary: func(int) realnet.Diary { return New(inputs) },
 		Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))})

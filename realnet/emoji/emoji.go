@@ -40,7 +40,7 @@ var theTable = sync.OnceValue(func() table {
 			t.people = append(t.people, first)
 			continue
 		}
-		if key := bare(emoji); len(emoji) > len(fullest[key]) || len(emoji) == len(fullest[key]) && emoji < fullest[key] {
+		if key := bare(emoji); len(emoji) > len(fullest[key]) || (len(emoji) == len(fullest[key]) && emoji < fullest[key]) {
 			fullest[key] = emoji
 		}
 		if country, ok := strings.CutPrefix(name, "flag_"); ok && len(country) == 2 {

@@ -12,7 +12,9 @@ import (
 
 // The chat takes every emoji that has a name as a reaction, also with each skin tone that it can have.
 func TestEveryEmojiIsAReaction(t *testing.T) {
-	s, at, device := chat.New(chat.DefaultSettings()), chat.Stamp{Level: chat.NewestLevel}, chat.DeviceID{1}
+	s := chat.New(chat.DefaultSettings())
+	at := chat.Stamp{Level: chat.NewestLevel}
+	device := chat.DeviceID{1}
 	apply := func(cmd chat.Command, ev chat.Evidence) (out chat.Outcome) {
 		at.Index++
 		s.Apply(at, device, cmd, ev, &out)

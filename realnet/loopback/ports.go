@@ -23,7 +23,8 @@ func Reserve(n int) (addresses []string, release func(), err error) {
 	for tries := 0; len(addresses) < n; tries++ {
 		address := fmt.Sprint("127.0.0.1:", firstPort+rand.IntN(ports))
 		if udp, err := hold(address); err == nil {
-			addresses, held = append(addresses, address), append(held, udp)
+			addresses = append(addresses, address)
+			held = append(held, udp)
 		} else if tries > ports {
 			release()
 			return nil, nil, fmt.Errorf("find a free port: %w", err)

@@ -45,7 +45,7 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	gauge("disk_free_bytes", "Free space on the disk, not counting the reserve that the server keeps for a full disk.", float64(r.GetFree()))
 	gauge("disk_short", "1 if this server refuses messages for lack of disk space.", one(r.GetShortOfSpace()))
 	gauge("damaged", "1 if this server fetches damaged data again, or still keeps the damaged copy.",
-		one(r.GetMending() != "" || r.GetAside() || r.GetQuarantine() != "" && r.GetQuarantine() != replica.Joining))
+		one(r.GetMending() != "" || r.GetAside() || (r.GetQuarantine() != "" && r.GetQuarantine() != replica.Joining)))
 	gauge("diverged", "1 if writes have stopped because servers hold different data.", one(r.GetDiverged()))
 	if b := r.GetBackups(); b != nil {
 		gauge("backup_interval_seconds", "How often this server makes a backup.", float64(b.GetEveryMs())/1e3)
@@ -95,7 +95,9 @@ func collectFiles(f *wire.FileStatus, gauge func(name, help string, value float6
 		gauge(name, help, float64(files))
 		gauge(name+"_bytes", "The total size of the files that parley_"+name+" counts.", float64(bytes))
 	}
-	all, reserved, lost := f.GetAll(), f.GetReserved(), f.GetLost()
+	all := f.GetAll()
+	reserved := f.GetReserved()
+	lost := f.GetLost()
 	count("files_stored", "Files that the cluster has acknowledged, and has not lost.",
 		all.GetFiles()-reserved.GetFiles()-lost.GetFiles(), all.GetBytes()-reserved.GetBytes()-lost.GetBytes())
 	count("files_in_bucket", "Stored files that are in the bucket.", f.GetInBucket().GetFiles(), f.GetInBucket().GetBytes())

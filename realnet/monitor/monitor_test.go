@@ -39,7 +39,7 @@ func TestEndpoints(t *testing.T) {
 		for path, want := range map[string]int{"/healthz": c.health, "/readyz": c.ready, "/metrics": 200, "/debug/pprof/heap": 404} {
 			w := httptest.NewRecorder()
 			h.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
-			if w.Code != want || path == "/metrics" && !strings.Contains(w.Body.String(), c.metric) {
+			if w.Code != want || (path == "/metrics" && !strings.Contains(w.Body.String(), c.metric)) {
 				t.Errorf("%v, %v: %s answers %d, want %d and %s", c.status, c.err, path, w.Code, want, c.metric)
 			}
 		}

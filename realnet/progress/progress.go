@@ -69,7 +69,8 @@ func (l *Line) Poll(what string, total int64, unit Unit, done func() int64) (end
 		return func() {}
 	}
 	s := &step{what: what, total: total, unit: unit, poll: done, started: time.Now()}
-	outer, ended := l.current.Swap(s), make(chan struct{})
+	outer := l.current.Swap(s)
+	ended := make(chan struct{})
 	var drawing sync.WaitGroup
 	drawing.Go(func() {
 		for {
@@ -193,7 +194,8 @@ type step struct {
 }
 
 func (s *step) text(spent time.Duration) string {
-	done, text := max(s.done.Load(), 0), s.what+": "
+	done := max(s.done.Load(), 0)
+	text := s.what + ": "
 	switch {
 	case s.total <= 0 && done > 0:
 		text += s.unit.format(done) + ", "

@@ -123,11 +123,13 @@ func newServers(t testing.TB, dirs, addresses []string) *servers {
 // first founder.
 func found(t testing.TB, version binaries, n int, command string, settings ...string) *servers {
 	t.Helper()
-	root, addresses := t.TempDir(), realnettest.FreeAddresses(t, n)
+	root := t.TempDir()
+	addresses := realnettest.FreeAddresses(t, n)
 	var dirs, peers []string
 	for i, address := range addresses {
 		name := fmt.Sprint("n", i+1)
-		dirs, peers = append(dirs, filepath.Join(root, name)), append(peers, name+"="+address)
+		dirs = append(dirs, filepath.Join(root, name))
+		peers = append(peers, name+"="+address)
 	}
 	token := ""
 	for i, dir := range dirs {
@@ -148,7 +150,8 @@ func found(t testing.TB, version binaries, n int, command string, settings ...st
 func (s *servers) start(i int, version binaries, flags ...string) {
 	s.t.Helper()
 	cmd := version.command(s.t, "parleyd", append([]string{"serve", "--data", s.dirs[i]}, flags...)...)
-	s.started[i], s.stopped[i] = proctest.StartAfter(s.t, s.started[i], cmd), false
+	s.started[i] = proctest.StartAfter(s.t, s.started[i], cmd)
+	s.stopped[i] = false
 }
 
 func (s *servers) startAll(version binaries) {
@@ -257,7 +260,7 @@ func (s *servers) level(version binaries, n int) (v status) {
 			if m.Agrees == "differs" {
 				s.t.Fatalf("%s holds other data than another server: %+v", m.ID, v.Members)
 			}
-			level = level && (m.State == "down" || m.Agrees == "ok" && m.Durable == v.Index)
+			level = level && (m.State == "down" || (m.Agrees == "ok" && m.Durable == v.Index))
 		}
 		return level
 	})

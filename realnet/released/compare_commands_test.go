@@ -101,7 +101,8 @@ func readingsOf(r release) (stopped, running []reading) {
 	for _, earlier := range proctest.Releases(chat.FirstLevel) {
 		for _, group := range readings {
 			if group.since == earlier.Name {
-				stopped, running = append(stopped, group.stopped...), append(running, group.running...)
+				stopped = append(stopped, group.stopped...)
+				running = append(running, group.running...)
 			}
 		}
 		if earlier.Name == r.Name {
@@ -161,7 +162,7 @@ func (b binaries) commandsBelow(t *testing.T, parents ...string) (commands []str
 // has reports whether this version has a command, such as "parley room members".
 func (b binaries) has(t *testing.T, command string) bool {
 	last := strings.LastIndex(command, " ")
-	return last < 0 || b.has(t, command[:last]) && slices.Contains(b.commandsBelow(t, command[:last]), command)
+	return last < 0 || (b.has(t, command[:last]) && slices.Contains(b.commandsBelow(t, command[:last]), command))
 }
 
 // Each command of today's programs is compared with the releases, as a reading or in the story, or has a reason why it is not.

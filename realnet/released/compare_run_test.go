@@ -34,7 +34,8 @@ func (r release) read(t *testing.T, name string, version binaries, stopped, runn
 	rd := reader{release: r, version: version}
 	finished := false
 	t.Run(name, func(t *testing.T) {
-		rd.t, rd.dir = t, r.unpack(t)
+		rd.t = t
+		rd.dir = r.unpack(t)
 		rd.readAll(stopped)
 		rd.startServers()
 		rd.readAll(running)
@@ -85,7 +86,8 @@ func (rd *reader) command(r reading, flags ...string) *exec.Cmd {
 	}
 	line, _, _ := strings.Cut(string(r), " => ")
 	words := strings.Fields(strings.NewReplacer(": ", " ", "SERVERS", strings.Join(addresses, ",")).Replace(line))
-	who, args := words[0], append(words[1:], flags...)
+	who := words[0]
+	args := append(words[1:], flags...)
 	var cmd *exec.Cmd
 	if who == "parleyd" {
 		cmd = rd.version.command(rd.t, "parleyd", args...)
@@ -153,7 +155,8 @@ var connectionEvent = regexp.MustCompile(`(?m)^.*"t":"conn".*\n`)
 func (rd *reader) watch(r reading) proctest.Result {
 	who, _, _ := strings.Cut(string(r), " ")
 	waiting := strings.Count(rd.runOnce(reading(who+" read: --peek"), "--json").Stdout, "\n")
-	cmd, stderr := rd.command(r), new(proctest.Log)
+	cmd := rd.command(r)
+	stderr := new(proctest.Log)
 	cmd.Stderr = stderr
 	p := proctest.Start(rd.t, cmd)
 	printed := func() string { return connectionEvent.ReplaceAllString(p.Log.String(), "") } // elections cause them

@@ -46,7 +46,8 @@ func TestReleasedReadingCommands(t *testing.T) {
 func TestComparisonFindsMarksOfMembers(t *testing.T) {
 	tier.Nightly(t, "promises")
 	t.Parallel()
-	r, list := named("0.3"), []reading{membersWithGuest}
+	r := named("0.3")
+	list := []reading{membersWithGuest}
 	was := r.read(t, "released", r.commands(t), nil, list)
 	is := r.read(t, "next", named("0.4").commands(t), nil, list)
 	got := differingOutputs(was, is, allowances.of(r.Name))

@@ -104,7 +104,8 @@ func TestReleasedServersAndPeople(t *testing.T) {
 		contains(t, who("judge").parley("check", filepath.Join(dir, "history.jsonl")), "PASS  412 operations, 0 unknown")
 
 		// The cluster can lose one, which finds its place again.
-		ada, bob := who("home-ada"), who("home-bob")
+		ada := who("home-ada")
+		bob := who("home-bob")
 		before := bob.parley("history", "ada", "--limit", "100", "--json")
 		if code := s.end(0, syscall.SIGKILL); code != -1 {
 			t.Errorf("n1 had ended by itself, with exit code %d", code)
@@ -131,7 +132,9 @@ func (p person) settles(text string) {
 
 // peopleOf01 looks at the profiles and messages of 0.1.
 func peopleOf01(t *testing.T, _ *servers, dir string, who func(home string) person) {
-	ada, bob, cleo := who("home-ada"), who("home-bob"), who("home-cleo")
+	ada := who("home-ada")
+	bob := who("home-bob")
+	cleo := who("home-cleo")
 
 	// Bob has what he had, object by object, and ada's last message once.
 	ada.settles("never answered in this life")
@@ -164,7 +167,9 @@ func peopleOf01(t *testing.T, _ *servers, dir string, who func(home string) pers
 
 // peopleOf02 looks at the profiles, rooms, settings and invite of 0.2.
 func peopleOf02(t *testing.T, s *servers, dir string, who func(home string) person) {
-	ada, bob, cleo := who("home-ada"), who("home-bob"), who("home-cleo")
+	ada := who("home-ada")
+	bob := who("home-bob")
+	cleo := who("home-cleo")
 	password := filepath.Join(dir, "pw")
 
 	// n3 stays removed, and each server has the key that the others and the profiles know.

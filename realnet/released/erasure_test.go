@@ -25,7 +25,8 @@ func startErasing(t *testing.T, r release, maxQueue int) *erasing {
 	old := r.commands(t)
 	r.promised(t, programsWork)
 	settings := realnettest.Settings()
-	settings.OpenAuth, settings.MaxQueue = true, maxQueue
+	settings.OpenAuth = true
+	settings.MaxQueue = maxQueue
 	e := &erasing{Cluster: realnettest.Start(t, realnettest.Options{Size: 1, Settings: &settings}), t: t}
 	e.ada = person{t: t, version: old, home: filepath.Join(t.TempDir(), "ada"), servers: e.Addresses()}
 	e.ada.parley("signup", "ada")
@@ -129,7 +130,7 @@ func TestReleasedDeviceCatchesUpAfterExpiry(t *testing.T) {
 				e := startErasing(t, r, 8)
 				for code := ""; code == ""; { // with a full queue, her own messages and the room's wait for catch-ups
 					r, err := e.bob.Command(t.Context(), chat.Send{To: "ada", Body: "{old}"})
-					if code = r.Code; err != nil || code != "" && code != string(chat.QueueFull) {
+					if code = r.Code; err != nil || (code != "" && code != string(chat.QueueFull)) {
 						t.Fatal(code, err)
 					}
 				}
@@ -177,7 +178,8 @@ func TestReleasedDeviceAfterModeration(t *testing.T) {
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		e := startErasing(t, r, 100)
 		e.operate(chat.SetRole{Name: "bob", Admin: true})
-		ops, eve := chat.Where{Name: "#ops"}, e.signUp("eve")
+		ops := chat.Where{Name: "#ops"}
+		eve := e.signUp("eve")
 		room := e.do(e.bob, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops}).Conversation
 		e.do(e.bob, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ada"})
 		e.say("#ops", "seen")

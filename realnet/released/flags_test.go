@@ -20,7 +20,8 @@ func TestReleasedCommandsAndFlags(t *testing.T) {
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, programsWork)
-		commands, flags := 0, 0
+		commands := 0
+		flags := 0
 		var compare func(name string, path ...string)
 		compare = func(name string, path ...string) {
 			if len(path) > 3 {
@@ -30,8 +31,10 @@ func TestReleasedCommandsAndFlags(t *testing.T) {
 				r := proctest.Run(t, b.command(t, name, append(slices.Clip(path), "--help")...))
 				return parseHelp(r.Stdout + r.Stderr)
 			}
-			was, is := helpOf(old), helpOf(today)
-			commands, flags = commands+1, flags+len(was.flags)
+			was := helpOf(old)
+			is := helpOf(today)
+			commands = commands + 1
+			flags = flags + len(was.flags)
 			for _, loss := range is.lacks(was) {
 				t.Errorf("%s %s: %s", name, strings.Join(path, " "), loss)
 			}
@@ -80,9 +83,11 @@ func parseHelp(text string) help {
 		if strings.HasPrefix(section, "Examples:") {
 			continue
 		}
-		list, line := &h.commands, commandLine
+		list := &h.commands
+		line := commandLine
 		if topicLine.MatchString(section) {
-			list, line = &h.topics, topicLine
+			list = &h.topics
+			line = topicLine
 		}
 		for _, m := range line.FindAllStringSubmatch(section, -1) {
 			*list = append(*list, m[1])

@@ -21,9 +21,11 @@ import (
 func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 	tier.Nightly(t, "promises")
 	t.Parallel()
-	old, ctx := named("0.2").commands(t), t.Context()
+	old := named("0.2").commands(t)
+	ctx := t.Context()
 	named("0.2").promised(t, programsWork)
-	s, page := found(t, old, 1, "init", "--auth", "open", "--send-rate", "0"), realnettest.FreeAddresses(t, 1)[0]
+	s := found(t, old, 1, "init", "--auth", "open", "--send-rate", "0")
+	page := realnettest.FreeAddresses(t, 1)[0]
 	s.startAll(old)
 	s.leader(old)
 	ada := person{t: t, version: old, home: filepath.Join(t.TempDir(), "ada"), servers: s.addresses}
@@ -61,7 +63,7 @@ func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 		_, batch := im.Messages(ctx, []chat.ImportMessage{{Conversation: 1, Seq: 1}})
 		_, upload := im.Upload(ctx, 1, "a", 1, strings.NewReader("a"))
 		for i, err := range []error{create, list, begin, batch, upload} {
-			if err == nil || !strings.Contains(err.Error(), words) || i < 2 && !errors.As(err, new(*realnet.NotAppliedError)) {
+			if err == nil || !strings.Contains(err.Error(), words) || (i < 2 && !errors.As(err, new(*realnet.NotAppliedError))) {
 				t.Errorf("call %d: %v, want %q", i, err, words)
 			}
 		}

@@ -25,7 +25,8 @@ func objectsOf(t testing.TB, text string) (list []map[string]any) {
 // sameObjects demands as many JSON objects as want has. Each has the fields of its counterpart with their values, and may have more.
 func sameObjects(t testing.TB, got, want string) {
 	t.Helper()
-	objects, wanted := objectsOf(t, got), objectsOf(t, want)
+	objects := objectsOf(t, got)
+	wanted := objectsOf(t, want)
 	if len(objects) != len(wanted) {
 		t.Fatalf("%d objects, want %d:\n%s\nwant\n%s", len(objects), len(wanted), got, want)
 	}

@@ -18,7 +18,8 @@ import (
 func TestReleasedLevelsAreClosed(t *testing.T) {
 	eachRelease(t, chat.Teams, func(t *testing.T, r release) {
 		r.promised(t, programsWork, dataOpens)
-		was, is := linesOf(t, "testdata", r.Commit, "levels.txt"), describeLevels(r.Level)
+		was := linesOf(t, "testdata", r.Commit, "levels.txt")
+		is := describeLevels(r.Level)
 		if added := without(is, was); len(added) > 0 {
 			t.Errorf("level %d is closed. Give these a higher one, as core/chat/level.go says:\n%s", r.Level, strings.Join(added, "\n"))
 		}

@@ -26,7 +26,8 @@ func TestReleasedRoutes(t *testing.T) {
 	eachRelease(t, chat.Rooms, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, programsWork)
-		want, got := r.visitRoutes(t, old), r.visitRoutes(t, today)
+		want := r.visitRoutes(t, old)
+		got := r.visitRoutes(t, today)
 		for i := range want.answers {
 			got.answers[i].compare(t, want.answers[i], varyingInRoutes)
 		}
@@ -60,8 +61,10 @@ func newVisitor(t *testing.T, page string) *visitor {
 var labelValue = regexp.MustCompile(`="(?:[^"\\]|\\.)*"`)
 
 func (r release) visitRoutes(t *testing.T, version binaries) *visitor {
-	s, metrics := found(t, version, 1, "init"), realnettest.FreeAddresses(t, 1)[0]
-	page, monitor := s.servePage(version, "--metrics", metrics), "http://"+metrics
+	s := found(t, version, 1, "init")
+	metrics := realnettest.FreeAddresses(t, 1)[0]
+	page := s.servePage(version, "--metrics", metrics)
+	monitor := "http://" + metrics
 	v := newVisitor(t, page)
 
 	for _, path := range []string{"/", "/join", "/icon.svg", "/api/session"} {
@@ -169,7 +172,8 @@ func (v *visitor) request(status int, method, url, body string) string {
 	if err != nil {
 		v.t.Fatal(err)
 	}
-	request.Header, request.Close = v.header, true
+	request.Header = v.header
+	request.Close = true
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		v.t.Fatal(err)

@@ -133,7 +133,8 @@ func TestReleasedSharedAlert(t *testing.T) {
 		old, s, ada := startReleased(t, r)
 		old.operate(t, "set", "push-hosts", service.Origin, "--data", s.dirs[0])
 		old.operate(t, "set", "push-delay", "1s", "--data", s.dirs[0])
-		bob, cleo := subscribe(t, s, service, "bob"), subscribe(t, s, service, "cleo")
+		bob := subscribe(t, s, service, "bob")
+		cleo := subscribe(t, s, service, "cleo")
 		bob.Answer(pushtest.Never)
 		cleo.Answer(pushtest.Never)
 		ada.parley("send", "#general", "@bob @cleo the disk is full")
@@ -160,7 +161,7 @@ func subscribe(t *testing.T, s *servers, service *pushtest.Service, name string)
 	defer c.Close()
 	do := func(cmd chat.Command) chat.Result {
 		reply, err := c.Do(t.Context(), cmd)
-		if err != nil || reply.Code != "" && reply.Code != string(chat.Retry) {
+		if err != nil || (reply.Code != "" && reply.Code != string(chat.Retry)) {
 			t.Fatalf("%T: %q, %v", cmd, reply.Code, err)
 		}
 		return reply.Result
@@ -183,7 +184,8 @@ func TestReleasedBotDirectory(t *testing.T) {
 	tier.Again(t, "promises")
 	eachRelease(t, chat.Teams, func(t *testing.T, r release) {
 		old, s, ada := startReleased(t, r)
-		dir, token := filepath.Join(t.TempDir(), "echo"), strings.TrimSpace(old.operate(t, "bot", "create", "echo", "--data", s.dirs[0]))
+		dir := filepath.Join(t.TempDir(), "echo")
+		token := strings.TrimSpace(old.operate(t, "bot", "create", "echo", "--data", s.dirs[0]))
 		ada.parley("send", "echo", "one")
 		proctest.Output(t, exec.Command(r.builtThen(t, "echo"), dir, s.addresses[0], token))
 		ada.parley("send", "echo", "two")

@@ -27,7 +27,8 @@ func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
 	tier.Again(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		r.promised(t, programsWork)
-		old, s := r.commands(t), found(t, today, 1, "init", "--login-policy", "multi").serve(today)
+		old := r.commands(t)
+		s := found(t, today, 1, "init", "--login-policy", "multi").serve(today)
 		today.operate(t, "upgrade", "--data", s.dirs[0])
 		signsIn := func(password, refusal string) person {
 			t.Helper()
@@ -42,7 +43,8 @@ func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
 		defer page.Close()
 		gives := func(cmd chat.Command, way chat.Way, proof string) {
 			t.Helper()
-			page.Secrets.Way, page.Secrets.Proof = way, proof
+			page.Secrets.Way = way
+			page.Secrets.Proof = proof
 			if reply, err := page.Command(t.Context(), cmd); err != nil || reply.Code != "" {
 				t.Fatalf("%T: %q, %v", cmd, reply.Code, err)
 			}

@@ -76,7 +76,8 @@ func storedPasskey(t *testing.T, page, dir string) {
 	key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), decode(kept.Key.D))
 	check(t, err)
 	browser := passkeytest.New(page, "localhost")
-	browser.ID, browser.Key = decode(kept.ID), key
+	browser.ID = decode(kept.ID)
+	browser.Key = key
 
 	var asked struct{ Challenge []byte }
 	v := newVisitor(t, page)

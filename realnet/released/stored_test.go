@@ -22,7 +22,8 @@ import (
 func TestReleasedStores(t *testing.T) {
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		r.promised(t, dataOpens)
-		dir, replayed := r.unpack(t), 0
+		dir := r.unpack(t)
+		replayed := 0
 		b := readBackup(t, dir)
 		for _, n := range r.servers {
 			check(t, realnet.ReadWhole(t.Context(), filepath.Join(dir, fmt.Sprint("n", n)), dir, func(w *realnet.Whole) error {

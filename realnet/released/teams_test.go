@@ -20,7 +20,9 @@ func peopleOf03(t *testing.T, s *servers, dir string, who func(home string) pers
 
 // storedTeam looks at the conversations, files, profiles, tokens and settings that releases have stored since 0.3.
 func storedTeam(t *testing.T, s *servers, dir string, who func(home string) person) {
-	ada, bob, cleo := who("home-ada"), who("home-bob"), who("home-cleo")
+	ada := who("home-ada")
+	bob := who("home-bob")
+	cleo := who("home-cleo")
 	password := filepath.Join(dir, "pw")
 	ada.settles("unsettled") // first, because any command of hers would do it
 	for _, line := range linesOf(t, dir, "expected", "commands") {
@@ -140,9 +142,11 @@ func TestReleasedBackupsWithFilesAndExport(t *testing.T) {
 	eachRelease(t, chat.Teams, func(t *testing.T, r release) {
 		r.promised(t, dataOpens)
 		dir := r.unpack(t)
-		backup, key := "backup.parley", []string{}
+		backup := "backup.parley"
+		key := []string{}
 		if r.Level >= chat.Upkeep {
-			backup, key = "backup.age", []string{"--identity", filepath.Join(dir, "backup.key")}
+			backup = "backup.age"
+			key = []string{"--identity", filepath.Join(dir, "backup.key")}
 		}
 		verify := append([]string{"backup", "verify", awaitFile(t, dir, "scheduled", "*.backup")}, key...)
 		contains(t, today.operate(t, verify...), "verified", fmt.Sprint(r.scheduledFiles, " files"))

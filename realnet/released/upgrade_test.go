@@ -40,13 +40,15 @@ func rollingUpgrade(t *testing.T, r release) {
 	bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.addresses}
 	h.parley(ada, "signup", "ada")
 	h.parley(bob, "signup", "bob")
-	adas, bobs := talk(ada, "bob", h.next()), talk(bob, "ada", h.next())
+	adas := talk(ada, "bob", h.next())
+	bobs := talk(bob, "ada", h.next())
 	s.upgrade(old, func() {
 		adas.more(20)
 		bobs.more(20)
 	})
 
-	fromAda, fromBob := adas.stop(), bobs.stop()
+	fromAda := adas.stop()
+	fromBob := bobs.stop()
 	s.level(today, 3)
 	received(t, h.parley(bob, "read", "--json"), "ada", fromAda)
 	received(t, h.parley(ada, "read", "--json"), "bob", fromBob)
@@ -77,8 +79,12 @@ func TestRollingUpgradeWithRooms(t *testing.T) {
 			}
 			return p
 		}
-		ada, bob, cleo, dan := join("ada", old), join("bob", today), join("cleo", old), join("dan", today)
-		adas, bobs := talk(ada, chat.General, h.next()), talk(bob, chat.General, h.next())
+		ada := join("ada", old)
+		bob := join("bob", today)
+		cleo := join("cleo", old)
+		dan := join("dan", today)
+		adas := talk(ada, chat.General, h.next())
+		bobs := talk(bob, chat.General, h.next())
 		rounds := 0
 		s.upgrade(old, func() {
 			rounds++
@@ -92,7 +98,8 @@ func TestRollingUpgradeWithRooms(t *testing.T) {
 			bobs.more(20)
 		})
 
-		fromAda, fromBob := adas.stop(), bobs.stop()
+		fromAda := adas.stop()
+		fromBob := bobs.stop()
 		s.level(today, 3)
 		s.level(old, 3)
 		received(t, h.parley(bob, "read", "--json"), "ada", fromAda)
@@ -106,7 +113,9 @@ func TestRollingUpgradeWithRooms(t *testing.T) {
 // useRooms has two people make a private room, and reply, edit, take back, mark, search and block.
 func (r release) useRooms(t *testing.T, h *histories, room string, owner, guest person) {
 	t.Helper()
-	ownerName, guestName, word := filepath.Base(owner.home), filepath.Base(guest.home), "in"+room[1:]
+	ownerName := filepath.Base(owner.home)
+	guestName := filepath.Base(guest.home)
+	word := "in" + room[1:]
 	h.parley(owner, "room", "create", room, "--private")
 	h.parley(owner, "room", "invite", room, guestName)
 	h.parley(owner, "send", room, "frist")

@@ -22,7 +22,8 @@ func TestReleasedWebAPI(t *testing.T) {
 	tier.Again(t, "promises")
 	eachRelease(t, chat.Upkeep, func(t *testing.T, r release) {
 		r.promised(t, programsWork)
-		want, got := useWebAPI(t, r.commands(t)), useWebAPI(t, today)
+		want := useWebAPI(t, r.commands(t))
+		got := useWebAPI(t, today)
 		for i := range want {
 			got[i].compare(t, want[i], varyingInWebAPI)
 		}

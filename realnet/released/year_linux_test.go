@@ -80,7 +80,9 @@ func (y *year) laterExport() string {
 
 // The operator tries two steps too early. Cy keeps the client of 0.3.
 func (y *year) upgrade() {
-	y.version, y.ada.version, y.bob.version = today, today, today
+	y.version = today
+	y.ada.version = today
+	y.bob.version = today
 	contains(y.t, y.operator(0, "upgrade"), "level 7 is in force", "still runs an older version")
 	y.end(0, syscall.SIGTERM)
 	y.startServer(0)
@@ -165,10 +167,12 @@ func (y *year) returnFromHoliday() {
 }
 
 func (y *year) losePhone() {
-	phone, app := y.openPage("cy"), onetime.New("Parley", "cy")
+	phone := y.openPage("cy")
+	app := onetime.New("Parley", "cy")
 	y.gives(phone, chat.AddFactor{}, chat.ByNewFactor, app.Proof(onetime.Code(app.Seed, time.Now())))
 	contains(y.t, y.operator(0, "user", "reset-factors", "cy"), "logged out everywhere")
-	phone.Secrets.Way, phone.Secrets.Proof = chat.ByPassword, ""
+	phone.Secrets.Way = chat.ByPassword
+	phone.Secrets.Proof = ""
 	if reply, err := phone.Command(y.t.Context(), chat.Send{To: "bob", Body: "from the finder"}); reply.Code != "E_NO_SESSION" {
 		y.t.Errorf("the lost phone gets %q, %v", reply.Code, err)
 	}

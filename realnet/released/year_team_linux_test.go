@@ -41,7 +41,8 @@ type year struct {
 
 func newYear(t *testing.T) *year {
 	const machines = 5
-	dirs, addresses := []string{filepath.Join(proctest.SmallDisk(t, "512m"), "n1")}, realnettest.FreeAddresses(t, 2*machines)
+	dirs := []string{filepath.Join(proctest.SmallDisk(t, "512m"), "n1")}
+	addresses := realnettest.FreeAddresses(t, 2*machines)
 	for i := 2; i <= machines; i++ {
 		dirs = append(dirs, filepath.Join(t.TempDir(), fmt.Sprint("n", i)))
 	}
@@ -149,7 +150,8 @@ func (y *year) openPage(name string) *realnettest.Person {
 
 func (y *year) gives(page *realnettest.Person, cmd chat.Command, way chat.Way, proof string) {
 	y.t.Helper()
-	page.Secrets.Way, page.Secrets.Proof = way, proof
+	page.Secrets.Way = way
+	page.Secrets.Proof = proof
 	if reply, err := page.Command(y.t.Context(), cmd); err != nil || reply.Code != "" {
 		y.t.Fatalf("%T: %q, %v", cmd, reply.Code, err)
 	}

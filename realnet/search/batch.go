@@ -109,7 +109,8 @@ func (b *batch) readMore(rows Rows) error {
 			b.roots[place{m.Conversation, m.ReplyTo}] = true
 		}
 	}
-	b.position, b.stored = position{view.Index, view.Index}, view.Index
+	b.position = position{view.Index, view.Index}
+	b.stored = view.Index
 	if len(messages) == rowsAtOnce {
 		b.messages = raft.Index(messages[rowsAtOnce-1].Index)
 	}
@@ -150,7 +151,8 @@ func editRanges(documents []document) (ranges []row.Range) {
 		if i, ok := last[d.conversation]; ok && ranges[i].To+1 == int64(d.seq) {
 			ranges[i].To++
 		} else {
-			last[d.conversation], ranges = len(ranges), append(ranges, chat.EditRange(d.conversation, d.seq, d.seq))
+			last[d.conversation] = len(ranges)
+			ranges = append(ranges, chat.EditRange(d.conversation, d.seq, d.seq))
 		}
 	}
 	return ranges

@@ -10,8 +10,10 @@ import (
 // The index finds a reply like any message, a group's messages only for its members, and a private room's past only while it is
 // shared. With a guest's spans it finds nothing of other public rooms.
 func TestGroupsGuestsAndSharedHistory(t *testing.T) {
-	f, ops := newFixture(t, "ada", "bob", "cy", "gil"), chat.Where{Name: "#ops"}
-	f.at.Index, f.at.Level = f.at.Index+1, chat.Teams
+	f := newFixture(t, "ada", "bob", "cy", "gil")
+	ops := chat.Where{Name: "#ops"}
+	f.at.Index = f.at.Index + 1
+	f.at.Level = chat.Teams
 	f.chat.ApplyInternal(f.at, chat.Raise{Level: chat.Teams}, new(chat.Outcome))
 	root := f.say("ada", chat.General, "root")
 	reply := f.do("bob", chat.Send{To: chat.General, Body: "word", ReplyTo: root.Seq, Placement: chat.InThread}, root)
@@ -28,7 +30,8 @@ func TestGroupsGuestsAndSharedHistory(t *testing.T) {
 	open := f.say("cy", "#open", "word")
 	f.finds("gil", "word", open, group, reply)
 	asGuest := f.query("gil")
-	asGuest.Account, asGuest.Spans = 0, f.chat.Spans(asGuest.Account)
+	asGuest.Spans = f.chat.Spans(asGuest.Account)
+	asGuest.Account = 0
 	if got, err := f.file.find(t.Context(), f.parse("word"), asGuest); err != nil ||
 		!slices.Equal(got, []uint64{group.Index, reply.Index}) {
 		t.Errorf("a guest finds the entries %v, %v; want %d and %d", got, err, group.Index, reply.Index)
@@ -39,7 +42,8 @@ func TestGroupsGuestsAndSharedHistory(t *testing.T) {
 // has the name alone.
 func TestHooksOfOneName(t *testing.T) {
 	f := newFixture(t, "ada", "gil")
-	f.at.Index, f.at.Level = f.at.Index+1, chat.Teams
+	f.at.Index = f.at.Index + 1
+	f.at.Level = chat.Teams
 	f.chat.ApplyInternal(f.at, chat.Raise{Level: chat.Teams}, new(chat.Outcome))
 	hook := func(room, name string) chat.UID {
 		f.do("ada", chat.CreateHook{Room: chat.Where{Name: room}, Name: name, Hash: chat.InviteHash{byte(f.at.Index)}}, nil)
@@ -51,7 +55,8 @@ func TestHooksOfOneName(t *testing.T) {
 	f.do("ada", chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: "#ops"}, User: "gil"}, nil)
 	f.at.Index++
 	f.chat.ApplyInternal(f.at, chat.ByOperator{Seq: 1, Command: chat.SetRole{Name: "gil", Guest: true}}, new(chat.Outcome))
-	inOps, inDev := hook("#ops", "alerts"), hook("#dev", "alerts")
+	inOps := hook("#ops", "alerts")
+	inDev := hook("#dev", "alerts")
 	hook("#dev", "gil")
 	hook("#dev", "builds")
 	f.do("ada", chat.RevokeHook{ID: inOps}, nil)
@@ -70,8 +75,10 @@ func TestHooksOfOneName(t *testing.T) {
 
 // An import makes a room private that is indexed as public. Once its history is hidden, that takes no place on a new member's page.
 func TestHiddenHistoryOfARoomThatWasPublic(t *testing.T) {
-	f, ops := newFixture(t, "ada", "bob"), chat.Where{Name: "#ops"}
-	f.at.Index, f.at.Level = f.at.Index+1, chat.Upkeep
+	f := newFixture(t, "ada", "bob")
+	ops := chat.Where{Name: "#ops"}
+	f.at.Index = f.at.Index + 1
+	f.at.Level = chat.Upkeep
 	f.chat.ApplyInternal(f.at, chat.Raise{Level: chat.Upkeep}, new(chat.Outcome))
 	operate := func(cmd chat.Command) chat.Result {
 		var out chat.Outcome
@@ -87,7 +94,9 @@ func TestHiddenHistoryOfARoomThatWasPublic(t *testing.T) {
 	id := operate(chat.BeginImport{Source: "C1", Name: ops.Name}).Conversation
 	operate(chat.FinishImport{Conversation: id, Name: ops.Name, Members: []chat.UID{ada}, Owners: []chat.UID{ada}})
 	open := f.say("ada", chat.General, "word")
-	a, b, c := f.say("ada", "#ops", "word"), f.say("ada", "#ops", "word"), f.say("ada", "#ops", "word")
+	a := f.say("ada", "#ops", "word")
+	b := f.say("ada", "#ops", "word")
+	c := f.say("ada", "#ops", "word")
 	f.finds("bob", "word", c, b, a)
 	operate(chat.AdjustImport{Op: chat.AdjustMakePrivate, Room: id})
 	f.do("ada", chat.ConfigureRoom{Op: chat.HideHistory, Room: ops}, nil)

@@ -162,7 +162,7 @@ func (f file) write(b *batch, partBytes int) error {
 		parts, u.err = readParts(context.Background(), u.tx)
 		added := 0 // to the last part
 		for _, d := range b.documents {
-			if d.edited && !u.withdraw(parts, &d) || d.body == "" || b.erased.cover(&d) {
+			if (d.edited && !u.withdraw(parts, &d)) || d.body == "" || b.erased.cover(&d) {
 				continue
 			}
 			if !d.edited {
@@ -253,7 +253,8 @@ func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (en
 	filters += traitTerms(" NOT ", q.Filter.Without)
 	first := map[string]uint64{} // by the term that gives access: the first number that may be read
 	if q.Account != 0 {
-		first[publicTerm], first[accountTerm(q.Account)] = 0, 0
+		first[publicTerm] = 0
+		first[accountTerm(q.Account)] = 0
 	}
 	for _, s := range q.Spans {
 		first[conversationTerm(s.Conversation)] = s.First
@@ -273,7 +274,8 @@ func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (en
 			default:
 				// The rest of this room is from before the account joined, too. If an import has made it private, publicTerm still matches it.
 				delete(first, term)
-				within.hidden, within.anyOrigin = append(within.hidden, h.conversation), false
+				within.hidden = append(within.hidden, h.conversation)
+				within.anyOrigin = false
 			}
 		}
 		if len(hits) < q.Limit {

@@ -152,7 +152,7 @@ func (x *Index) forgetInPart(from uint64, bytes bool) (next uint64, err error) {
 		var parts []part
 		parts, u.err = readParts(context.Background(), u.tx)
 		i := slices.IndexFunc(parts, func(p part) bool {
-			return p.from >= from && (x.checked[p.from] != x.erased.version || bytes && p.stale)
+			return p.from >= from && (x.checked[p.from] != x.erased.version || (bytes && p.stale))
 		})
 		if i < 0 {
 			return

@@ -116,7 +116,8 @@ type said struct {
 
 func newHistory(t *testing.T, seed uint64) *history {
 	h := &history{fixture: newFixture(t, "ada"), Rand: rand.New(rand.NewPCG(seed, 0)), people: []string{"ada"}}
-	h.partBytes, h.longest = 20_000<<(seed%4*3), 7+int(seed%4)
+	h.partBytes = 20_000 << (seed % 4 * 3)
+	h.longest = 7 + int(seed%4)
 	for range 3 {
 		h.addPerson()
 		h.addRoom()
@@ -168,7 +169,8 @@ func (h *history) send() said {
 func (h *history) edit(s *said) {
 	secret, body := h.text()
 	h.do(s.who, chat.Edit{In: chat.Where{ID: s.Conversation}, Seq: s.Seq, Body: body}, s.Message)
-	h.erased, s.secret = append(h.erased, s.secret), secret
+	h.erased = append(h.erased, s.secret)
+	s.secret = secret
 }
 
 func (h *history) lose(goes func(said) bool) {
@@ -183,7 +185,8 @@ func (h *history) lose(goes func(said) bool) {
 // erase erases a message in one of the six ways, and what goes with it.
 func (h *history) erase(i int) {
 	s := h.live[i]
-	in, itself := chat.Where{ID: s.Conversation}, func(o said) bool { return o.Index == s.Index }
+	in := chat.Where{ID: s.Conversation}
+	itself := func(o said) bool { return o.Index == s.Index }
 	switch way := h.IntN(30); {
 	case way < 10:
 		h.do(s.who, chat.Unsend{In: in, Seq: s.Seq}, s.Message)
@@ -262,7 +265,8 @@ func TestPurgeLeavesNoByte(t *testing.T) {
 		seed := 52 + i // the first leaves a copy in the gap of a page, as one in fifty does
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			h, held := newHistory(t, seed), 0
+			h := newHistory(t, seed)
+			held := 0
 			for round := range 4 {
 				if round == 1 {
 					h.raise()
@@ -368,7 +372,8 @@ func TestRunForgetsDeletedRoom(t *testing.T) {
 	defer stop()
 	running.Go(func() { h.Run(ctx) })
 	q := h.query("ada")
-	q.Words, q.Through = "common", raft.Index(h.at.Index)
+	q.Words = "common"
+	q.Through = raft.Index(h.at.Index)
 	isDropped := func() bool { return slices.Equal(h.Find(ctx, q, time.Now()).Entries, []uint64{stays.Index}) }
 	for giveUp := time.Now().Add(time.Minute); !isDropped(); {
 		if time.Now().After(giveUp) {

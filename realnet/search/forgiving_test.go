@@ -33,8 +33,10 @@ func TestForgivingWords(t *testing.T) {
 
 // Traits follow edits and replies, and open no conversation of others. A new index comes to the same.
 func TestTraits(t *testing.T) {
-	f, in := newFixture(t, "ada", "eve"), chat.Where{Name: "ada"}
-	f.at.Index, f.at.Level = f.at.Index+1, chat.Teams
+	f := newFixture(t, "ada", "eve")
+	in := chat.Where{Name: "ada"}
+	f.at.Index = f.at.Index + 1
+	f.at.Level = chat.Teams
 	f.chat.ApplyInternal(f.at, chat.Raise{Level: chat.Teams}, new(chat.Outcome))
 	finds := func(with, without replica.Traits, want ...*chat.Message) {
 		t.Helper()
@@ -43,7 +45,8 @@ func TestTraits(t *testing.T) {
 		f.finds("ada", "plan", want...)
 		f.finds("eve", "")
 	}
-	root, code := f.say("ada", "ada", "plan https://a.example"), f.say("ada", "ada", "plan `https://a.example`")
+	root := f.say("ada", "ada", "plan https://a.example")
+	code := f.say("ada", "ada", "plan `https://a.example`")
 	file := f.say("ada", "ada", chat.WithFiles("www.a.example", "plan.pdf"))
 	finds(replica.HasLink, 0, file, root)
 	finds(replica.IsThread, 0)
@@ -66,10 +69,13 @@ func TestTraits(t *testing.T) {
 
 // A reply does not bring back the earlier text of its root.
 func TestRootKeepsItsPresentText(t *testing.T) {
-	f, in := newFixture(t, "ada"), chat.Where{Name: "ada"}
-	f.at.Index, f.at.Level = f.at.Index+1, chat.Teams
+	f := newFixture(t, "ada")
+	in := chat.Where{Name: "ada"}
+	f.at.Index = f.at.Index + 1
+	f.at.Level = chat.Teams
 	f.chat.ApplyInternal(f.at, chat.Raise{Level: chat.Teams}, new(chat.Outcome))
-	edited, unsent := f.say("ada", "ada", "first"), f.say("ada", "ada", "first")
+	edited := f.say("ada", "ada", "first")
+	unsent := f.say("ada", "ada", "first")
 	f.finds("ada", "first", unsent, edited)
 	for _, root := range []*chat.Message{edited, unsent} {
 		f.do("ada", chat.Send{To: "ada", Body: "reply", ReplyTo: root.Seq, Placement: chat.InThread}, root)

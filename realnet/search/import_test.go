@@ -23,7 +23,8 @@ func TestSearchInImportedConversations(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, Tuning: replica.Config{Share: 100}})
-	people, uid := map[string]*realnettest.Person{}, map[string]chat.UID{}
+	people := map[string]*realnettest.Person{}
+	uid := map[string]chat.UID{}
 	for _, name := range []string{"ada", "bob", "cy", "eve", "gil"} {
 		people[name] = realnettest.NewPerson(name, "password", c.Addresses())
 		defer people[name].Close()
@@ -62,8 +63,11 @@ func TestSearchInImportedConversations(t *testing.T) {
 	begin := func(name string, private bool, pair [2]chat.UID) chat.ConversationID {
 		return operate(chat.BeginImport{Source: name, Name: "#" + name, Private: private, Pair: pair}).Conversation
 	}
-	public, private, group := begin("public", false, [2]chat.UID{}), begin("private", true, [2]chat.UID{}), begin("group", true, [2]chat.UID{})
-	direct, never := begin("direct", true, [2]chat.UID{uid["ada"], uid["bob"]}), begin("never", false, [2]chat.UID{})
+	public := begin("public", false, [2]chat.UID{})
+	private := begin("private", true, [2]chat.UID{})
+	group := begin("group", true, [2]chat.UID{})
+	direct := begin("direct", true, [2]chat.UID{uid["ada"], uid["bob"]})
+	never := begin("never", false, [2]chat.UID{})
 	day := func(n int) int64 { return time.Date(2019, 3, n, 12, 0, 0, 0, time.UTC).UnixMilli() }
 	list := []chat.ImportMessage{
 		{Conversation: public, Seq: 1, Author: gone, Date: day(1), Body: "word edited", Edited: true},

@@ -109,7 +109,7 @@ func (x *Index) Saved(s *replica.Save) {
 	if s.Condemn { // the index was made of these rows
 		offer(x.damaged, errCondemned)
 	}
-	if s.Condemn || s.Applied != 0 && x.waiting.Load() > 0 {
+	if s.Condemn || (s.Applied != 0 && x.waiting.Load() > 0) {
 		offer(x.wake, struct{}{})
 	}
 }
@@ -153,11 +153,14 @@ func (x *Index) follow(ctx context.Context) {
 		}
 		begin := time.Now()
 		b, err := x.step()
-		pause, wake = followEvery, x.wake
+		pause = followEvery
+		wake = x.wake
 		switch {
 		case err != nil:
 			x.cfg.Log.Warn("search indexing failed", "err", err, "again-in", backoff)
-			pause, wake, backoff = backoff, nil, min(2*backoff+time.Second, 10*time.Minute)
+			pause = backoff
+			wake = nil
+			backoff = min(2*backoff+time.Second, 10*time.Minute)
 			continue
 		case b == nil:
 			continue
@@ -254,7 +257,10 @@ func (x *Index) open() error {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.file, x.needs, x.erased, x.checked = f, 0, nil, map[uint64]uint64{}
+	x.file = f
+	x.needs = 0
+	x.erased = nil
+	x.checked = map[uint64]uint64{}
 	x.publish(at, nil)
 	return nil
 }
@@ -286,13 +292,15 @@ func (x *Index) Find(ctx context.Context, q *replica.Match, asked time.Time) rep
 	answer := replica.Matched{ID: q.ID}
 	query, err := queryOf(q)
 	if err != nil {
-		answer.Code, answer.Why = replica.BadSearch, err.Error()
+		answer.Code = replica.BadSearch
+		answer.Why = err.Error()
 		return answer
 	}
 	x.await(ctx, q.Through, asked.Add(waitAtMost))
 	begin := time.Now()
 	if answer.Entries, answer.Indexed, err = x.find(ctx, query, q); err != nil {
-		answer.Code, answer.Why = replica.NoSearch, err.Error()
+		answer.Code = replica.NoSearch
+		answer.Why = err.Error()
 	}
 	answer.Took = time.Since(begin)
 	return answer

@@ -201,9 +201,12 @@ func TestFilters(t *testing.T) {
 		f.at.Date = date
 		return f.say(who, to, "plan")
 	}
-	first, second := say(dayMs, "bob", "ada"), say(dayMs+1, "ada", chat.General)
+	first := say(dayMs, "bob", "ada")
+	second := say(dayMs+1, "ada", chat.General)
 	f.finds("ada", "plan", second, first) // so the day goes on in another batch
-	third, ahead, back := say(dayMs+2, "bob", chat.General), say(9*dayMs, "bob", "ada"), say(2*dayMs, "ada", "bob")
+	third := say(dayMs+2, "bob", chat.General)
+	ahead := say(9*dayMs, "bob", "ada")
+	back := say(2*dayMs, "ada", "bob")
 	f.do("bob", chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#closed"}, Private: true}, nil)
 	say(2*dayMs, "bob", "#closed")
 	f.do("bob", chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: "#closed"}, User: "ada"}, nil)
@@ -262,7 +265,8 @@ func BenchmarkIndex(b *testing.B) {
 		"Chinese": "我们周五不上线，请再看一下迁移计划 👍",
 	} {
 		b.Run(name, func(b *testing.B) {
-			f, entry := newFixture(b), uint64(0)
+			f := newFixture(b)
+			entry := uint64(0)
 			if err := f.open(); err != nil {
 				b.Fatal(err)
 			}
@@ -298,8 +302,10 @@ func FuzzQuery(f *testing.F) {
 
 // The index itself keeps to the rights, and hidden messages take no place on a page.
 func TestRightsArePartOfTheQuery(t *testing.T) {
-	f, room := newFixture(t, "ada", "bob", "eve"), chat.Where{Name: "#ops"}
-	public, direct := f.say("ada", chat.General, "word"), f.say("ada", "bob", "word")
+	f := newFixture(t, "ada", "bob", "eve")
+	room := chat.Where{Name: "#ops"}
+	public := f.say("ada", chat.General, "word")
+	direct := f.say("ada", "bob", "word")
 	f.do("ada", chat.ChangeRoom{Op: chat.CreateRoom, Room: room, Private: true}, nil)
 	for range 10 {
 		f.say("ada", "#ops", "word")
@@ -318,8 +324,10 @@ func TestRightsArePartOfTheQuery(t *testing.T) {
 
 // Edits and unsends are followed, over several reads of the store, and a new index comes to the same.
 func TestEditsAreFollowed(t *testing.T) {
-	f, in := newFixture(t, "ada"), chat.Where{Name: "ada"}
-	edited, unsent := f.say("ada", "ada", "first"), f.say("ada", "ada", "first")
+	f := newFixture(t, "ada")
+	in := chat.Where{Name: "ada"}
+	edited := f.say("ada", "ada", "first")
+	unsent := f.say("ada", "ada", "first")
 	f.finds("ada", "first", unsent, edited)
 	var said []*chat.Message
 	for i := range rowsAtOnce + 2 {

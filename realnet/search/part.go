@@ -44,7 +44,8 @@ func readParts(ctx context.Context, tx *sql.Tx) (parts []part, err error) {
 			parts[len(parts)-1].before = stored.from
 		}
 		p := newPart(stored.from)
-		p.bytes, p.stale = stored.bytes, stored.stale
+		p.bytes = stored.bytes
+		p.stale = stored.stale
 		parts = append(parts, p)
 	}
 	return parts, rows.Err()

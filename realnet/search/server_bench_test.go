@@ -31,7 +31,8 @@ const people = 20
 // vocabulary has 50,000 made-up words, the most common first. All have three letters or more, so a forgiving search
 // takes each for a beginning. Common words are short, and every third is an earlier word with an ending.
 var vocabulary = sync.OnceValue(func() (list []string) {
-	random, seen := rand.New(rand.NewPCG(1, 1)), map[string]bool{}
+	random := rand.New(rand.NewPCG(1, 1))
+	seen := map[string]bool{}
 	for len(list) < 50_000 {
 		word := ""
 		for i := range 2 + len(fmt.Sprint(len(list))) + random.IntN(2) {
@@ -42,7 +43,8 @@ var vocabulary = sync.OnceValue(func() (list []string) {
 			word = list[random.IntN(len(list))] + [...]string{"s", "ed", "ing", "er"}[random.IntN(4)]
 		}
 		if !seen[word] {
-			list, seen[word] = append(list, word), true
+			list = append(list, word)
+			seen[word] = true
 		}
 	}
 	return list
@@ -74,7 +76,8 @@ func broadestBeginning() string {
 func BenchmarkSearch(b *testing.B) {
 	asker := filledServer(b)
 	random := rand.New(rand.NewPCG(2, 2))
-	say, broadest := speaker(random), broadestBeginning()
+	say := speaker(random)
+	broadest := broadestBeginning()
 	rare := func() string { return vocabulary()[10_000+random.IntN(40_000)] }
 	for _, c := range []struct {
 		name  string
@@ -101,7 +104,8 @@ func timeSearches(b *testing.B, asker *realnet.Client, typed func() string) {
 	var tookMs, workedMs []float64
 	hits := 0
 	for b.Loop() {
-		begin, worked := time.Now(), search.ProcessorTime()
+		begin := time.Now()
+		worked := search.ProcessorTime()
 		q, err := client.ParseForgivingSearch(typed(), "u0", begin)
 		if err != nil {
 			b.Fatal(err)
@@ -110,7 +114,8 @@ func timeSearches(b *testing.B, asker *realnet.Client, typed func() string) {
 		if err != nil || r.Code != "" {
 			b.Fatal(r.Why, err)
 		}
-		tookMs, hits = append(tookMs, time.Since(begin).Seconds()*1000), hits+len(r.Found.Hits)
+		tookMs = append(tookMs, time.Since(begin).Seconds()*1000)
+		hits = hits + len(r.Found.Hits)
 		workedMs = append(workedMs, (search.ProcessorTime()-worked).Seconds()*1000)
 	}
 	slices.Sort(tookMs)
@@ -163,7 +168,8 @@ func write(b *testing.B, writer *realnet.Client, me, n int) {
 			send.Body += " https://a.example/" + say(1)
 		}
 		if i%100 == 91 {
-			send.ReplyTo, send.Placement = uint64(i/10-5), chat.InThread
+			send.ReplyTo = uint64(i/10 - 5)
+			send.Placement = chat.InThread
 		}
 		for open = append(open, writer.Submit(send)); len(open) > min(32, n-1-i); open = open[1:] {
 			done(b, open[0])

@@ -58,7 +58,9 @@ func shown(r replica.Reply) string {
 func TestSearchThroughServers(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{Tuning: replica.Config{KeepLog: 4096, EffectDelay: time.Millisecond}})
 	c.Until("rooms", func() bool { return c.Status(c.Leader()).GetLevel() >= uint32(chat.Rooms) })
-	u1, u2, with2 := signUp(t, c, 1), signUp(t, c, 2), chat.Where{Name: "u2"}
+	u1 := signUp(t, c, 1)
+	u2 := signUp(t, c, 2)
+	with2 := chat.Where{Name: "u2"}
 	finds := func(q replica.Search, want string) *replica.Found {
 		t.Helper()
 		r := whole(t, func() (replica.Reply, error) { return u2.Ask(t.Context(), q, false) })
@@ -67,12 +69,14 @@ func TestSearchThroughServers(t *testing.T) {
 		}
 		return r.Found
 	}
-	lunch, away := replica.Search{Words: "lunch"}, (c.Leader()+1)%3
+	lunch := replica.Search{Words: "lunch"}
+	away := (c.Leader() + 1) % 3
 	findsThere := func(want string) {
 		t.Helper()
 		p := realnettest.NewPerson("", "", c.Addresses()[away:away+1])
 		defer p.Close()
-		p.Device, p.Secrets.Device = session.DeviceID{1, 2}, [32]byte{}
+		p.Device = session.DeviceID{1, 2}
+		p.Secrets.Device = [32]byte{}
 		if got := shown(whole(t, func() (replica.Reply, error) { return p.Query(t.Context(), lunch) })); got != want {
 			t.Fatalf("%q, want %q", got, want)
 		}

@@ -75,7 +75,8 @@ func (b *batch) markRoots(rows Rows) error {
 		documents := make([]document, len(roots))
 		for i := range roots {
 			documents[i] = documentOf(&roots[i])
-			documents[i].edited, documents[i].inThread = true, true
+			documents[i].edited = true
+			documents[i].inThread = true
 		}
 		if err := b.addWithPresentTexts(rows, documents); err != nil {
 			return err

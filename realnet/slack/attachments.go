@@ -17,10 +17,12 @@ func dotOf(colour string) string {
 		hex = string([]byte{hex[0], hex[0], hex[1], hex[1], hex[2], hex[2]})
 	}
 	rgb, err := strconv.ParseUint(hex[:min(len(hex), 6)], 16, 24)
-	if err != nil || len(hex) != 6 && len(hex) != 8 {
+	if err != nil || (len(hex) != 6 && len(hex) != 8) {
 		return namedDots[colour]
 	}
-	r, g, b := float64(rgb>>16), float64(rgb>>8&0xff), float64(rgb&0xff)
+	r := float64(rgb >> 16)
+	g := float64(rgb >> 8 & 0xff)
+	b := float64(rgb & 0xff)
 	switch hue := math.Atan2(math.Sqrt(3)*(g-b), 2*r-g-b) * 180 / math.Pi; {
 	case max(r, g, b)-min(r, g, b) < 48, hue < -25, hue > 170: // grey, purple or blue
 		return ""
@@ -44,7 +46,7 @@ func isPreview(a node, text string) bool {
 	}
 	title := a.text("title_link")
 	return cmp.Or(a.text("from_url"), a.text("original_url"), a.text("app_unfurl_url"), a.text("service_name")) != "" ||
-		title != "" && strings.Contains(text[:min(len(text), 40_000)], escape(title)) // Slack's longest text; bounds the search
+		(title != "" && strings.Contains(text[:min(len(text), 40_000)], escape(title))) // Slack's longest text; bounds the search
 }
 
 // attachment writes the parts in the order in which Slack shows them.
@@ -55,7 +57,8 @@ func (n Names) attachment(a node) string {
 		parts = append(parts, n.field(field))
 	}
 	parts = append(parts, n.blocks(a.list("blocks"), 0), link("", unescape(a.text("image_url"))))
-	body, pretext := lines(parts...), n.mrkdwn(a.text("pretext"))
+	body := lines(parts...)
+	pretext := n.mrkdwn(a.text("pretext"))
 	if body == "" {
 		if body = n.mrkdwn(a.text("fallback")); body == pretext {
 			body = ""
@@ -98,7 +101,8 @@ func (n Names) title(text, url string) string {
 }
 
 func (n Names) field(f node) string {
-	title, value := oneLine(n.unformatted(f.text("title"))), strings.TrimSpace(n.mrkdwn(cmp.Or(f.text("value"), f.text("text"))))
+	title := oneLine(n.unformatted(f.text("title")))
+	value := strings.TrimSpace(n.mrkdwn(cmp.Or(f.text("value"), f.text("text"))))
 	if title != "" && value != "" && !strings.HasSuffix(title, ":") {
 		title += ":"
 	}

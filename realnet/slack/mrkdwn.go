@@ -32,7 +32,8 @@ func (n Names) mrkdwn(text string) string {
 			break
 		}
 		at += next
-		rest, size := text[at:], 0
+		rest := text[at:]
+		size := 0
 		switch {
 		case rest[0] == '`':
 			size = codeLength(rest)
@@ -103,7 +104,8 @@ func (n Names) unformatted(text string) string {
 
 // hiddenAddress returns " (URL)", unless the label shows that: Slack makes a link of main.py.
 func (r reference) hiddenAddress() string {
-	label, url := unmarked(r.text), unmarked(r.url)
+	label := unmarked(r.text)
+	url := unmarked(r.url)
 	_, rest, _ := strings.Cut(url, ":")
 	if label == "" || url == "" || label == url || strings.Trim(label, "/") == strings.Trim(rest, "/") {
 		return ""
@@ -120,7 +122,8 @@ func (n Names) replaceReferences(text string, replace func(reference) string) st
 		}
 		r, size := n.reference(text[at:])
 		if size == 0 {
-			r.text, size = "<", 1
+			r.text = "<"
+			size = 1
 		}
 		out.WriteString(unescape(text[:at]) + replace(r))
 		text = text[at+size:]
@@ -160,7 +163,8 @@ func prose(text string, out *strings.Builder) string {
 	var result strings.Builder
 	done := 0
 	for _, match := range emojiNames.FindAllStringIndex(text, -1) {
-		before, after := cmp.Or(text[:match[0]], out.String()), text[match[1]:]
+		before := cmp.Or(text[:match[0]], out.String())
+		after := text[match[1]:]
 		result.WriteString(text[done:match[0]] + emojiRun(before, text[match[0]:match[1]], after))
 		done = match[1]
 	}
@@ -170,8 +174,9 @@ func prose(text string, out *strings.Builder) string {
 // emojiRun keeps names such as :tada:, which Parley shows as Slack does. It puts the emoji in their place where Parley would not:
 // in thanks:pray:, and with two skin tones. It leaves job:warning:rate5m and std::thread::spawn alone.
 func emojiRun(before, names, after string) string {
-	left, right := isAlphanumeric(lastRune(before)), isAlphanumeric(firstRune(after))
-	if left && right || lastRune(before) == ':' || firstRune(after) == ':' {
+	left := isAlphanumeric(lastRune(before))
+	right := isAlphanumeric(firstRune(after))
+	if (left && right) || lastRune(before) == ':' || firstRune(after) == ':' {
 		return names
 	}
 	return emojiName.ReplaceAllStringFunc(names, func(name string) string {
@@ -206,7 +211,8 @@ func (n Names) reference(s string) (r reference, size int) {
 		return r, 0
 	}
 	target, label, labelled := strings.Cut(s[1:end], "|")
-	target, label = unescape(strings.TrimSpace(target)), unescape(label)
+	target = unescape(strings.TrimSpace(target))
+	label = unescape(label)
 	name := func(sign string, find func(string) string, id string) reference {
 		known := ""
 		if find != nil {
@@ -299,7 +305,7 @@ func link(label, url string) string {
 		return cmp.Or(label, url)
 	case repeats(rest), hasPrefix(label, "www.") && unmarked("//"+label) == unmarked(rest): // Slack has made the link from what was typed
 		return label
-	case strings.ContainsAny(label, "[]") || !isWeb(url) && !strings.EqualFold(scheme, "mailto"):
+	case strings.ContainsAny(label, "[]") || (!isWeb(url) && !strings.EqualFold(scheme, "mailto")):
 		return label + " (" + address(url) + ")"
 	case hasPrefix(url, "www."):
 		url = "https://" + url
@@ -326,7 +332,7 @@ func address(url string) string {
 }
 
 func inAddress(r rune) bool {
-	return r > ' ' && r < 0x7f && !strings.ContainsRune("<>\"`", r) || isWordCharacter(r)
+	return (r > ' ' && r < 0x7f && !strings.ContainsRune("<>\"`", r)) || isWordCharacter(r)
 }
 
 // quote marks each line as a quote, but for those in a code block, which would show the mark.

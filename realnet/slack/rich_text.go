@@ -74,7 +74,8 @@ func styledBetween(runs []node, styles []style, before, after rune) string {
 	}
 	has := func(r node) bool { return r.child("style").flag(styles[0].name) }
 	for len(runs) > 0 {
-		end, next := 1, after
+		end := 1
+		next := after
 		for end < len(runs) && has(runs[end]) == has(runs[0]) {
 			end++
 		}
@@ -98,7 +99,7 @@ func styledBetween(runs []node, styles []style, before, after rune) string {
 // the marks and not the style, as within a word.
 func styled(mark, text string, before, after rune) string {
 	isEdge := func(r rune, also string) bool {
-		return r >= 0x80 && !isWordCharacter(r) || strings.ContainsRune("\t\n \"'*_~"+also, r)
+		return (r >= 0x80 && !isWordCharacter(r)) || strings.ContainsRune("\t\n \"'*_~"+also, r)
 	}
 	all := strings.Split(text, "\n")
 	for i, line := range all {
@@ -106,7 +107,7 @@ func styled(mark, text string, before, after rune) string {
 		left, right, _ := strings.Cut(line, words)
 		opens := (i > 0 || left != "" || isEdge(before, "([{")) && !strings.ContainsRune(")]},;./", firstRune(words))
 		closes := i < len(all)-1 || right != "" || isEdge(after, ")]}.,;:!?-")
-		if words != "" && (opens && closes && mark != "`" || mark == "`" && !strings.Contains(words, mark)) {
+		if words != "" && ((opens && closes && mark != "`") || (mark == "`" && !strings.Contains(words, mark))) {
 			all[i] = left + mark + words + mark + right
 		}
 	}

@@ -12,7 +12,8 @@ import (
 func TestSteadilyReportsEachFailedSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for failing := 1; failing <= 4; failing++ { // three beside the work, and one after it
-			syncs, ended := 0, false
+			syncs := 0
+			ended := false
 			err := steadily(func() error {
 				if syncs++; syncs == failing {
 					return syscall.EIO

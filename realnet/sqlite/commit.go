@@ -31,8 +31,11 @@ func (c *conn) commit() error {
 		return err
 	}
 	address := *at[uintptr](c.out)
-	file, b := at[lib.Tsqlite3_file](address), at[walBuffer](c.walBuffer)
-	b.methods, b.plain, b.n = *at[lib.Tsqlite3_io_methods](file.FpMethods), file.FpMethods, 0
+	file := at[lib.Tsqlite3_file](address)
+	b := at[walBuffer](c.walBuffer)
+	b.methods = *at[lib.Tsqlite3_io_methods](file.FpMethods)
+	b.plain = file.FpMethods
+	b.n = 0
 	*typed[writeMethod](&b.methods.FxWrite) = writeJoined
 	*typed[writeMethod](&b.methods.FxRead) = readFlushed
 	*typed[syncMethod](&b.methods.FxSync) = syncFlushed
@@ -68,8 +71,10 @@ func writeJoined(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32
 
 func flushWAL(tls *libc.TLS, file uintptr) int32 {
 	b, plain := bufferOf(file)
-	offset, n := b.offset, b.n
-	b.offset, b.n = offset+int64(n), 0
+	offset := b.offset
+	n := b.n
+	b.offset = offset + int64(n)
+	b.n = 0
 	if n == 0 {
 		return lib.SQLITE_OK
 	}

@@ -25,7 +25,8 @@ func (s *Store) lookTwice(want Identity, mend bool) (u usable, err error) {
 		if !isDamage(found) {
 			return replica.Look{Failed: ending(found)}
 		}
-		before, again := u, damage != nil
+		before := u
+		again := damage != nil
 		damage = found
 		if mend {
 			if u, err = s.assess(found); err != nil && !isDamage(err) {

@@ -24,7 +24,8 @@ func TestReadErrorsAtStartAreNoDamage(t *testing.T) {
 	for _, f := range []sqlite.Failure{{}, {More: 7}, {Ever: true}} {
 		for nth := 1; nth <= healthy.Done(sqlite.Reading); nth++ {
 			p := base.Copy()
-			f.Kind, f.Nth = sqlite.Reading, nth
+			f.Kind = sqlite.Reading
+			f.Nth = nth
 			p.Fail(f)
 			err := asItWas(p, want)
 			if err != nil {

@@ -27,13 +27,14 @@ func (w writingMeanwhile) Err() error {
 // A copy of a running store is made again if a file has changed meanwhile, and is refused if that never ends.
 func TestCopyRunningNoticesWrites(t *testing.T) {
 	for writes, want := range map[int]error{2: nil, 100: ErrChanging} {
-		dir, to := t.TempDir(), filepath.Join(t.TempDir(), "copy")
+		dir := t.TempDir()
+		to := filepath.Join(t.TempDir(), "copy")
 		ctx := writingMeanwhile{context.Background(), filepath.Join(dir, databaseName), &writes}
 		if err := os.WriteFile(ctx.file, []byte("first"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		err := CopyRunning(ctx, dir, to)
-		if text, _ := os.ReadFile(filepath.Join(to, databaseName)); !errors.Is(err, want) || err == nil && string(text) != "0" {
+		if text, _ := os.ReadFile(filepath.Join(to, databaseName)); !errors.Is(err, want) || (err == nil && string(text) != "0") {
 			t.Errorf("the copy has %q with error %v, want %v", text, err, want)
 		}
 	}

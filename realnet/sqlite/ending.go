@@ -102,5 +102,5 @@ func isDamage(err error) bool {
 // SQLITE_IOERR_CORRUPTFS of that, and its statements SQLITE_CORRUPT.
 func bySQLite(err error) bool {
 	var theirs *fault
-	return errors.As(err, &theirs) && corrupt(theirs.code) || errors.Is(err, errPages)
+	return (errors.As(err, &theirs) && corrupt(theirs.code)) || errors.Is(err, errPages)
 }

@@ -72,9 +72,10 @@ func gapOf(page uint32, b []byte) []byte {
 	if page == 1 {
 		n.head = headerSize
 	}
-	n.kind, n.cells = b[n.head], int(binary.BigEndian.Uint16(b[n.head+3:]))
+	n.kind = b[n.head]
+	n.cells = int(binary.BigEndian.Uint16(b[n.head+3:]))
 	from, to := n.begin()+2*n.cells, int(binary.BigEndian.Uint16(b[n.head+5:]))
-	if n.kind != interiorIndex && n.kind != interiorTable && !n.leaf() || from > to || to > len(b) {
+	if (n.kind != interiorIndex && n.kind != interiorTable && !n.leaf()) || from > to || to > len(b) {
 		return nil
 	}
 	for at := n.begin(); at < from; at += 2 {

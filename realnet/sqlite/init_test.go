@@ -14,7 +14,8 @@ import (
 // finish. The database is for its owner only.
 func TestInitFillsTheDirectory(t *testing.T) {
 	root := scratch(t)
-	disk, link := filepath.Join(root, "disk"), filepath.Join(root, "link")
+	disk := filepath.Join(root, "disk")
+	link := filepath.Join(root, "link")
 	if err := os.Mkdir(disk, 0o750); err != nil {
 		t.Fatal(err)
 	}

@@ -11,14 +11,15 @@ func (c *conn) lacks(t *row.Table) (bool, error) {
 		return false, nil
 	}
 	version, err := c.number("PRAGMA schema_version") // far cheaper than the list, and a read may ask for each of its ranges
-	if err != nil || c.made != nil && version == c.madeAt {
+	if err != nil || (c.made != nil && version == c.madeAt) {
 		return err == nil, err
 	}
 	made, err := c.roots()
 	if err != nil {
 		return false, err
 	}
-	c.made, c.madeAt = made, version
+	c.made = made
+	c.madeAt = version
 	return made[t.Name] == 0, nil
 }
 

@@ -144,7 +144,9 @@ func BenchmarkRoomMessage(b *testing.B) {
 			for i := range chat.MaxMembers {
 				heard.Items = append(heard.Items, chat.HeardItem{Device: deviceOf(i), Epoch: 1, Cursor: 1 << 60})
 			}
-			before, body, applying := c.size(), strings.Repeat("x", 256), time.Duration(0)
+			before := c.size()
+			body := strings.Repeat("x", 256)
+			applying := time.Duration(0)
 			b.ReportAllocs()
 			for n := 1; b.Loop(); n++ {
 				began := time.Now()

@@ -38,7 +38,8 @@ func (p *pageFile) readMap() error {
 	}
 	p.pointers = map[uint32][]byte{}
 	for page := uint32(2); mapPageOf(page) <= p.count; page += mapStep {
-		at, b := mapPageOf(page), make([]byte, usualPage)
+		at := mapPageOf(page)
+		b := make([]byte, usualPage)
 		if n, err := p.f.ReadAt(b, int64(at-1)*usualPage); n < len(b) {
 			return err
 		}

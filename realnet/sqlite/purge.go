@@ -102,7 +102,8 @@ func (s *Store) shrink(ctx context.Context) error {
 			if err != nil {
 				return s.failed("give back free pages", err)
 			}
-			left, uncut = left-n, uncut+n
+			left = left - n
+			uncut = uncut + n
 			if n == 0 {
 				left = 0
 				return nil // nothing was written, so no copy may begin
@@ -115,7 +116,8 @@ func (s *Store) shrink(ctx context.Context) error {
 			err = pace.rest()
 		}
 		if err == nil && uncut >= shrinkMost {
-			uncut, err = 0, s.copyBeside(ctx)
+			err = s.copyBeside(ctx)
+			uncut = 0
 			pace = s.pace()
 		}
 	}
@@ -213,7 +215,10 @@ func (s *Store) alone(ctx context.Context, prepare, do func() error) error {
 		}
 		err := s.betweenSaves(ctx, func() (err error) {
 			if s.copying == nil {
-				s.gate.quiet(true, func() { done, err = true, do() })
+				s.gate.quiet(true, func() {
+					err = do()
+					done = true
+				})
 			} else {
 				prepared = false
 			}

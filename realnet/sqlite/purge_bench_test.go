@@ -32,7 +32,8 @@ func BenchmarkPurge(b *testing.B) {
 			if v.Applied != 0 {
 				took = append(took, timeSave(b, s, v))
 			} else {
-				v.Effects, from = nil, from-256
+				v.Effects = nil
+				from = from - 256
 				save(b, s, v)
 			}
 		}
@@ -43,7 +44,8 @@ func BenchmarkPurge(b *testing.B) {
 			if kind == "rewrite" {
 				s.Unwipe()
 			}
-			before, done := sqlite.DatabaseSize(dir), make(chan struct{})
+			before := sqlite.DatabaseSize(dir)
+			done := make(chan struct{})
 			go func() {
 				defer close(done)
 				if err := s.Purge(b.Context(), 0); err != nil {

@@ -87,18 +87,22 @@ func (c *churn) next(effects, deletes int) replica.Save {
 	c.seq++
 	v := replica.Save{Seq: c.seq}
 	if last := c.log[len(c.log)-1].Index; last > c.applied && c.random.IntN(4) == 0 {
-		v.CutFrom, c.log = last, c.log[:len(c.log)-1]
+		v.CutFrom = last
+		c.log = c.log[:len(c.log)-1]
 	}
 	for range 2 + c.random.IntN(6) {
 		prev := c.log[len(c.log)-1]
 		mark, text := c.text()
 		e := raft.Entry{Index: prev.Index + 1, Term: raft.Term(c.seq), Kind: raft.Command, Data: []byte(text)}
 		e.Chain = raft.ChainNext(prev.Chain, &e)
-		c.dead[c.entries[e.Index]], c.entries[e.Index] = true, mark
-		v.Append, c.log = append(v.Append, e), append(c.log, raft.Mark{Index: e.Index, Term: e.Term, Chain: e.Chain})
+		c.dead[c.entries[e.Index]] = true
+		c.entries[e.Index] = mark
+		v.Append = append(v.Append, e)
+		c.log = append(c.log, raft.Mark{Index: e.Index, Term: e.Term, Chain: e.Chain})
 	}
 	c.applied = c.log[len(c.log)-2].Index
-	v.Applied, v.Hard = c.applied, &raft.Hard{Term: raft.Term(c.seq), Commit: c.applied}
+	v.Applied = c.applied
+	v.Hard = &raft.Hard{Term: raft.Term(c.seq), Commit: c.applied}
 	if c.random.IntN(5) == 0 {
 		v.Compact = c.compact(c.random.IntN(len(c.log) - 1))
 	}
@@ -207,9 +211,11 @@ func (c *churn) found(marks map[int]bool) (list []string) {
 func marksIn(b []byte) map[int]bool {
 	marks := map[int]bool{}
 	for at := bytes.IndexByte(b, '<'); at >= 0 && at+markSize <= len(b); at = bytes.IndexByte(b, '<') {
-		n, digits := 0, b[at+markSize-1] == '>'
+		n := 0
+		digits := b[at+markSize-1] == '>'
 		for _, d := range b[at+1 : at+markSize-1] {
-			n, digits = 10*n+int(d-'0'), digits && '0' <= d && d <= '9'
+			n = 10*n + int(d-'0')
+			digits = digits && '0' <= d && d <= '9'
 		}
 		b = b[at+1:]
 		if digits {
@@ -355,7 +361,8 @@ func TestPurgeBesideSaves(t *testing.T) {
 			c.must(c.store.Age())
 		}
 		c.saves(15, 10)
-		dead, through := maps.Clone(c.dead), c.applied
+		dead := maps.Clone(c.dead)
+		through := c.applied
 		done := make(chan struct{})
 		var others sync.WaitGroup
 		others.Go(func() { readUntil(t, c.store, done) })

@@ -115,9 +115,12 @@ func (l *layers) readWAL(f io.ReaderAt) {
 	if binary.BigEndian.Uint32(head[:]) == walMagic|1 {
 		order = binary.BigEndian
 	}
-	l.wal, l.newer = f, map[uint32][]int64{}
+	l.wal = f
+	l.newer = map[uint32][]int64{}
 	sum := walSum{order: order, s1: binary.BigEndian.Uint32(head[24:]), s2: binary.BigEndian.Uint32(head[28:])}
-	frame, pending, damaged := make([]byte, frameHeaderSize+l.size), map[uint32][]int64{}, map[int64]bool{}
+	frame := make([]byte, frameHeaderSize+l.size)
+	pending := map[uint32][]int64{}
+	damaged := map[int64]bool{}
 	for at := int64(walHeaderSize); at < end; at += int64(len(frame)) {
 		n, err := f.ReadAt(frame, at)
 		if n < len(frame) && err == io.EOF {
@@ -128,7 +131,8 @@ func (l *layers) readWAL(f io.ReaderAt) {
 			sum.add(frame[:8])
 			sum.add(frame[frameHeaderSize:])
 			sound = sum.is(frame[16:24])
-			sum.s1, sum.s2 = binary.BigEndian.Uint32(frame[16:]), binary.BigEndian.Uint32(frame[20:])
+			sum.s1 = binary.BigEndian.Uint32(frame[16:])
+			sum.s2 = binary.BigEndian.Uint32(frame[20:])
 		}
 		page := binary.BigEndian.Uint32(frame)
 		switch {
@@ -198,7 +202,8 @@ func (g *gleaner) all() {
 
 // free gives the pages that are in no use, as far as they are known. They have rows as they once were.
 func (g *gleaner) free() map[uint32]bool {
-	free, b := map[uint32]bool{}, make([]byte, g.size)
+	free := map[uint32]bool{}
+	b := make([]byte, g.size)
 	if g.page(1, b) != nil {
 		return free
 	}
@@ -220,8 +225,9 @@ func (g *gleaner) rows(page uint32, b []byte) (lacking int) {
 	if page == 1 {
 		return 0 // the schema
 	}
-	n.kind, n.cells = b[0], int(binary.BigEndian.Uint16(b[3:]))
-	if n.kind != leafTable && n.kind != leafIndex && n.kind != interiorIndex || n.begin()+2*n.cells > len(b) {
+	n.kind = b[0]
+	n.cells = int(binary.BigEndian.Uint16(b[3:]))
+	if (n.kind != leafTable && n.kind != leafIndex && n.kind != interiorIndex) || n.begin()+2*n.cells > len(b) {
 		return 0 // no rows, or no page of a tree
 	}
 	for i := range n.cells {
@@ -248,7 +254,8 @@ func (g *gleaner) cell(n *treePage, cell []byte) bool {
 		if k == 0 {
 			return false
 		}
-		g.walk.id, cell = int64(id), cell[k:]
+		g.walk.id = int64(id)
+		cell = cell[k:]
 	}
 	payload, ok := g.payload(n, cell, int(size))
 	if !ok {
@@ -258,7 +265,8 @@ func (g *gleaner) cell(n *treePage, cell []byte) bool {
 		if t.Sequential != n.rowid() {
 			continue
 		}
-		g.walk.table, g.walk.row = t, make([]row.Value, len(t.Columns))
+		g.walk.table = t
+		g.walk.row = make([]row.Value, len(t.Columns))
 		sum, ok := g.walk.decode(payload)
 		r := row.Row{Table: t, Values: g.walk.row}
 		if ok && sum == int64(r.Sum()) {
@@ -279,7 +287,8 @@ func (g *gleaner) payload(n *treePage, cell []byte, size int) ([]byte, bool) {
 	case local == size:
 		return cell[:size], true
 	}
-	whole, b := slices.Clone(cell[:local]), make([]byte, g.size)
+	whole := slices.Clone(cell[:local])
+	b := make([]byte, g.size)
 	for next := binary.BigEndian.Uint32(cell[local:]); len(whole) < size; next = binary.BigEndian.Uint32(b) {
 		if next == 0 || next > g.count || g.page(next, b) != nil {
 			return nil, false

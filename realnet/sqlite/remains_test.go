@@ -34,7 +34,7 @@ func TestWhatIsLeftOfADamagedStore(t *testing.T) {
 			t.Fatalf("%s: %v", what, err)
 		}
 		missing := len(want) + len(last.rec.Raft.Entries) - len(left.Rows) - len(left.Entries)
-		if missing > most || missing > 0 && len(left.Damage) == 0 {
+		if missing > most || (missing > 0 && len(left.Damage) == 0) {
 			t.Errorf("%s: %d rows and entries are missing, and said is %q", what, missing, left.Damage)
 		}
 		for _, r := range left.Rows {

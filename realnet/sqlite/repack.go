@@ -60,7 +60,8 @@ func (s *Store) repack(ctx context.Context) error {
 // sparse says whether a sample of the first pages is empty enough. It is not where whole pages were freed and used again, as
 // with retention. It reads beside checkpoints: a torn page, or one that cannot be read, only makes the estimate worse.
 func (s *Store) sparse(pages int64) bool {
-	b, empty := make([]byte, usualPage), 0
+	b := make([]byte, usualPage)
+	empty := 0
 	for i := range int64(sampledPages) {
 		page := uint32(1 + i*pages/sampledPages)
 		if n, _ := s.pages.ReadAt(b, int64(page-1)*usualPage); n == len(b) && page > 1 && mapPageOf(page) != page {
@@ -79,7 +80,8 @@ func unusedIn(page uint32, b []byte) int {
 	n := len(gap)
 	for at, last := int(binary.BigEndian.Uint16(b[1:])), 0; at > last && at+fewestEach <= len(b); {
 		n += int(binary.BigEndian.Uint16(b[at+2:]))
-		at, last = int(binary.BigEndian.Uint16(b[at:])), at
+		last = at
+		at = int(binary.BigEndian.Uint16(b[at:]))
 	}
 	return min(n, len(b))
 }

@@ -130,7 +130,8 @@ func (s *Store) rewrite(ctx context.Context) (err error) {
 		if err := s.truncateWAL(); err != nil {
 			return err
 		}
-		old, s.pages = s.pages, nil
+		old = s.pages
+		s.pages = nil
 		return s.failed("replace the database", s.takeDraft())
 	})
 }
@@ -164,7 +165,9 @@ func (r *rewrite) round(ctx context.Context) (n int, err error) {
 	var ch changes
 	var last raft.Index
 	err = s.betweenSaves(ctx, func() error {
-		ch, *s.changes, last = *s.changes, changes{}, s.head.last.Index
+		ch = *s.changes
+		*s.changes = changes{}
+		last = s.head.last.Index
 		return nil
 	})
 	if err != nil {
@@ -246,7 +249,8 @@ func (r *rewrite) copyPiece(read source) error {
 		return err
 	}
 	if len(effects) < pieceRows {
-		r.table, r.after = r.table+1, nil
+		r.table = r.table + 1
+		r.after = nil
 	} else {
 		r.after = effects[pieceRows-1].Row.Key()
 	}
@@ -259,7 +263,8 @@ func (r *rewrite) copyLog(last raft.Index, read source) error {
 		var entries []raft.Entry
 		var compact raft.Index
 		err := read(func(c *conn, h head) error {
-			compact, last = h.compact.Index, min(last, h.last.Index)
+			compact = h.compact.Index
+			last = min(last, h.last.Index)
 			if r.logged = max(r.logged, compact); r.logged >= last {
 				return nil
 			}
@@ -297,7 +302,8 @@ func (r *rewrite) commit() error {
 
 // finish makes the draft equal to the database, and one synced file. The caller owns the writer.
 func (r *rewrite) finish() error {
-	s, c := r.store, r.draft
+	s := r.store
+	c := r.draft
 	read := func(fn func(*conn, head) error) error { return fn(s.w, s.head) }
 	if err := r.copyChanged(*s.changes, read); err != nil {
 		return err

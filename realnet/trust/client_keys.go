@@ -20,7 +20,8 @@ func (k clientKeys) Dial(ctx context.Context, address string, insecure bool) (*t
 
 func (k clientKeys) LearnHello(address string, shown fingerprint.Key, h *wire.ServerHello) {
 	told := keysTold(address, h.GetCluster(), h.GetId(), h.GetMembers())
-	told.Epoch, told.Index = h.GetEpoch(), h.GetMembersIndex()
+	told.Epoch = h.GetEpoch()
+	told.Index = h.GetMembersIndex()
 	k.ring.learn(address, shown, told)
 }
 

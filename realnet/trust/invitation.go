@@ -33,10 +33,12 @@ const invitationScheme = "parley://"
 
 // Invitation names the servers and their keys, those with a key first.
 func (k ClusterKeys) Invitation(code []byte) Invitation {
-	in, keyless := Invitation{Code: code}, []string(nil)
+	in := Invitation{Code: code}
+	keyless := []string(nil)
 	for _, address := range slices.Sorted(maps.Keys(k.Servers)) {
 		if key := k.Servers[address]; fingerprint.Known(key) {
-			in.Servers, in.Keys = append(in.Servers, address), append(in.Keys, key)
+			in.Servers = append(in.Servers, address)
+			in.Keys = append(in.Keys, key)
 		} else {
 			keyless = append(keyless, address)
 		}
@@ -76,7 +78,7 @@ func ParseInvitation(text string) (in Invitation, err error) {
 	keysText, codeText, coded := strings.Cut(rest, ".")
 	keys, badKeys := base64.RawURLEncoding.DecodeString(keysText)
 	code, badCode := base64.RawURLEncoding.DecodeString(codeText)
-	if badKeys != nil || len(keys) == 0 || len(keys)%len(Key{}) != 0 || badCode != nil || coded && len(code) != wire.InviteLen {
+	if badKeys != nil || len(keys) == 0 || len(keys)%len(Key{}) != 0 || badCode != nil || (coded && len(code) != wire.InviteLen) {
 		return in, errDamagedInvitation
 	}
 	if in.Servers, err = hostport.Complete(strings.Split(strings.TrimSuffix(servers, "/"), ",")); err != nil {

@@ -22,7 +22,7 @@ func (k Key) MarshalText() ([]byte, error) {
 // UnmarshalText reads what MarshalText wrote.
 func (k *Key) UnmarshalText(text []byte) error {
 	b, err := base64.RawURLEncoding.DecodeString(string(text))
-	if err != nil || len(b) != 0 && len(b) != len(k) {
+	if err != nil || (len(b) != 0 && len(b) != len(k)) {
 		return fmt.Errorf("%q is not a key of 24 characters", text)
 	}
 	*k = fingerprint.From(b)

@@ -92,12 +92,12 @@ func (r *Keyring) dial(ctx context.Context, address string, insecure bool) (_ *t
 	want := known.Servers[address]
 	mayClear := !known.Required && (insecure || hostport.IsLoopback(address)) // until all have keys, one may go back to a version without
 	conn, err := socket.Dial(ctx, address)
-	if err != nil || hostport.IsLoopback(address) && (mayClear && !fingerprint.Known(want) || r.clearHere) {
+	if err != nil || (hostport.IsLoopback(address) && ((mayClear && !fingerprint.Known(want)) || r.clearHere)) {
 		return &transport.Conn{Conn: conn}, err
 	}
 	noTLS := &TLSError{Server: address, Problem: NoTLS, Want: want}
 	c, err := transport.StartTLS(ctx, conn, address, noTLS, func(certs []*x509.Certificate) error { return r.accept(address, certs, insecure) })
-	if keyless := errors.As(err, &wrong) && wrong.Problem == NoTLS || socket.HungUp(err); keyless && mayClear {
+	if keyless := (errors.As(err, &wrong) && wrong.Problem == NoTLS) || socket.HungUp(err); keyless && mayClear {
 		wrong = nil
 		conn, err = socket.Dial(ctx, address)
 		return &transport.Conn{Conn: conn}, err
@@ -109,7 +109,8 @@ func (r *Keyring) dial(ctx context.Context, address string, insecure bool) (_ *t
 func (r *Keyring) accept(address string, certs []*x509.Certificate, insecure bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k, key := &r.keys, fingerprint.Of(certs[0])
+	k := &r.keys
+	key := fingerprint.Of(certs[0])
 	wrong := wrongKey(address, certs[0], k.Servers[address], k.Cluster)
 	first := wrong.Problem == UnknownKey && !k.Required
 	switch {
@@ -157,7 +158,8 @@ func keysTold[M keyedMember](address string, cluster []byte, id uint64, members 
 	told := ClusterKeys{Cluster: hex.EncodeToString(cluster), Servers: map[string]Key{}, Required: true}
 	for _, m := range members {
 		key := fingerprint.From(m.GetKey())
-		told.Servers[m.GetAddress()], told.Required = key, told.Required && fingerprint.Known(key)
+		told.Servers[m.GetAddress()] = key
+		told.Required = told.Required && fingerprint.Known(key)
 		if m.GetId() == id {
 			told.Servers[address] = key
 		}
@@ -172,23 +174,26 @@ func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k, before := &r.keys, r.saved
+	k := &r.keys
+	before := r.saved
 	age := cmp.Or(cmp.Compare(told.Epoch, k.Epoch), cmp.Compare(told.Index, k.Index))
-	recovered := fingerprint.Known(shown) && told.Epoch > max(k.Epoch, 1)               // the same key in a new cluster
-	if fingerprint.Known(shown) && (!k.Has(shown) || shown != told.Servers[address]) || // a proxy, behind which the keys are never seen
-		!fingerprint.Known(shown) && k.Required || k.Cluster != "" && k.Cluster != told.Cluster && !recovered || told.Epoch != 0 && age < 0 {
+	recovered := fingerprint.Known(shown) && told.Epoch > max(k.Epoch, 1)                 // the same key in a new cluster
+	if (fingerprint.Known(shown) && (!k.Has(shown) || shown != told.Servers[address])) || // a proxy, behind which the keys are never seen
+		(!fingerprint.Known(shown) && k.Required) || (k.Cluster != "" && k.Cluster != told.Cluster && !recovered) || (told.Epoch != 0 && age < 0) {
 		return
 	}
 	if age > 0 && told.Required && fingerprint.Known(shown) { // a server that was removed is not trusted any more
 		maps.DeleteFunc(k.Servers, func(_ string, key Key) bool { return !told.Has(key) })
-		k.Epoch, k.Index = told.Epoch, told.Index
+		k.Epoch = told.Epoch
+		k.Index = told.Index
 	}
 	for address, key := range told.Servers {
-		if !fingerprint.Known(k.Servers[address]) || k.Required && fingerprint.Known(key) { // as long as first keys may be taken, none is changed
+		if !fingerprint.Known(k.Servers[address]) || (k.Required && fingerprint.Known(key)) { // as long as first keys may be taken, none is changed
 			k.Servers[address] = key
 		}
 	}
-	k.Cluster, k.Required = told.Cluster, k.Required || told.Required
+	k.Cluster = told.Cluster
+	k.Required = k.Required || told.Required
 	if r.save != nil && (k.Cluster != before.Cluster || k.Index != before.Index || k.Required != before.Required || !maps.Equal(k.Servers, before.Servers)) {
 		r.saved = k.clone()
 		r.save(k.clone())

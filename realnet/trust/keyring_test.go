@@ -32,8 +32,10 @@ func certificate(t *testing.T, cluster string) tls.Certificate {
 // Which servers a client speaks to, and how, follows from what it knows.
 func TestClientChecksKeys(t *testing.T) {
 	cert := certificate(t, "ours")
-	right, changed := testport.Answer(t, testport.Listen(t), cert), testport.Answer(t, testport.Listen(t), certificate(t, "ours"))
-	foreign, old := testport.Answer(t, testport.Listen(t), certificate(t, "another")), testport.Answer(t, testport.Listen(t))
+	right := testport.Answer(t, testport.Listen(t), cert)
+	changed := testport.Answer(t, testport.Listen(t), certificate(t, "ours"))
+	foreign := testport.Answer(t, testport.Listen(t), certificate(t, "another"))
+	old := testport.Answer(t, testport.Listen(t))
 	knows := func(address string, chosen bool) ClusterKeys {
 		return ClusterKeys{cert.Leaf.Subject.SerialNumber, map[string]Key{address: fingerprint.Of(cert.Leaf)}, true, chosen, 0, 0, nil}
 	}

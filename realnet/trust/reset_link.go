@@ -73,7 +73,8 @@ func ResolveResetLink(ctx context.Context, text string) (l ResetLink, err error)
 	} else if err != nil {
 		return ResetLink{}, err
 	}
-	l.Name, l.Invitation.Code = secret[:dot], code
+	l.Name = secret[:dot]
+	l.Invitation.Code = code
 	return l, nil
 }
 

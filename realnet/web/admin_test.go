@@ -41,7 +41,8 @@ func TestResetLinkReplacesTheDevice(t *testing.T) {
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{Size: 3})
 	follower := (c.Leader() + 1) % 3 // so a command of the newest level is forwarded
-	ada, bob := visit(t, c, follower).signUp("ada"), visit(t, c, follower).signUp("bob")
+	ada := visit(t, c, follower).signUp("ada")
+	bob := visit(t, c, follower).signUp("bob")
 	code := []byte("sixteen of these")
 	_, err := realnet.Operate(t.Context(), c.Dir(0), chat.CreateReset{Name: "bob", Hash: sha256.Sum256(code), LifeNs: 3600e9})
 	check(t, err)

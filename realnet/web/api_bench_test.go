@@ -52,7 +52,8 @@ func floodClient(b *testing.B) *http.Client {
 // so that other load on the machine meets both.
 func BenchmarkPostMessage(b *testing.B) {
 	c := start(b, Config{}, realnettest.Options{Size: 3, NoSearch: true, Tuning: realnettest.Patient}).Upgraded()
-	bot, client := newAPIBot(b, c, "echo"), floodClient(b)
+	bot := newAPIBot(b, c, "echo")
+	client := floodClient(b)
 	bot.ok("conversations.join", "channel", "general")
 	const body, each = `{"channel": "#general", "text": "The backup is *done*."}`, 20
 	for i, role := range []string{"leader", "follower"} {
@@ -90,7 +91,8 @@ func BenchmarkUnreadSocket(b *testing.B) {
 			for b.Loop() {
 				c := start(b, Config{}, realnettest.Options{NoSearch: true}).Upgraded()
 				operateOn(b, c, chat.Set{Name: "max-queue", Value: "100000"})
-				s, writer := newAPIBot(b, c, "deaf").connect(), newAPIBot(b, c, "writer")
+				s := newAPIBot(b, c, "deaf").connect()
+				writer := newAPIBot(b, c, "writer")
 				writer.flood(floodClient(b), webapi.HooksPath+writer.token,
 					"channel=@deaf&text="+strings.Repeat("x", 4000), 16, messages/16)
 				open := heap()

@@ -18,7 +18,8 @@ import (
 // Frameworks learn who and where they are.
 func TestAPIDescribesTeamAndBots(t *testing.T) {
 	room, b := botInOps(t, 1)
-	self, ada := b.ok("auth.test"), b.ok("users.list").has("members.*.is_app_user", "false|false|").get("members.0.id")
+	self := b.ok("auth.test")
+	ada := b.ok("users.list").has("members.*.is_app_user", "false|false|").get("members.0.id")
 	b.ok("team.info").has("team.id", self.get("team_id"), "team.domain", "127.0.0.1")
 	b.ok("bots.info", "bot", self.get("bot_id")).has("bot.name", "echo", "bot.user_id", self.get("user_id"))
 	b.ok("users.profile.get", "user", ada).has("profile.real_name_normalized", "ada")
@@ -63,7 +64,8 @@ func TestAPIUpdateKeepsUnnamedParts(t *testing.T) {
 // A bot manages rooms and pins with the rights of its account.
 func TestAPIChangesRooms(t *testing.T) {
 	room, b := botInOps(t, 1)
-	me, ada := b.ok("auth.test").get("user_id"), b.ok("users.list").get("members.0.id")
+	me := b.ok("auth.test").get("user_id")
+	ada := b.ok("users.list").get("members.0.id")
 	id := b.keyed("a").ok("conversations.create", "name", "fire", "is_private", "1").has("channel.is_private", "true").get("channel.id")
 	b.keyed("a").ok("conversations.create", "name", "fire").has("channel.id", id)
 	b.ok("conversations.setTopic", "channel", id, "topic", "ask <@"+ada+">").has("channel.topic.value", "ask @ada")
@@ -115,7 +117,8 @@ func (b apiBot) sendsBytes(name string) string {
 // A file waits for the post that links to it, or goes to several channels. Its upload's id stays good.
 func TestAPISharesFiles(t *testing.T) {
 	room, b := botInOps(t, 1)
-	other, id := newAPIBot(t, room.c, "other"), b.sendsBytes("crash.log")
+	other := newAPIBot(t, room.c, "other")
+	id := b.sendsBytes("crash.log")
 	link := b.ok("files.completeUploadExternal", "files", `[{"id":"`+id+`"}]`).get("files.0.permalink")
 	other.ok("chat.postMessage", "channel", "@ada", "text", link).has("warning", "file_not_shared")
 	bob := visit(t, room.c, 0).signUp("bob")

@@ -47,7 +47,8 @@ const eventText, eventID = "payload.event.text", "payload.event_id"
 // A socket brings messages and mentions, but not the bot's own, and ends with its token.
 func TestSocketModeEvents(t *testing.T) {
 	room, b := botInOps(t, 1)
-	me, own := b.ok("auth.test").get("user_id"), b.ok("chat.postMessage", "channel", "ops", "text", "@echo")
+	me := b.ok("auth.test").get("user_id")
+	own := b.ok("chat.postMessage", "channel", "ops", "text", "@echo")
 	room.do(chat.Send{To: "#ops", Body: "@echo 1<2", ReplyTo: 3, Placement: chat.InThread})
 	s := b.connect()
 	for _, kind := range []string{"message", "app_mention"} {
@@ -68,7 +69,8 @@ func TestSocketModeEvents(t *testing.T) {
 func TestSocketModeRepeatsWhatIsNotAcknowledged(t *testing.T) {
 	room, b := botInOps(t, 3)
 	c, leader := room.c, room.c.Leader()
-	atLeader, atFollower := b.at(c, leader).connect(), b.at(c, (leader+1)%3).connect()
+	atLeader := b.at(c, leader).connect()
+	atFollower := b.at(c, (leader+1)%3).connect()
 	room.do(chat.Send{To: "echo", Body: "one"})
 	id := atLeader.next().get(eventID)
 	atFollower.next().has(eventID, id)

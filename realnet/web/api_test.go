@@ -131,7 +131,8 @@ func (b apiBot) paged(want, path, method string, args ...string) {
 	got := ""
 	for cursor, more := "", true; more && len(got) < 1000; more = cursor != "" {
 		page := b.ok(method, append(args, "limit", "1", "cursor", cursor)...)
-		got, cursor = got+page.get(path), page.get("response_metadata.next_cursor")
+		got = got + page.get(path)
+		cursor = page.get("response_metadata.next_cursor")
 	}
 	if got != want {
 		b.t.Errorf("%s %q: got %q, want %q", method, args, got, want)
@@ -141,9 +142,11 @@ func (b apiBot) paged(want, path, method string, args ...string) {
 // A bot writes, changes and reads messages by their ts.
 func TestAPIMessages(t *testing.T) {
 	room, b := botInOps(t, 1)
-	me, ada := b.ok("auth.test").has("user", "echo").get("user_id"), b.ok("users.list").get("members.0.id")
+	me := b.ok("auth.test").has("user", "echo").get("user_id")
+	ada := b.ok("users.list").get("members.0.id")
 	first := b.raw("chat.postMessage", `{"channel": "#ops", "text": "hi <@`+ada+`> &amp; all"}`).has("message.user", me)
-	in, ts := first.get("channel"), first.get("ts")
+	in := first.get("channel")
+	ts := first.get("ts")
 	reply := b.ok("chat.postMessage", "channel", in, "text", "reply", "thread_ts", ts).get("ts")
 	both := b.ok("chat.postMessage", "channel", in, "text", "both", "thread_ts", reply, "reply_broadcast", "true").has("message.thread_ts", ts).get("ts")
 	last := b.ok("chat.postMessage", "channel", in, "blocks", `[{"type":"header","text":{"type":"plain_text","text":"last"}}]`).get("ts")
@@ -197,7 +200,8 @@ func TestAPIFindsATSByItsDate(t *testing.T) {
 func TestAPIDirectory(t *testing.T) {
 	room, b := botInOps(t, 1)
 	operateOn(t, room.c, chat.ImportAccount{Source: "T1/U0BOB", Name: "bob", Role: chat.AsMember})
-	bob, ada := b.ok("users.info", "user", "U0BOB").has("user.name", "bob").get("user.id"), b.ok("users.list").get("members.0.id")
+	bob := b.ok("users.info", "user", "U0BOB").has("user.name", "bob").get("user.id")
+	ada := b.ok("users.list").get("members.0.id")
 	b.paged("ada|bob|echo|", "members.*.name", "users.list")
 	direct := b.ok("conversations.open", "users", ada).get("channel.id")
 	b.paged("", "messages.*.text", "conversations.history", "channel", direct)
@@ -220,7 +224,8 @@ func TestAPIDirectory(t *testing.T) {
 // Bad input gets Slack's word for it with the status 200, and changes nothing.
 func TestAPIBadInput(t *testing.T) {
 	room, b := botInOps(t, 1)
-	ts, deep := b.ok("chat.postMessage", "channel", "ops", "text", "hi").get("ts"), strings.Repeat("[", 100)+strings.Repeat("]", 100)
+	ts := b.ok("chat.postMessage", "channel", "ops", "text", "hi").get("ts")
+	deep := strings.Repeat("[", 100) + strings.Repeat("]", 100)
 	for _, c := range [][3]string{
 		{"unknown_method", "views.open", ""},
 		{"channel_not_found", "chat.postMessage", "text=x"},
@@ -274,7 +279,8 @@ func TestAPINeedsABotsToken(t *testing.T) {
 // A bot may do through the Web API what its devices may, and no more.
 func TestAPIRights(t *testing.T) {
 	room, b := botInOps(t, 1)
-	insider, board := newAPIBot(t, room.c, "insider"), chat.Where{Name: "#board"}
+	insider := newAPIBot(t, room.c, "insider")
+	board := chat.Where{Name: "#board"}
 	room.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: board, Private: true})
 	room.do(chat.Send{To: "#board", Body: "before"})
 	room.do(chat.ChangeRoom{Op: chat.InviteMember, Room: board, User: "insider"})
@@ -370,7 +376,8 @@ func TestAPIUploads(t *testing.T) {
 	var path string
 	for _, body := range [][2]string{{"application/x-www-form-urlencoded", "a=b&c"}, form("name=body"), form("name=filename; filename=x")} {
 		begun := parseAPIJSON(t, b.want(http.StatusOK, "GET", "/api/files.getUploadURLExternal?filename=a.txt&length=5", ""))
-		path, files = strings.TrimPrefix(begun.get("upload_url"), b.url), append(files, `{"id":"`+begun.get("file_id")+`"}`)
+		path = strings.TrimPrefix(begun.get("upload_url"), b.url)
+		files = append(files, `{"id":"`+begun.get("file_id")+`"}`)
 		stranger.with("Content-Type", body[0]).want(http.StatusBadRequest, "POST", path, strings.Replace(body[1], "&c", "&cc", 1))
 		stranger.with("Content-Type", body[0]).want(http.StatusOK, "POST", path, body[1])
 	}

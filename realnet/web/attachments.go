@@ -226,9 +226,11 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 
 // describeFile sets the headers of a file. A browser may keep it, but has to ask again each time, so it loses it with its rights.
 func describeFile(header http.Header, name, kind, etag string, inline bool) {
-	disposition, policy := "inline", playerPolicy
+	disposition := "inline"
+	policy := playerPolicy
 	if !inline {
-		disposition, policy = "attachment", downloadPolicy
+		disposition = "attachment"
+		policy = downloadPolicy
 	} else if strings.HasPrefix(kind, "image/") {
 		policy = picturePolicy
 	}
@@ -242,7 +244,7 @@ func describeFile(header http.Header, name, kind, etag string, inline bool) {
 // fileNameParameters writes a name as RFC 6266 advises: in plain ASCII for old clients, and then whole.
 func fileNameParameters(name string) string {
 	isPlain := func(r rune) bool {
-		return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '.' || r == '-' || r == '_'
+		return ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') || ('0' <= r && r <= '9') || r == '.' || r == '-' || r == '_'
 	}
 	var plain, whole strings.Builder
 	for _, r := range name {

@@ -97,7 +97,8 @@ func storedFiles(dir string) (paths []string) {
 func TestUploadAndDownload(t *testing.T) {
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{Size: 3})
-	ada, content := uploader(t, c, (c.Leader()+1)%3, "ada"), picture(1600, 100)
+	ada := uploader(t, c, (c.Leader()+1)%3, "ada")
+	content := picture(1600, 100)
 	first := ada.want(http.StatusOK, "POST", "/api/files?key=18446744073709551615&name=a.png", content)
 	var f uploaded
 	check(t, json.Unmarshal([]byte(first), &f))
@@ -135,7 +136,9 @@ func TestUploadAndDownload(t *testing.T) {
 func TestFileHasTheRightsOfItsMessage(t *testing.T) {
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{})
-	ada, bob, eve := uploader(t, c, 0, "ada"), visit(t, c, 0).signUp("bob"), visit(t, c, 0).signUp("eve")
+	ada := uploader(t, c, 0, "ada")
+	bob := visit(t, c, 0).signUp("bob")
+	eve := visit(t, c, 0).signUp("eve")
 	f := ada.upload("a.png", picture(2, 2))
 	gets := func(v *visitor, status int) {
 		t.Helper()
@@ -147,7 +150,8 @@ func TestFileHasTheRightsOfItsMessage(t *testing.T) {
 		}
 	}
 	gets(bob, http.StatusNotFound)
-	socket, body := ada.socket(), base64.StdEncoding.EncodeToString([]byte(chat.WithFiles("look", f.Name)))
+	socket := ada.socket()
+	body := base64.StdEncoding.EncodeToString([]byte(chat.WithFiles("look", f.Name)))
 	contains(t, socket.call(fmt.Sprintf(`"dseq":2,"send":{"to":"bob","body":%q,"files":[%s]}`, body, f.id())), "CLASS_APPLIED")
 	contains(t, bob.socket().call(`"history":{"with":"ada","limit":1}`), f.Key, `"type":"image/png"`, `"width":2`)
 	gets(bob, http.StatusOK)
@@ -173,7 +177,8 @@ func TestFileHasTheRightsOfItsMessage(t *testing.T) {
 func TestOtherPagesGetNoFiles(t *testing.T) {
 	t.Parallel()
 	ada := uploader(t, start(t, Config{}, realnettest.Options{}), 0, "ada")
-	f, other := ada.upload("a.png", picture(2, 2)), ada.with("Origin", "http://127.0.0.1:1")
+	f := ada.upload("a.png", picture(2, 2))
+	other := ada.with("Origin", "http://127.0.0.1:1")
 	other.want(http.StatusForbidden, "POST", "/api/files?key=1&name=a", "a")
 	other.want(http.StatusForbidden, "POST", "/api/files/check?key=1&size=1", "")
 	fetch := func(site, mode string) *visitor {

@@ -38,7 +38,8 @@ func (c *certificate) load() (*tls.Certificate, error) {
 		return c.good, err
 	}
 	if c.good == nil || !bytes.Equal(certData, c.certData) || !bytes.Equal(keyData, c.keyData) {
-		c.certData, c.keyData = certData, keyData
+		c.certData = certData
+		c.keyData = keyData
 		var pair *tls.Certificate
 		if pair, c.bad = pairUp(parseKeyFile(c.certFile, certData), parseKeyFile(c.keyFile, keyData)); c.bad == nil {
 			c.good = pair
@@ -77,9 +78,11 @@ func (c *certificate) warn(warn func(topic, text string), now time.Time) *x509.C
 	}
 	date := func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 	for i, cert := range needed(pair) {
-		what, remedy := "the page's certificate in "+c.certFile, "renew it; the server needs no restart"
+		what := "the page's certificate in " + c.certFile
+		remedy := "renew it; the server needs no restart"
 		if i > 0 {
-			what, remedy = fmt.Sprintf("the issuer %q of %s", cert.Subject.CommonName, what), "get the current chain from your certificate authority"
+			what = fmt.Sprintf("the issuer %q of %s", cert.Subject.CommonName, what)
+			remedy = "get the current chain from your certificate authority"
 		}
 		switch {
 		case now.After(cert.NotAfter):

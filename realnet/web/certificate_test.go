@@ -72,7 +72,8 @@ func TestCertificateAsPeopleSaveIt(t *testing.T) {
 	root := issue(t, "root", nil, -day, 900*day)
 	middle := issue(t, "middle", root, -day, 900*day)
 	leaf := issue(t, "leaf", middle, -day, 90*day)
-	chain, key := leaf.certPEM()+middle.certPEM()+root.certPEM(), leaf.keyPEM()
+	chain := leaf.certPEM() + middle.certPEM() + root.certPEM()
+	key := leaf.keyPEM()
 	sec1, _ := x509.MarshalECPrivateKey(leaf.key)
 	utf16 := func(s string) string { return "\xff\xfe" + strings.Join(strings.Split(s, ""), "\x00") + "\x00" }
 	expired := *leaf.Certificate
@@ -103,8 +104,10 @@ func TestCertificateAsPeopleSaveIt(t *testing.T) {
 
 // Files that cannot be used are refused with the cause.
 func TestCertificateRefusalNamesTheCause(t *testing.T) {
-	p, other := issue(t, "leaf", nil, -day, day), issue(t, "other", nil, -day, day)
-	cert, key := p.certPEM(), p.keyPEM()
+	p := issue(t, "leaf", nil, -day, day)
+	other := issue(t, "other", nil, -day, day)
+	cert := p.certPEM()
+	key := p.keyPEM()
 	head := func(text string) string { b, _ := hex.DecodeString(text); return string(b) }
 	for _, c := range [][3]string{
 		{cert, asPEM("ENCRYPTED PRIVATE KEY", []byte("x")), "encrypted key"},
@@ -148,7 +151,7 @@ func TestCertificateDates(t *testing.T) {
 		check(t, err)
 		var said string
 		site.cert.warn(func(_, text string) { said += text }, time.Now())
-		if !strings.Contains(said, c.want) || c.want == "" && said != "" {
+		if !strings.Contains(said, c.want) || (c.want == "" && said != "") {
 			t.Errorf("%+v: %q", c, said)
 		}
 	}
@@ -158,7 +161,8 @@ func TestCertificateDates(t *testing.T) {
 func TestCertificateWarningEndsWithRenewal(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	old, renewed := issue(t, "old", nil, -90*day, -day), issue(t, "new", nil, -day, 90*day)
+	old := issue(t, "old", nil, -90*day, -day)
+	renewed := issue(t, "new", nil, -day, 90*day)
 	cfg := saved(t, old.certPEM(), old.keyPEM())
 	c := start(t, cfg, realnettest.Options{})
 	said := func() string { return strings.Join(c.Status(0).GetWarnings(), "\n") }

@@ -41,7 +41,7 @@ func (s *Site) atOwnName(r *http.Request) bool { return s.ownName != "" && s.ori
 
 // underDomain says whether a request was sent to the shared name, or to this server's name under it, and not through a proxy.
 func (s *Site) underDomain(r *http.Request) bool {
-	return s.shared() != "" && s.origin(r) == s.shared() || s.atOwnName(r)
+	return (s.shared() != "" && s.origin(r) == s.shared()) || s.atOwnName(r)
 }
 
 // shared is the origin whose DNS records point at the servers themselves; empty: there is none.
@@ -65,9 +65,10 @@ func (h *handler) atOwnPort(r *http.Request) bool {
 // cookies. It is empty for an address that the request's cookies would not reach.
 func (h *handler) spelledLike(r *http.Request, address string) string {
 	origin := h.origin(r)
-	host, asked := pages.Host(address), pages.Host(origin)
+	host := pages.Host(address)
+	asked := pages.Host(origin)
 	sameScheme := strings.HasPrefix(address, "https:") == strings.HasPrefix(origin, "https:")
-	if !sameScheme || !pages.IsLoopback(address) || host != asked && asked != "localhost" {
+	if !sameScheme || !pages.IsLoopback(address) || (host != asked && asked != "localhost") {
 		return ""
 	}
 	return strings.Replace(address, host, asked, 1)

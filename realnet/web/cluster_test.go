@@ -39,7 +39,7 @@ func (v *visitor) knows(addresses ...string) {
 func (v *visitor) allows(origin string) bool {
 	answer, _ := v.with("Origin", origin).request("OPTIONS", "/api/session", "")
 	allowed := answer.Header.Get("Access-Control-Allow-Origin")
-	if (allowed != "") != (answer.StatusCode == http.StatusNoContent) || allowed != "" && allowed != origin {
+	if (allowed != "") != (answer.StatusCode == http.StatusNoContent) || (allowed != "" && allowed != origin) {
 		v.t.Errorf("%s: status %d, and CORS allows %q", origin, answer.StatusCode, allowed)
 	}
 	return allowed != ""
@@ -50,7 +50,8 @@ func TestPagesFollowOnLoopback(t *testing.T) {
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{Size: 3})
 	leader := c.Leader()
-	gone, stays := (leader+1)%3, (leader+2)%3
+	gone := (leader + 1) % 3
+	stays := (leader + 2) % 3
 	urls := []string{visit(t, c, 0).url, visit(t, c, 1).url, visit(t, c, 2).url}
 	ada := visit(t, c, gone).signUp("ada")
 	ada.url = urls[stays]
@@ -187,7 +188,8 @@ func TestTicketsAndCookiesOfNames(t *testing.T) {
 			t.Error("a ticket shows the secret")
 		}
 	}
-	n1, n2 := d.at(0, "n1.chat.test"), d.at(1, "n2.chat.test")
+	n1 := d.at(0, "n1.chat.test")
+	n2 := d.at(1, "n2.chat.test")
 	n1.want(http.StatusForbidden, "POST", "/api/cookie", only["https://n2.chat.test"])
 	n2.with("Origin", "https://n9.chat.test").want(http.StatusForbidden, "POST", "/api/cookie", only["https://n2.chat.test"])
 	answer, _ := n2.request("POST", "/api/cookie", only["https://n2.chat.test"])
@@ -221,7 +223,8 @@ func TestTicketsAndCookiesOfNames(t *testing.T) {
 func TestTicketsExpire(t *testing.T) {
 	var keys ticketKeys
 	key := keys.rotate()
-	first, second := seal(key, &device{1}), seal(key, &device{1})
+	first := seal(key, &device{1})
+	second := seal(key, &device{1})
 	keys.rotate()
 	if keys.redeem(first) == nil || keys.redeem(first) != nil || keys.redeem(nil) != nil {
 		t.Error("a ticket of the key before does not work exactly once")

@@ -101,12 +101,14 @@ func (a *announcer) set(which **handler, h *handler) {
 
 // followDomain serves whichever domain the cluster has, until ctx ends.
 func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *announcer) {
-	name, stop := "", func() {}
+	name := ""
+	stop := func() {}
 	for {
 		d, changed := g.Certificates().Domain()
 		if next := cmp.Or(d, &chat.Domain{}).Name; next != name {
 			stop()
-			name, stop = next, func() {}
+			name = next
+			stop = func() {}
 			if d != nil {
 				stop = s.startDomain(ctx, g, d, page)
 			} else {
@@ -131,7 +133,8 @@ func (s *Site) startDomain(ctx context.Context, g *realnet.Gateway, d *chat.Doma
 	ctx, cancel := context.WithCancel(ctx)
 	site := &Site{cfg: s.cfg, ownName: "https://" + d.ServerName(g.Hello().GetId())}
 	site.cfg.URL = "https://" + d.Name
-	h, keeper := newHandler(site, g, site.cfg.URL), certs.NewKeeper(g.Certificates(), d)
+	h := newHandler(site, g, site.cfg.URL)
+	keeper := certs.NewKeeper(g.Certificates(), d)
 	address := cmp.Or(s.cfg.DomainListen, ":443")
 	page.set(&page.ofDomain, h)
 	g.Logger().Info("the cluster has a domain", "domain", d.Name, "acme-directory", d.Directory, "domain-listen", address, "to end it", "parleyd domain off")

@@ -77,11 +77,13 @@ func TestPlannedStopMovesPages(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	o := realnettest.Options{Size: 3}
-	o.Tuning.DrainAbove, o.Tuning.DrainEvery = 1, time.Hour
+	o.Tuning.DrainAbove = 1
+	o.Tuning.DrainEvery = time.Hour
 	c := start(t, Config{}, o)
 	leader := c.Leader()
 	v := visit(t, c, leader).signUp("ada")
-	stays, goes := v.socket(), v.socket()
+	stays := v.socket()
+	goes := v.socket()
 	for _, s := range []*testSocket{stays, goes} {
 		s.write(`{"attaches":[{"sub":1}],"beats":{"everyMs":1}}`)
 		s.readUntil(`"current":true,"lost":[]`)
@@ -100,9 +102,11 @@ func TestPlannedStopMovesSocketModeBots(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	o := realnettest.Options{Size: 3, NoSearch: true}
-	o.Tuning.DrainAbove, o.Tuning.DrainEvery = 1, time.Hour
+	o.Tuning.DrainAbove = 1
+	o.Tuning.DrainEvery = time.Hour
 	c := start(t, Config{}, o)
-	room, b := hookRoom(t, c), newAPIBot(t, c, "echo")
+	room := hookRoom(t, c)
+	b := newAPIBot(t, c, "echo")
 	stays := b.connect()
 	room.do(chat.Send{To: "echo", Body: "one"})
 	id := stays.next().get(eventID)

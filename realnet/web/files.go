@@ -98,9 +98,13 @@ func linkPage(sources map[string]string) pageVersion {
 	all, _ := json.Marshal(sources) // sorted by name
 	version := fmt.Sprintf("%.8x", sha256.Sum256(all))
 	texts := map[string]string{}
-	index, imports, onDemand := sources["index.html"], map[string]string{}, ""
+	index := sources["index.html"]
+	imports := map[string]string{}
+	onDemand := ""
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
-		text, plain, versioned := sources[name], "/"+name, versionsPath+version+"/"+name
+		text := sources[name]
+		plain := "/" + name
+		versioned := versionsPath + version + "/" + name
 		if name == "index.html" || name == "start.js" {
 			continue
 		}
@@ -186,7 +190,9 @@ func serveFile(w http.ResponseWriter, r *http.Request) {
 }
 
 func (f *file) serve(w http.ResponseWriter, r *http.Request, caching string) {
-	h, body, kind := w.Header(), f.plain, f.kind
+	h := w.Header()
+	body := f.plain
+	kind := f.kind
 	if f.isText() {
 		kind += "; charset=utf-8"
 	}

@@ -32,7 +32,8 @@ func TestJoinModules(t *testing.T) {
 
 // The page's modules keep to the forms that joinModules knows.
 func TestSharedModule(t *testing.T) {
-	sources, exporters := pageSources(), map[string]string{}
+	sources := pageSources()
+	exporters := map[string]string{}
 	for name, text := range sources {
 		sources[name] = withoutComments(text)
 	}
@@ -57,7 +58,8 @@ func brokenImports(sources map[string]string) (broken []string) {
 	imports := regexp.MustCompile(`(?m)^(?:import|export) (?:(?:\{([^}]*)\}|\*.*) from )?['"](.+?)['"]`)
 	importedName := regexp.MustCompile(`([\w$]+)(?: as [\w$]+)?`)
 	served := maps.Clone(sources)
-	joined, exported := joinModules(served), map[string]bool{}
+	joined := joinModules(served)
+	exported := map[string]bool{}
 	for _, file := range joined {
 		for _, m := range exportDeclaration.FindAllStringSubmatch(sources[file], -1) {
 			exported[m[2]] = true

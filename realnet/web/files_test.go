@@ -40,7 +40,7 @@ func TestPageNamesItsFiles(t *testing.T) {
 func TestPartsLoadOnDemand(t *testing.T) {
 	first, template, _ := strings.Cut(thePage().texts["/index.html"], `<template id="on-demand">`+"\n")
 	for at := range thePage().texts {
-		if isPart := strings.Contains(at, "/parts/"); strings.Contains(template, at) != isPart || isPart && strings.Contains(first, at+`" integrity`) {
+		if isPart := strings.Contains(at, "/parts/"); strings.Contains(template, at) != isPart || (isPart && strings.Contains(first, at+`" integrity`)) {
 			t.Errorf("index.html has %s on the wrong side of the template", at)
 		}
 	}
@@ -50,7 +50,8 @@ func TestPartsLoadOnDemand(t *testing.T) {
 func TestEmojiTableIsServed(t *testing.T) {
 	t.Parallel()
 	get := func(etag string) *httptest.ResponseRecorder {
-		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/emoji.json", nil)
+		w := httptest.NewRecorder()
+		r := httptest.NewRequest("GET", "/emoji.json", nil)
 		r.Header.Set("If-None-Match", etag)
 		serveFile(w, r)
 		return w

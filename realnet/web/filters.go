@@ -32,7 +32,8 @@ func (h *handler) filters(w http.ResponseWriter, r *http.Request) {
 	}
 	search := object{"words": f.Words, "from": f.From, "in": f.In, "since": f.Since, "until": f.Until}
 	if f.With|f.Without != 0 { // a page may pass the search on to an older server
-		search["with"], search["without"] = f.With, f.Without
+		search["with"] = f.With
+		search["without"] = f.Without
 	}
 	writeJSON(w, http.StatusOK, object{"search": search})
 }

@@ -41,7 +41,8 @@ func decodeFrame(text []byte, d *device) (f *wire.ClientFrame, refused []*wire.R
 		return nil, nil, fmt.Errorf("read a frame: %w", err)
 	}
 	for _, a := range f.GetAttaches() {
-		a.Device, a.Secret = d.id(), d.secret()
+		a.Device = d.id()
+		a.Secret = d.secret()
 	}
 	f.Calls = slices.DeleteFunc(f.Calls, func(c *wire.Call) bool {
 		err := prepareCall(c, d)
@@ -62,7 +63,8 @@ func prepareCall(c *wire.Call, d *device) error {
 	if opensDevice(c) { // the secret of a new device is drawn by the server
 		return errors.New("signing in is a request to /api/session")
 	}
-	c.Device, c.Secret = d.id(), d.secret()
+	c.Device = d.id()
+	c.Secret = d.secret()
 	if h := c.GetHistory(); h != nil {
 		h.Limit = min(h.Limit, maxHistory)
 	}

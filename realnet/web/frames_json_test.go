@@ -14,7 +14,8 @@ import (
 
 // reflected is the JSON that released pages read, made the slow way.
 func reflected(message proto.Message) object {
-	m, o := message.ProtoReflect(), object{}
+	m := message.ProtoReflect()
+	o := object{}
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
 		switch f := fields.Get(i); {

@@ -41,7 +41,8 @@ type plainField struct {
 var clientFrameFields = fieldsOf((*wire.ClientFrame)(nil).ProtoReflect().Descriptor())
 
 func fieldsOf(m protoreflect.MessageDescriptor) plainFields {
-	all, places := plainFields{}, map[protoreflect.Descriptor]int{}
+	all := plainFields{}
+	places := map[protoreflect.Descriptor]int{}
 	for i := range m.Fields().Len() {
 		d := m.Fields().Get(i)
 		slot := protoreflect.Descriptor(d)
@@ -136,7 +137,7 @@ func (r *plainJSON) number() (n uint64) {
 	for ; digits < len(r.rest) && '0' <= r.rest[digits] && r.rest[digits] <= '9'; digits++ {
 		n = 10*n + uint64(r.rest[digits]-'0')
 	}
-	r.want(digits == 1 || 1 < digits && digits <= 18 && r.rest[0] != '0')
+	r.want(digits == 1 || (1 < digits && digits <= 18 && r.rest[0] != '0'))
 	r.rest = r.rest[digits:]
 	return n
 }

@@ -38,8 +38,9 @@ func FuzzPlainFrame(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		got, want := &wire.ClientFrame{}, &wire.ClientFrame{}
-		err, wantErr := readFrame(text, got), protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, want)
-		if (err == nil) != (wantErr == nil) || err == nil && !proto.Equal(got, want) {
+		err := readFrame(text, got)
+		wantErr := protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, want)
+		if (err == nil) != (wantErr == nil) || (err == nil && !proto.Equal(got, want)) {
 			t.Errorf("%q gives %v, %v; want %v, %v", text, got, err, want, wantErr)
 		}
 	})

@@ -56,7 +56,7 @@ func preflight(w http.ResponseWriter, _ *http.Request) {
 // checkTransport allows plain HTTP only from this machine, and only under a name for it. Another site could point its own name at
 // 127.0.0.1, and would then pass for this page.
 func (s *Site) checkTransport(r *http.Request) error {
-	if s.encrypted(r) || s.clientAddr(r).IsLoopback() && isLoopback(r.Host) {
+	if s.encrypted(r) || (s.clientAddr(r).IsLoopback() && isLoopback(r.Host)) {
 		return nil
 	}
 	return errors.New("plain HTTP is served only as localhost: use https. A proxy must be named in --web-proxy, and send X-Forwarded-Proto")
@@ -98,7 +98,7 @@ func (h *handler) fromOwnPage(r *http.Request) bool {
 func (s *Site) encrypted(r *http.Request) bool {
 	schemes := strings.Split(strings.ToLower(r.Header.Get("X-Forwarded-Proto")), ",")
 	plain := func(scheme string) bool { return !slices.Contains([]string{"https", "wss"}, strings.TrimSpace(scheme)) }
-	return r.TLS != nil || s.isProxy(parseAddr(r.RemoteAddr)) && !slices.ContainsFunc(schemes, plain)
+	return r.TLS != nil || (s.isProxy(parseAddr(r.RemoteAddr)) && !slices.ContainsFunc(schemes, plain))
 }
 
 // clientAddr is the address for which a request counts. Each proxy appends to X-Forwarded-For whom it has heard from. What

@@ -52,7 +52,8 @@ func TestOtherOriginsAreRefused(t *testing.T) {
 // A socket needs the cookie of the device that the page means, and calls need the right secret in it.
 func TestSocketNeedsItsCookie(t *testing.T) {
 	c := start(t, Config{}, realnettest.Options{})
-	ada, bob := visit(t, c, 0).signUp("ada"), visit(t, c, 0).signUp("bob")
+	ada := visit(t, c, 0).signUp("ada")
+	bob := visit(t, c, 0).signUp("bob")
 	for _, cookie := range []string{"", bob.header.Get("Cookie")} {
 		_, err := ada.with("Cookie", cookie).dial()
 		contains(t, fmt.Sprint(err), "403")
@@ -170,7 +171,8 @@ func TestHalfAFrameCounts(t *testing.T) {
 func TestRequestsAndAnswersCount(t *testing.T) {
 	t.Parallel()
 	v := uploader(t, start(t, Config{}, realnettest.Options{NoSearch: true, Limits: realnet.Limits{Buffers: 32 << 10}}), 0, "ada")
-	noise, file := image.NewNRGBA(image.Rect(0, 0, 128, 128)), new(strings.Builder)
+	noise := image.NewNRGBA(image.Rect(0, 0, 128, 128))
+	file := new(strings.Builder)
 	rand.Read(noise.Pix)
 	check(t, png.Encode(file, noise))
 	matches := func(text string) string { return `{"words":"a","texts":["` + text + `"]}` }

@@ -17,7 +17,8 @@ import (
 func TestWebhookBurstToLargeRoomIsTaken(t *testing.T) {
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{Size: 1, NoSearch: true})
-	room, v := hookRoom(t, c), sender(t, c, 0)
+	room := hookRoom(t, c)
+	v := sender(t, c, 0)
 	for i := range 50 {
 		name := fmt.Sprint("member", i)
 		operateOn(t, c, chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})

@@ -40,7 +40,8 @@ func hookRoom(t *testing.T, c *realnettest.Cluster) *hookedRoom {
 	r.owner.Signup(t)
 	r.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: ops})
 	token, hash := trust.NewToken()
-	r.id, r.path = r.do(chat.CreateHook{Room: ops, Name: "alerts", Hash: hash}).UID, webapi.HooksPath+token
+	r.id = r.do(chat.CreateHook{Room: ops, Name: "alerts", Hash: hash}).UID
+	r.path = webapi.HooksPath + token
 	return r
 }
 
@@ -136,7 +137,9 @@ func TestHookAnswers(t *testing.T) {
 	t.Parallel()
 	var log lockedBuffer
 	c := start(t, Config{}, realnettest.Options{NoSearch: true, Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
-	room, v, hello := hookRoom(t, c), sender(t, c, 0), `{"text": "hello", "channel": "#general", "username": "ada"}`
+	room := hookRoom(t, c)
+	v := sender(t, c, 0)
+	hello := `{"text": "hello", "channel": "#general", "username": "ada"}`
 	v.posts(room.path, "hello", "400 invalid_payload")
 	v.posts(room.path, `{"text": " "}`, "400 no_text")
 	for _, path := range []string{webapi.HooksPath, room.path + "a", room.path + "/a"} {
@@ -165,7 +168,8 @@ func TestHookAnswers(t *testing.T) {
 func TestBotPostsToChannel(t *testing.T) {
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{NoSearch: true})
-	room, v := hookRoom(t, c), sender(t, c, 0)
+	room := hookRoom(t, c)
+	v := sender(t, c, 0)
 	token, hash := trust.NewToken()
 	_, err := realnet.Operate(room.patient(), c.Dir(0), chat.CreateBot{Name: "deploy", Hash: hash})
 	check(t, err)

@@ -137,7 +137,8 @@ func (f *keyFile) noteCommand(text string) {
 
 // pairUp finds a key and its certificate in two files, and puts the chain in order.
 func pairUp(cert, key *keyFile) (*tls.Certificate, error) {
-	certs, keys := slices.Concat(cert.certs, key.certs), slices.Concat(key.keys, cert.keys)
+	certs := slices.Concat(cert.certs, key.certs)
+	keys := slices.Concat(key.keys, cert.keys)
 	// A file may keep an old certificate beside its renewal. Those that are valid come first, and else the file's order stays.
 	now := time.Now()
 	invalid := func(c *x509.Certificate) bool { return now.Before(c.NotBefore) || now.After(c.NotAfter) }

@@ -38,9 +38,11 @@ func (h *handler) manifest(w http.ResponseWriter, r *http.Request) {
 }
 
 func manifestOf(cluster string) []byte {
-	name, short := "Parley · "+cluster, cluster
+	name := "Parley · " + cluster
+	short := cluster
 	if cluster == unnamedCluster || cluster == "" {
-		name, short = "Parley", "Parley"
+		name = "Parley"
+		short = "Parley"
 	}
 	icon := func(name, sizes, purpose string) object {
 		return object{"src": iconsPath + name, "sizes": sizes, "type": "image/png", "purpose": purpose}

@@ -65,7 +65,9 @@ func (h *handler) findMatches(ctx context.Context, request []byte) ([]byte, erro
 }
 
 func inUTF16(text string, spans []words.Span) [][2]int {
-	pairs, offset, units := [][2]int{}, 0, 0
+	pairs := [][2]int{}
+	offset := 0
+	units := 0
 	advance := func(to int) int {
 		for _, r := range text[offset:to] {
 			units += utf16.RuneLen(r)

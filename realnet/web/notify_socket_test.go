@@ -12,7 +12,8 @@ import (
 // A page's socket says when another tab has changed the settings for notifications, in a push that is no event.
 func TestSocketSaysNotifyChanged(t *testing.T) {
 	v := visit(t, start(t, Config{}, realnettest.Options{Size: 1}), 0).signUp("ada")
-	live, other := v.socket(), v.socket()
+	live := v.socket()
+	other := v.socket()
 	await := func(part string) string {
 		for {
 			_, frame, err := live.Read(live.ctx)

@@ -20,7 +20,7 @@ var (
 
 func mayImport(folder, other string) bool {
 	from, to := slices.Index(layers, folder), slices.Index(layers, other)
-	return folder == other || to >= 0 && (from < 0 || to < from)
+	return folder == other || (to >= 0 && (from < 0 || to < from))
 }
 
 // importFaults checks the page's sources. Imports of types stand in comments, and do not count.
@@ -28,7 +28,8 @@ func importFaults(sources map[string]string) (faults []string) {
 	report := func(format string, args ...any) { faults = append(faults, fmt.Sprintf(format, args...)) }
 	imports := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
-		folder, code := path.Dir(name), withoutComments(sources[name])
+		folder := path.Dir(name)
+		code := withoutComments(sources[name])
 		if folder != "." && !slices.Contains(layers, folder) && path.Dir(folder)+"/" != partsFolder {
 			report("%s is in no layer and no part", name)
 		}

@@ -46,7 +46,7 @@ func TestSocketEndsWithoutPongs(t *testing.T) {
 				httpbase.Pause(ctx, c.pong)
 				return ctx.Err()
 			}, &passed, func() int64 { return c.others })
-			if took := time.Since(begin); took != c.want || c.want != stays && err != errNoPong {
+			if took := time.Since(begin); took != c.want || (c.want != stays && err != errNoPong) {
 				t.Errorf("%s: ended after %v with %v, want after %v", name, took, err, c.want)
 			}
 		})

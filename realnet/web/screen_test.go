@@ -28,7 +28,8 @@ func TestScreenLeavesOutTypists(t *testing.T) {
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{})
 	c.Upgraded()
-	ada, bob := visit(t, c, 0).signUp("ada").socket(), visit(t, c, 0).signUp("bob")
+	ada := visit(t, c, 0).signUp("ada").socket()
+	bob := visit(t, c, 0).signUp("bob")
 	id := regexp.MustCompile(`"conversation":(\d+)`).FindStringSubmatch(ada.call(`"dseq":2,"send":{"to":"bob","body":"aGk="}`))[1]
 	pages := map[string]*testSocket{"": bob.socket(), `"screen":{"conversations":[` + id + `]},`: bob.socket(), `"screen":{},`: bob.socket()}
 	for screen, s := range pages {

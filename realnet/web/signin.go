@@ -47,13 +47,16 @@ func (h *handler) cookieName(r *http.Request) string {
 
 // setCookie stores a device in the browser; nil removes it.
 func (h *handler) setCookie(w http.ResponseWriter, r *http.Request, d *device) {
-	value, life := []byte(nil), -time.Second
+	value := []byte(nil)
+	life := -time.Second
 	switch {
 	case d == nil:
 	case h.atOwnName(r):
-		value, life = seal(h.cookieKey, d), cookieLife
+		value = seal(h.cookieKey, d)
+		life = cookieLife
 	default:
-		value, life = d[:], cookieLife
+		value = d[:]
+		life = cookieLife
 	}
 	http.SetCookie(w, &http.Cookie{Name: h.cookieName(r), Value: hex.EncodeToString(value), Path: "/", MaxAge: int(life.Seconds()),
 		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: h.encrypted(r)})
@@ -210,7 +213,8 @@ func (h *handler) decide(r *http.Request, call *wire.Call) *wire.Reply {
 		case statusOf(replies[0]) != http.StatusServiceUnavailable:
 			return replies[0]
 		}
-		unknown.Code, unknown.Why = replies[0].GetCode(), replies[0].GetWhy()
+		unknown.Code = replies[0].GetCode()
+		unknown.Why = replies[0].GetWhy()
 		httpbase.Pause(ctx, time.Duration(max(replies[0].GetAfterMs(), 100))*time.Millisecond)
 	}
 }

@@ -23,7 +23,8 @@ import (
 // A caller that does not ask to confirm gets the proposal.
 func TestKeptClaimsWorkOnce(t *testing.T) {
 	t.Parallel()
-	c, provider := start(t, Config{}, realnettest.Options{Size: 2}).Upgraded(), oidctest.Start()
+	c := start(t, Config{}, realnettest.Options{Size: 2}).Upgraded()
+	provider := oidctest.Start()
 	defer provider.Close()
 	for server := range 2 {
 		check(t, os.WriteFile(filepath.Join(c.Dir(server), openid.SecretFile), []byte(oidctest.ClientSecret), 0o600))
@@ -40,7 +41,8 @@ func TestKeptClaimsWorkOnce(t *testing.T) {
 		p.Code = provider.Code(asked.GetAddress(), who)
 		return p
 	}
-	first, second := proofOf("first"), proofOf("second")
+	first := proofOf("first")
+	second := proofOf("second")
 	const ask, answer = `,"confirm":true`, `,"confirm":true,"kept":true`
 	for i, row := range []struct {
 		proof            openid.Proof
@@ -81,7 +83,9 @@ func TestNewNameStrandsPasskeys(t *testing.T) {
 		gateways <- g
 		site.Serve(ctx, g)
 	}}).Upgraded()
-	v, g, browser := visit(t, c, 0), <-gateways, passkeytest.New("https://old.test", "old.test")
+	v := visit(t, c, 0)
+	g := <-gateways
+	browser := passkeytest.New("https://old.test", "old.test")
 	challenge, err := g.PasskeyChallenge(t.Context(), new(realnet.GatewayConn), browser.Origin, browser.Host)
 	check(t, err)
 	key := onetime.Enrolment{Passkey: browser.Create(challenge), Name: "phone", Recovery: onetime.NewRecovery()}

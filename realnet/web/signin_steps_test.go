@@ -46,7 +46,8 @@ func TestSecondFactorThroughAFollower(t *testing.T) {
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{Size: 3}).Upgraded()
 	follower := (c.Leader() + 1) % 3
-	ada, other := visit(t, c, follower), visit(t, c, follower)
+	ada := visit(t, c, follower)
+	other := visit(t, c, follower)
 	var drawn struct{ Seed, URI string }
 	check(t, json.Unmarshal([]byte(ada.want(http.StatusOK, "POST", "/api/authenticator", `{"name":"ada"}`)), &drawn))
 	contains(t, drawn.URI, "/Parley:ada%40127.0.0.1%20")

@@ -41,7 +41,8 @@ func playSigns(t *testing.T, script string, seed int) (failure string) {
 		}
 		world, err := os.ReadFile("testdata/signs.js")
 		check(t, err)
-		vm, dice := goja.New(), rand.New(rand.NewPCG(uint64(seed), 0))
+		vm := goja.New()
+		dice := rand.New(rand.NewPCG(uint64(seed), 0))
 		check(t, vm.Set("random", func(n int) int { return dice.IntN(max(n, 1)) }))
 		check(t, vm.Set("callAs", func(who, fields string) string { return sockets[who].call(fields) }))
 		moduleSyntax := regexp.MustCompile(`(?m)^import [^;]*;|^export `)

@@ -45,7 +45,9 @@ func TestPageThatDoesNotRead(t *testing.T) {
 		h.serve(ctx, g.Limit(smallSockets{l}, h.isProxy))
 	}
 	ada := visit(t, realnettest.Start(t, o), 0).signUp("ada")
-	sender, reader, stuck := ada.socket(), ada.socket(), ada.socket()
+	sender := ada.socket()
+	reader := ada.socket()
+	stuck := ada.socket()
 	for _, s := range []*testSocket{stuck, reader} {
 		s.write(`{"attaches":[{"sub":1,"live":true}]}`)
 		s.readUntil(`"attached":[{`)
@@ -78,7 +80,8 @@ func TestPagesLeaveAFrozenLeader(t *testing.T) {
 	t.Parallel()
 	var freezers [3]freezer
 	c := start(t, Config{}, realnettest.Options{Size: 3, NoSearch: true, Diary: func(i int) realnet.Diary { return &freezers[i] }})
-	leader, pages := c.Leader(), map[string]*testSocket{}
+	leader := c.Leader()
+	pages := map[string]*testSocket{}
 	send := func(name string, dseq int) string {
 		return fmt.Sprintf(`"dseq":%d,"send":{"to":%q,"body":"aGk="}`, dseq, name)
 	}

@@ -41,15 +41,16 @@ func (d declarations) mismatches(path, kind string, value any) (list []string) {
 	case float64:
 		fits = kind == "number" || strings.Contains(d[kind], "| number;")
 	case string:
-		fits = kind == "string" && (v == "text" || v == "") ||
-			strings.HasPrefix(kind, "Base64") && v == "dGV4dA==" || strings.Contains(d[kind], "'"+v+"'")
+		fits = (kind == "string" && (v == "text" || v == "")) ||
+			(strings.HasPrefix(kind, "Base64") && v == "dGV4dA==") || strings.Contains(d[kind], "'"+v+"'")
 	case []any:
 		kind, fits = strings.CutPrefix(kind, "Array<")
 		for _, item := range v {
 			list = append(list, d.mismatches(path, strings.TrimSuffix(kind, ">"), item)...)
 		}
 	case object:
-		fits, list = d[kind] != "", d.fieldMismatches(kind, v)
+		fits = d[kind] != ""
+		list = d.fieldMismatches(kind, v)
 	}
 	if !fits {
 		list = append(list, fmt.Sprintf("%s is %#v, declared as %s", path, value, kind))

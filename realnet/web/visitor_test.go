@@ -20,7 +20,8 @@ func start(t testing.TB, cfg Config, o realnettest.Options) *realnettest.Cluster
 	t.Helper()
 	site, err := New(cfg)
 	check(t, err)
-	o.Size, o.Web = max(o.Size, 1), site.Serve
+	o.Size = max(o.Size, 1)
+	o.Web = site.Serve
 	return realnettest.Start(t, o)
 }
 
@@ -65,7 +66,9 @@ func (v *visitor) request(method, path, body string) (*http.Response, string) {
 	v.t.Helper()
 	r, err := http.NewRequest(method, v.url+path, strings.NewReader(body))
 	check(v.t, err)
-	r.Header, r.Host, r.Close = v.header.Clone(), v.header.Get("Host"), true
+	r.Header = v.header.Clone()
+	r.Host = v.header.Get("Host")
+	r.Close = true
 	answer, err := cmp.Or(v.client, http.DefaultClient).Do(r)
 	check(v.t, err)
 	defer answer.Body.Close()

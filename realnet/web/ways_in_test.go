@@ -48,7 +48,8 @@ var routeHandlers = map[string]string{
 // A new route, or a new rpc for clients, needs a place in TestNoRouteOutlastsARemoval.
 func TestEveryRouteIsListed(t *testing.T) {
 	files, _ := filepath.Glob("*.go")
-	route, found := regexp.MustCompile(`routes\.Handle(?:Func)?\([^,]+, (?:h\.\w+\()*(?:h\.)?([\w.]+)`), map[string]bool{}
+	route := regexp.MustCompile(`routes\.Handle(?:Func)?\([^,]+, (?:h\.\w+\()*(?:h\.)?([\w.]+)`)
+	found := map[string]bool{}
 	for _, name := range files {
 		source, err := os.ReadFile(name)
 		check(t, err)
@@ -71,7 +72,9 @@ func TestEveryRouteIsListed(t *testing.T) {
 // An administrator links her account, and the provider removes her. Then no route and no rpc takes her former password, her cookie,
 // her device's secret, or a ticket from before (G22).
 func TestNoRouteOutlastsARemoval(t *testing.T) {
-	d, provider, proof := startDomain(t), oidctest.Start(), openid.NewProof()
+	d := startDomain(t)
+	provider := oidctest.Start()
+	proof := openid.NewProof()
 	defer provider.Close()
 	provider.Add("ada", nil)
 	d.Upgraded()
@@ -103,10 +106,13 @@ func TestNoRouteOutlastsARemoval(t *testing.T) {
 		}
 	}
 	gives(chat.Prove{}, "")
-	rpc.Secrets.Way, rpc.Secrets.Proof = chat.ByProvider, proof.JSON()
+	rpc.Secrets.Way = chat.ByProvider
+	rpc.Secrets.Proof = proof.JSON()
 	gives(chat.LinkProvider{}, "")
-	rpc.Secrets.Way, rpc.Secrets.Proof = chat.ByPassword, ""
-	file, tickets := ada.upload("plan.png", picture(2, 2)), ada.tickets()
+	rpc.Secrets.Way = chat.ByPassword
+	rpc.Secrets.Proof = ""
+	file := ada.upload("plan.png", picture(2, 2))
+	tickets := ada.tickets()
 	ada.want(http.StatusOK, "GET", file.path(), "")
 
 	provider.Remove("ada")

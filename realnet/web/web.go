@@ -113,7 +113,7 @@ func (s *Site) takeName() error {
 	host, port, hasPort := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(strings.ToLower(s.cfg.Name), "https://"), "/"), ":")
 	labels, under := strings.CutSuffix(host, domain)
 	n, err := strconv.ParseUint(port, 10, 16)
-	if !under || !nameLabels.MatchString(labels) || hasPort && (err != nil || n == 0) {
+	if !under || !nameLabels.MatchString(labels) || (hasPort && (err != nil || n == 0)) {
 		return fmt.Errorf("--web-name is %q, want a name under that of --web-url, such as n1.%s or n1.%[2]s:8443", s.cfg.Name, domain)
 	}
 	s.ownName = strings.Replace(s.cfg.URL, "https://"+domain, "https://"+host, 1)
@@ -226,7 +226,9 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	if len(s.proxies) == 0 && pages.IsLoopback(page) {
 		h.address = page
 	}
-	h.page, h.matching, h.drawing = page, make(chan struct{}, 1), make(chan struct{}, 1)
+	h.page = page
+	h.matching = make(chan struct{}, 1)
+	h.drawing = make(chan struct{}, 1)
 	h.bots = webapi.New(webapi.Config{
 		Gateway:        g,
 		PageURL:        s.cfg.URL,

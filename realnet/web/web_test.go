@@ -38,7 +38,8 @@ func TestCommandsGoOnToTheLeader(t *testing.T) {
 // Long answers give their memory back when they are written: many more pass than fit at once.
 func TestLongAnswersAreTaken(t *testing.T) {
 	var o realnettest.Options
-	o.Tuning.AnswerBytes, o.Limits.Buffers = 1<<20, 1<<20
+	o.Tuning.AnswerBytes = 1 << 20
+	o.Limits.Buffers = 1 << 20
 	s := visit(t, start(t, Config{}, o), 0).signUp("ada").socket()
 	body := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte("x"), 16000))
 	for n := range 4 {
@@ -104,7 +105,8 @@ func FuzzPageFrame(f *testing.F) {
 // The compressed bytes that a browser receives stay within the page's budget. A second visit transfers nothing.
 func TestPageSize(t *testing.T) {
 	v := visit(t, start(t, Config{}, realnettest.Options{}), 0).with("Accept-Encoding", "gzip") // so Go's client does not decompress
-	total, byPart := 0, map[string]int{}
+	total := 0
+	byPart := map[string]int{}
 	for path := range thePage().texts {
 		answer, body := v.request("GET", path, "")
 		_, inParts, _ := strings.Cut(path, partsFolder)

@@ -217,7 +217,8 @@ func decodeLivePush(w *Push) (p replica.Push, err error) {
 		*p.Read, err = decodeSummary(w.Read)
 	case change != nil:
 		a, bad := decodeActivity(cmp.Or(change.Activity, &Activity{}))
-		p.Activity, err = &replica.ActivityChange{Conversation: chat.ConversationID(change.Conversation), Seq: change.Seq, Activity: *a}, bad
+		p.Activity = &replica.ActivityChange{Conversation: chat.ConversationID(change.Conversation), Seq: change.Seq, Activity: *a}
+		err = bad
 	case w.Typist != nil:
 		p.Typist, err = decodeTypist(w.Typist)
 	}

@@ -142,7 +142,8 @@ func encodeErased(l *replica.ErasedList) *ErasedList {
 // decodeErased takes more than MaxPage lines: the list has no pages, and a device that cannot read it would keep its copies.
 func decodeErased(w *ErasedList) *replica.ErasedList {
 	l := &replica.ErasedList{RetentionSec: w.GetRetentionSec(), UnsendAlways: w.GetUnsendAlways()}
-	l.Rooms, l.Accounts = numbers[chat.ConversationID](w.GetRooms()), numbers[chat.UID](w.GetAccounts())
+	l.Rooms = numbers[chat.ConversationID](w.GetRooms())
+	l.Accounts = numbers[chat.UID](w.GetAccounts())
 	for _, span := range w.GetConversations() {
 		l.Conversations = append(l.Conversations, chat.ErasedSpan{Conversation: chat.ConversationID(span.GetConversation()), Through: span.GetThrough()})
 	}

@@ -62,7 +62,8 @@ type Part struct {
 }
 
 func (p *Part) read(data mem.BufferSlice) error {
-	p.Bytes, p.Err = data.Len(), nil
+	p.Bytes = data.Len()
+	p.Err = nil
 	if p.Bytes > p.Most {
 		p.Err = fmt.Errorf("a part of %d bytes, at most %d", p.Bytes, p.Most)
 		return nil

@@ -19,9 +19,11 @@ func FuzzFileParts(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for _, used := range []proto.Message{&FilePart{Data: []byte("old")}, &UploadPart{Sum: []byte("old")}, &DownloadPart{File: &File{}}} {
-			want, got := used.ProtoReflect().New().Interface(), &Part{Frame: used, Most: len(b)}
-			wantErr, err := proto.Unmarshal(b, want), Codec{}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, got)
-			if (err == nil) != (wantErr == nil) || err == nil && !proto.Equal(got.Frame, want) {
+			want := used.ProtoReflect().New().Interface()
+			got := &Part{Frame: used, Most: len(b)}
+			wantErr := proto.Unmarshal(b, want)
+			err := Codec{}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, got)
+			if (err == nil) != (wantErr == nil) || (err == nil && !proto.Equal(got.Frame, want)) {
 				t.Errorf("%T: got %v, %v; want %v, %v", used, got.Frame, err, want, wantErr)
 			}
 		}

@@ -54,7 +54,8 @@ func TestCallsNameRoomsInNormalForm(t *testing.T) {
 			zeros = append(zeros, q)
 		}
 		for _, zero := range zeros {
-			v, has := reflect.New(reflect.TypeOf(zero)).Elem(), false
+			v := reflect.New(reflect.TypeOf(zero)).Elem()
+			has := false
 			for _, field := range v.Fields() {
 				if field.Type() == reflect.TypeOf(in) {
 					has = true
@@ -73,10 +74,11 @@ func TestCallsNameRoomsInNormalForm(t *testing.T) {
 	for i, typed := range named("#A\u0308rger") {
 		var call replica.Call
 		if call.Query, _ = typed.(replica.Query); call.Query == nil {
-			call.Command, call.DSeq = typed.(chat.Command), 1
+			call.Command = typed.(chat.Command)
+			call.DSeq = 1
 		}
 		got, _, err := DecodeCall(callOf(t, call))
-		if err != nil || got.Command != want[i] && got.Query != want[i] {
+		if err != nil || (got.Command != want[i] && got.Query != want[i]) {
 			t.Errorf("%T arrives as %+v%+v: %v", typed, got.Command, got.Query, err)
 		}
 	}

@@ -13,7 +13,7 @@ func searchLevel(query any) uint8 {
 	switch q := query.(replica.Search); {
 	case q.Forgiving || q.With|q.Without != 0:
 		return chat.Continuity
-	case q.From != "" || q.Since != 0 || q.Until != 0 || q.Words == "" && q.In != "":
+	case q.From != "" || q.Since != 0 || q.Until != 0 || (q.Words == "" && q.In != ""):
 		return chat.Teams
 	}
 	return chat.Rooms

@@ -10,7 +10,8 @@ import (
 
 // No frame becomes more parts than were counted before it was decoded, or than may be.
 func FuzzUntrusted(f *testing.F) {
-	call, mark := []byte{2<<3 | 2, 0}, []byte{3<<3 | 2, 0}
+	call := []byte{2<<3 | 2, 0}
+	mark := []byte{3<<3 | 2, 0}
 	for _, n := range []int{3, mostMarks + 1} {
 		f.Add(bytes.Repeat(call, n))
 		f.Add(protowire.AppendBytes([]byte{acksField<<3 | 2}, bytes.Repeat(mark, n)))
@@ -21,7 +22,8 @@ func FuzzUntrusted(f *testing.F) {
 		if (Codec{}).Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, &in) != nil {
 			return
 		}
-		parts, marks := len(frame.Calls)+len(frame.Attaches)+len(frame.Acks)+len(frame.Detaches), 0
+		parts := len(frame.Calls) + len(frame.Attaches) + len(frame.Acks) + len(frame.Detaches)
+		marks := 0
 		for _, a := range frame.Acks {
 			marks += len(a.Marks)
 		}

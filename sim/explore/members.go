@@ -33,8 +33,8 @@ func (k *look) backers(n *node) group {
 	st := &n.status
 	return k.those(func(o *node) bool {
 		end, _ := o.disk.mark(raft.Index(len(o.disk.entries)))
-		return st.Role.Kind == raft.Leader && o.disk.hard.Term <= st.Role.Term ||
-			end.Term < st.Last.Term || end.Term == st.Last.Term && end.Index <= st.Last.Index
+		return (st.Role.Kind == raft.Leader && o.disk.hard.Term <= st.Role.Term) ||
+			end.Term < st.Last.Term || (end.Term == st.Last.Term && end.Index <= st.Last.Index)
 	})
 }
 
@@ -46,7 +46,8 @@ func (k *look) intersect() {
 		if a == b || !a.members.Votes(a.status.ID) || !b.members.Votes(b.status.ID) {
 			continue
 		}
-		ofA, ofB := k.backers(a), k.backers(b)
+		ofA := k.backers(a)
+		ofB := k.backers(b)
 		for side := ofA; side != 0; side = (side - 1) & ofA {
 			_, one := side.short(a.members)
 			if _, other := (ofB &^ side).short(b.members); one == 0 && other == 0 {

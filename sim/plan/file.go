@@ -54,7 +54,10 @@ func (p *Plan) number() {
 // Encode writes a plan as JSON, one fault or operation a line.
 func (p *Plan) Encode() []byte {
 	head := *p
-	head.Faults, head.Ops, head.Still, head.Deviations = []Fault{}, []Op{}, false, nil
+	head.Faults = []Fault{}
+	head.Ops = []Op{}
+	head.Still = false
+	head.Deviations = nil
 	head.Moves = nil
 	text, err := json.MarshalIndent(head, "", " ")
 	if err != nil {

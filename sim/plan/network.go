@@ -64,7 +64,8 @@ func shapes() []Shape { return []Shape{Uniform, Constant, Exponential, TwoMode} 
 
 // Draw gives one delay.
 func (d *Delays) Draw(r *Roll) time.Duration {
-	least, most := time.Duration(d.Min), time.Duration(d.Max)
+	least := time.Duration(d.Min)
+	most := time.Duration(d.Max)
 	switch d.Shape {
 	case Constant:
 		return most
@@ -99,7 +100,9 @@ func drawNetwork(r *Roll) Network {
 		n.Shape = shapes()[r.UpTo(4)]
 	}
 	if r.Ppm(150_000) {
-		n.Rate, n.Queue, n.DropAny = 50_000<<r.UpTo(6), 2_000<<r.UpTo(6), r.Ppm(500_000)
+		n.Rate = 50_000 << r.UpTo(6)
+		n.Queue = 2_000 << r.UpTo(6)
+		n.DropAny = r.Ppm(500_000)
 	}
 	n.Streams = r.Ppm(300_000)
 	if r.Ppm(300_000) {

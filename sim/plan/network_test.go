@@ -9,7 +9,8 @@ import (
 // Delays have the shape that they are called by.
 func TestDelaysHaveTheirShapes(t *testing.T) {
 	const n = 20_000
-	least, most := 10*time.Millisecond, 90*time.Millisecond
+	least := 10 * time.Millisecond
+	most := 90 * time.Millisecond
 	for _, c := range []struct {
 		shape              Shape
 		median, beyond, at time.Duration // beyond: how many of a hundred exceed at

@@ -81,7 +81,7 @@ func drawLiveness(r *Roll, voters int) Liveness {
 		if i == 0 && r.UpTo(2) == 0 {
 			e.On = TheLeader
 		}
-		for e.How == "" || e.How.HasPartner() && voters <= 3 {
+		for e.How == "" || (e.How.HasPartner() && voters <= 3) {
 			e.How = wrongs()[r.UpTo(len(wrongs()))]
 		}
 		l.Exiles = append(l.Exiles, e)

@@ -197,11 +197,15 @@ func (p *Plan) Script(client int) []Op {
 // Settings are those of the cluster's birth.
 func (p *Plan) Settings() chat.Settings {
 	set := chat.DefaultSettings()
-	set.OpenAuth, set.MultiLogin, set.SendPerSec = !p.Password, p.Multi, 0
-	set.MaxQueue, set.LeaseNs = p.Knobs.MaxQueue, int64(p.Knobs.Lease)
+	set.OpenAuth = !p.Password
+	set.MultiLogin = p.Multi
+	set.SendPerSec = 0
+	set.MaxQueue = p.Knobs.MaxQueue
+	set.LeaseNs = int64(p.Knobs.Lease)
 	set.MaxDevices = cmp.Or(p.Knobs.MaxDevices, set.MaxDevices)
 	if p.Team {
-		set.MinPassword, set.BackupEverySec = 10, 24*3600
+		set.MinPassword = 10
+		set.BackupEverySec = 24 * 3600
 	}
 	return set
 }

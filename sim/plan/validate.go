@@ -147,7 +147,7 @@ func (n *Network) check() error {
 	switch most := max(n.SlowPpm, n.LossPpm, n.DupPpm, n.LatePpm); {
 	case most > 1_000_000:
 		return fmt.Errorf("network: %d in a million", most)
-	case n.Rate < 0 || n.Queue < 0 || n.Rate > 0 && n.Queue == 0:
+	case n.Rate < 0 || n.Queue < 0 || (n.Rate > 0 && n.Queue == 0):
 		return fmt.Errorf("network: a rate of %d with room for %d bytes that wait", n.Rate, n.Queue)
 	}
 	return nil
@@ -194,11 +194,11 @@ func (p *Plan) checkDeviation(d Deviation) error {
 	switch {
 	case !slices.Contains(known, d.Do):
 		return fmt.Errorf("there is no accident %q; there are %v", d.Do, known)
-	case d.From < 1 || int(d.From) > p.Voters+p.Spares || !save && (d.To < 1 || int(d.To) > p.Voters+p.Spares):
+	case d.From < 1 || int(d.From) > p.Voters+p.Spares || (!save && (d.To < 1 || int(d.To) > p.Voters+p.Spares)):
 		return fmt.Errorf("%v: want replicas 1 to %d", d.Saying, p.Voters+p.Spares)
 	case d.Nth < 1:
 		return fmt.Errorf("%v for the %dth time", d.Saying, d.Nth)
-	case save && d.Do != Slow && d.Do != Keep || !save && d.Do == Keep:
+	case (save && d.Do != Slow && d.Do != Keep) || (!save && d.Do == Keep):
 		return fmt.Errorf("%v: that cannot be %q", d.Saying, d.Do)
 	}
 	return nil
@@ -214,7 +214,7 @@ func (t Target) check(p *Plan, drawn Target, waits bool) error {
 	case t == "":
 		return nil
 	case was == 'c':
-		if t == ThatOne && waits || kind == 'c' && n < p.Clients {
+		if (t == ThatOne && waits) || (kind == 'c' && n < p.Clients) {
 			return nil
 		}
 		return fmt.Errorf("strikes %q, want a client", t)

@@ -126,7 +126,8 @@ func (w *twins) step(in pagerules.Input) {
 	case out.Inquire:
 		w.inquiry = w.dial(w.model.Standby())
 	case out.Adopt:
-		w.socket, w.inquiry = w.inquiry, nil
+		w.socket = w.inquiry
+		w.inquiry = nil
 		w.socket.whoami = w.call()
 	}
 	if out.Beats > 0 {
@@ -138,7 +139,8 @@ func (w *twins) step(in pagerules.Input) {
 	}
 	for _, r := range out.Ask {
 		w.expect("ask %d", r.Server)
-		w.unanswered, w.requests = append(w.unanswered, len(w.requests)), append(w.requests, r)
+		w.unanswered = append(w.unanswered, len(w.requests))
+		w.requests = append(w.requests, r)
 	}
 }
 
@@ -187,7 +189,8 @@ func (w *twins) compare() error {
 	if !slices.Equal(w.pageDid, w.modelDid) {
 		return fmt.Errorf("at %v the page does %q, and the model %q", w.now, w.pageDid, w.modelDid)
 	}
-	w.pageDid, w.modelDid = nil, nil
+	w.pageDid = nil
+	w.modelDid = nil
 	return nil
 }
 
@@ -208,7 +211,8 @@ func (w *twins) happen() {
 	case !s.open:
 		w.run("sockets[%d].accept()", s.number)
 		w.step(pagerules.Opened{})
-		s.open, s.whoami = true, w.call()
+		s.open = true
+		s.whoami = w.call()
 		w.step(pagerules.Frame{})
 	case w.model.Online() && w.oneIn(6):
 		w.run("modules.call({showNotify: {}})")
@@ -221,7 +225,8 @@ func (w *twins) happen() {
 // answerRequest takes one of the last few, which may be of a search that is over.
 func (w *twins) answerRequest() {
 	i := max(0, len(w.unanswered)-1-w.random.IntN(3))
-	request, verdict := w.unanswered[i], min(pagerules.Verdict(w.random.IntN(4)), pagerules.Ready)
+	request := w.unanswered[i]
+	verdict := min(pagerules.Verdict(w.random.IntN(4)), pagerules.Ready)
 	w.unanswered = slices.Delete(w.unanswered, i, i+1)
 	w.run("clock += %g", w.skewsMs[request]) // patience would multiply an error in the round trip by up to 64
 	w.run("answer(%d, %t, %t)", request, verdict != pagerules.NoAnswer, verdict == pagerules.Ready)
@@ -229,7 +234,8 @@ func (w *twins) answerRequest() {
 }
 
 func (w *twins) answerInquiry() {
-	s, lost := w.inquiry, w.model.Server()+w.random.IntN(2)
+	s := w.inquiry
+	lost := w.model.Server() + w.random.IntN(2)
 	if !s.open {
 		s.open = true
 		w.run("sockets[%d].accept()", s.number)
@@ -255,12 +261,15 @@ func (w *twins) deliverFrame(s *twinSocket) {
 		f.Ended = true
 		fields += "closings: [{why: 'WHY_RESUME'}]"
 	case fields == "" && w.oneIn(40):
-		f.Ended, fields = true, "error: 'the server stops'"
+		f.Ended = true
+		fields = "error: 'the server stops'"
 	case s.probed && !w.oneIn(3):
 		code := "E_NO_SESSION"
-		s.probed, f.Probe = false, pagerules.Ready
+		s.probed = false
+		f.Probe = pagerules.Ready
 		if w.oneIn(8) {
-			code, f.Probe = "E_UNAVAILABLE", pagerules.NotReady
+			code = "E_UNAVAILABLE"
+			f.Probe = pagerules.NotReady
 		}
 		fields += fmt.Sprintf("replies: [{id: 0, code: %q}]", code)
 	case len(s.calls) > 0 && !w.oneIn(4):
@@ -276,7 +285,8 @@ func (w *twins) deliverFrame(s *twinSocket) {
 }
 
 func (w *twins) finishCall(s *twinSocket) (id int) {
-	id, s.calls = s.calls[0].id, s.calls[1:]
+	id = s.calls[0].id
+	s.calls = s.calls[1:]
 	busy := pagerules.Busy{Since: pagerules.Never}
 	if len(s.calls) > 0 {
 		busy.Since = s.calls[0].since

@@ -84,7 +84,8 @@ func newPage(script *goja.Program, seed uint64) *page {
 		proxy: seed/30%2 == 1, cookies: map[string]string{sharedName: "ada", ownNames[0]: "ada", ownNames[1]: "ada", ownNames[2]: "ada"}}
 	p.beats = seed/60%2 == 1
 	must(p.vm.RunProgram(script))
-	p.watch, p.memory = goja.Null(), must(p.vm.RunString("({servers: [], device: '', outdated: []})"))
+	p.watch = goja.Null()
+	p.memory = must(p.vm.RunString("({servers: [], device: '', outdated: []})"))
 	return p
 }
 
@@ -157,7 +158,8 @@ func (p *page) reconnect() {
 }
 
 func (p *page) stepSearch() {
-	search, asked := p.search, p.now
+	search := p.search
+	asked := p.now
 	if p.now >= p.due("searchEnd", search) {
 		p.search = nil
 		p.take(p.field(search, "best"))
@@ -177,7 +179,10 @@ func (p *page) stepSearch() {
 		case frozen:
 			continue
 		case noMajority:
-			said["ready"], said["servers"], answer, ms = false, p.vm.NewArray(ownNames[0]), said, ms+1000*p.random.IntN(2)
+			said["ready"] = false
+			said["servers"] = p.vm.NewArray(ownNames[0])
+			answer = said
+			ms = ms + 1000*p.random.IntN(2)
 		case nothing, longFrame:
 			answer = said
 		}
@@ -223,7 +228,10 @@ func (p *page) connect(tripMs goja.Value) { p.connectIn(p.trips(3), tripMs) }
 // connectIn takes a socket that is open after ms.
 func (p *page) connectIn(ms int, tripMs goja.Value) {
 	p.sockets++
-	p.socket, p.server, p.leaving, p.lineFreeAt = p.sockets, p.serverAt(p.current), true, 0
+	p.socket = p.sockets
+	p.server = p.serverAt(p.current)
+	p.leaving = true
+	p.lineFreeAt = 0
 	p.watch = p.call("newWatch", p.now, tripMs, p.watch)
 	p.arrive(ms, func() {
 		if p.cookies[p.current] != "ada" { // the server refuses the socket
@@ -231,13 +239,20 @@ func (p *page) connectIn(ms int, tripMs goja.Value) {
 			return
 		}
 		p.call("opened", p.watch, p.now)
-		p.open, p.search, p.leaving = true, nil, false
+		p.open = true
+		p.search = nil
+		p.leaving = false
 		p.ask()
 		p.askForBeats()
 	})
 }
 
-func (p *page) drop() { p.socket, p.open, p.busySince, p.retryAt = 0, false, never, p.now+100 }
+func (p *page) drop() {
+	p.socket = 0
+	p.open = false
+	p.busySince = never
+	p.retryAt = p.now + 100
+}
 
 // arrive delivers something on the socket, unless that or its server has failed by then.
 func (p *page) arrive(ms int, do func()) {
@@ -268,7 +283,8 @@ func (p *page) frame(ms int, do func()) {
 
 // ask makes a call. A server without a majority leaves it open.
 func (p *page) ask() {
-	ms, late := p.trips(1), p.failed
+	ms := p.trips(1)
+	late := p.failed
 	p.busySince = p.now
 	if late && p.outage == longFrame {
 		ms += 12000
@@ -294,9 +310,11 @@ func (p *page) checkSocket() {
 		p.drop()
 	case "probe":
 		p.probes++
-		code, ms := "E_NO_SESSION", p.trips(1)
+		code := "E_NO_SESSION"
+		ms := p.trips(1)
 		if p.outageOf(p.server) == noMajority {
-			code, ms = "E_UNAVAILABLE", ms+1000
+			code = "E_UNAVAILABLE"
+			ms = ms + 1000
 		}
 		p.frame(ms, func() {
 			if !p.call("probeAnswered", p.watch, p.now, code, p.busySince != never).ToBoolean() {
@@ -424,7 +442,8 @@ func TestFailoverPlantedBugs(t *testing.T) {
 		if strings.Count(failoverSource(), bug.right) != 1 {
 			t.Fatalf("%s: failover.js does not have %q once", bug.name, bug.right)
 		}
-		script, found := compile(strings.Replace(failoverSource(), bug.right, bug.wrong, 1)), false
+		script := compile(strings.Replace(failoverSource(), bug.right, bug.wrong, 1))
+		found := false
 		for n := uint64(0); n < 50 && !found; n++ {
 			if err := newPage(script, 60*n+bug.seed).survive(); err != nil && strings.Contains(err.Error(), bug.noticed) {
 				t.Logf("%s: world %d: %v", bug.name, n+1, err)

@@ -70,15 +70,16 @@ func (w *world) endings(l *line) []string {
 }
 
 func (w *world) checkTold(l *line, done bool) error {
-	codes, stored := w.endings(l), slices.Contains(w.boxes[:], l.box)
+	codes := w.endings(l)
+	stored := slices.Contains(w.boxes[:], l.box)
 	if len(codes) == 0 {
 		if stored {
 			return fmt.Errorf("%s never got an answer", l.id)
 		}
 		return nil
 	}
-	unnoticed := (w.restore || w.rollback) && !stored || // the receipts are gone
-		w.restore && w.rollback // a restore hides a rollback that came before it
+	unnoticed := ((w.restore || w.rollback) && !stored) || // the receipts are gone
+		(w.restore && w.rollback) // a restore hides a rollback that came before it
 	switch code := codes[len(codes)-1]; {
 	case code == "E_UNKNOWN":
 		if !w.twoBoxes && !w.endDevices && !w.giveUp && !w.loseStorage {
@@ -97,7 +98,8 @@ func (w *world) checkTold(l *line, done bool) error {
 // Each command takes effect at most once and in order, gets an answer, and that answer is true.
 func TestPageExactlyOnce(t *testing.T) {
 	tier.Again(t, "sweeps")
-	script, met := compile(source()), map[string]int{}
+	script := compile(source())
+	met := map[string]int{}
 	for seed := range *seeds {
 		w := run(script, seed)
 		if err := w.check(); err != nil {
@@ -164,7 +166,8 @@ func TestRollbackScripts(t *testing.T) {
 			w.calm()
 			w.rollBack(50)
 			seen := w.tabs[0].session
-			seen.Index, seen.Check = 50, w.checkAt(50)
+			seen.Index = 50
+			seen.Check = w.checkAt(50)
 			w.call("rely", w.boxes[w.tabs[0].box], seen)
 		}},
 		{"a line that was first tried at a lost position is sent once", "anchorAt(box, session);", "", func(w *world) {
@@ -220,7 +223,8 @@ func TestPagePlantedBugs(t *testing.T) {
 		if strings.Count(source(), bug.right) != 1 {
 			t.Fatalf("%s: outbox.js does not have %q once", bug.name, bug.right)
 		}
-		script, found := compile(strings.Replace(source(), bug.right, bug.wrong, 1)), false
+		script := compile(strings.Replace(source(), bug.right, bug.wrong, 1))
+		found := false
 		for n := uint64(0); n < 200 && !found; n++ {
 			if err := run(script, n<<6|bug.faults).check(); err != nil && strings.Contains(err.Error(), bug.noticed) {
 				t.Logf("%s: world %d: %v", bug.name, n+1, err)

@@ -216,7 +216,9 @@ func (w *world) openTab(i int) {
 func (w *world) write(t *tab, text string, secret bool) {
 	box := w.boxes[t.box]
 	l := &line{id: fmt.Sprint("line ", len(w.lines)), device: box.ToObject(w.vm).Get("device").String(), box: box}
-	w.lines, t.passwords, text = append(w.lines, l), append(t.passwords, l.id), cmp.Or(text, l.id)
+	w.lines = append(w.lines, l)
+	t.passwords = append(t.passwords, l.id)
+	text = cmp.Or(text, l.id)
 	w.tell(w.call("add", box, object{"id": l.id, "command": object{"send": text}, "text": text, "secret": secret}, w.now))
 }
 
@@ -242,15 +244,16 @@ func (w *world) deliver(i int, refusal string) {
 	}
 	a := export[attempt](w, p.sent)
 	a.Device = p.from.session.Device
-	if a.Call.Epoch != 0 && a.Call.Epoch != w.present.Epoch ||
-		a.Call.Anchor != 0 && a.Call.Check != w.checkAt(a.Call.Anchor) {
+	if (a.Call.Epoch != 0 && a.Call.Epoch != w.present.Epoch) ||
+		(a.Call.Anchor != 0 && a.Call.Check != w.checkAt(a.Call.Anchor)) {
 		refusal = "E_OTHER_HISTORY"
 	}
 	p.reply = (&reply{Class: notApplied, Code: refusal})
 	if refusal == "" {
 		*p.reply = w.cluster.apply(a)
 	}
-	p.reply.Epoch, p.reply.Check = w.present.Epoch, w.checkAt(int(p.reply.Index))
+	p.reply.Epoch = w.present.Epoch
+	p.reply.Check = w.checkAt(int(p.reply.Index))
 	w.network = append(w.network, p)
 }
 

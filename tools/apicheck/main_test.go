@@ -99,7 +99,7 @@ func TestPlantedBreaks(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if c.want == "" && len(got) > 0 || c.want != "" && !slices.Contains(got, c.want) {
+			if (c.want == "" && len(got) > 0) || (c.want != "" && !slices.Contains(got, c.want)) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})

@@ -103,7 +103,7 @@ func addTexts(out *bytes.Buffer, module string, source fs.FS) error {
 		if err != nil {
 			return err
 		}
-		licensed = licensed || licenceName.MatchString(file) && len(bytes.TrimSpace(text)) > 0
+		licensed = licensed || (licenceName.MatchString(file) && len(bytes.TrimSpace(text)) > 0)
 		addText(out, module+": "+file, text)
 		return nil
 	})

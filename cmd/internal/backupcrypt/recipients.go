@@ -38,7 +38,7 @@ func ParseRecipients(text string) (*Recipients, error) {
 	}
 	text = strings.ReplaceAll(text, "\ufeff", "")
 	words := strings.Fields(separators.Replace(comment.ReplaceAllString(text, " ")))
-	if len(words) == 0 && strings.Contains(text, "age1") || joinedLines.MatchString(text) {
+	if (len(words) == 0 && strings.Contains(text, "age1")) || joinedLines.MatchString(text) {
 		return nil, errors.New("a key is inside a comment, which lasts from # to the end of the line. Give only the keys, age1…")
 	}
 	if len(words) == 0 {
@@ -76,7 +76,7 @@ func explainRecipient(text, word string) error {
 	switch {
 	case strings.Contains(text, "ssh-ed25519 ") || strings.Contains(text, "ssh-rsa "):
 		return errors.New("that is an SSH key, and only keys of age work. " + form)
-	case statErr == nil || strings.ContainsAny(text, `/\.`) && !strings.Contains(text, "age1") || strings.Contains(word, "/"):
+	case statErr == nil || (strings.ContainsAny(text, `/\.`) && !strings.Contains(text, "age1")) || strings.Contains(word, "/"):
 		return errors.New(`that is the path of a file, not a key. ` +
 			`Give its text, "$(cat FILE)", or for a secret key's file "$(age-keygen -y FILE)"`)
 	case strings.Contains(text, "age1") && strings.ContainsAny(text, ":=") && !strings.HasPrefix(word, "age1"):

@@ -25,7 +25,8 @@ const encryptedSuffix = ".age"
 // copyOf returns the key and size that f has in the folder.
 func (d Folder) copyOf(f chat.File) chat.File {
 	if d.Recipients != nil {
-		f.Sum, f.Size = d.Recipients.Hash([]byte(f.Key().String())), d.Recipients.Size(f.Size)
+		f.Sum = d.Recipients.Hash([]byte(f.Key().String()))
+		f.Size = d.Recipients.Size(f.Size)
 	}
 	return f
 }
@@ -39,7 +40,8 @@ func (d Folder) put(ctx context.Context, f chat.File, r io.Reader, known *crcTab
 	if err != nil {
 		return err
 	}
-	c, sum := d.copyOf(f), new(Checksum)
+	c := d.copyOf(f)
+	sum := new(Checksum)
 	if err = d.Place.Put(ctx, nameOf(FolderName, c.Key())+encryptedSuffix, c.Size, io.TeeReader(fullReader{r}, sum)); err == nil {
 		known.add(c.Key(), sum.CRC)
 	}
@@ -168,7 +170,8 @@ func (s *encryptedSource) candidates(ctx context.Context, f chat.File) ([]string
 	if part := path.Dir(nameOf(s.folder, f.Key())); !s.listed[part] {
 		entries, err := s.place.List(ctx, part)
 		if err != nil {
-			s.failed, s.failedAt = err, time.Now()
+			s.failed = err
+			s.failedAt = time.Now()
 			return nil, err
 		}
 		s.listed[part] = true

@@ -141,7 +141,8 @@ func TestChangeOfRecipientsKeepsTheLastCopy(t *testing.T) {
 func TestEncryptedCrashAtAnyPoint(t *testing.T) {
 	for calls, crashed := 0, true; crashed; calls++ {
 		m := newMemory()
-		dying, left := m, calls
+		dying := m
+		left := calls
 		dying.step = func() error {
 			if left--; left < 0 {
 				return errors.New("crashed")
@@ -150,7 +151,8 @@ func TestEncryptedCrashAtAnyPoint(t *testing.T) {
 		}
 		a, keys := encrypting(t, dying)
 		_, _ = backUp(a, "1", cluster, 1)
-		crashed, a.Place = left < 0, m
+		crashed = left < 0
+		a.Place = m
 		if m.files["a-1.backup"] == nil {
 			mustBackUp(t, a, "1", 1)
 		}

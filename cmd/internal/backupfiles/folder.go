@@ -147,7 +147,8 @@ func (d Folder) copyWhatFits(ctx context.Context, wanted []chat.File, from Sourc
 	var total int64
 	for _, f := range wanted {
 		if fits(f, total) {
-			fitting, total = append(fitting, f), total+f.Size
+			fitting = append(fitting, f)
+			total = total + f.Size
 		}
 	}
 	missing, err := Copy(ctx, "copying the files", fitting, from, func(ctx context.Context, f chat.File, r io.Reader) error {
@@ -164,7 +165,8 @@ func (d Folder) recheck(ctx context.Context, copies []chat.File, have listing, k
 	if d.Recheck == nil {
 		return nil, nil
 	}
-	bad, plain := keySet{}, []chat.File(nil)
+	bad := keySet{}
+	plain := []chat.File(nil)
 	for _, c := range d.Recheck(copies) {
 		if key := c.Key(); !have.encrypted[key] {
 			plain = append(plain, c)
@@ -188,7 +190,8 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 	if err != nil || len(have.sizes)+len(have.drafts) == 0 {
 		return err
 	}
-	doomed, read := keySet{}, map[place.Entry]bool{}
+	doomed := keySet{}
+	read := map[place.Entry]bool{}
 	for key := range have.sizes {
 		doomed[key] = true
 	}
@@ -456,7 +459,7 @@ func (d Folder) readNotes(ctx context.Context, suffix string, visit func(note st
 func (d Folder) clearNotes(ctx context.Context, keep string) error {
 	entries, err := d.Place.List(ctx, notesFolder)
 	for _, e := range entries {
-		if name := strings.TrimPrefix(e.Name, "."); strings.HasPrefix(name, d.Owner) && e.Name != keep || d.Removed != nil && d.Removed(name) {
+		if name := strings.TrimPrefix(e.Name, "."); (strings.HasPrefix(name, d.Owner) && e.Name != keep) || (d.Removed != nil && d.Removed(name)) {
 			err = errors.Join(err, d.Place.Remove(ctx, path.Join(notesFolder, e.Name)))
 		}
 	}

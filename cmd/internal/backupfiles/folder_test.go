@@ -68,7 +68,10 @@ func (m memory) Put(_ context.Context, name string, _ int64, r io.Reader) error 
 	if err != nil {
 		return err
 	}
-	return m.do(func() { m.files[name], m.puts[name] = text, m.puts[name]+1 })
+	return m.do(func() {
+		m.files[name] = text
+		m.puts[name] = m.puts[name] + 1
+	})
 }
 
 func (m memory) Get(_ context.Context, name string) (io.ReadCloser, error) {
@@ -154,7 +157,8 @@ func (m memory) mustHold(t *testing.T, owner string, ids ...chat.FileID) {
 // A file is copied once, whichever server's backups name it, and goes with the last of them. A renamed backup counts.
 func TestFileGoesWithItsLastBackup(t *testing.T) {
 	m := newMemory()
-	a, b := Folder{Place: m, Owner: "a-"}, Folder{Place: m, Owner: "b-"}
+	a := Folder{Place: m, Owner: "a-"}
+	b := Folder{Place: m, Owner: "b-"}
 	mustBackUp(t, a, "1", 1, 2)
 	mustBackUp(t, b, "1", 1, 2, 3)
 	mustBackUp(t, a, "2", 2, 4)
@@ -164,7 +168,8 @@ func TestFileGoesWithItsLastBackup(t *testing.T) {
 		}
 	}
 	delete(m.files, "a-1.backup")
-	m.files["keep.backup"], m.files["garbage.backup"] = m.files["b-1.backup"], []byte("this is no backup")
+	m.files["keep.backup"] = m.files["b-1.backup"]
+	m.files["garbage.backup"] = []byte("this is no backup")
 	delete(m.files, "b-1.backup")
 	m.mustHold(t, "a-", 1, 2, 3, 4)
 	delete(m.files, "keep.backup")
@@ -188,7 +193,8 @@ func TestCrashAtAnyPoint(t *testing.T) {
 	for calls, crashed := 0, true; crashed; calls++ {
 		m := newMemory()
 		mustBackUp(t, Folder{Place: m, Owner: "a-"}, "1", 1, 2)
-		dying, left := m, calls
+		dying := m
+		left := calls
 		dying.step = func() error {
 			m.mu.Lock()
 			defer m.mu.Unlock()

@@ -54,7 +54,8 @@ const startSize = 64
 // Write implements io.Writer.
 func (c *Checksum) Write(p []byte) (int, error) {
 	c.Start = append(c.Start, p[:min(len(p), startSize-len(c.Start))]...)
-	c.Size, c.CRC = c.Size+int64(len(p)), crc32.Update(c.CRC, crc32.MakeTable(crc32.Castagnoli), p)
+	c.Size = c.Size + int64(len(p))
+	c.CRC = crc32.Update(c.CRC, crc32.MakeTable(crc32.Castagnoli), p)
 	return len(p), nil
 }
 
@@ -93,7 +94,8 @@ func withSum(text []byte) []byte { return fmt.Appendf(text, "\n%x\n", sha256.Sum
 
 func decodeManifest(data []byte) (*Manifest, error) {
 	text, sum, _ := bytes.Cut(data, []byte("\n"))
-	text, m := bytes.TrimSpace(text), new(Manifest)
+	text = bytes.TrimSpace(text)
+	m := new(Manifest)
 	if string(bytes.TrimSpace(sum)) != fmt.Sprintf("%x", sha256.Sum256(text)) || json.Unmarshal(text, m) != nil {
 		return nil, ErrNoManifest
 	}

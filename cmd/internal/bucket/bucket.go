@@ -69,7 +69,8 @@ func (b *Bucket) connect() (*minio.Core, keys, error) {
 			return nil, k, err
 		}
 		b.at.keepHost(client)
-		b.client, b.keys = client, k
+		b.client = client
+		b.keys = k
 	}
 	return b.client, k, nil
 }
@@ -91,7 +92,8 @@ func (b *Bucket) request(ctx context.Context, do func(*minio.Core) error) error 
 			return ctx.Err()
 		}
 		f := b.explain(err, k)
-		most, pause := attempts, b.pause*time.Duration(attempt*attempt)
+		most := attempts
+		pause := b.pause * time.Duration(attempt*attempt)
 		if f.busy {
 			most, pause = attemptsIfBusy, b.pause<<attempt+rand.N(b.pause<<attempt+1) // servers must not come back together
 		}

@@ -45,7 +45,8 @@ type fake struct {
 type fault func(w http.ResponseWriter, r *http.Request) bool
 
 func newFake(t *testing.T, options ...gofakes3.Option) *fake {
-	store, f := s3mem.New(), &fake{}
+	store := s3mem.New()
+	f := &fake{}
 	if err := store.CreateBucket("chat"); err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +62,9 @@ func newFake(t *testing.T, options ...gofakes3.Option) *fake {
 		t.Fatal(err)
 	}
 	f.Bucket = Open(at, Credentials{Getenv: testEnvironment})
-	f.pause, f.filePart, f.streamPart = 0, 2000, 1000
+	f.pause = 0
+	f.filePart = 2000
+	f.streamPart = 1000
 	return f
 }
 
@@ -108,7 +111,9 @@ func TestMain(m *testing.M) {
 
 // Objects of one part and of several come back as they were put, from files and from streams, and only in their own folder.
 func TestPutGetListRemove(t *testing.T) {
-	f, ctx, want := newFake(t), t.Context(), map[string]int64{}
+	f := newFake(t)
+	ctx := t.Context()
+	want := map[string]int64{}
 	for _, size := range []int{0, 1, 1000, 1001, 4500} {
 		text := strings.Repeat("0123456", size)[:size]
 		for kind, r := range map[string]io.Reader{"file": strings.NewReader(text), "stream": iotest.HalfReader(strings.NewReader(text))} {
@@ -249,7 +254,7 @@ func TestFailuresSayWhy(t *testing.T) {
 		f.set(c.fault)
 		for call, err := range f.everyCall(t.Context()) {
 			said := fmt.Sprint(err)
-			if err == nil || errors.Is(err, fs.ErrNotExist) || strings.Contains(said, testSecret[:10]) || call == "put" && !strings.Contains(said, c.want) {
+			if err == nil || errors.Is(err, fs.ErrNotExist) || strings.Contains(said, testSecret[:10]) || (call == "put" && !strings.Contains(said, c.want)) {
 				t.Errorf("%s: %v; want an error with %q", call, err, c.want)
 			}
 		}
@@ -349,7 +354,8 @@ func TestCredentialsFile(t *testing.T) {
 	plain := idName + "=" + testID + "\r\n" + secretName + "=" + testSecret + "\r\n"
 	var little, big []byte
 	for _, unit := range utf16.Encode([]rune("\ufeff" + plain)) {
-		little, big = append(little, byte(unit), byte(unit>>8)), append(big, byte(unit>>8), byte(unit))
+		little = append(little, byte(unit), byte(unit>>8))
+		big = append(big, byte(unit>>8), byte(unit))
 	}
 	for text, want := range map[string]string{
 		plain: "", "\ufeff" + plain: "", string(little): "", string(big): "", string(little[2:]): "", "# caf\xe9\n" + plain: "",
@@ -367,7 +373,7 @@ func TestCredentialsFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, err := Credentials{Getenv: func(name string) string { return map[string]string{fileName: file}[name] }}.load("chat")
-		if said := fmt.Sprint(err); want == "" && got != (keys{id: testID, secret: testSecret}) || !strings.Contains(said, want) || strings.Contains(said, testID) {
+		if said := fmt.Sprint(err); (want == "" && got != (keys{id: testID, secret: testSecret})) || !strings.Contains(said, want) || strings.Contains(said, testID) {
 			t.Errorf("%q gives %v, %v; want %q", text, got, err, want)
 		}
 	}

@@ -94,7 +94,8 @@ func readText(file string) (string, error) {
 // parseCredentials reads NAME=VALUE lines, as shells, systemd and the AWS tools have them. The section [BUCKET] is for that
 // bucket alone. Lines before any section, and the section [default], are for all others.
 func parseCredentials(text, bucket string) (map[string]string, error) {
-	sections, section := map[string]map[string]string{}, "default"
+	sections := map[string]map[string]string{}
+	section := "default"
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
 		name, value, found := strings.Cut(strings.TrimPrefix(line, "export "), "=")

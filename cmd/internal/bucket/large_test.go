@@ -23,7 +23,8 @@ func (zeros) ReadAt(p []byte, _ int64) (int, error) {
 func TestGibibyteNeedsLittleMemory(t *testing.T) {
 	tier.Nightly(t, "buckets")
 	const size = 1 << 30
-	f, content := newFake(t), func() *io.SectionReader { return io.NewSectionReader(zeros{}, 0, size) }
+	f := newFake(t)
+	content := func() *io.SectionReader { return io.NewSectionReader(zeros{}, 0, size) }
 	f.Bucket = Open(f.at, f.credentials)
 	var moved atomic.Int64
 	f.set(func(w http.ResponseWriter, r *http.Request) bool {

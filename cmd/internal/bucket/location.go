@@ -43,7 +43,7 @@ func Parse(text string) (Location, error) {
 	switch {
 	case err == nil && u.Scheme == "s3":
 		return Location{}, errors.New("an s3:// URL does not say which service has the bucket: write " + form + ", such as https://s3.eu-west-1.amazonaws.com/BUCKET")
-	case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || u.Fragment != "":
+	case err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Hostname() == "" || u.Fragment != "":
 		return Location{}, errors.New("a bucket's URL has the form " + form)
 	}
 	if port, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || port == 0) {
@@ -140,7 +140,8 @@ func (l Location) Join(name string) Location {
 // Split undoes Join. The name is empty for a whole bucket.
 func (l Location) Split() (folder Location, name string) {
 	i := strings.LastIndex(l.prefix, "/")
-	l.prefix, name = l.prefix[:max(i, 0)], l.prefix[i+1:]
+	name = l.prefix[i+1:]
+	l.prefix = l.prefix[:max(i, 0)]
 	return l, name
 }
 

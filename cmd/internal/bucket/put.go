@@ -142,12 +142,15 @@ func (s *source) next() (part, error) {
 		}
 		p.bytes = io.NewSectionReader(bytes.NewReader(s.buffer), 0, size)
 	}
-	weak, strong := md5.New(), sha256.New()
+	weak := md5.New()
+	strong := sha256.New()
 	if _, err := io.CopyN(io.MultiWriter(weak, strong), p.reader(), size); err != nil {
 		return part{}, sourceError(err)
 	}
-	p.md5, p.sha256 = base64.StdEncoding.EncodeToString(weak.Sum(nil)), hex.EncodeToString(strong.Sum(nil))
-	s.offset, s.left = s.offset+size, s.left-size
+	p.md5 = base64.StdEncoding.EncodeToString(weak.Sum(nil))
+	p.sha256 = hex.EncodeToString(strong.Sum(nil))
+	s.offset = s.offset + size
+	s.left = s.left - size
 	return p, nil
 }
 

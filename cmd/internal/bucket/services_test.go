@@ -47,7 +47,8 @@ func TestVersioningIsNoticed(t *testing.T) {
 // An error inside a "200 OK" does not cost an upload its parts.
 func TestErrorInsideSuccessIsRetried(t *testing.T) {
 	for _, code := range []string{"InternalError", "SlowDown"} {
-		f, text := newFake(t), strings.Repeat("x", 3000)
+		f := newFake(t)
+		text := strings.Repeat("x", 3000)
 		var tries atomic.Int32
 		f.set(func(w http.ResponseWriter, r *http.Request) bool {
 			fails := r.Method == http.MethodPost && r.URL.Query().Has("uploadId") && tries.Add(1) <= 4
@@ -87,7 +88,8 @@ func TestSlowDownIsWaitedOut(t *testing.T) {
 // Requests name the URL's host, also for dual stack and for a region that the library does not know.
 func TestRequestsKeepTheHost(t *testing.T) {
 	for _, c := range [][2]string{{"eu-west-1", "chat"}, {"dualstack.eu-west-1", "chat"}, {"dualstack.eu-west-1", "our.chat"}, {"xx-new-9", "chat"}} {
-		host, asked := "s3."+c[0]+".amazonaws.com", ""
+		host := "s3." + c[0] + ".amazonaws.com"
+		asked := ""
 		b := offline(t, "https://"+host+"/"+c[1], func(r *http.Request) (*http.Response, error) {
 			asked = r.URL.Host
 			return nil, errNotS3

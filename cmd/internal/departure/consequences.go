@@ -36,7 +36,8 @@ func Consequences(b *chat.Belongings, change Change, command Speller) (lines []s
 			lines = append(lines, fmt.Sprintf(format, args...))
 		}
 	}
-	offboard, hooks := command("user offboard "+b.Name+" --to NAME"), hookNames(b)
+	offboard := command("user offboard " + b.Name + " --to NAME")
+	hooks := hookNames(b)
 	switch {
 	case change == Suspension:
 		say(hooks != "", "these webhooks stop while %s is suspended: %s. To hand them over: %s", b.Name, hooks, offboard)

@@ -71,7 +71,8 @@ func (o *Options) Command(b *chat.Belongings) (chat.Offboard, error) {
 // PlanForPipe is Plan in the words that scripts know. They learn from JSON of which rooms the next owner is a member.
 func PlanForPipe(b *chat.Belongings, c chat.Offboard) []string {
 	plain := *b
-	plain.WithTo, plain.WithoutTo = nil, nil
+	plain.WithTo = nil
+	plain.WithoutTo = nil
 	return Plan(&plain, c)
 }
 

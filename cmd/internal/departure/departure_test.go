@@ -46,7 +46,7 @@ func TestWebhooksOfBotsAreNamed(t *testing.T) {
 		{chat.Belongings{Name: "digest", Bots: []string{"digest"}}, ""},
 	} {
 		got := strings.Join(FindBotHooks(t.Context(), &tt.leaver, ask).Notes("lea", func(words string) string { return words }), "\n")
-		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+		if !strings.Contains(got, tt.want) || (tt.want == "" && got != "") {
 			t.Errorf("%+v: got %q, want %q", tt.leaver, got, tt.want)
 		}
 	}

@@ -11,7 +11,9 @@ import (
 // A subcommand and a flag without a text are found.
 func TestMissingTextsAreFound(t *testing.T) {
 	run := func(*cobra.Command, []string) {}
-	root, parent, child := &cobra.Command{Use: "p"}, &cobra.Command{Use: "a", Short: "Has a text"}, &cobra.Command{Use: "b", Run: run}
+	root := &cobra.Command{Use: "p"}
+	parent := &cobra.Command{Use: "a", Short: "Has a text"}
+	child := &cobra.Command{Use: "b", Run: run}
 	child.Flags().Bool("bare", false, "")
 	parent.AddCommand(child)
 	root.AddCommand(parent)

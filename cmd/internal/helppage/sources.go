@@ -22,14 +22,14 @@ func MissingVariables(t testing.TB, tree fs.FS, help string, dirs ...string) (mi
 		switch {
 		case err != nil:
 			return err
-		case e.Name() == "testdata" || e.IsDir() && strings.HasSuffix(name, "test"):
+		case e.Name() == "testdata" || (e.IsDir() && strings.HasSuffix(name, "test")):
 			return fs.SkipDir
 		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
 			return nil
 		}
 		source, err := fs.ReadFile(tree, name)
 		for line := range strings.Lines(string(source)) {
-			if !strings.Contains(line, `"`) || !strings.Contains(line, "_") && !strings.Contains(line, `nv("`) {
+			if !strings.Contains(line, `"`) || (!strings.Contains(line, "_") && !strings.Contains(line, `nv("`)) {
 				continue // the expression is slow
 			}
 			for _, m := range variable.FindAllStringSubmatch(line, -1) {

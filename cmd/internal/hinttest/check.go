@@ -43,7 +43,8 @@ func (p Program) Faults(texts []Text) (faults []string, commands int) {
 		var found []string
 		name := inShell
 		if t.Form == Hint || t.Form == Help {
-			name, found = inProse, p.namesFaults(t)
+			name = inProse
+			found = p.namesFaults(t)
 		}
 		for _, at := range name.FindAllStringIndex(t.Text, -1) {
 			if words := wordsOf(t.Text[at[1]:]); len(words) > 0 && !isLabel(t) {
@@ -60,7 +61,7 @@ func (p Program) Faults(texts []Text) (faults []string, commands int) {
 
 // isLabel reports whether a string begins a file or the input of a hash, as "parley diary 1" does.
 func isLabel(t Text) bool {
-	return strings.HasPrefix(t.Place, "realnet/") && strings.HasPrefix(t.Text, "parley ") || strings.HasPrefix(t.Text, "parley diary")
+	return (strings.HasPrefix(t.Place, "realnet/") && strings.HasPrefix(t.Text, "parley ")) || strings.HasPrefix(t.Text, "parley diary")
 }
 
 // namesFaults checks the flags that stand alone, and the pages of the manual.
@@ -104,7 +105,8 @@ func wordsOf(text string) (words []string) {
 		if m == nil || shellEnd.MatchString(m[1]) {
 			return words
 		}
-		words, text = append(words, m[1]), text[len(m[0]):]
+		words = append(words, m[1])
+		text = text[len(m[0]):]
 	}
 }
 
@@ -117,7 +119,8 @@ type call struct {
 var flagWord = regexp.MustCompile(`^--?[a-z]`)
 
 func (p Program) commandFaults(words []string, form Form) (faults []string) {
-	c, literal := call{cmd: p.Root}, form == Span || form == Line
+	c := call{cmd: p.Root}
+	literal := form == Span || form == Line
 	fault := func(format string, args ...any) []string {
 		return []string{c.cmd.CommandPath() + " " + fmt.Sprintf(format, args...)}
 	}
@@ -126,7 +129,8 @@ func (p Program) commandFaults(words []string, form Form) (faults []string) {
 		sub := slices.IndexFunc(c.cmd.Commands(), func(s *cobra.Command) bool { return s.Name() == w })
 		switch {
 		case w == "--":
-			c.args, words = append(c.args, words[1:]...), words[:1]
+			c.args = append(c.args, words[1:]...)
+			words = words[:1]
 		case flagWord.MatchString(w):
 			name, _, valued := strings.Cut(strings.TrimSuffix(w, computed), "=")
 			flag := lookUp(c.cmd, name)
@@ -143,9 +147,9 @@ func (p Program) commandFaults(words []string, form Form) (faults []string) {
 			}
 		case sub >= 0 && len(c.args) == 0:
 			c.cmd = c.cmd.Commands()[sub]
-		case strings.Contains(w, "…") || strings.HasPrefix(w, "%") && c.cmd.HasSubCommands() || strings.Contains(w, "|") && c.cmd.HasSubCommands():
+		case strings.Contains(w, "…") || (strings.HasPrefix(w, "%") && c.cmd.HasSubCommands()) || (strings.Contains(w, "|") && c.cmd.HasSubCommands()):
 			return nil
-		case c.cmd.HasSubCommands() && (literal || !argument.MatchString(w) && !slices.Contains(prose, w)) && w != strings.ToUpper(w):
+		case c.cmd.HasSubCommands() && (literal || (!argument.MatchString(w) && !slices.Contains(prose, w))) && w != strings.ToUpper(w):
 			return fault("has no command %q", w)
 		case literal && w[0] == '#' && form == Line:
 			return fault("has %s, which a shell takes for a comment", w)
@@ -164,7 +168,7 @@ func (p Program) commandFaults(words []string, form Form) (faults []string) {
 // takes reports whether a word in lower case is an argument: one of a few choices, all of them, or the value behind one.
 func (c call) takes(w string) bool {
 	return slices.Contains(c.cmd.ValidArgs, w) || slices.Contains(strings.Fields(c.cmd.Use)[1:], w) ||
-		len(c.args) == 1 && slices.Contains(c.cmd.ValidArgs, c.args[0]) ||
+		(len(c.args) == 1 && slices.Contains(c.cmd.ValidArgs, c.args[0])) ||
 		slices.Contains(strings.FieldsFunc(c.cmd.Use, func(r rune) bool { return r == ' ' || r == '|' })[1:], w)
 }
 
@@ -173,7 +177,7 @@ func (p Program) lacks(c call, form Form) string {
 	if len(c.cmd.ValidArgs) > 0 && len(c.args) > 0 && !argument.MatchString(c.args[0]) && !slices.Contains(c.cmd.ValidArgs, c.args[0]) {
 		return fmt.Sprintf("does not know %q", c.args[0])
 	}
-	if slices.Contains(c.flags, "help") || (form == Help || form == Span) && len(c.args) == 0 || form == Help {
+	if slices.Contains(c.flags, "help") || ((form == Help || form == Span) && len(c.args) == 0) || form == Help {
 		return ""
 	}
 	given := len(c.args)
@@ -198,7 +202,7 @@ func (p Program) lacks(c call, form Form) string {
 func neededArguments(c call) (names []string) {
 	for _, w := range strings.Fields(c.cmd.Use)[1:] {
 		_, instead, _ := strings.Cut(w, "|--")
-		if w[0] == '[' || w[0] == '-' || slices.Contains(c.flags, instead) || w == "TEXT…" && slices.Contains(c.flags, "lines") {
+		if w[0] == '[' || w[0] == '-' || slices.Contains(c.flags, instead) || (w == "TEXT…" && slices.Contains(c.flags, "lines")) {
 			break
 		}
 		names = append(names, w)

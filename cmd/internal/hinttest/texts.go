@@ -132,9 +132,11 @@ func spelled(n ast.Node) (text string, others []ast.Node, ok bool) {
 		for _, operand := range []ast.Node{n.X, n.Y} {
 			part, more, is := spelled(operand)
 			if !is {
-				part, more = computed, []ast.Node{operand}
+				part = computed
+				more = []ast.Node{operand}
 			}
-			text, others = text+part, append(others, more...)
+			text = text + part
+			others = append(others, more...)
 		}
 		return text, others, true
 	}

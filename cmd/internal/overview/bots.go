@@ -83,7 +83,8 @@ func BotDetails(a chat.Account) (lines []string) {
 		lines = append(lines, "  settings: "+strings.Join(changed, ", "))
 	}
 	if r := a.LastRefusal; r.Error != "" {
-		call, date := strings.TrimSuffix(r.Method+" in "+r.Channel, " in "), time.UnixMilli(r.Date).Format("2006-01-02 15:04")
+		call := strings.TrimSuffix(r.Method+" in "+r.Channel, " in ")
+		date := time.UnixMilli(r.Date).Format("2006-01-02 15:04")
 		lines = append(lines, fmt.Sprintf("  last refusal: %s, for %s, %s", r.Error, call, date))
 	}
 	return lines

@@ -72,11 +72,15 @@ func RetentionIs(room string, seconds int64) string {
 // RetentionWarning says what a new retention erases, before a program asks. It is empty if that needs no question: nothing goes now,
 // and nothing sooner than before. Seconds are those of the chat.SetRetention, and clusterSec is the cluster's retention now.
 func RetentionWarning(p chat.Preview, seconds, clusterSec int64) string {
-	before, after, where := p.Seconds, seconds, "in direct conversations, groups, and rooms without a retention of their own"
+	before := p.Seconds
+	after := seconds
+	where := "in direct conversations, groups, and rooms without a retention of their own"
 	if p.Room != 0 {
-		before, after, where = cmp.Or(before, clusterSec), cmp.Or(after, clusterSec), "in "+p.Name
+		before = cmp.Or(before, clusterSec)
+		after = cmp.Or(after, clusterSec)
+		where = "in " + p.Name
 	}
-	if after <= 0 || p.Messages == 0 && 0 < before && before <= after {
+	if after <= 0 || (p.Messages == 0 && 0 < before && before <= after) {
 		return ""
 	}
 	now := "Nothing is that old yet."

@@ -59,7 +59,8 @@ func FindDevice(list []chat.Device, id string) (chat.Device, error) {
 }
 
 func (d Device) String() string {
-	hours, active := time.Duration(d.IdleMs)*time.Millisecond/time.Hour, "active within the hour"
+	hours := time.Duration(d.IdleMs) * time.Millisecond / time.Hour
+	active := "active within the hour"
 	switch {
 	case d.Current:
 		active = "this device"
@@ -169,7 +170,8 @@ func FindRoom(rooms []chat.RoomOverview, name string) (found chat.RoomOverview, 
 	name = wire.NormalRoomName(name)
 	for _, r := range rooms {
 		if (strings.EqualFold(r.Name, name) || strings.EqualFold(RoomName(r), name)) && (!ok || found.Archived) {
-			found, ok = r, true
+			found = r
+			ok = true
 		}
 	}
 	return found, ok
@@ -188,7 +190,8 @@ func RoomLines(rooms []chat.RoomOverview) (lines []string) {
 }
 
 func roomLine(r chat.RoomOverview, width int) string {
-	kind, state := "public", "active"
+	kind := "public"
+	state := "active"
 	if r.Private {
 		kind = "private"
 	}

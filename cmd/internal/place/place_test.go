@@ -13,7 +13,8 @@ import (
 
 // A Put that fails leaves the old file and no draft.
 func TestPutIsAllOrNothing(t *testing.T) {
-	d, ctx := Dir(t.TempDir()), t.Context()
+	d := Dir(t.TempDir())
+	ctx := t.Context()
 	if err := d.Put(ctx, "a/b/c", 3, strings.NewReader("old")); err != nil {
 		t.Fatal(err)
 	}

@@ -197,7 +197,8 @@ func (f *File) Refuse(at Place, why error) error {
 }
 
 func (f *File) locate(offset int64) (line, column int) {
-	line, column = 1, 1
+	line = 1
+	column = 1
 	c, err := f.Text()
 	if err != nil {
 		return line, column
@@ -208,7 +209,8 @@ func (f *File) locate(offset int64) (line, column int) {
 		case err != nil:
 			return line, column
 		case r == '\n':
-			line, column = line+1, 0
+			line = line + 1
+			column = 0
 		}
 	}
 }

@@ -58,7 +58,9 @@ func (w *writer) gather(o *outline) error {
 	var seqs []uint64            // by place; a stand-in has that of the reply behind it
 	standIns := map[uint64]int{} // the Target for each root that is not exported
 	put := func(s *spooled, seq uint64) (target int, _ error) {
-		seqs, o.authors, o.ts = append(seqs, seq), append(o.authors, s.Author), append(o.ts, s.Date)
+		seqs = append(seqs, seq)
+		o.authors = append(o.authors, s.Author)
+		o.ts = append(o.ts, s.Date)
 		return len(seqs), enc.Encode(s)
 	}
 	for m, err := range w.Messages(o.Conversation) {
@@ -152,7 +154,8 @@ func (w *writer) writeDays(o *outline) error {
 	if err := w.spool.rewind(); err != nil {
 		return err
 	}
-	dec, day := gob.NewDecoder(w.spool), ""
+	dec := gob.NewDecoder(w.spool)
+	day := ""
 	for place, ts := range o.ts {
 		var s spooled
 		if err := cmp.Or(w.ctx.Err(), dec.Decode(&s)); err != nil {
@@ -194,7 +197,8 @@ func (w *writer) messageRecord(o *outline, place int, s *spooled) *messageRecord
 		r.Extra.Date = s.Date
 	}
 	if author.Kind.isProgram() {
-		r.BotID, r.Username = r.User, author.Name
+		r.BotID = r.User
+		r.Username = author.Name
 	}
 	if s.Edited { // Parley keeps no date of an edit
 		r.Edited = &byRecord{r.User, r.TS}
@@ -225,7 +229,8 @@ const maxReplyUsers = 5
 
 func (w *writer) addThread(o *outline, place int, s *spooled, r *messageRecord) {
 	if s.Placement != chat.InConversation {
-		r.ThreadTS, r.ParentUser = formatTS(o.ts[s.Target-1]), w.names.user(o.authors[s.Target-1])
+		r.ThreadTS = formatTS(o.ts[s.Target-1])
+		r.ParentUser = w.names.user(o.authors[s.Target-1])
 	}
 	seen := map[string]bool{}
 	for _, reply := range o.replies[place] {
@@ -234,9 +239,12 @@ func (w *writer) addThread(o *outline, place int, s *spooled, r *messageRecord) 
 			r.ReplyUsers = append(r.ReplyUsers, by.User)
 		}
 		seen[by.User] = true
-		r.ThreadTS, r.LatestReply, r.Replies = r.TS, by.TS, append(r.Replies, by)
+		r.ThreadTS = r.TS
+		r.LatestReply = by.TS
+		r.Replies = append(r.Replies, by)
 	}
-	r.ReplyCount, r.ReplyUsersCount = len(r.Replies), len(seen)
+	r.ReplyCount = len(r.Replies)
+	r.ReplyUsersCount = len(seen)
 }
 
 // maxQuote is how many bytes of a quoted message are repeated.
@@ -257,7 +265,8 @@ func (w *writer) addQuote(o *outline, place int, s *spooled, r *messageRecord) {
 	if s.Text == "" { // without an exact text, the importer would take the attachment for it
 		return
 	}
-	name, text := w.names.account(o.authors[s.Target-1]).Name, slack.Mrkdwn(o.quoted[s.Target-1], nil, nil)
+	name := w.names.account(o.authors[s.Target-1]).Name
+	text := slack.Mrkdwn(o.quoted[s.Target-1], nil, nil)
 	r.Attachments = []attachmentRecord{{IsShare: true, TS: r.Extra.Quote, AuthorName: name, Text: text, Fallback: name + ": " + text}}
 	r.Extra.Text = s.Text
 }
@@ -271,17 +280,21 @@ func (w *writer) addActivity(o *outline, place int, s *spooled, r *messageRecord
 		r.Reactions = append(r.Reactions, record)
 	}
 	if s.Pinned { // Parley keeps no date of a pin
-		by, date := w.names.user(s.PinnedBy), o.ts[place]/1000
-		r.PinnedTo, r.PinnedInfo = []string{o.id}, &pinnedRecord{o.id, by, date}
+		by := w.names.user(s.PinnedBy)
+		date := o.ts[place] / 1000
+		r.PinnedTo = []string{o.id}
+		r.PinnedInfo = &pinnedRecord{o.id, by, date}
 		o.pins = append(o.pins, pinRecord{TS: r.TS, Type: "C", Created: date, User: by, Owner: r.User})
 	}
 }
 
 // channelRecord takes the dates from the messages: Parley keeps no others.
 func (w *writer) channelRecord(o *outline) channelRecord {
-	first, last := time.Now().UnixMilli(), time.Now().UnixMilli()
+	first := time.Now().UnixMilli()
+	last := time.Now().UnixMilli()
 	if len(o.ts) > 0 {
-		first, last = o.ts[0], o.ts[len(o.ts)-1]
+		first = o.ts[0]
+		last = o.ts[len(o.ts)-1]
 	}
 	r := channelRecord{ID: o.id, Created: first / 1000, Members: slices.Compact(w.names.users(o.Members)), Pins: o.pins}
 	if o.Type == Direct {

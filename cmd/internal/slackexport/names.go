@@ -32,13 +32,17 @@ func newNames(from *Source) *names {
 	n := &names{from: from, cluster: slackid.Of(from.Cluster), named: map[chat.UID]bool{},
 		folders: map[chat.ConversationID]string{}, userIDs: map[string]string{}, roomIDs: map[string]string{}, mentioned: map[string]string{}}
 	for _, uid := range from.Living {
-		id, name := n.user(uid), from.Account(uid).Name
-		n.userIDs[chat.Key(name)], n.mentioned[id] = id, name
+		id := n.user(uid)
+		name := from.Account(uid).Name
+		n.userIDs[chat.Key(name)] = id
+		n.mentioned[id] = name
 	}
 	for i := range from.Conversations {
 		if c := &from.Conversations[i]; c.Type.isRoom() && !c.Archived {
-			id, name := n.conversation(c), strings.TrimPrefix(c.Name, "#")
-			n.roomIDs[chat.Key(name)], n.mentioned[id] = id, name
+			id := n.conversation(c)
+			name := strings.TrimPrefix(c.Name, "#")
+			n.roomIDs[chat.Key(name)] = id
+			n.mentioned[id] = name
 		}
 	}
 	n.chooseFolders()
@@ -126,7 +130,8 @@ type nameSet map[string]int
 
 // choose takes a name, or else the first free one of name-2, name-3 and so on.
 func (taken nameSet) choose(name string) string {
-	free, key := name, foldName(name)
+	free := name
+	key := foldName(name)
 	for taken[foldName(free)] > 0 {
 		taken[key]++
 		free = name + "-" + strconv.Itoa(taken[key])

@@ -66,7 +66,8 @@ func write(t *testing.T, from Source) (map[string]string, Summary) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	entries, short := map[string]string{}, strings.NewReplacer(string(newNames(&from).cluster), "_")
+	entries := map[string]string{}
+	short := strings.NewReplacer(string(newNames(&from).cluster), "_")
 	for _, f := range r.File {
 		content, err := f.Open()
 		if err != nil {
@@ -74,7 +75,7 @@ func write(t *testing.T, from Source) (map[string]string, Summary) {
 		}
 		text, err := io.ReadAll(content)
 		name := short.Replace(f.Name)
-		if _, twice := entries[name]; err != nil || twice || !strings.HasPrefix(name, "__uploads/") && !json.Valid(text) {
+		if _, twice := entries[name]; err != nil || twice || (!strings.HasPrefix(name, "__uploads/") && !json.Valid(text)) {
 			t.Fatalf("%s: twice %v, error %v:\n%s", name, twice, err, text)
 		}
 		entries[name] = short.Replace(string(text))
@@ -197,7 +198,8 @@ func TestFolders(t *testing.T) {
 
 // Ids look like Slack's, and those of two clusters differ.
 func TestIDsOfTwoClusters(t *testing.T) {
-	one, other := newNames(&Source{Cluster: "one"}).user(1<<40), newNames(&Source{Cluster: "two"}).user(1<<40)
+	one := newNames(&Source{Cluster: "one"}).user(1 << 40)
+	other := newNames(&Source{Cluster: "two"}).user(1 << 40)
 	if one == other || !regexp.MustCompile(`^U[A-Z0-9]+$`).MatchString(one) {
 		t.Errorf("the ids are %s and %s", one, other)
 	}
@@ -242,7 +244,9 @@ func (fullDisk) Write([]byte) (int, error) { return 0, errBroken }
 // No failure gives an export that looks whole.
 func TestFailures(t *testing.T) {
 	whole := sourceOf(ops, Message{Seq: 1, Author: ada, Date: noon, Files: []chat.File{fileOf(1, "a", chat.FileStored)}})
-	unreadable, unfetched, short := whole, whole, whole
+	unreadable := whole
+	unfetched := whole
+	short := whole
 	unreadable.Messages = func(*Conversation) iter.Seq2[Message, error] {
 		return func(yield func(Message, error) bool) { yield(Message{}, errBroken) }
 	}

@@ -15,7 +15,8 @@ import (
 // change gives a command, if the mode and the feature level allow it, and adds the outcome to the report. An error goes into r.failed,
 // and makes later calls do nothing.
 func (r *run) change(cmd chat.Command, format string, args ...any) (done bool) {
-	text, why := fmt.Sprintf(format, args...), ""
+	text := fmt.Sprintf(format, args...)
+	why := ""
 	switch {
 	case r.failed != nil:
 		return false
@@ -136,7 +137,7 @@ func (r *run) followAccount(who *person) {
 	case now.Deactivated:
 		now.Guest = now.Guest || was.Guest
 	case !who.made || !lives || who.existing || account.Bot || now.Guest == account.Guest:
-	case ours && (noted && now.Guest != was.Guest || !noted && account.Unclaimed) && (now.Guest || r.newer):
+	case ours && ((noted && now.Guest != was.Guest) || (!noted && account.Unclaimed)) && (now.Guest || r.newer):
 		if r.change(chat.SetRole{Name: who.name, Guest: now.Guest}, "%s becomes a %s, as in Slack", who.name, roleWords[who.listedRole]) {
 			who.role = who.listedRole
 		}
@@ -151,7 +152,9 @@ func (r *run) followAccount(who *person) {
 func (p *plan) noteOf(t *target) roomNote {
 	note := t.note
 	topic, _ := p.topicOf(t)
-	note.Name, note.Topic, note.Archived = t.wanted, sumOf(topic), bool(t.from.record.Archived)
+	note.Name = t.wanted
+	note.Topic = sumOf(topic)
+	note.Archived = bool(t.from.record.Archived)
 	note.Members = uidsOf(slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool { return !who.role.Lives() && t.kind > group }))
 	return note
 }
@@ -160,7 +163,8 @@ func (p *plan) noteOf(t *target) roomNote {
 func (p *plan) guessRoomNote(t *target) roomNote {
 	note := p.noteOf(t)
 	if !t.now.Used {
-		note.Topic, note.Archived = sumOf(t.now.Topic), t.now.Archived && (note.Archived || p.newer)
+		note.Topic = sumOf(t.now.Topic)
+		note.Archived = t.now.Archived && (note.Archived || p.newer)
 		if !strings.HasPrefix(t.name, t.wanted+"-slack") {
 			note.Name = t.name
 		}
@@ -173,7 +177,7 @@ func (p *plan) guessRoomNote(t *target) roomNote {
 	}
 	_, last := spanOf(t.earlier.Mark)
 	for _, who := range t.members { // those who may have left here count as known
-		mayHaveLeft := t.now.Used && !t.earlier.Public || t.earlier.Public && !p.living[who.uid].Unclaimed
+		mayHaveLeft := (t.now.Used && !t.earlier.Public) || (t.earlier.Public && !p.living[who.uid].Unclaimed)
 		if mayHaveLeft && who.former == 0 && uint64(who.uid) < uint64(t.id) && t.from.joinedAt[who.id] <= max(last, p.workspace.Unnoted) {
 			note.Members = append(note.Members, who.uid)
 		}
@@ -227,7 +231,7 @@ func (r *run) followMembers(t *target, now *roomNote) {
 	}
 	for _, who := range t.members {
 		switch _, is := r.memberOf(t, who.uid); {
-		case is || !who.role.Lives() || who.isDeactivated() || t.name == chat.General && !who.made && who.role == chat.AsMember && !who.existing:
+		case is || !who.role.Lives() || who.isDeactivated() || (t.name == chat.General && !who.made && who.role == chat.AsMember && !who.existing):
 		case known[who.uid]:
 			r.report.adapt("access", "%s: %s is a member in Slack, and stays out here", t.name, who.name)
 		case slices.Contains(t.note.Removed, who.uid) && !r.newer:
@@ -242,7 +246,8 @@ func (r *run) followMembers(t *target, now *roomNote) {
 		return
 	}
 	for _, m := range t.now.Members {
-		uid, closed := r.present(m.UID), t.from.kind != public && t.name != chat.General
+		uid := r.present(m.UID)
+		closed := t.from.kind != public && t.name != chat.General
 		switch name := r.living[uid].Name; {
 		case slices.Contains(now.Members, uid):
 		case !t.wasAdded(m) && (known[uid] || closed):
@@ -267,7 +272,8 @@ func (r *run) followSettings(t *target, now *roomNote) {
 		t.kind = private
 	}
 	if was.Archived && !now.Archived && t.now.Archived && !(r.newer && r.adjust(t, chat.AdjustReopen, 0, "", "it is reopened, as in Slack")) {
-		t.archived, now.Archived = true, true
+		t.archived = true
+		now.Archived = true
 	}
 	if now.Name != was.Name && t.from.kind > group && !t.later && t.name == was.Name &&
 		r.adjust(t, chat.AdjustName, 0, now.Name, "it is renamed to "+now.Name+", as in Slack") {
@@ -324,7 +330,7 @@ func (p *plan) newReaders(t *target) (names []string) {
 	}
 	listed := uidsOf(t.members)
 	for _, m := range t.now.Members {
-		if (t.wasAdded(m) || t.kind == group && t.from.listsMembers()) && !slices.Contains(listed, p.present(m.UID)) {
+		if (t.wasAdded(m) || (t.kind == group && t.from.listsMembers())) && !slices.Contains(listed, p.present(m.UID)) {
 			names = append(names, p.living[m.UID].Name)
 		}
 	}

@@ -13,7 +13,8 @@ import (
 
 // examine compares the messages that entry i has become with its record, and amends them if it may.
 func (c *comparison) examine(i int, record *slackarchive.Message) error {
-	t, e := c.t, &c.t.entries[i]
+	t := c.t
+	e := &c.t.entries[i]
 	have := currentParts(c.parts[i])
 	t.tally.lateRoots += len(c.parts[i]) - len(have)
 	head, want := have[0], c.convert(t, e, record)
@@ -115,7 +116,7 @@ func (a *amendment) makeSteps() (steps []chat.ImportMessage, files [][]*file) {
 		a.note.edited = a.e.edited
 	}
 	a.note.parts = len(a.have)
-	if newText || !a.revised && a.mayLackParts() {
+	if newText || (!a.revised && a.mayLackParts()) {
 		a.note.parts = max(len(a.have), len(a.want.parts)) // no part is removed: see emptyPart
 	}
 	files = a.placeFiles()
@@ -130,7 +131,8 @@ func (a *amendment) makeSteps() (steps []chat.ImportMessage, files [][]*file) {
 
 // compareText reports whether the record's text replaces the stored one. It counts the differences that remain.
 func (a *amendment) compareText() (newText bool) {
-	tally, editedInSlack := &a.t.tally, a.isNewerEdit(a.e, a.head)
+	tally := &a.t.tally
+	editedInSlack := a.isNewerEdit(a.e, a.head)
 	switch {
 	case a.revised:
 		tally.revised = append(tally.revised, a.e.ts)
@@ -177,7 +179,8 @@ func (a *amendment) bodyOf(i int, files []*file, newText bool) string {
 	if m.isRevised() {
 		return ""
 	}
-	text, needsEdit := textIn(m.Body), false
+	text := textIn(m.Body)
+	needsEdit := false
 	if newText {
 		text = a.wantedText(i)
 		// Even the same text is sent once, to mark the message as edited.
@@ -243,7 +246,9 @@ func (a *amendment) sendAll(steps []chat.ImportMessage, files [][]*file) error {
 func (a *amendment) noteOfPart(i int, flags noteFlags) string {
 	note := a.note
 	if i > 0 {
-		note.part, note.flags, note.given = i, flags, nil
+		note.part = i
+		note.flags = flags
+		note.given = nil
 	}
 	return note.encode()
 }
@@ -271,6 +276,8 @@ func attachToRoot(reply *chat.ImportMessage, root chat.ImportBasis) {
 	reply.Late.Basis = root
 	if root.Message.Placement != chat.InConversation {
 		reply.Quote = reply.Root
-		reply.Root, reply.Placement, reply.EndsThread = 0, chat.InConversation, false
+		reply.Root = 0
+		reply.Placement = chat.InConversation
+		reply.EndsThread = false
 	}
 }

@@ -70,7 +70,8 @@ func pairFiles(wanted []*file, storedByPart [][]*file) {
 			}
 			isCopy := func(own *file) bool { return same(f, own) && !own.isFailedCopyOf(f) }
 			if i := slices.IndexFunc(unpaired, isCopy); i >= 0 {
-				f.id, f.lost = unpaired[i].id, unpaired[i].lost
+				f.id = unpaired[i].id
+				f.lost = unpaired[i].lost
 				unpaired = slices.Delete(unpaired, i, i+1)
 			}
 		}

@@ -38,7 +38,8 @@ func newCluster(t testing.TB) *cluster { return newClusterAt(t, chat.NewestLevel
 
 func newClusterAt(t testing.TB, level uint8) *cluster {
 	settings := chat.DefaultSettings()
-	settings.MaxBody, settings.MaxFile = 200, 100
+	settings.MaxBody = 200
+	settings.MaxFile = 100
 	c := &cluster{t: t, s: chat.New(settings), index: 1, contents: map[chat.FileID]string{}, stepsLeft: -1}
 	c.apply(0, chat.Raise{Level: level})
 	return c
@@ -74,7 +75,8 @@ func (c *cluster) evidence(device byte, info chat.Info) chat.Evidence {
 		list, _ := c.s.ReadMessages(id, info.Seq, info.Seq, c.fetch)
 		rows, _ := c.fetch(chat.ActivityRanges(id, info.Seq, info.Seq))
 		activities, _, _ := chat.ActivitiesOf(rows)
-		ev.Message, ev.Activity = &list[0].Message, append(activities, chat.StoredActivity{})[0].Bytes
+		ev.Message = &list[0].Message
+		ev.Activity = append(activities, chat.StoredActivity{})[0].Bytes
 	}
 	return ev
 }
@@ -155,7 +157,7 @@ func (c *cluster) fetch(ranges []row.Range) (rows []row.Row, _ error) {
 	for _, r := range ranges {
 		found := slices.DeleteFunc(slices.Clone(c.rows), func(stored row.Row) bool {
 			return stored.Table != r.Table || stored.Values[r.Table.Key-1].Int < r.From || stored.Values[r.Table.Key-1].Int > r.To ||
-				r.Table.Key == 2 && stored.Values[0].Int != r.Eq
+				(r.Table.Key == 2 && stored.Values[0].Int != r.Eq)
 		})
 		slices.SortFunc(found, func(a, b row.Row) int { return row.CompareKeys(r.Table, a.Values, b.Values) })
 		rows = append(rows, found...)

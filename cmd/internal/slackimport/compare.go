@@ -105,7 +105,8 @@ func (b *builder) compare(t *target) error {
 		return err
 	}
 	c.pairByDate() // the last millisecond still waits
-	t.compared.through, t.messages = t.now.Total, t.now.Total
+	t.compared.through = t.now.Total
+	t.messages = t.now.Total
 	if err := c.pairUnsure(); err != nil {
 		return err
 	}
@@ -134,10 +135,12 @@ func (c *comparison) begin() (ordinals []uint64) {
 	}
 	for i := range t.entries {
 		if e := &t.entries[i]; anew || e.presence != settled {
-			e.presence, e.seq = absent, 0
+			e.presence = absent
+			e.seq = 0
 		}
 	}
-	ordinals, t.compared.again = t.compared.again, nil
+	ordinals = t.compared.again
+	t.compared.again = nil
 	slices.Sort(ordinals)
 	for n := t.compared.through + 1; n <= t.now.Total; n++ {
 		ordinals = append(ordinals, n)
@@ -159,7 +162,8 @@ func (c *comparison) isGone(e *entry) bool {
 
 // found records that m is the entry's message.
 func (e *entry) found(as presence, m *stored) {
-	e.presence, e.seq = as, uint32(m.Ordinal)
+	e.presence = as
+	e.seq = uint32(m.Ordinal)
 	if m.cameDeleted() {
 		e.flags |= hasStandIn
 	}
@@ -173,7 +177,7 @@ func (c *comparison) agrees(e *entry, m *stored) bool {
 	if e.is(isMissing | isTombstone) { // the export has no content to compare
 		return !c.needsBaseline(e, m)
 	}
-	otherText := m.Basis.Unsent || e.sum != 0 && e.sum != sumOf(m.Body)
+	otherText := m.Basis.Unsent || (e.sum != 0 && e.sum != sumOf(m.Body))
 	if otherText || e.is(needsRecord) || c.mayBeCut(m) {
 		return false
 	}

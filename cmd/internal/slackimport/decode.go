@@ -29,7 +29,8 @@ type decodedDay struct {
 func decodeDays(ctx context.Context, days []*slackarchive.File) (_ <-chan *decodedDay, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	workers := min(runtime.GOMAXPROCS(0), 4)
-	ordered, due := make(chan *decodedDay, 2*workers), make(chan *decodedDay)
+	ordered := make(chan *decodedDay, 2*workers)
+	due := make(chan *decodedDay)
 	var running sync.WaitGroup
 	running.Go(func() {
 		defer close(ordered)

@@ -94,13 +94,16 @@ func (p *plan) balance(t *target) (records, standIns, lacking int) {
 			r.skip(notThere)
 			lacking++
 		case e.is(isNew):
-			records, r.Changes.Messages = records+1, r.Changes.Messages+1
+			records = records + 1
+			r.Changes.Messages = r.Changes.Messages + 1
 		default:
-			records, r.Already = records+1, r.Already+1
+			records = records + 1
+			r.Already = r.Already + 1
 		}
 	}
 	r.Imported += records
-	f, add := r.Files, t.tally.files
+	f := r.Files
+	add := t.tally.files
 	r.Files = Files{f.Imported + add.Imported, f.AtSlack + add.AtSlack, f.External + add.External, f.Unavailable + add.Unavailable,
 		f.Earlier + add.Earlier, f.Missing + add.Missing}
 	return records, standIns, lacking
@@ -110,7 +113,8 @@ func (p *plan) balance(t *target) (records, standIns, lacking int) {
 const importAnew = "delete the room, and import all exports again, oldest first, with --with-deleted-rooms. That undoes all that people have done there in Parley"
 
 func (p *plan) describeMessages(t *target) {
-	name, counts := t.shownName(), &t.tally
+	name := t.shownName()
+	counts := &t.tally
 	added := p.report.Changes.Messages
 	records, standIns, lacking := p.balance(t)
 	added = p.report.Changes.Messages - added
@@ -152,9 +156,11 @@ func (p *plan) describeLosses() {
 	r := &p.report
 	var changes, reactions, failed, hidden int
 	for _, t := range p.targets {
-		changes, reactions = changes+t.tally.outdated+t.tally.otherTexts, reactions+t.tally.lostReactions+t.tally.doubted
+		changes = changes + t.tally.outdated + t.tally.otherTexts
+		reactions = reactions + t.tally.lostReactions + t.tally.doubted
 		r.Outdated += t.tally.outdated - t.tally.spare
-		failed, hidden = failed+len(t.tally.leftOut), hidden+t.tally.hiddenFiles
+		failed = failed + len(t.tally.leftOut)
+		hidden = hidden + t.tally.hiddenFiles
 	}
 	lost := appendCount([]string{}, r.Reasons[notThere], "message", "")
 	lost = appendCount(lost, r.Reasons[noTS]-p.blankRecords, "record", " without a date")

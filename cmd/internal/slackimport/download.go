@@ -33,7 +33,7 @@ const (
 
 // atSlack says whether a link may be fetched.
 func atSlack(link *url.URL) bool {
-	if link.Scheme != "https" || link.User != nil || link.Port() != "" && link.Port() != "443" {
+	if link.Scheme != "https" || link.User != nil || (link.Port() != "" && link.Port() != "443") {
 		return false
 	}
 	host := "." + strings.ToLower(link.Hostname())

@@ -76,7 +76,8 @@ func TestDownloads(t *testing.T) {
 
 // While Slack is down the import stops before the message.
 func TestDownloadThatMayPassStopsTheImport(t *testing.T) {
-	c, x := newCluster(t), withLinks("https://files.slack.com/a")
+	c := newCluster(t)
+	x := withLinks("https://files.slack.com/a")
 	answer := func(status int) Options {
 		return Options{Download: transport(func(*http.Request) (*http.Response, error) {
 			return &http.Response{StatusCode: status, Header: http.Header{"Retry-After": {"0"}}, Body: io.NopCloser(strings.NewReader("a"))}, nil
@@ -100,7 +101,8 @@ func TestDownloadErrorHasNoToken(t *testing.T) {
 
 // A revoked token stops a dry run and an import before anything is changed. The page for signing in is no HTML file.
 func TestRevokedToken(t *testing.T) {
-	c, x := newCluster(t), withLinks("https://files.slack.com/a", "https://files.slack.com/b")
+	c := newCluster(t)
+	x := withLinks("https://files.slack.com/a", "https://files.slack.com/b")
 	x["ops/1970-01-01.json"] = strings.Replace(x["ops/1970-01-01.json"], `"name"`, `"mimetype":"text/html","size":9,"name"`, 1)
 	page := func(text string) Options {
 		return Options{Download: transport(func(*http.Request) (*http.Response, error) {

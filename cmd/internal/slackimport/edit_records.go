@@ -44,7 +44,8 @@ func (t *target) addEdits() {
 
 // applyEdit amends the parts of a message from its edit record.
 func (c *comparison) applyEdit(e *entry, have []*stored, record *slackarchive.Message) error {
-	head, edited := have[0], *e
+	head := have[0]
+	edited := *e
 	was := &head.Basis.Message
 	edited.flags = e.flags&^isMissing | isEdited
 	if author, known := c.people.byID[string(record.User)]; known {

@@ -48,7 +48,8 @@ func TestSharedPageIsImported(t *testing.T) {
 
 // If the cluster has a page in place of a file, the report counts a loss, and a better export adds the file, once.
 func TestStoredPageIsNotTheFile(t *testing.T) {
-	bad, good := withCopy("image/png", 4, signInPage), withCopy("image/png", 4, "real")
+	bad := withCopy("image/png", 4, signInPage)
+	good := withCopy("image/png", 4, "real")
 	afterTrial(t, withCopy("image/png", len(signInPage), signInPage), asAda, func(t *testing.T, c *cluster) {
 		for _, x := range []export{bad, good} {
 			wantAll(t, c.runs((*Export).Verify, x, asAda).Verdict(), "1 file.")
@@ -61,7 +62,8 @@ func TestStoredPageIsNotTheFile(t *testing.T) {
 
 // Slack may send another size than it tells, or a picture that the cluster cannot decode. Such a download is attached once.
 func TestDownloadOfAnotherSizeIsAttachedOnce(t *testing.T) {
-	pdf, png := withCopy("application/pdf", 4, signInPage), withCopy("image/png", 4, "")
+	pdf := withCopy("application/pdf", 4, signInPage)
+	png := withCopy("image/png", 4, "")
 	download := Options{Matches: asAda.Matches, Download: fixedAnswer("longer")}
 	for _, x := range []export{pdf, png} {
 		importTwice := func(t *testing.T, c *cluster) {
@@ -82,7 +84,8 @@ func TestDownloadOfAnotherSizeIsAttachedOnce(t *testing.T) {
 // A page that 0.3 has stored counts as a loss until the file is there, also if its message changes or the next page is longer.
 func TestStoredPageStaysALossUntilTheDownload(t *testing.T) {
 	for mediaType, content := range map[string]string{"application/pdf": signInPage + "\n", "image/png": ""} {
-		c, x := newClusterAt(t, chat.Teams), withCopy(mediaType, 4, content, `"reactions":[{"name":"+1","users":["U1"]}]`)
+		c := newClusterAt(t, chat.Teams)
+		x := withCopy(mediaType, 4, content, `"reactions":[{"name":"+1","users":["U1"]}]`)
 		c.imports(withCopy(mediaType, len(signInPage), signInPage), Options{})
 		c.apply(0, chat.Raise{Level: chat.NewestLevel})
 		if content == "" {

@@ -49,7 +49,12 @@ func (f *file) hasSource() bool { return f.upload != nil || f.link != nil }
 // isDue reports whether the file can be fetched, and is not stored yet.
 func (f *file) isDue() bool { return f.id == 0 && f.hasSource() }
 
-func (f *file) fail(why string) { f.upload, f.link, f.atSlack, f.failure = nil, nil, false, why }
+func (f *file) fail(why string) {
+	f.upload = nil
+	f.link = nil
+	f.atSlack = false
+	f.failure = why
+}
 
 // withFiles lists the files of a record. Those of other services are only links, so they join the text.
 func (b *builder) withFiles(t *target, e *entry, m *slackarchive.Message, text string) (string, []*file) {
@@ -94,7 +99,7 @@ func fileName(shared *slackarchive.Shared, maxBody int) string {
 // externalLink is empty unless the file lies with another service, such as Google Drive.
 func externalLink(shared *slackarchive.Shared) string {
 	link, err := url.Parse(slack.Redact(string(shared.Link)))
-	if err != nil || !bool(shared.External) && shared.Mode != "external" || link.Scheme != "https" && link.Scheme != "http" || atSlack(link) {
+	if err != nil || (!bool(shared.External) && shared.Mode != "external") || (link.Scheme != "https" && link.Scheme != "http") || atSlack(link) {
 		return ""
 	}
 	query := link.Query()
@@ -106,17 +111,19 @@ func externalLink(shared *slackarchive.Shared) string {
 }
 
 func (b *builder) findSource(f *file, shared *slackarchive.Shared) {
-	f.size, f.hidden = shared.Size.Number(), shared.Mode == "hidden_by_limit"
+	f.size = shared.Size.Number()
+	f.hidden = shared.Mode == "hidden_by_limit"
 	link, err := url.Parse(string(cmp.Or(shared.Download, shared.Link)))
 	isPage := f.upload != nil && isSavedPage(f.upload, shared)
 	if isPage {
 		f.pageSize = f.upload.Size
 	}
 	f.needsSize = f.upload != nil && f.upload.Size == f.size
-	failedCopy := isPage || f.upload != nil && f.upload.Size == 0 && f.size > 0
+	failedCopy := isPage || (f.upload != nil && f.upload.Size == 0 && f.size > 0)
 	switch {
 	case failedCopy && b.Download != nil && err == nil && atSlack(link):
-		f.upload, f.link = nil, link
+		f.upload = nil
+		f.link = link
 	case isPage:
 		f.failure = savedPage
 	case f.upload != nil:
@@ -138,7 +145,8 @@ func (b *builder) findSource(f *file, shared *slackarchive.Shared) {
 		f.failure = "it is empty"
 	}
 	if f.failure != "" {
-		f.upload, f.link = nil, nil
+		f.upload = nil
+		f.link = nil
 	}
 }
 

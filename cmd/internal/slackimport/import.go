@@ -270,7 +270,7 @@ func (r *run) makeAccount(who *person) error {
 		}
 		who.uid = did.UID
 	}
-	if onlyInOlder || who.suspended && who.role.Lives() && !who.existing && !(who.made && r.resumed) {
+	if onlyInOlder || (who.suspended && who.role.Lives() && !who.existing && !(who.made && r.resumed)) {
 		account := r.living[who.uid]
 		account.Suspended = true
 		r.living[who.uid] = account
@@ -289,7 +289,8 @@ var errOutdated = errors.New("the conversation has changed meanwhile")
 func (r *run) bringMessages() error {
 	const attempts = 10
 	for fruitless := 0; ; fruitless++ {
-		sent, err := 0, r.openUpdate()
+		sent := 0
+		err := r.openUpdate()
 		if err == nil {
 			sent, err = r.importMessages()
 		}
@@ -324,7 +325,8 @@ func (r *run) openUpdate() error {
 	}
 	if slices.ContainsFunc(r.targets, func(t *target) bool { return t.continued }) {
 		did, err := r.operate(chat.UpdateImport{})
-		r.update, r.steps = did.Seq, 0
+		r.update = did.Seq
+		r.steps = 0
 		if err == nil {
 			err = r.refresh()
 		}
@@ -386,7 +388,8 @@ func (r *run) finish(t *target) error {
 			return err
 		}
 		if t.kind <= group {
-			t.kind, t.whyRoom = private, haveOne
+			t.kind = private
+			t.whyRoom = haveOne
 		}
 		t.name = r.roomNames.takeLike(t.wanted)
 	}
@@ -403,7 +406,8 @@ func (r *run) check() error {
 			t.note.Unnoted = t.now.Total
 		}
 		if !t.earlier.Done { // nobody can read any of it
-			t.now, t.compared = chat.ImportedState{}, nil
+			t.now = chat.ImportedState{}
+			t.compared = nil
 		}
 		if err := r.checker().compare(t); err != nil {
 			return err

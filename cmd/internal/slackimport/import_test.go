@@ -133,7 +133,8 @@ func TestAwkwardExport(t *testing.T) {
 func TestKilledAfterEveryStep(t *testing.T) {
 	undisturbed := inUse(t)
 	want := undisturbed.imports(awkward, Options{})
-	c, kills := inUse(t), 0
+	c := inUse(t)
+	kills := 0
 	for steps := 2; ; kills++ {
 		before := fmt.Sprint(c.s.ImportSite())
 		c.stepsLeft = steps
@@ -151,7 +152,8 @@ func TestKilledAfterEveryStep(t *testing.T) {
 		if got.Already != got.Imported || kills < 50 {
 			t.Errorf("after %d kills, %d of %d were there already", kills, got.Already, got.Imported)
 		}
-		got.Already, got.Changes = 0, want.Changes
+		got.Already = 0
+		got.Changes = want.Changes
 		if diff := cmp.Diff(want, got) + cmp.Diff(undisturbed.shown(), c.shown()); diff != "" {
 			t.Error(diff)
 		}
@@ -187,7 +189,8 @@ func TestLaterExportLosesNothing(t *testing.T) {
 
 // A missing root that is older than its export does not make an earlier export count as imported.
 func TestMissingRootDoesNotWidenTheSpan(t *testing.T) {
-	c, x := newCluster(t), channel("ops")
+	c := newCluster(t)
+	x := channel("ops")
 	x["ops/1970-01-01.json"] = `[{"ts":"8.0","user":"U1","text":"late","thread_ts":"1.0"}]`
 	c.imports(x, Options{})
 	if r := c.imports(channel("ops", 1, 2), Options{}); r.Already != 0 {
@@ -198,7 +201,8 @@ func TestMissingRootDoesNotWidenTheSpan(t *testing.T) {
 
 // The export's workspace is that of its owner, however many others its shared channels have.
 func TestOutsidersBecomeGuests(t *testing.T) {
-	c, x := newCluster(t), channel("ops")
+	c := newCluster(t)
+	x := channel("ops")
 	x["users.json"] = `[{"id":"U2","team_id":"T2","name":"bob"},{"id":"U3","team_id":"T2","name":"cy"},{"id":"U1","team_id":"T1","name":"ada","is_owner":true}]`
 	c.imports(x, Options{})
 	wantAll(t, c.shown(), "bob: guest\ncy: guest\nada: member\n")
@@ -218,7 +222,8 @@ func TestGuessedMembers(t *testing.T) {
 
 // Of two channels with one name, the public one keeps it.
 func TestPublicChannelChoosesFirst(t *testing.T) {
-	c, x := newCluster(t), channel("ops")
+	c := newCluster(t)
+	x := channel("ops")
 	x["groups.json"] = `[{"id":"G1","name":"Ops","members":["U1"]}]`
 	c.imports(x, Options{})
 	wantAll(t, c.shown(), "#ops [ada]\n", "#Ops-slack [ada], private")
@@ -227,7 +232,8 @@ func TestPublicChannelChoosesFirst(t *testing.T) {
 // Below level 8, other messages under the same ids are refused, whether the earlier import was finished or not. So is a private channel that was begun as a public room.
 func TestOtherExportIsNoticed(t *testing.T) {
 	madePrivate := channel("ops", 2, 4, 6)
-	madePrivate["groups.json"], madePrivate["channels.json"] = madePrivate["channels.json"], "[]"
+	madePrivate["groups.json"] = madePrivate["channels.json"]
+	madePrivate["channels.json"] = "[]"
 	for _, c := range []struct {
 		steps int
 		other export
@@ -254,7 +260,8 @@ func TestNameTakenMeanwhile(t *testing.T) {
 
 // New accounts join #general, so a private channel never gets that name.
 func TestPrivateGeneralIsRenamed(t *testing.T) {
-	c, x := newCluster(t), channel("general", 1)
+	c := newCluster(t)
+	x := channel("general", 1)
 	x["groups.json"] = x["channels.json"]
 	c.imports(x, Options{})
 	wantAll(t, c.shown(), "#general-slack [ada], private\n  1 ada")
@@ -344,15 +351,18 @@ func FuzzSplit(f *testing.F) {
 	f.Add(strings.Repeat("größer ", 30), uint8(0), uint8(25))
 	f.Add("```"+strings.Repeat("x", 300)+"```", uint8(50), uint8(1))
 	f.Fuzz(func(t *testing.T, text string, more, n uint8) {
-		text, most := strings.ToValidUTF8(text, "?"), 20+int(more)
-		files, joined := make([]*file, n), ""
+		text = strings.ToValidUTF8(text, "?")
+		most := 20 + int(more)
+		files := make([]*file, n)
+		joined := ""
 		for i := range files {
 			files[i] = &file{name: "a.txt"}
 		}
 		for _, p := range split(text, files, most) {
 			body := p.text
 			for _, f := range p.files {
-				body, n = chat.WithFiles(body, f.name), n-1
+				body = chat.WithFiles(body, f.name)
+				n = n - 1
 			}
 			joined += p.text
 			if len(body) > most || len(p.files) > chat.MaxFiles || !utf8.ValidString(body) {
@@ -372,7 +382,11 @@ func FuzzImport(f *testing.F) {
 	f.Add(`[{"id":"U1","name":"李"},{"id":"U2","parley":{"kind":"label"}}]`, `[{"id":"general","name":"parley","is_mpim":true}]`, `[{"id":"D1"}]`, awkward["_ops/1970-01-01.json"])
 	f.Fuzz(func(t *testing.T, users, channels, directs, day string) {
 		x := maps.Clone(awkward)
-		x["users.json"], x["channels.json"], x["dms.json"], x["general/1970-01-01.json"], x["D1/1970-01-01.json"] = users, channels, directs, day, day
+		x["users.json"] = users
+		x["channels.json"] = channels
+		x["dms.json"] = directs
+		x["general/1970-01-01.json"] = day
+		x["D1/1970-01-01.json"] = day
 		if _, err := x.read(); err != nil {
 			return
 		}

@@ -25,18 +25,22 @@ func unlessFuture(ns int64) int64 {
 
 // relate finds out whether the export is older or newer than those before.
 func (p *plan) relate() error {
-	ours, known, lastMark := p.people.source(""), false, int64(0)
+	ours := p.people.source("")
+	known := false
+	lastMark := int64(0)
 	for _, c := range p.site.Conversations {
 		if strings.HasPrefix(c.Source, ours) {
 			first, last := spanOf(c.Mark)
-			lastMark, known = max(lastMark, unlessFuture(first), unlessFuture(last)), true
+			lastMark = max(lastMark, unlessFuture(first), unlessFuture(last))
+			known = true
 		}
 	}
 	if !p.readNote(p.workspaceKey(), &p.workspace) {
 		p.workspace = workspaceNote{Newest: lastMark, Unnoted: lastMark}
 	}
 	p.unnoted = known && p.workspace.Followed == 0
-	p.older, p.newer = p.horizon < p.workspace.Newest, p.horizon > max(p.workspace.Followed, p.workspace.Unnoted)
+	p.older = p.horizon < p.workspace.Newest
+	p.newer = p.horizon > max(p.workspace.Followed, p.workspace.Unnoted)
 	if i := slices.IndexFunc(p.site.Accounts, func(a chat.ImportedAccount) bool { return strings.Contains(a.Source, "/") }); i >= 0 {
 		p.foreign = !strings.HasPrefix(p.site.Accounts[i].Source, ours)
 	}
@@ -86,7 +90,8 @@ func (p *plan) newTarget(c *conversation, suffix string) *target {
 func (p *plan) lookUp(t *target) bool {
 	i, known := p.earlier[t.source]
 	if known {
-		t.earlier, t.id = p.site.Conversations[i], p.site.Conversations[i].ID
+		t.id = p.site.Conversations[i].ID
+		t.earlier = p.site.Conversations[i]
 	}
 	if known && i < len(p.site.States) {
 		t.now = p.site.States[i]
@@ -115,14 +120,17 @@ func (p *plan) continueTargets(c *conversation) error {
 			break
 		}
 	}
-	main.entries, c.entries = c.entries, nil
+	main.entries = c.entries
+	c.entries = nil
 	if len(all) > 1 {
 		spread(all)
 	}
 	for suffix := "+matched"; p.hasFormer(main); suffix += "+" {
 		next := p.newTarget(c, suffix)
-		next.entries, next.replaces = slices.Clone(main.entries), append(main.replaces, main)
-		main, all[0] = next, next
+		next.entries = slices.Clone(main.entries)
+		next.replaces = append(main.replaces, main)
+		main = next
+		all[0] = next
 	}
 	if main.now.Pair != [2]chat.UID{} {
 		all = append(all, p.takeOutsiders(main))
@@ -140,7 +148,7 @@ func (p *plan) addContinued(t *target) {
 			p.report.skip(erasedHere)
 		}
 		p.report.adapt("deleted", "%s was deleted in Parley, and is left out. --with-deleted-rooms imports it again", t.from.title())
-	case len(t.entries) > 0 || t.id != 0 && (t.earlier.Done || t.earlier.Messages > 0) || t.from.kind > group && !t.later:
+	case len(t.entries) > 0 || (t.id != 0 && (t.earlier.Done || t.earlier.Messages > 0)) || (t.from.kind > group && !t.later):
 		if len(t.entries) > 0 {
 			t.first = t.entries[0].ts
 		}
@@ -173,9 +181,9 @@ func spread(all []*target) {
 // hasFormer says that a direct or group conversation is with an account that a match has replaced. Its people cannot change, so it is imported anew.
 func (p *plan) hasFormer(t *target) bool {
 	return t.id != 0 && slices.ContainsFunc(p.people.all, func(who *person) bool {
-		return who.former != 0 && (slices.Contains(t.now.Pair[:], who.former) || chat.IsGroup(t.earlier.Name) &&
+		return who.former != 0 && (slices.Contains(t.now.Pair[:], who.former) || (chat.IsGroup(t.earlier.Name) &&
 			slices.Contains(strings.Split(t.earlier.Name, ","), who.formerName) && t.noted == slices.Contains(t.note.Members, who.former) &&
-			!slices.ContainsFunc(t.now.Members, func(m chat.ImportedMember) bool { return m.UID == who.uid }))
+			!slices.ContainsFunc(t.now.Members, func(m chat.ImportedMember) bool { return m.UID == who.uid })))
 	})
 }
 

@@ -195,7 +195,8 @@ func TestChannelOfAnOlderExportNeedsAYes(t *testing.T) {
 // A time in the year 2223 does not make later exports or edits count as older.
 func TestFutureTimeDoesNotDateAnExport(t *testing.T) {
 	first := record(1, "U1", "a")
-	profile, later := team(first), team(record(1, "U1", "a2", newEdit)).with("channels.json", `{"id":"C1","name":"ops","is_private":true,"members":["U1"]}`)
+	profile := team(first)
+	later := team(record(1, "U1", "a2", newEdit)).with("channels.json", `{"id":"C1","name":"ops","is_private":true,"members":["U1"]}`)
 	profile["users.json"] = strings.Replace(profile["users.json"], `"cy"`, `"cy","updated":8000000000`, 1)
 	for _, trial := range []export{profile, team(first, `{"ts":"8000000000.0","user":"U1","text":"b"}`), team(record(1, "U1", "a", `"edited":{"ts":"8000000000.0"}`))} {
 		afterTrial(t, trial, asAda, func(t *testing.T, c *cluster) {
@@ -223,7 +224,8 @@ func TestForgottenMatch(t *testing.T) {
 
 // Rooms that level 7 has split go on, and a third author does not stop a direct conversation.
 func TestSplitConversationsGoOn(t *testing.T) {
-	c, records := newClusterAt(t, chat.Teams), []string{record(1, "U1", "a"), record(2, "U1", "b"), record(3, "U1", "c", `"thread_ts":"2.0"`), record(4, "U1", "d")}
+	c := newClusterAt(t, chat.Teams)
+	records := []string{record(1, "U1", "a"), record(2, "U1", "b"), record(3, "U1", "c", `"thread_ts":"2.0"`), record(4, "U1", "d")}
 	direct := func(x export, records ...string) export {
 		return x.with("dms.json", `{"id":"D1","members":["U1","U2"]}`).with("D1/1970-01-01.json", records...)
 	}
@@ -261,7 +263,8 @@ func TestVerifyNamesWhatIsMissing(t *testing.T) {
 
 // Another workspace with the same ids gets rooms of its own, and newcomers join only the first one's main channel.
 func TestOtherWorkspace(t *testing.T) {
-	c, x := newCluster(t), team(record(1, "U1", "a")).with("channels.json", `{"id":"C1","name":"all","is_general":true,"members":["U1"]}`)
+	c := newCluster(t)
+	x := team(record(1, "U1", "a")).with("channels.json", `{"id":"C1","name":"all","is_general":true,"members":["U1"]}`)
 	c.imports(x, Options{})
 	x["users.json"] = strings.ReplaceAll(x["users.json"], "T1", "T2")
 	r := c.imports(x, Options{})
@@ -317,7 +320,8 @@ func TestImportKeepsAtSigns(t *testing.T) {
 		if shown := c.shown(); !strings.Contains(shown, stored) {
 			t.Errorf("%q is not in\n%s", stored, shown)
 		}
-		want, got := c.runs((*Export).Verify, saying(stored), Options{}), c.runs((*Export).Verify, saying(text), Options{})
+		want := c.runs((*Export).Verify, saying(stored), Options{})
+		got := c.runs((*Export).Verify, saying(text), Options{})
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("the verdict on %q differs:\n%s", stored, diff)
 		}

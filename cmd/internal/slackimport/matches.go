@@ -45,7 +45,7 @@ func ReadMatches(file io.Reader) (matches []Match, err error) {
 			continue
 		}
 		line = matchComment.ReplaceAllString(strings.NewReplacer("\u00a0", " ", separator, ",").Replace(line), "")
-		if line = strings.TrimSpace(line); strings.Trim(line, "\t ,;\"\x1a") == "" || len(matches) == 0 && matchHeader.MatchString(line) {
+		if line = strings.TrimSpace(line); strings.Trim(line, "\t ,;\"\x1a") == "" || (len(matches) == 0 && matchHeader.MatchString(line)) {
 			continue
 		}
 		fields := matchLine.FindStringSubmatch(line)
@@ -65,7 +65,7 @@ func (p *people) matched(m Match) (*person, error) {
 	}
 	var found *person
 	for _, who := range p.all {
-		if !strings.EqualFold(who.wanted, m.Slack) && !strings.EqualFold(who.email, m.Slack) || !who.listed {
+		if (!strings.EqualFold(who.wanted, m.Slack) && !strings.EqualFold(who.email, m.Slack)) || !who.listed {
 			continue
 		}
 		if found != nil {

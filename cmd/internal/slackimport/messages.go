@@ -41,7 +41,8 @@ func (r *run) checker() *builder { return &builder{run: r, checks: true} }
 // importMessages says how many batches it has sent. A dry run only counts them.
 func (r *run) importMessages() (sent int, _ error) {
 	tasks, ctx := errgroup.WithContext(r.ctx)
-	batches, store := make(chan batch, 4), &fileStore{to: r.to, transport: r.Download, maxFile: r.site.MaxFile}
+	batches := make(chan batch, 4)
+	store := &fileStore{to: r.to, transport: r.Download, maxFile: r.site.MaxFile}
 	tasks.Go(func() error {
 		defer close(batches)
 		b := builder{run: r, isErased: r.erasures(ctx), send: func(full batch) error {
@@ -90,7 +91,10 @@ func (b *builder) compareAll() (err error) {
 }
 
 func (b *builder) addAll() error {
-	order, line, what, done := b.byDate(), progress.From(b.ctx), "importing messages", 0
+	order := b.byDate()
+	line := progress.From(b.ctx)
+	what := "importing messages"
+	done := 0
 	if b.mode != importing {
 		what = "converting messages"
 	}
@@ -188,7 +192,10 @@ func (b *builder) sendParts(t *target, e *entry, want *converted, note messageNo
 
 // asFurtherPart removes what only a record's first part has: its reactions, its pin, its quote and its thread.
 func asFurtherPart(msg chat.ImportMessage) chat.ImportMessage {
-	msg.Reactions, msg.PinnedBy, msg.Quote, msg.OpensThread = nil, 0, 0, false
+	msg.Reactions = nil
+	msg.PinnedBy = 0
+	msg.Quote = 0
+	msg.OpensThread = false
 	return msg
 }
 
@@ -213,7 +220,7 @@ func (b *builder) noteFor(t *target, e *entry, want *converted) messageNote {
 	if e.is(isMissing) || e.presence == erased {
 		note.flags |= noteStandIn
 	}
-	if !b.updates() || note.flags == 0 && note.parts == 1 && e.edited == 0 && e.attached == 0 && !e.is(sharesDate) && len(t.from.redated) == 0 {
+	if !b.updates() || (note.flags == 0 && note.parts == 1 && e.edited == 0 && e.attached == 0 && !e.is(sharesDate) && len(t.from.redated) == 0) {
 		return messageNote{}
 	}
 	return note
@@ -245,7 +252,8 @@ func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) converte
 	}
 	switch {
 	case msg.Root == 0:
-		msg.Notice, msg.Quote = e.is(isNotice), t.seqAt(cmp.Or(extra.Quote.Time(), linkedIn(t.from, e, m)))
+		msg.Notice = e.is(isNotice)
+		msg.Quote = t.seqAt(cmp.Or(extra.Quote.Time(), linkedIn(t.from, e, m)))
 	case m.Subtype == "thread_broadcast" || m.Subtype == "reply_broadcast" || bool(m.Broadcast):
 		msg.Placement = chat.InBoth
 	default:
@@ -254,7 +262,8 @@ func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) converte
 	fromProgram := m.BotID != "" || m.Subtype == "bot_message"
 	if e.author != nobody {
 		author := b.people.all[e.author]
-		msg.Author, fromProgram = author.uid, fromProgram || author.isProgram()
+		msg.Author = author.uid
+		fromProgram = fromProgram || author.isProgram()
 	} else if t.now.Pair[0] != 0 && (len(t.members) == 0 || !slices.Contains(t.now.Pair[:], t.members[0].uid)) {
 		msg.Author = t.now.Pair[0]
 	} else if t.from.kind == direct && len(t.members) > 0 && e.is(isMissing|isTombstone) { // the system cannot write there
@@ -268,7 +277,8 @@ func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) converte
 	if len(b.erased) > 0 {
 		msg.Reactions = reactionsWhere(msg.Reactions, func(_ uint32, by chat.UID) bool { return !b.erased[by] })
 	}
-	msg.Edited, msg.PinnedBy = e.is(isEdited), b.pinnedBy(t, e, m, msg.Author)
+	msg.Edited = e.is(isEdited)
+	msg.PinnedBy = b.pinnedBy(t, e, m, msg.Author)
 	text, files := b.withFiles(t, e, m, textOf(m, b.names, fromProgram))
 	return converted{msg, split(text, files, b.site.MaxBody), lost, len(filesOf(m)) - len(files)}
 }
@@ -331,7 +341,8 @@ func (b *builder) pinnedBy(t *target, e *entry, m *slackarchive.Message, author 
 func (b *builder) append(t *target, msg chat.ImportMessage, files []*file) error {
 	if t.continued {
 		b.steps++
-		msg.Late.Update, msg.Late.Step = b.update, b.steps
+		msg.Late.Update = b.update
+		msg.Late.Step = b.steps
 	}
 	size := msg.Size()
 	for _, f := range files {
@@ -353,7 +364,8 @@ func (b *builder) append(t *target, msg chat.ImportMessage, files []*file) error
 			b.batch.waiting++
 		}
 	}
-	b.batch.list, b.batch.bytes = append(b.batch.list, msg), b.batch.bytes+size
+	b.batch.list = append(b.batch.list, msg)
+	b.batch.bytes = b.batch.bytes + size
 	return nil
 }
 
@@ -365,7 +377,8 @@ func (b *builder) flush() error {
 	shown := map[chat.ConversationID]bool{}
 	for i := len(full.list) - 1; i >= 0; i-- {
 		if step := &full.list[i]; step.Late.Update != 0 && !shown[step.Conversation] {
-			step.Late.Shows, shown[step.Conversation] = true, true
+			step.Late.Shows = true
+			shown[step.Conversation] = true
 		}
 	}
 	b.batch = batch{list: make([]chat.ImportMessage, 0, len(full.list))}

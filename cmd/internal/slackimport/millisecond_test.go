@@ -30,7 +30,8 @@ func TestEditDoesNotOverwriteADeletedNeighbour(t *testing.T) {
 	c := newClusterAt(t, chat.Teams)
 	c.imports(h.export(0, 5, func(int) int { return 5 }, nil), Options{})
 	c.apply(0, chat.Raise{Level: chat.NewestLevel})
-	h[1].text, h[1].edits = "two", []int{8}
+	h[1].text = "two"
+	h[1].edits = []int{8}
 	c.imports(h[1:].export(0, 10, func(int) int { return 10 }, nil), Options{})
 	texts, _ := c.readable()
 	wantAll(t, strings.Join(texts["#ops"], ""), "one edited false", "two more edited true")
@@ -45,7 +46,8 @@ func neighbour(user, text string, more ...string) string {
 func TestNeighboursInAMillisecondStayApart(t *testing.T) {
 	const liked, file = `"reactions":[{"name":"+1","users":["U2"]}]`, `"files":[{"id":"F1","name":"f"}]`
 	third := strings.Replace(neighbour("U1", "c"), "1.000001", "1.000002", 1)
-	edit, reply := editForms["original_ts"](9, 1, "changed"), record(10, "U2", "reply", `"thread_ts":"1.0"`)
+	edit := editForms["original_ts"](9, 1, "changed")
+	reply := record(10, "U2", "reply", `"thread_ts":"1.0"`)
 	for name, test := range map[string]struct {
 		trial export
 		here  []chat.Command
@@ -121,7 +123,8 @@ func TestLateMatchBringsNoNeighbourBack(t *testing.T) {
 		return team().with("dms.json", `{"id":"D1","members":["U1","U2"]}`).with("D1/1970-01-01.json", append(records, record(3, "U2", "fine"))...)
 	}
 	for i, pair := range [][]string{{record(1, "U1", "secret"), neighbour("U1", "b")}, {record(1, "U1", "b"), neighbour("U1", "secret")}} {
-		bob, seq := chat.Where{Name: "bob"}, uint64(i+1)
+		bob := chat.Where{Name: "bob"}
+		seq := uint64(i + 1)
 		for _, change := range []chat.Command{chat.Edit{In: bob, Seq: seq, Body: "mine"}, chat.Unsend{In: bob, Seq: seq}} {
 			c := newClusterAt(t, chat.Teams)
 			c.does(1, chat.Signup{Name: "ada"})

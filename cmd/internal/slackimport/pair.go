@@ -106,7 +106,8 @@ func (c *comparison) mayBeBy(e *entry, m *stored) bool {
 	if e.author == nobody || m.cameDeleted() { // one side does not know the author
 		return true
 	}
-	who, author := c.people.all[e.author], m.author()
+	who := c.people.all[e.author]
+	author := m.author()
 	// A label fits everybody, because an app may have got another name, and a huddle its starter.
 	return author == who.uid || author == who.former || c.labels[author]
 }
@@ -137,7 +138,8 @@ func (c *comparison) pairUnsure() error {
 // pairByText gives entry i the first unsure message with its text, or else the first by its author.
 // With onlyCertain, exactly one message must have the text.
 func (c *comparison) pairByText(i int, want *converted, onlyCertain bool) {
-	e, messages := &c.t.entries[i], c.unsure[want.Date]
+	e := &c.t.entries[i]
+	messages := c.unsure[want.Date]
 	unpaired := slices.DeleteFunc(c.entriesAt(want.Date), c.isPaired)
 	from, unique := c.findText(e, want, len(unpaired))
 	if onlyCertain && !unique {
@@ -165,13 +167,14 @@ func (c *comparison) pairByText(i int, want *converted, onlyCertain bool) {
 
 // findText returns the index of the first unsure message of the entry's date that has its text, or -1.
 func (c *comparison) findText(e *entry, want *converted, unpairedEntries int) (index int, unique bool) {
-	messages, text := c.unsure[want.Date], textIn(want.parts[0].text)
+	messages := c.unsure[want.Date]
+	text := textIn(want.parts[0].text)
 	noneDeleted := len(messages) <= unpairedEntries
 	anyRevised := slices.ContainsFunc(messages, (*stored).isRevised)
 	hasText := func(m *stored) bool {
 		// An edit may have given one message the text of another, but only a deletion disturbs their order.
 		orderIsSafer := noneDeleted && (anyRevised || c.isNewerEdit(e, m))
-		textUnknown := m.isRevised() || e.is(isMissing) && !m.Basis.Unsent
+		textUnknown := m.isRevised() || (e.is(isMissing) && !m.Basis.Unsent)
 		return c.mayBeBy(e, m) && !textUnknown && !orderIsSafer && sameText(textIn(m.Body), text)
 	}
 	index = slices.IndexFunc(messages, hasText)
@@ -202,7 +205,9 @@ func (c *comparison) mayGoOn(m *stored) bool { return len(m.Body) >= c.site.MaxB
 // outnumber reports whether the first message's author has more of these messages than of these entries.
 // Then Slack has deleted one of them.
 func (c *comparison) outnumber(messages []*stored, entries []int) bool {
-	first, inCluster, inExport := messages[0], 1, 0
+	first := messages[0]
+	inCluster := 1
+	inExport := 0
 	for i, m := range messages[1:] {
 		before := messages[i]
 		mayBePart := m.follows(before) && c.mayGoOn(before)
@@ -221,7 +226,8 @@ func (c *comparison) outnumber(messages []*stored, entries []int) bool {
 // markSpare marks all messages by the first one's author. If one is revised, any of that author's entries may have
 // its earlier text, which must not come back. So all of them count as revised: see withhold.
 func (c *comparison) markSpare(messages []*stored, entries []int) {
-	first, anyRevised := messages[0], false
+	first := messages[0]
+	anyRevised := false
 	for _, m := range messages {
 		if m.author() == first.author() {
 			m.spare = true

@@ -75,7 +75,8 @@ func readPeople(list *slackarchive.File) (*people, error) {
 	})
 	for _, who := range p.all { // a shared channel's people are no members of this workspace, and must not read its other channels
 		if who.role == chat.AsMember && who.team != "" && who.team != p.team {
-			who.role, who.foreign = chat.AsGuest, true
+			who.role = chat.AsGuest
+			who.foreign = true
 		}
 	}
 	return p, err
@@ -100,7 +101,8 @@ var rolesOfKinds = map[slackexport.Kind]chat.ImportRole{
 }
 
 func listedPerson(id string, u *slackarchive.User) *person {
-	profile, extra := &u.Profile.Is, &u.Parley.Is
+	profile := &u.Profile.Is
+	extra := &u.Parley.Is
 	p := &person{
 		id: id, listed: true, wanted: string(cmp.Or(extra.Name, u.Name, profile.DisplayName, profile.RealName, u.RealName)), role: chat.AsMember,
 		displayName: string(cmp.Or(profile.RealName, u.RealName, profile.DisplayName)), title: string(profile.Title),
@@ -108,7 +110,9 @@ func listedPerson(id string, u *slackarchive.User) *person {
 	}
 	switch role, ours := rolesOfKinds[slackexport.Kind(extra.Kind)]; {
 	case ours:
-		p.role, p.displayName, p.suspended = role, string(profile.DisplayName), bool(extra.Suspended)
+		p.role = role
+		p.displayName = string(profile.DisplayName)
+		p.suspended = bool(extra.Suspended)
 	case id == slackbot || bool(u.Deleted && u.Bot):
 		p.role = chat.AsLabel
 	case bool(u.Deleted || u.Stranger):
@@ -148,7 +152,8 @@ func (p *people) meet(id slackarchive.String, m *slackarchive.Message) int32 {
 	}
 	if met := p.all[i]; met.wanted == "" && m != nil {
 		profile := m.Profile()
-		met.wanted, met.displayName = string(cmp.Or(profile.Name, profile.RealName)), string(profile.RealName)
+		met.wanted = string(cmp.Or(profile.Name, profile.RealName))
+		met.displayName = string(profile.RealName)
 	}
 	return i
 }

@@ -122,8 +122,12 @@ func newPlan(x *Export, site chat.ImportSite, o Options) (*plan, error) {
 }
 
 func (p *plan) takeSite(site chat.ImportSite) {
-	p.site, p.earlier, p.notes = site, map[string]int{}, map[string]string{}
-	p.living, p.erased, p.labels = map[chat.UID]chat.Account{}, map[chat.UID]bool{}, map[chat.UID]bool{}
+	p.site = site
+	p.earlier = map[string]int{}
+	p.notes = map[string]string{}
+	p.living = map[chat.UID]chat.Account{}
+	p.erased = map[chat.UID]bool{}
+	p.labels = map[chat.UID]bool{}
 	for i, c := range site.Conversations {
 		p.earlier[c.Source] = i
 	}
@@ -170,11 +174,17 @@ func (p *plan) findEarlierAccounts() {
 		earlier[a.Source] = a
 	}
 	for i, who := range p.people.all {
-		who.uid, who.listedRole = provisionalUID+chat.UID(i), who.role
+		who.uid = provisionalUID + chat.UID(i)
+		who.listedRole = who.role
 		if a, made := earlier[p.people.sourceOf(who)]; made {
-			who.made, who.existing, who.erased = true, a.Existing, a.Erased
-			who.uid, who.name, who.role = a.UID, a.Name, a.Role
-			who.former, who.formerName = a.Former, a.FormerName
+			who.made = true
+			who.existing = a.Existing
+			who.erased = a.Erased
+			who.uid = a.UID
+			who.name = a.Name
+			who.role = a.Role
+			who.former = a.Former
+			who.formerName = a.FormerName
 			who.mayRematch = a.MayRematch && p.updates()
 		}
 	}
@@ -224,14 +234,21 @@ func (p *plan) match(m Match, account chat.Account) error {
 	case account.UID == 0:
 		return m.refusal("parleyd user list shows all names", "no account is called %q", m.Account)
 	case who.mayRematch && !who.existing && who.uid != account.UID:
-		who.former, who.formerName = who.uid, who.name
-		who.existing, who.uid, who.name, who.role = true, account.UID, account.Name, roleOf(account)
+		who.former = who.uid
+		who.formerName = who.name
+		who.existing = true
+		who.uid = account.UID
+		who.name = account.Name
+		who.role = roleOf(account)
 	case who.made && who.uid != account.UID:
 		return m.refusal("only an unclaimed account can be replaced, from feature level 8 on: remove the line", "an earlier import has made %q the account %s", m.Slack, who.name)
 	case who.existing && who.uid != account.UID:
 		return m.refusal("remove one of the lines", "%q is matched with %s already", m.Slack, who.name)
 	case !who.made:
-		who.existing, who.uid, who.name, who.role = true, account.UID, account.Name, roleOf(account)
+		who.existing = true
+		who.uid = account.UID
+		who.name = account.Name
+		who.role = roleOf(account)
 	}
 	return nil
 }
@@ -258,7 +275,7 @@ func spanOf(mark string) (first, last int64) {
 func (p *plan) addTargets(c *conversation) error {
 	rest := c.entries
 	c.entries = nil
-	for n := 1; n == 1 && c.kind > group || len(rest) > 0; n++ {
+	for n := 1; (n == 1 && c.kind > group) || len(rest) > 0; n++ {
 		t := p.newTarget(c, "")
 		if n > 1 {
 			t = p.newTarget(c, fmt.Sprint("+", n))
@@ -273,7 +290,8 @@ func (p *plan) addTargets(c *conversation) error {
 		if from < to {
 			t.first = rest[from].ts
 		}
-		t.entries, rest = linkThreads(rest[from:to:to]), slices.Concat(rest[:from], rest[to:])
+		t.entries = linkThreads(rest[from:to:to])
+		rest = slices.Concat(rest[:from], rest[to:])
 		if !t.continues(first, last, to-from) {
 			return t.differs()
 		}
@@ -290,9 +308,9 @@ func (t *target) continues(first, last int64, records int) bool {
 	_, hasLast := slices.BinarySearchFunc(t.entries, last, compareTS)
 	hasFirst := t.first == first
 	if t.earlier.Done { // Slack may have lost old messages since, or people have deleted some
-		return records == 0 || (hasFirst || hasLast) && uint64(records) <= t.earlier.Messages
+		return records == 0 || ((hasFirst || hasLast) && uint64(records) <= t.earlier.Messages)
 	}
-	return t.earlier.Messages == 0 || hasFirst && hasLast
+	return t.earlier.Messages == 0 || (hasFirst && hasLast)
 }
 
 func (t *target) differs() error {
@@ -343,12 +361,12 @@ func (p *plan) planKinds() {
 		}
 		key := fmt.Sprint(slices.Sorted(slices.Values(uidsOf(t.members))))
 		t.whyRoom = p.misfit(t, hasLabel)
-		isUnique := t.kind == direct || !t.archived && !slices.ContainsFunc(t.members, func(who *person) bool { return !who.role.Lives() })
+		isUnique := t.kind == direct || (!t.archived && !slices.ContainsFunc(t.members, func(who *person) bool { return !who.role.Lives() }))
 		switch {
 		case t.earlier.Done && !chat.IsRoom(t.earlier.Name):
 			t.whyRoom = ""
 		case t.whyRoom != "":
-		case t.earlier.Done || t.kind == direct && t.id != 0 && p.updates() && t.now.Pair[0] == 0, isUnique && taken[key]:
+		case t.earlier.Done || (t.kind == direct && t.id != 0 && p.updates() && t.now.Pair[0] == 0), isUnique && taken[key]:
 			t.whyRoom = haveOne
 		case isUnique:
 			taken[key] = true
@@ -370,7 +388,8 @@ func (p *plan) membersOf(t *target) (members []*person, hasLabel bool) {
 		case who.role == chat.AsLabel:
 			hasLabel = true
 		default:
-			members, seen[who.uid] = append(members, who), true
+			members = append(members, who)
+			seen[who.uid] = true
 		}
 	}
 	for _, id := range t.from.record.Members {
@@ -443,7 +462,8 @@ func (p *plan) planNames() {
 		switch {
 		case t.name != "" || !t.wantsOwnName():
 		case chat.Key(t.wanted) == chat.General && t.kind == public && generalIsFree && !t.archived:
-			t.name, generalIsFree = t.wanted, false
+			t.name = t.wanted
+			generalIsFree = false
 		case t.sharesName() || p.roomNames.take(t.wanted):
 			t.name = t.wanted
 		}

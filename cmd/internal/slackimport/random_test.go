@@ -53,7 +53,9 @@ func TestRandomExports(t *testing.T) {
 	tier.Again(t, "sweeps")
 	for seed := range *seeds {
 		r := rand.New(rand.NewPCG(uint64(seed), 0))
-		x, undisturbed, killed := randomExport(r), inUse(t), inUse(t)
+		x := randomExport(r)
+		undisturbed := inUse(t)
+		killed := inUse(t)
 		want, err := undisturbed.try(x, Options{})
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
@@ -67,7 +69,8 @@ func TestRandomExports(t *testing.T) {
 		if err != nil {
 			t.Fatalf("seed %d, after kills: %v", seed, err)
 		}
-		got.Already, got.Changes = 0, want.Changes
+		got.Already = 0
+		got.Changes = want.Changes
 		if diff := cmp.Diff(want, got) + cmp.Diff(undisturbed.shown(), killed.shown()); diff != "" {
 			t.Fatalf("seed %d:\n%s", seed, diff)
 		}

@@ -129,7 +129,8 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 	var total int64
 	for _, c := range x.conversations {
 		for _, day := range c.days {
-			total, x.days = total+day.Size, append(x.days, day)
+			total = total + day.Size
+			x.days = append(x.days, day)
 		}
 	}
 	defer progress.From(ctx).Start("checking the export", total, progress.Bytes)()
@@ -254,7 +255,9 @@ func kindOf(r *slackarchive.Conversation, listed kind) kind {
 }
 
 func (c *conversation) prepare() {
-	c.joinedAt, c.pins, c.redated = map[string]int64{}, map[int64]slackarchive.String{}, map[int64][]int64{}
+	c.joinedAt = map[string]int64{}
+	c.pins = map[int64]slackarchive.String{}
+	c.redated = map[int64][]int64{}
 	if c.record.Members == nil {
 		c.leftAt = map[string]int64{}
 	}
@@ -264,7 +267,9 @@ func (c *conversation) prepare() {
 }
 
 func (x *Export) readDay(ctx context.Context, c *conversation, day *decodedDay, number int32, shared map[string]bool) error {
-	line, shown, garbled := progress.From(ctx), int64(0), 0
+	line := progress.From(ctx)
+	shown := int64(0)
+	garbled := 0
 	for piece := range day.pieces {
 		for _, m := range piece {
 			line.Add(m.at.Offset - shown)
@@ -279,7 +284,9 @@ func (x *Export) readDay(ctx context.Context, c *conversation, day *decodedDay, 
 				garbled++
 			}
 			e := x.entryOf(m.Message)
-			e.day, e.offset, e.size = number, m.at.Offset, m.at.Size
+			e.day = number
+			e.offset = m.at.Offset
+			e.size = m.at.Size
 			c.summarize(&e, m.Message)
 			c.entries = append(c.entries, e)
 			if !e.is(needsRecord) {
@@ -299,8 +306,11 @@ func (x *Export) readDay(ctx context.Context, c *conversation, day *decodedDay, 
 
 // skips counts a record, and says whether it is no message.
 func (x *Export) skips(c *conversation, m decoded) bool {
-	reason, ts, user := skipReason(m.Message), m.TS.Time(), string(m.User)
-	x.report.Read, x.horizon = x.report.Read+1, max(x.horizon, unlessFuture(ts), unlessFuture(m.Edited.Time))
+	reason := skipReason(m.Message)
+	ts := m.TS.Time()
+	user := string(m.User)
+	x.report.Read = x.report.Read + 1
+	x.horizon = max(x.horizon, unlessFuture(ts), unlessFuture(m.Edited.Time))
 	switch {
 	case reason == "":
 		return false

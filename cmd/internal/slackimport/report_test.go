@@ -18,7 +18,8 @@ func TestCanvasesAndTabsAreNamedOnce(t *testing.T) {
 
 // The dry run and the import say that replies stay apart from a first message that comes after them. Their advice works.
 func TestLateRootIsNamed(t *testing.T) {
-	older, later := team(record(1, "U1", "root")), team(record(2, "U2", "reply", `"thread_ts":"1.0"`))
+	older := team(record(1, "U1", "root"))
+	later := team(record(2, "U2", "reply", `"thread_ts":"1.0"`))
 	afterTrial(t, later, asAda, func(t *testing.T, c *cluster) {
 		for _, run := range []way{(*Export).DryRun, (*Export).Import} {
 			wantAll(t, c.runs(run, older, asAda).shown(), "1 thread whose replies were imported before", "--with-deleted-rooms", "1 message of other exports")
@@ -72,7 +73,8 @@ func TestBlankEntriesAreNoLoss(t *testing.T) {
 
 // Verify advises an import only if that would add something.
 func TestAdviceFitsTheLosses(t *testing.T) {
-	c, x := newCluster(t), team(record(1, "U1", "a")).with("canvases.json", `{"id":"F2","title":"Handbook"}`)
+	c := newCluster(t)
+	x := team(record(1, "U1", "a")).with("canvases.json", `{"id":"F2","title":"Handbook"}`)
 	wantAll(t, c.runs((*Export).Verify, x, Options{}).Advice(), "Without --verify")
 	c.imports(x, Options{})
 	wantAll(t, c.runs((*Export).Verify, x, Options{}).Advice(), "save it from Slack")

@@ -32,7 +32,7 @@ func (r *rereader) entryAt(at ref) *entry { return &r.targets[at.target].entries
 
 // isDue says whether an entry is to be converted.
 func (t *target) isDue(e *entry) bool {
-	return t.compared == nil || t.continued && (e.presence == absent || e.is(needsStandIn) && e.seq == 0)
+	return t.compared == nil || (t.continued && (e.presence == absent || (e.is(needsStandIn) && e.seq == 0)))
 }
 
 // byDate lists the entries that are due.
@@ -113,20 +113,24 @@ func (r *rereader) decode(e *entry, raw []byte) (*slackarchive.Message, error) {
 
 // window reads the first records of order, until they have most bytes.
 func (r *rereader) window(order []ref, most int) (records [][]byte, err error) {
-	n, size := 0, 0
+	n := 0
+	size := 0
 	for ; n < len(order) && size < most; n++ {
 		size += int(r.entryAt(order[n]).size)
 	}
-	r.buffer, records = slices.Grow(r.buffer[:0], size), make([][]byte, n)
+	r.buffer = slices.Grow(r.buffer[:0], size)
+	records = make([][]byte, n)
 	places := make([]int32, n)
 	for i := range places {
 		places[i] = int32(i)
 	}
 	slices.SortFunc(places, func(i, j int32) int {
-		a, b := r.entryAt(order[i]), r.entryAt(order[j])
+		a := r.entryAt(order[i])
+		b := r.entryAt(order[j])
 		return cmp.Or(cmp.Compare(a.day, b.day), cmp.Compare(a.offset, b.offset))
 	})
-	free, previous := r.buffer[:size], int32(-1)
+	free := r.buffer[:size]
+	previous := int32(-1)
 	for _, i := range places {
 		e := r.entryAt(order[i])
 		if !e.hasPlace() {
@@ -135,7 +139,9 @@ func (r *rereader) window(order []ref, most int) (records [][]byte, err error) {
 		if e.day != previous && len(r.cursors) > maxOpenFiles {
 			r.close(previous)
 		}
-		records[i], free, previous = free[:e.size], free[e.size:], e.day
+		records[i] = free[:e.size]
+		free = free[e.size:]
+		previous = e.day
 		if err := r.read(e, records[i]); err != nil {
 			return nil, err
 		}

@@ -32,7 +32,8 @@ func NotesOfCopy(backup chat.ImportSite, from, to chat.ConversationID, members [
 		p.notes[n.Key] = n.Note
 	}
 	i := slices.IndexFunc(backup.Conversations, func(c chat.ImportedConversation) bool { return c.ID == from })
-	old, copied := &target{id: from}, &target{id: to}
+	old := &target{id: from}
+	copied := &target{id: to}
 	p.readNote(old.restoreKey(), &old.restored)
 	imported := map[chat.UID]bool{}
 	for _, m := range backup.States[i].Members {
@@ -91,9 +92,11 @@ func NoteOfCopy(m *chat.ImportedMessage) string {
 func newStored(read *chat.ImportedMessage) *stored {
 	m := &stored{ImportedMessage: *read}
 	m.earlier, m.Note = splitNote(m.Note)
-	m.note, m.Touched = decodeNote(m.Note), m.Touched || m.earlier&wasTouched != 0
+	m.note = decodeNote(m.Note)
+	m.Touched = m.Touched || m.earlier&wasTouched != 0
 	if m.earlier&wasRevised != 0 {
-		m.Basis.Revised, m.Body = true, ""
+		m.Basis.Revised = true
+		m.Body = ""
 	}
 	return m
 }

@@ -33,9 +33,11 @@ func randomHistory(r *rand.Rand) (h history) {
 	for second := 0; second < 100; second += r.IntN(2) * r.IntN(10) {
 		later := func() int { return second + 1 + r.IntN(100-second) }
 		m := said{folder: []string{"ops", "ops", "ops", "board", "D1", "trio"}[r.IntN(6)], user: fmt.Sprint("U", 1+r.IntN(2)), second: second, micro: len(h)}
-		m.text, m.files = []string{"yes", fmt.Sprint("m", len(h)), fmt.Sprint("<@U1> ", len(h)), strings.Repeat(fmt.Sprintf("w%03d ", len(h)), 50)}[r.IntN(4)], r.IntN(9)/7*(1+r.IntN(2))
+		m.text = []string{"yes", fmt.Sprint("m", len(h)), fmt.Sprint("<@U1> ", len(h)), strings.Repeat(fmt.Sprintf("w%03d ", len(h)), 50)}[r.IntN(4)]
+		m.files = r.IntN(9) / 7 * (1 + r.IntN(2))
 		if root := r.IntN(2*len(h) + 1); root < len(h) && h[root].thread == "" {
-			m.folder, m.thread = h[root].folder, h[root].ts()
+			m.folder = h[root].folder
+			m.thread = h[root].ts()
 		}
 		for r.IntN(4) == 0 {
 			m.edits = slices.Compact(slices.Sorted(slices.Values(append(m.edits, later()))))
@@ -53,20 +55,23 @@ func randomHistory(r *rand.Rand) (h history) {
 
 // export has the messages of the seconds from…to. stateAt says as of which second.
 func (h history) export(from, to int, stateAt func(i int) int, hasFiles func(i int) bool) export {
-	x, days := export{
+	x := export{
 		"users.json":    fmt.Sprintf(`[{"id":"U1","team_id":"T1","name":"ada","updated":%d},{"id":"U2","team_id":"T1","name":"bob"},{"id":"U3","team_id":"T1","name":"cy"}]`, 1001+to),
 		"channels.json": `[{"id":"C1","name":"ops","members":["U1","U2"]}]`, "groups.json": `[{"id":"G1","name":"board","members":["U1","U2"]}]`,
 		"dms.json": `[{"id":"D1","members":["U1","U2"]}]`, "mpims.json": `[{"id":"G2","name":"trio","members":["U1","U2","U3"]}]`,
-	}, map[string][]string{}
+	}
+	days := map[string][]string{}
 	for i, m := range h {
 		if m.second < from || m.second > to {
 			continue
 		}
-		now, edited := stateAt(i), "null"
+		now := stateAt(i)
+		edited := "null"
 		var reactions, files []string
 		for _, at := range m.edits {
 			if at <= now {
-				m.text, edited = m.text+" more", fmt.Sprintf(`{"ts":"%d.0"}`, 1000+at)
+				m.text = m.text + " more"
+				edited = fmt.Sprintf(`{"ts":"%d.0"}`, 1000+at)
 			}
 		}
 		for n, span := range m.reactions {
@@ -107,7 +112,8 @@ const ownText = "written in Parley"
 
 // readable is what people read of the imported messages of each conversation, in order, and their numbers.
 func (c *cluster) readable() (texts map[string][]string, numbers map[string][]uint64) {
-	texts, numbers = map[string][]string{}, map[string][]uint64{}
+	texts = map[string][]string{}
+	numbers = map[string][]uint64{}
 	for _, in := range c.s.Exportable().Conversations {
 		if in.Last == 0 {
 			continue
@@ -151,9 +157,12 @@ func TestSuccessiveExportsEqualTheWhole(t *testing.T) {
 
 func importInPieces(t *testing.T, r *rand.Rand) {
 	level := []uint8{chat.Teams, chat.NewestLevel}[r.IntN(2)]
-	h, c, whole := randomHistory(r), newClusterAt(t, level), newCluster(t)
+	h := randomHistory(r)
+	c := newClusterAt(t, level)
+	whole := newCluster(t)
 	c.does(1, chat.Signup{Name: "eve"})
-	seenAt, hadFiles := make([]int, len(h)), make([]bool, len(h))
+	seenAt := make([]int, len(h))
+	hadFiles := make([]bool, len(h))
 	var exports []export
 	var numbers map[string][]uint64
 	for from, to, unnoted := 0, -1, -1; to < 100; {
@@ -162,7 +171,8 @@ func importInPieces(t *testing.T, r *rand.Rand) {
 			unnoted = to
 		}
 		from = h.withAmbiguousRoots(from, to, unnoted)
-		abandoned, withFiles := to < 100 && r.IntN(4) == 0, r.IntN(2) == 0
+		abandoned := to < 100 && r.IntN(4) == 0
+		withFiles := r.IntN(2) == 0
 		withFiles = withFiles && !abandoned
 		x := h.export(from, to, func(i int) int { seenAt[i] = to; return to }, func(i int) bool { hadFiles[i] = hadFiles[i] || withFiles; return withFiles })
 		for runs, err := 0, errKilled; err != nil && !(abandoned && runs > 2); runs++ {
@@ -171,7 +181,8 @@ func importInPieces(t *testing.T, r *rand.Rand) {
 			if len(numbers["#ops"]) > 0 {
 				write := chat.Send{To: "#ops", Body: ownText}
 				if level > chat.Teams {
-					write.ReplyTo, write.Placement = 1, chat.InThread
+					write.ReplyTo = 1
+					write.Placement = chat.InThread
 				}
 				c.meanwhile = func() { c.does(1, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: "#ops"}}, write) }
 			}
@@ -185,7 +196,8 @@ func importInPieces(t *testing.T, r *rand.Rand) {
 				t.Fatalf("the numbers in %s were %v, and are %v", name, before, now[name])
 			}
 		}
-		exports, numbers = append(exports, x), now
+		exports = append(exports, x)
+		numbers = now
 		if !abandoned {
 			from = []int{0, r.IntN(to + 1), to + 1}[r.IntN(3)]
 		}

@@ -51,7 +51,8 @@ func sameText(a, b string) bool {
 	if a == b {
 		return true
 	}
-	a, b = plain(a), plain(b)
+	a = plain(a)
+	b = plain(b)
 	return a == b || a == withoutCodeAddresses(b) || b == withoutCodeAddresses(a)
 }
 
@@ -94,10 +95,12 @@ func split(text string, files []*file, maxBody int) (parts []part) {
 	for _, f := range files {
 		line := len(chat.WithFiles("", f.name))
 		if size > 0 && (size+1+line > maxBody || len(parts[len(parts)-1].files) == chat.MaxFiles) {
-			parts, size = append(parts, part{}), 0
+			parts = append(parts, part{})
+			size = 0
 		}
 		last := &parts[len(parts)-1]
-		last.files, size = append(last.files, f), size+min(size, 1)+line
+		last.files = append(last.files, f)
+		size = size + min(size, 1) + line
 	}
 	return parts
 }
@@ -118,10 +121,12 @@ func cutText(text string, most int) (head, rest string) {
 		_, size := utf8.DecodeRuneInString(text)
 		return "?", text[size:]
 	}
-	head, rest = text[:end], text[end:]
+	head = text[:end]
+	rest = text[end:]
 	for _, gap := range []byte{'\n', ' '} {
 		if i := strings.LastIndexByte(text[:end+1], gap); i > end/2 {
-			head, rest = text[:i], text[i+1:]
+			head = text[:i]
+			rest = text[i+1:]
 			break
 		}
 	}
@@ -142,11 +147,12 @@ func (p *people) reactionsOf(m *slackarchive.Message) (list []chat.ImportedReact
 		for _, id := range r.Users {
 			by := p.find(id)
 			switch {
-			case by == nil || emoji == "" || total == chat.MaxImportedReactions || at < 0 && len(list) == chat.MaxImportedEmoji:
+			case by == nil || emoji == "" || total == chat.MaxImportedReactions || (at < 0 && len(list) == chat.MaxImportedEmoji):
 				lost++
 				continue
 			case at < 0:
-				at, list = len(list), append(list, chat.ImportedReaction{Emoji: emoji})
+				at = len(list)
+				list = append(list, chat.ImportedReaction{Emoji: emoji})
 			}
 			if !slices.Contains(list[at].By, by.uid) {
 				list[at].By = append(list[at].By, by.uid)

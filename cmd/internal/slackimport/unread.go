@@ -18,7 +18,8 @@ func (x *Export) nameUnread(known map[string]bool) error {
 			if known[string(id)] {
 				return
 			}
-			n, known[string(id)] = n+1, id != ""
+			n = n + 1
+			known[string(id)] = id != ""
 			advice := "save it from Slack"
 			if upload := x.archive.Upload(string(id)); upload != nil && !isSavedPage(upload, &slackarchive.Shared{}) {
 				advice += fmt.Sprintf(", or see %q in the export", upload.Name)
@@ -62,8 +63,9 @@ func (c *conversation) eachTab(tabType string, visit func(file slackarchive.Stri
 		visit(own, "of "+c.title())
 	}
 	for _, tab := range c.record.Properties.Is.Tabs {
-		file, title := tab.Is.Data.Is.File, "in a tab of "+c.title()
-		if string(tab.Is.Type) != tabType || file != "" && file == canvas.File {
+		file := tab.Is.Data.Is.File
+		title := "in a tab of " + c.title()
+		if string(tab.Is.Type) != tabType || (file != "" && file == canvas.File) {
 			continue
 		}
 		if tab.Is.Label != "" {

@@ -103,7 +103,7 @@ func (r *Reader) IsTerminal() bool {
 // Pending reports whether more text, or its end, arrives within a time. A source that is no file always has more.
 func (r *Reader) Pending(within time.Duration) bool {
 	f, isFile := r.source.(*os.File)
-	if !isFile || len(r.unread) > 0 || r.in != nil && r.in.Buffered() > 0 || readable(f, within) {
+	if !isFile || len(r.unread) > 0 || (r.in != nil && r.in.Buffered() > 0) || readable(f, within) {
 		return true
 	}
 	// A terminal holds back a line until it ends, and the last line of a paste often does not. Raw mode shows it.
@@ -136,7 +136,7 @@ func UnixLines(s string) string {
 func Check(s string) (fault, hint string) {
 	at := len(s)
 	for i, r := range s {
-		if r == 0 || r == utf8.RuneError && !strings.HasPrefix(s[i:], "\uFFFD") {
+		if r == 0 || (r == utf8.RuneError && !strings.HasPrefix(s[i:], "\uFFFD")) {
 			at = i
 			break
 		}

@@ -57,9 +57,12 @@ func (r *reading) add(line string) {
 	if r.token == "" { // only empty lines so far
 		r.lines = nil
 	}
-	r.lines, r.bytes = append(r.lines, line), r.bytes+len(line)
-	if token, s := trust.FindToken(strings.Join(r.lines, "\n")); s > r.found || s == r.found && token != r.token {
-		r.token, r.found, r.used = token, s, len(r.lines)
+	r.lines = append(r.lines, line)
+	r.bytes = r.bytes + len(line)
+	if token, s := trust.FindToken(strings.Join(r.lines, "\n")); s > r.found || (s == r.found && token != r.token) {
+		r.token = token
+		r.found = s
+		r.used = len(r.lines)
 	}
 }
 

@@ -41,7 +41,8 @@ func commandsOfCI(tree fs.FS) (commands string) {
 
 // gaps returns each reason for which a test might not run, or run in the wrong part.
 func gaps(s *source) []string {
-	found, commands := s.faults, commandsOfCI(s.tree)
+	found := s.faults
+	commands := commandsOfCI(s.tree)
 	calls := regexp.MustCompile(`(?:\.ci/tests|tier/choose) ([\w-]+)((?: except| \./[\w/]+)*)`).FindAllStringSubmatch(commands, -1)
 	for _, t := range s.tests {
 		for _, part := range append([]string{t.part}, t.again...) {
@@ -121,7 +122,7 @@ func TestPlantedGapsAreFound(t *testing.T) {
 		{"b/go.mod", `module b`, "go test -C b"},
 	} {
 		got := strings.Join(gaps(mustRead(t, smallTree(c.file, c.text))), "\n")
-		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%s\ngives %q, want %q", c.text, got, c.want)
 		}
 	}

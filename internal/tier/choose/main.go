@@ -43,7 +43,8 @@ func arguments(tests []test, part string, dirs []string) ([]string, error) {
 	var names, packages []string
 	for _, t := range tests {
 		if t.isChosen(part, dirs) {
-			names, packages = append(names, t.name), append(packages, "./"+t.dir)
+			names = append(names, t.name)
+			packages = append(packages, "./"+t.dir)
 		}
 	}
 	if len(names) == 0 {

@@ -60,14 +60,15 @@ var testName = regexp.MustCompile(`^(Test|Fuzz|Example)(\P{Ll}|$)`)
 func (s *source) readFile(name string) error {
 	text, err := fs.ReadFile(s.tree, name)
 	isTestFile := strings.HasSuffix(name, "_test.go")
-	if err != nil || !isTestFile && !strings.Contains(string(text), `"testing"`) {
+	if err != nil || (!isTestFile && !strings.Contains(string(text), `"testing"`)) {
 		return err
 	}
 	file, err := parser.ParseFile(s.files, name, text, parser.ParseComments)
 	if err != nil {
 		return err
 	}
-	part, isBuilt := s.firstTier(name), s.isBuiltWith(name, "nightly")
+	part := s.firstTier(name)
+	isBuilt := s.isBuiltWith(name, "nightly")
 	inOtherModule := slices.ContainsFunc(s.modules, func(dir string) bool { return strings.HasPrefix(name, dir+"/") })
 	for _, decl := range file.Decls {
 		f, ok := decl.(*ast.FuncDecl)
@@ -76,7 +77,7 @@ func (s *source) readFile(name string) error {
 			continue
 		}
 		t := s.readTest(f, test{dir: path.Dir(name), name: f.Name.Name, part: part})
-		if !isBuilt || !inOtherModule && part == "" && (t.part == "" || t.part == slow) {
+		if !isBuilt || (!inOtherModule && part == "" && (t.part == "" || t.part == slow)) {
 			s.fault(f, "the file's build constraint keeps %s out of its tier", t.name)
 		}
 		if !inOtherModule {
@@ -116,7 +117,8 @@ func (s *source) readTest(f *ast.FuncDecl, t test) test {
 	for _, statement := range f.Body.List {
 		var name, part string
 		if e, ok := statement.(*ast.ExprStmt); ok {
-			name, part = calledName(e.X), lastLiteral(e.X)
+			name = calledName(e.X)
+			part = lastLiteral(e.X)
 		}
 		switch {
 		case name == "tier.Slow":

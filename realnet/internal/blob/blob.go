@@ -145,7 +145,8 @@ func (s *Store) list(ctx context.Context, withSync bool) (all []Copy, failed err
 		found, err := listShard(dir, shard)
 		if withSync && len(found) > 0 {
 			if unsynced := durable.SyncDir(dir); unsynced != nil {
-				found, err = nil, unsynced
+				found = nil
+				err = unsynced
 			}
 		}
 		all = append(all, found...)
@@ -161,7 +162,7 @@ func listShard(dir string, shard uint64) (found []Copy, err error) {
 	for _, e := range entries {
 		name, damaged := strings.CutSuffix(e.Name(), damagedSuffix)
 		key, ok := chat.ParseFileKey(name)
-		if !ok || uint64(key.ID)%shards != shard || len(found) > 0 && found[len(found)-1].Key == key {
+		if !ok || uint64(key.ID)%shards != shard || (len(found) > 0 && found[len(found)-1].Key == key) {
 			continue
 		}
 		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {

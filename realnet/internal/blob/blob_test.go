@@ -74,7 +74,7 @@ func TestCopiesReadBack(t *testing.T) {
 			for _, at := range []int{0, size / 3, min(blockSize, size-1), size - 1} {
 				for _, n := range []int{1, blockSize, 3*blockSize + 1} {
 					got, want := make([]byte, n), data[at:min(at+n, size)]
-					if k, err := r.ReadAt(got, int64(at)); !bytes.Equal(got[:k], want) || err != nil && (err != io.EOF || k == n) {
+					if k, err := r.ReadAt(got, int64(at)); !bytes.Equal(got[:k], want) || (err != nil && (err != io.EOF || k == n)) {
 						t.Fatalf("%d bytes at %d of %d: got %d, %v", n, at, size, k, err)
 					}
 				}

@@ -82,7 +82,8 @@ type checked struct {
 // ReadAt is only asked for bytes within the file.
 func (c *checked) ReadAt(b []byte, at int64) (n int, err error) {
 	for n < len(b) {
-		rest, from := b[n:], at+int64(n)
+		rest := b[n:]
+		from := at + int64(n)
 		whole := len(rest)
 		if from+int64(whole) < c.size {
 			whole -= whole % blockSize
@@ -139,7 +140,7 @@ func hashCopy(ctx context.Context, f *os.File, key chat.FileKey, size int64, yie
 		return nil, err
 	}
 	sum, blocks, err := digest(ctx, size, f, yield, func([]byte) error { return nil })
-	if errors.Is(err, ErrWrong) || err == nil && sum != key.Sum {
+	if errors.Is(err, ErrWrong) || (err == nil && sum != key.Sum) {
 		return nil, fmt.Errorf("%s: %w: its SHA-256 is not the one in its name", f.Name(), ErrDamaged)
 	}
 	return blocks, asDamage(err)

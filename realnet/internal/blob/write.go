@@ -90,7 +90,8 @@ func (d *Draft) ReadAt(b []byte, at int64) (int, error) { return d.file.ReadAt(b
 func (d *Draft) Keep(key chat.FileKey) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	s, path := d.store, d.store.Path(key)
+	s := d.store
+	path := d.store.Path(key)
 	switch {
 	case d.path == "":
 		return ErrDiscarded

@@ -190,7 +190,7 @@ func explain(err error, directory, name string) chat.UpdateOrder {
 	switch {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		u = failed(true, "the CA's own certificate is not trusted (%s). For a private CA: parleyd domain set NAME --acme-directory %[3]s --acme-root FILE", err.Error())
-	case limited || answered && problem.StatusCode == http.StatusTooManyRequests:
+	case limited || (answered && problem.StatusCode == http.StatusTooManyRequests):
 		u = failed(false, "a rate limit of the CA is reached (%[1]s). The servers wait as long as the CA asks", detailOf(err))
 	case answered && problem.StatusCode < 500 && problem.ProblemType != "":
 		u = failed(false, "the CA refuses (%[1]s). Remove that cause, and run parleyd domain renew; or choose another name or CA with parleyd domain set NAME", detailOf(err))

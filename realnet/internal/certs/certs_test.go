@@ -140,7 +140,8 @@ func TestRestoredClusterOrdersNothingUntilConfirmed(t *testing.T) {
 		fork, since uint64
 		orders      bool
 	}{{0, 5, true}, {9, 5, false}, {9, 9, false}, {9, 10, true}} {
-		d, began := &chat.Domain{Name: "chat", Since: c.since}, false
+		d := &chat.Domain{Name: "chat", Since: c.since}
+		began := false
 		k := NewKeeper(&Cluster{Self: 1, Fork: c.fork, Decide: func(context.Context, chat.Command) (chat.Code, error) {
 			began = true
 			return chat.OrderNotDue, nil

@@ -39,7 +39,7 @@ type findings struct {
 
 func (f *findings) faults(name string) []*wire.DNSRecord {
 	return slices.DeleteFunc(slices.Clone(f.records), func(r *wire.DNSRecord) bool {
-		return r.GetName() != name || r.GetState() != missing && r.GetState() != wrong
+		return r.GetName() != name || (r.GetState() != missing && r.GetState() != wrong)
 	})
 }
 
@@ -99,7 +99,8 @@ func (e evidence) judge() (records []*wire.DNSRecord) {
 		for _, ip := range e.answers[name].ips {
 			switch state := e.leads[ip]; {
 			case state == right, state == unknown && slices.Contains(e.answers[e.own].ips, ip):
-				records, found = append(records, recordOf(name, e.self.ID, ip, state)), true
+				records = append(records, recordOf(name, e.self.ID, ip, state))
+				found = true
 			case name == e.own:
 				records = append(records, recordOf(name, e.self.ID, ip, wrong))
 			case state == wrong && !slices.Contains(claimed, ip):
@@ -148,7 +149,8 @@ func (k *Keeper) watchDNS(ctx context.Context) {
 			return
 		}
 		k.dns.Store(f)
-		next, members = time.Now().Add(checkEvery), len(now.Members)
+		next = time.Now().Add(checkEvery)
+		members = len(now.Members)
 		if len(f.faults(k.shared))+len(f.faults(k.own)) > 0 {
 			next = time.Now().Add(checkAgainEvery)
 		}

@@ -95,7 +95,8 @@ func (k *Keeper) beginning(d *chat.Domain, name string, now Situation) chat.Begi
 		}
 	}
 	if dns := k.dns.Load(); dns != nil {
-		begin.Addresses, begin.BadRecords = dns.addresses[name], len(dns.faults(name)) > 0
+		begin.Addresses = dns.addresses[name]
+		begin.BadRecords = len(dns.faults(name)) > 0
 	}
 	return begin
 }
@@ -139,7 +140,8 @@ func (k *Keeper) order(ctx context.Context, begin chat.BeginOrder) {
 	if err != nil {
 		end = explain(err, d.Directory, begin.Name)
 	}
-	end.Name, end.Order = begin.Name, begin.Order
+	end.Name = begin.Name
+	end.Order = begin.Order
 	_, _ = k.cluster.Decide(ctx, end) // it waits for a majority. An order that stays open is ended by orderNext
 }
 
@@ -179,7 +181,8 @@ func (k *Keeper) warnings(d *chat.Domain, members []Member, dns *findings) map[s
 	}
 	var sharedCertificate, strayRecords, unconfirmed string
 	if first := slices.IndexFunc(members, func(m Member) bool { return m.Up }); first < 0 || members[first].ID == k.cluster.Self {
-		sharedCertificate, strayRecords = trouble(d.Certificate(k.shared), members, time.Now()), advice(k.shared, 0)
+		sharedCertificate = trouble(d.Certificate(k.shared), members, time.Now())
+		strayRecords = advice(k.shared, 0)
 		if d.Inherited(k.cluster.Fork) {
 			unconfirmed = "this cluster was restored, so it orders and renews no certificates of " + k.shared +
 				". If it replaces the old cluster, say so with parleyd confirm-restore"

@@ -65,7 +65,8 @@ func (c *Cluster) describeOldNames(status *wire.StatusReply, d *chat.Domain, now
 		}
 		old := &wire.OldName{Name: cert.Name, NotAfterMs: cert.NotAfterMs,
 			WebhookMs: c.lastUseMs(cert.Name, Program), PageMs: c.lastUseMs(cert.Name, Page), OtherMs: c.lastUseMs(cert.Name, Other)}
-		used, end := max(old.WebhookMs, old.PageMs), time.UnixMilli(cert.NotAfterMs)
+		used := max(old.WebhookMs, old.PageMs)
+		end := time.UnixMilli(cert.NotAfterMs)
 		isDomain := func(o chat.Certificate) bool {
 			return cert.Name == (&chat.Domain{Name: o.Name}).ServerName(cert.Server)
 		}

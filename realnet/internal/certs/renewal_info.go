@@ -43,14 +43,16 @@ type advice struct {
 // followAdvice asks the CA when that is due, and has all certificates renewed if it wants one of them replaced.
 func (k *Keeper) followAdvice(ctx context.Context, d *chat.Domain, now time.Time) {
 	for _, name := range k.names() {
-		cert, a := d.Certificate(name), k.adviceOn(name)
+		cert := d.Certificate(name)
+		a := k.adviceOn(name)
 		if cert.Chain == "" || cert.Directory != d.Directory || now.UnixMilli() > cert.NotAfterMs || d.Inherited(k.cluster.Fork) {
 			continue
 		}
 		if now.After(a.next) {
 			w, pause, err := askWindow(ctx, d, cert)
 			if err == nil {
-				a.window, a.chain = w, cert.Chain
+				a.window = w
+				a.chain = cert.Chain
 			} else {
 				pause = askAfterError
 				if ctx.Err() == nil {

@@ -49,7 +49,7 @@ func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 }
 
 func deactivate(ctx context.Context, d *chat.Domain) (done string, _ error) {
-	if len(d.Certificates) == 0 || d.Directory == chat.LetsEncrypt && allReserved(d) {
+	if len(d.Certificates) == 0 || (d.Directory == chat.LetsEncrypt && allReserved(d)) {
 		return "the cluster has never asked the CA for a certificate", nil
 	}
 	client, err := newClient(d)
@@ -76,7 +76,8 @@ func allReserved(d *chat.Domain) bool {
 }
 
 func revoke(ctx context.Context, d chat.Domain, cert chat.Certificate) error {
-	d.Directory, d.AccountKey = cert.Directory, cert.Key
+	d.Directory = cert.Directory
+	d.AccountKey = cert.Key
 	client, err := newClient(&d)
 	leaf, _ := pem.Decode([]byte(cert.Chain))
 	if err != nil || leaf == nil {

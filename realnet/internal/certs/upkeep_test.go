@@ -21,7 +21,8 @@ const day = 24 * time.Hour
 
 // Only a window that has begun, and ends before the usual renewal, brings an order forward. The CA is not asked again at once.
 func TestRenewalInformation(t *testing.T) {
-	now, keyPEM := time.Now(), NewKey()
+	now := time.Now()
+	keyPEM := NewKey()
 	key, _ := parseKey(keyPEM)
 	template := &x509.Certificate{SerialNumber: big.NewInt(0x87654321), AuthorityKeyId: []byte("key")}
 	der, _ := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
@@ -36,7 +37,8 @@ func TestRenewalInformation(t *testing.T) {
 		between(59*day, 61*day): false, between(day, 2*day): false, between(-day, 61*day): false, between(-day, -2*day): false,
 		`{}`: false, `<html>`: false,
 	} {
-		asked, renewed := 0, false
+		asked := 0
+		renewed := false
 		ca := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/info/a2V5.AIdlQyE" { // a serial number with its top bit set gains a zero
 				asked++
@@ -70,7 +72,9 @@ func TestOldNames(t *testing.T) {
 		left, later time.Duration
 		warnings    int
 	}{{Program, 60 * day, 0, 0}, {Program, 13 * day, 0, 1}, {Page, day, 2 * day, 1}, {Other, day, 0, 0}, {Program, 13 * day, 9 * day, 0}} {
-		d, cluster, status := &chat.Domain{Name: "new.test"}, new(Cluster), &wire.StatusReply{Domain: &wire.DomainStatus{}}
+		d := &chat.Domain{Name: "new.test"}
+		cluster := new(Cluster)
+		status := &wire.StatusReply{Domain: &wire.DomainStatus{}}
 		for _, name := range []string{"old.test", "n1.old.test", "new.test", "n1.new.test"} {
 			d.Certificates = append(d.Certificates, chat.Certificate{Name: name, Chain: "x", Server: 1, NotAfterMs: time.Now().Add(c.left).UnixMilli()})
 		}

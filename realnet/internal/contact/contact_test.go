@@ -24,7 +24,7 @@ func TestCutOffAcrossRestarts(t *testing.T) {
 			t.Errorf("at %d: %v, want %v", date, got, want)
 		}
 	}
-	if r.Copied(dir) || r.Inode != 0 && !r.Copied(t.TempDir()) {
+	if r.Copied(dir) || (r.Inode != 0 && !r.Copied(t.TempDir())) {
 		t.Error("the directory is not told from a copy")
 	}
 }

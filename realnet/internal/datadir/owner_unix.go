@@ -57,7 +57,9 @@ func NotOurs(dir string) (path, owner, us string) {
 		if int(st.Uid) == me || path != "" {
 			return nil
 		}
-		path, owner, us = p, userName(int(st.Uid)), userName(me)
+		path = p
+		owner = userName(int(st.Uid))
+		us = userName(me)
 		return nil
 	})
 	return path, owner, us

@@ -20,8 +20,10 @@ func TestNewFilesBelongToTheOwner(t *testing.T) {
 	if err := os.Chown(dir, nobody, nobody); err != nil {
 		tier.Lacks(t, "root: %v", err)
 	}
-	seen, ballast := filepath.Join(dir, "seen.json"), filepath.Join(dir, "ballast")
-	roots, link := filepath.Join(t.TempDir(), "file"), filepath.Join(dir, "link")
+	seen := filepath.Join(dir, "seen.json")
+	ballast := filepath.Join(dir, "ballast")
+	roots := filepath.Join(t.TempDir(), "file")
+	link := filepath.Join(dir, "link")
 	if err := errors.Join(os.WriteFile(roots, []byte("x"), 0o600), os.Symlink(roots, link)); err != nil {
 		t.Fatal(err)
 	}

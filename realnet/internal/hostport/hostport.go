@@ -23,7 +23,9 @@ func Complete(list []string) ([]string, error) {
 		}
 		host, port, err := net.SplitHostPort(text)
 		if missing := (*net.AddrError)(nil); errors.As(err, &missing) && missing.Err == "missing port in address" {
-			host, port, err = strings.Trim(text, "[]"), DefaultPort, nil
+			host = strings.Trim(text, "[]")
+			port = DefaultPort
+			err = nil
 		}
 		switch {
 		case err != nil && !IsName(text):
@@ -50,7 +52,7 @@ func IsLoopback(address string) bool {
 		host = address
 	}
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
 // MeansLoopback says that whoever wrote an address meant this machine alone. It takes more spellings than IsLoopback, such as

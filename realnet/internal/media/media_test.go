@@ -44,7 +44,9 @@ func look(t testing.TB, data []byte) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w, h, letters := m.Bounds().Dx(), m.Bounds().Dy(), []rune("????")
+	w := m.Bounds().Dx()
+	h := m.Bounds().Dy()
+	letters := []rune("????")
 	near := func(a, b uint8) bool { return max(a, b)-min(a, b) < 10 }
 	for i := range letters {
 		got := color.RGBAModel.Convert(m.At((1+i%2*2)*w/4, (1+i/2*2)*h/4)).(color.RGBA)
@@ -316,7 +318,9 @@ func (f readerFunc) ReadAt(p []byte, at int64) (int, error) { return f(p, at) }
 
 // While one picture is decoded, another waits. A disk's error is not kept as the picture's fault.
 func TestOneDecodeAtATime(t *testing.T) {
-	reading, fail, errDisk := make(chan struct{}, 100), make(chan struct{}), errors.New("the disk failed")
+	reading := make(chan struct{}, 100)
+	fail := make(chan struct{})
+	errDisk := errors.New("the disk failed")
 	slow := &memoryFile{ReaderAt: readerFunc(func([]byte, int64) (int, error) {
 		reading <- struct{}{}
 		<-fail
@@ -341,7 +345,8 @@ func TestOneDecodeAtATime(t *testing.T) {
 // A picture whose decode took too long is refused for some minutes, and then gets its preview.
 func TestTimeoutIsForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		data, delay := turnedJPEG(1), decodeWithin
+		data := turnedJPEG(1)
+		delay := decodeWithin
 		f := &memoryFile{ReaderAt: readerFunc(func(p []byte, at int64) (int, error) {
 			time.Sleep(delay)
 			return bytes.NewReader(data).ReadAt(p, at)

@@ -30,20 +30,22 @@ func jpegBitsPerPixel(file *io.SectionReader) int64 {
 	for at := int64(2); at < headerBytes; {
 		b := bytesAt(file, at, 19)
 		switch marker := b[1]; {
-		case b[0] != 0xff || marker < baseline || marker >= 0xd0 && marker <= 0xda || marker == 0xff: // the decoder may read these otherwise
+		case b[0] != 0xff || marker < baseline || (marker >= 0xd0 && marker <= 0xda) || marker == 0xff: // the decoder may read these otherwise
 			return worst
 		case marker != baseline && marker != extended && marker != progressive:
 			at += 2 + int64(binary.BigEndian.Uint16(b[2:]))
 			continue
 		}
-		bits, converted := int64(8), int64(0)
+		bits := int64(8)
+		converted := int64(0)
 		switch components := b[9]; {
 		case components == 3 && b[10] == 1 && b[11] == 0x22 && b[14] == 0x11 && b[17] == 0x11: // 4:2:0, as from most cameras
 			bits = 12
 		case components == 3 && b[10] == 1:
 			bits = 24
 		case components != 1: // RGB and CMYK are copied once more
-			bits, converted = 32, 32
+			bits = 32
+			converted = 32
 		}
 		if b[1] == progressive {
 			bits *= 5

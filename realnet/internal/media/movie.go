@@ -36,7 +36,8 @@ func describeMovie(file *io.SectionReader, kind string) Info {
 // trackSize reads the end of a track's header: a matrix of 3×3 numbers, the width and the height, all with 16 bits of fraction.
 func trackSize(header *io.SectionReader) (w, h uint32) {
 	end := bytesAt(header, header.Size()-44, 44)
-	w, h = binary.BigEndian.Uint32(end[36:])>>16, binary.BigEndian.Uint32(end[40:])>>16
+	w = binary.BigEndian.Uint32(end[36:]) >> 16
+	h = binary.BigEndian.Uint32(end[40:]) >> 16
 	if binary.BigEndian.Uint32(end) == 0 && binary.BigEndian.Uint32(end[4:]) != 0 { // a quarter turn
 		return h, w
 	}
@@ -48,12 +49,14 @@ func boxes(r *io.SectionReader) iter.Seq2[string, *io.SectionReader] {
 	return func(yield func(string, *io.SectionReader) bool) {
 		for at, n := int64(0), 0; at < r.Size() && n < maxBoxes; n++ {
 			head := bytesAt(r, at, 8)
-			size, skip := int64(binary.BigEndian.Uint32(head)), int64(8)
+			size := int64(binary.BigEndian.Uint32(head))
+			skip := int64(8)
 			switch size {
 			case 0:
 				size = r.Size() - at
 			case 1:
-				size, skip = int64(binary.BigEndian.Uint64(bytesAt(r, at+8, 8))), 16
+				size = int64(binary.BigEndian.Uint64(bytesAt(r, at+8, 8)))
+				skip = 16
 			}
 			if size < skip || size > r.Size()-at || !yield(string(head[4:]), io.NewSectionReader(r, at+skip, size-skip)) {
 				return

@@ -128,7 +128,8 @@ func makePreview(file *io.SectionReader, shape Shape) ([]byte, error) {
 func render(file *io.SectionReader, f format, info Info, shape Shape) (preview []byte, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			preview, err = nil, fmt.Errorf("the decoder failed: %v", p)
+			preview = nil
+			err = fmt.Errorf("the decoder failed: %v", p)
 		}
 	}()
 	o := readOrientation(io.NewSectionReader(file, 0, file.Size()), f)
@@ -144,11 +145,14 @@ func render(file *io.SectionReader, f format, info Info, shape Shape) (preview [
 
 // shrink turns and scales a picture that has w×h pixels when it is upright.
 func shrink(picture image.Image, o orientation, w, h int, shape Shape) *image.RGBA {
-	part, to := image.Pt(w, h), image.Pt(w, h)
+	part := image.Pt(w, h)
+	to := image.Pt(w, h)
 	if longer := max(w, h); shape == Square {
-		part, to = image.Pt(min(w, h), min(w, h)), image.Pt(squareSide, squareSide)
+		part = image.Pt(min(w, h), min(w, h))
+		to = image.Pt(squareSide, squareSide)
 	} else if side := min(w, h); shape == photo {
-		part, to = image.Pt(side, side), image.Pt(min(side, photoSide), min(side, photoSide))
+		part = image.Pt(side, side)
+		to = image.Pt(min(side, photoSide), min(side, photoSide))
 	} else if longer > fittedSide {
 		fit := func(side int) int { return max(1, int((int64(side)*fittedSide+int64(longer/2))/int64(longer))) }
 		to = image.Pt(fit(w), fit(h))

@@ -80,7 +80,8 @@ func Open(dir string, self uint64) (*Directory, error) {
 	for id, a := range f.Members {
 		v.Notes[id] = &wire.PageNote{Address: a.Address, Shared: a.Shared}
 	}
-	d.saved, v.LoopbackOrigins = bytes.TrimSpace(text), f.LoopbackOrigins
+	d.saved = bytes.TrimSpace(text)
+	v.LoopbackOrigins = f.LoopbackOrigins
 	return d, nil
 }
 
@@ -140,7 +141,8 @@ func (d *Directory) Forget(removed func(id uint64) bool) map[uint64]*wire.PageNo
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.removed = removed
-	v, dropped := d.View().clone(), map[uint64]*wire.PageNote{}
+	v := d.View().clone()
+	dropped := map[uint64]*wire.PageNote{}
 	for id, note := range v.Notes {
 		if removed(id) {
 			dropped[id] = note

@@ -95,13 +95,15 @@ func (p Party) Register(answer []byte, now time.Time) (proof chat.Proof, _ error
 	if err != nil {
 		return proof, explain(err)
 	}
-	c, object := &a.Response.CollectedClientData, &a.Response.AttestationObject
+	c := &a.Response.CollectedClientData
+	object := &a.Response.AttestationObject
 	position, host, err := p.open(c, now)
 	if err != nil {
 		return proof, err
 	}
 	// Any make of authenticator is welcome, so what it attests about itself is not even parsed.
-	object.Format, object.AttStatement = string(protocol.AttestationFormatNone), nil
+	object.Format = string(protocol.AttestationFormatNone)
+	object.AttStatement = nil
 	if _, err := a.Verify(c.Challenge, host, []string{c.Origin}, nil, nil, protocol.TopOriginExplicitVerificationMode,
 		allowFrames, verifyUser, verifyPresence, nil, algorithms, protocol.AttestationPolicy{}, protocol.SignaturePolicy{}); err != nil {
 		return proof, explain(err)
@@ -111,7 +113,8 @@ func (p Party) Register(answer []byte, now time.Time) (proof chat.Proof, _ error
 		return proof, explain(err)
 	}
 	proof.Factor.Passkey = chat.Passkey{Credential: string(a.RawID), Key: string(key), Host: host}
-	proof.Counter, proof.Challenge = uint64(object.AuthData.Counter), position
+	proof.Counter = uint64(object.AuthData.Counter)
+	proof.Challenge = position
 	return proof, nil
 }
 

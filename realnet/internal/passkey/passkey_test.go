@@ -53,7 +53,8 @@ func TestAnswers(t *testing.T) {
 		"another key":      {func(a *attempt) { a.Key = passkeytest.New("", "").Key }, "signature", true},
 		"unknown passkey":  {func(a *attempt) { a.ID[0]++ }, "no account", true},
 		"another domain": {func(a *attempt) {
-			a.Origin, a.Host = "https://new.test", "new.test"
+			a.Origin = "https://new.test"
+			a.Host = "new.test"
 			a.challenge, _ = party.Challenge(a.Origin, a.Host, 77, noon)
 		}, "is for", true},
 	} {

@@ -94,7 +94,8 @@ func (j joined) find() (best string, s State) {
 	for _, at := range start.FindAllStringIndex(j.text, maxStarts) {
 		rest := strings.ToLower(j.text[at[0]:at[1]]) + j.text[at[1]:] // phones begin a sentence with a capital
 		if token, found := j.tokenAt(at[0], rest); found > s {
-			best, s = token, found
+			best = token
+			s = found
 		}
 	}
 	return best, s
@@ -109,7 +110,7 @@ func (j joined) tokenAt(offset int, rest string) (string, State) {
 	// After a single line end the token may go on, and be damaged there.
 	stops := func(n int) bool {
 		gap := j.gaps[offset+n]
-		return n == len(rest) || gap != "" && rest[n] != '#' && rest[n] != '.' && (gap[0] == '>' || strings.Count(gap, "\n") != 1)
+		return n == len(rest) || (gap != "" && rest[n] != '#' && rest[n] != '.' && (gap[0] == '>' || strings.Count(gap, "\n") != 1))
 	}
 	for _, n := range slices.Backward(codelessLens(rest)) {
 		if stops(n) || stops(len(rest)-len(strings.TrimLeft(rest[n:], ".,;!?]"))) {
@@ -153,5 +154,5 @@ func completeLen(text string) int {
 }
 
 func isBase64(c byte) bool {
-	return c == '-' || c == '_' || '0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z'
+	return c == '-' || c == '_' || ('0' <= c && c <= '9') || ('a' <= c|0x20 && c|0x20 <= 'z')
 }

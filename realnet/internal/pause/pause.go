@@ -77,7 +77,7 @@ func (w *Watch) add(p pause) {
 func (w *Watch) Run(ctx context.Context) {
 	defer w.record(false)
 	for {
-		w.record(w.when.Always || w.when.AfterPause && !w.last.IsZero() && time.Since(w.last) < recordFor)
+		w.record(w.when.Always || (w.when.AfterPause && !w.last.IsZero() && time.Since(w.last) < recordFor))
 		due := time.Now().Add(lookEvery)
 		select {
 		case <-ctx.Done():

@@ -23,7 +23,8 @@ func (l lines) Write(b []byte) (int, error) {
 
 // The first pause starts the recorder, and the next one leaves a trace. Only the newest traces stay.
 func TestSecondPauseLeavesATrace(t *testing.T) {
-	dir, log := t.TempDir(), make(lines, 8)
+	dir := t.TempDir()
+	log := make(lines, 8)
 	for _, name := range []string{"2001.trace", "2002.trace", "2003.trace"} {
 		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
 			t.Fatal(err)
@@ -36,7 +37,8 @@ func TestSecondPauseLeavesATrace(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { w.Run(ctx) })
-	first, second := <-log, <-log
+	first := <-log
+	second := <-log
 	stop()
 	running.Wait()
 	if !strings.HasSuffix(first, `of="a save" took=1s`+"\n") || !strings.Contains(second, `of="a commit" took=1.5s trace=`) {

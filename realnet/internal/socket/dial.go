@@ -62,7 +62,9 @@ func dialAny(ctx context.Context, address string, find lookup, dial func(ctx con
 				conn, err := dial(ctx, "tcp", net.JoinHostPort(ip.String(), port))
 				ended <- attempt{conn, err}
 			}(ips[0])
-			ips, running, next = ips[1:], running+1, time.After(nextAddressAfter)
+			ips = ips[1:]
+			running = running + 1
+			next = time.After(nextAddressAfter)
 		}
 		select {
 		case <-next:
@@ -74,7 +76,8 @@ func dialAny(ctx context.Context, address string, find lookup, dial func(ctx con
 			case first.conn != nil:
 				_ = a.conn.Close()
 			default:
-				first.conn, ips = a.conn, nil
+				first.conn = a.conn
+				ips = nil
 				stop()
 			}
 		}

@@ -54,7 +54,7 @@ func TestDialTriesEveryAddress(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, stop := context.WithTimeout(t.Context(), time.Second)
 			defer stop()
-			if conn, err := dialAny(ctx, "chat.test:1", resolvesTo(list), dial); !errors.Is(err, want) || (conn == nil) == (err == nil) || want == nil && ctx.Err() != nil {
+			if conn, err := dialAny(ctx, "chat.test:1", resolvesTo(list), dial); !errors.Is(err, want) || (conn == nil) == (err == nil) || (want == nil && ctx.Err() != nil) {
 				t.Errorf("%s: %v, %v, want %v", list, conn, err, want)
 			}
 		})
@@ -93,7 +93,8 @@ func TestListenFollowsName(t *testing.T) {
 	if second, err := net.Listen("tcp", "127.0.0.2:0"); err != nil || second.Close() != nil {
 		tier.Lacks(t, "a second loopback address")
 	}
-	answers, again := make(chan string, 3), make(chan time.Time)
+	answers := make(chan string, 3)
+	again := make(chan time.Time)
 	for _, list := range []string{"192.0.2.1 127.0.0.1", "", "127.0.0.2"} {
 		answers <- list
 	}

@@ -64,9 +64,12 @@ func writeAtOnce(conn net.Conn, b []byte) int {
 	}
 	t := &c.out
 	defer t.mu.Unlock()
-	t.bytes, t.count, t.once = b, 0, true
+	t.bytes = b
+	t.count = 0
+	t.once = true
 	_ = c.socket.Write(t.try)
-	t.bytes, t.once = nil, false
+	t.bytes = nil
+	t.once = false
 	return t.count
 }
 
@@ -74,7 +77,9 @@ func writeAtOnce(conn net.Conn, b []byte) int {
 func (c *rawConn) do(op string, t *transfer, poll func(func(uintptr) bool) error, b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.bytes, t.count, t.errno = b, 0, 0
+	t.bytes = b
+	t.count = 0
+	t.errno = 0
 	err := poll(t.try)
 	t.bytes = nil
 	if failed, ok := err.(*net.OpError); ok {

@@ -33,7 +33,10 @@ func TestRawConnIsAConn(t *testing.T) {
 		if err != nil {
 			return nil, nil, nil, err
 		}
-		return Raw(a), Raw(b), func() { _, _ = a.Close(), b.Close() }, nil
+		return Raw(a), Raw(b), func() {
+			_ = a.Close()
+			_ = b.Close()
+		}, nil
 	})
 }
 

@@ -75,7 +75,8 @@ func (s *Spiller) drain() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.spilled) > 0 {
-		b, err := s.spilled, s.err
+		b := s.spilled
+		err := s.err
 		s.spilled = nil
 		s.mu.Unlock()
 		if err == nil {
@@ -85,7 +86,8 @@ func (s *Spiller) drain() {
 		s.mu.Lock()
 		s.err = err
 	}
-	s.draining, s.drains = false, s.drains+1
+	s.draining = false
+	s.drains = s.drains + 1
 	s.drained.Broadcast()
 }
 

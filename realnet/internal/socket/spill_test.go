@@ -21,7 +21,10 @@ func spillerPair(t *testing.T) (s *Spiller, reader net.Conn, held *atomic.Int64)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _, _ = conn.Close(), reader.Close() })
+	t.Cleanup(func() {
+		_ = conn.Close()
+		_ = reader.Close()
+	})
 	held = new(atomic.Int64)
 	s = NewSpiller(Raw(conn), func(bytes int) { held.Add(int64(bytes)) })
 	s.Spill(true)

@@ -95,7 +95,8 @@ func (c *Claim) Sign(g Grant, member ed25519.PrivateKey) {
 	mac := hmac.New(sha256.New, member.Seed())
 	mac.Write(slices.Concat([]byte(ofGrant), terms))
 	c.Seed = mac.Sum(nil)
-	g.Public, g.Heir = member.Public().(ed25519.PublicKey), ed25519.NewKeyFromSeed(c.Seed).Public().(ed25519.PublicKey)
+	g.Public = member.Public().(ed25519.PublicKey)
+	g.Heir = ed25519.NewKeyFromSeed(c.Seed).Public().(ed25519.PublicKey)
 	c.Grant = sign(member, ofGrant, g)
 }
 

@@ -86,7 +86,7 @@ func (d *Download) readAt(b []byte, at int64) (n int, err error) {
 			d.source.Fetch = nil
 			continue
 		}
-		if d.repairs++; d.repairs > mostRepairs || !errors.Is(err, blob.ErrDamaged) && !errors.Is(err, fs.ErrNotExist) {
+		if d.repairs++; d.repairs > mostRepairs || (!errors.Is(err, blob.ErrDamaged) && !errors.Is(err, fs.ErrNotExist)) {
 			return 0, d.source.Refuse(err)
 		}
 		if err := d.source.Repair(); err != nil {
@@ -105,7 +105,8 @@ func (d *Download) Read(b []byte) (int, error) {
 	}
 	_ = d.SetDeadline(time.Time{}) // a repair is not the client's fault
 	n, err := d.section.Read(b)
-	d.given, d.givenAt = n, time.Now()
+	d.given = n
+	d.givenAt = time.Now()
 	_ = d.SetDeadline(d.givenAt.Add(d.pace.Left())) // if the connection is closed, the write says so
 	return n, err
 }

@@ -34,7 +34,8 @@ const (
 func (t *Throttle) Saving(now time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.saving, t.began = true, now
+	t.saving = true
+	t.began = now
 }
 
 // SaveIsLate says that a save is under way, and already slow. Its sync may not end while files go on being written.
@@ -55,7 +56,8 @@ func (t *Throttle) Saved(now time.Duration) {
 	case t.turn == 0 || t.began > t.turn+atRestAfter:
 		t.usual += (now - t.began - t.usual) / 8
 	case t.slow(now) && now >= t.widened+widenEvery:
-		t.gap, t.widened = min(max(2*t.gapAt(now), leastGap), mostGap), now
+		t.gap = min(max(2*t.gapAt(now), leastGap), mostGap)
+		t.widened = now
 	}
 }
 

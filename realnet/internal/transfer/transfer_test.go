@@ -13,7 +13,8 @@ func TestPaceEndsSlowTransfers(t *testing.T) {
 	for _, c := range []struct{ first, rate, lasts int }{
 		{0, SlowestRate, 1000}, {0, SlowestRate / 2, 60}, {0, 1, 31}, {1 << 30, 0, 30},
 	} {
-		p, seconds := Pace{Pause: 30 * time.Second}, 0
+		p := Pace{Pause: 30 * time.Second}
+		seconds := 0
 		for p.Moved(c.first, 0); p.Left() > 0 && seconds < 1000; seconds++ {
 			p.Moved(c.rate, time.Second)
 		}

@@ -46,7 +46,8 @@ func TestSlowConnectionIsMade(t *testing.T) {
 		{0, 11 * time.Second, 3},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			port, server := bufconn.Listen(1<<16), grpc.NewServer(ServerOptions(time.Hour)...)
+			port := bufconn.Listen(1 << 16)
+			server := grpc.NewServer(ServerOptions(time.Hour)...)
 			var serving sync.WaitGroup
 			serving.Go(func() { _ = server.Serve(port) })
 			defer serving.Wait()

@@ -39,7 +39,8 @@ func TestFreshness(t *testing.T) {
 	probe(3+freshFor, false, true, true)
 	probe(4+freshFor, true)
 
-	hung, quick := f.Reading(time.Second), f.Reading(time.Second)
+	hung := f.Reading(time.Second)
+	quick := f.Reading(time.Second)
 	quick()
 	f.Answered(time.Second+readLimit-2, true)
 	probe(time.Second+readLimit-1, false, true, true)

@@ -46,7 +46,7 @@ func (t Target) connect(ctx context.Context, address string) (net.Conn, error) {
 
 func (t Target) newClient(dial dialer, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	creds := insecure.NewCredentials()
-	if t.TLS != nil || !t.Insecure && !hostport.IsLoopback(t.Address) { // a proxy may want to see the scheme https
+	if t.TLS != nil || (!t.Insecure && !hostport.IsLoopback(t.Address)) { // a proxy may want to see the scheme https
 		creds = credentials.NewTLS(t.TLS)
 	}
 	if t.TLS == nil {

@@ -31,7 +31,7 @@ func FuzzPublicAddress(f *testing.F) {
 	f.Add([]byte(net.IPv6loopback))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		ip, _ := netip.AddrFromSlice(raw)
-		if isPublic(ip) && (!ip.IsGlobalUnicast() || ip.IsPrivate()) || isPublicName(ip.String()) {
+		if (isPublic(ip) && (!ip.IsGlobalUnicast() || ip.IsPrivate())) || isPublicName(ip.String()) {
 			t.Errorf("%v passes as public", ip)
 		}
 		if ip.Is4() && (isPublic(netip.MustParseAddr("::ffff:"+ip.String())) != isPublic(ip) || isPublic(netip.MustParseAddr("64:ff9b::"+ip.String())) != isPublic(ip)) {

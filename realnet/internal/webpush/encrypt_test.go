@@ -48,7 +48,8 @@ func TestRFC8291Vector(t *testing.T) {
 func TestBodies(t *testing.T) {
 	for size, want := range map[int]int{1: 359, 256: 359, 257: 615, 3841: 4096, 3993: 4096} {
 		text := strings.Repeat("x", size)
-		a, b := encryptForRFCBrowser(text), encryptForRFCBrowser(text)
+		a := encryptForRFCBrowser(text)
+		b := encryptForRFCBrowser(text)
 		if len(a) != want || bytes.Equal(a[:16], b[:16]) || bytes.Equal(a[21:86], b[21:86]) {
 			t.Errorf("%d bytes: the body has %d, want %d; the headers are %x and %x", size, len(a), want, a[:86], b[:86])
 		}

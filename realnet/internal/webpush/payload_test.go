@@ -34,12 +34,25 @@ func TestWording(t *testing.T) {
 		{func(c *content) { c.Messages = 3 }, "Ada in #ops (3 new)|@bob look|#/c/7/42|c7"},
 		{func(c *content) { c.Text = "*out* ~now~ :tada:\n1. [a](https://a.example)" }, "Ada in #ops|out ~now~ 🎉\n1. a|#/c/7/42|c7"},
 		{func(c *content) { c.Text = "" }, "Ada in #ops|New message|#/c/7/42|c7"},
-		{func(c *content) { c.Text, c.Messages = "", 3 }, "Ada in #ops|3 new messages|#/c/7/42|c7"},
-		{func(c *content) { c.Author, c.Room = "", "" }, "Somebody|@bob look|#/c/7/42|c7"},
+		{func(c *content) {
+			c.Text = ""
+			c.Messages = 3
+		}, "Ada in #ops|3 new messages|#/c/7/42|c7"},
+		{func(c *content) {
+			c.Author = ""
+			c.Room = ""
+		}, "Somebody|@bob look|#/c/7/42|c7"},
 		{func(c *content) { c.Author = "עדה (@ada)" }, "\u2068עדה\u2069 (@ada) in #ops|@bob look|#/c/7/42|c7"},
 		{func(c *content) { c.Author = strings.Repeat("😀", 64) + " (@ada)" }, strings.Repeat("😀", 39) + "… (@ada) in #ops|@bob look|#/c/7/42|c7"},
-		{func(c *content) { c.Author, c.Text = "A\nda", " <b>\x1b\r\n\xff" }, "A da in #ops|<b>\n\ufffd|#/c/7/42|c7"},
-		{func(c *content) { c.Kind, c.Messages, c.Conversations = replica.OfSummary, 9, 4 }, "Unread messages|9 new messages in 4 conversations||summary"},
+		{func(c *content) {
+			c.Author = "A\nda"
+			c.Text = " <b>\x1b\r\n\xff"
+		}, "A da in #ops|<b>\n\ufffd|#/c/7/42|c7"},
+		{func(c *content) {
+			c.Kind = replica.OfSummary
+			c.Messages = 9
+			c.Conversations = 4
+		}, "Unread messages|9 new messages in 4 conversations||summary"},
 		{func(c *content) { c.Kind = replica.OfTest }, "Test notification|Notifications from Parley reach this device.||test"},
 	} {
 		n := mentionAt("")
@@ -77,16 +90,20 @@ func FuzzPayload(f *testing.F) {
 	f.Fuzz(func(t *testing.T, author, room, text string, times uint16, short bool) {
 		long := func(s string) string { return strings.Repeat(s, min(int(times), 1+5000/(len(s)+1))) }
 		n := mentionAt("")
-		n.Content.Author, n.Content.Room, n.Content.Text, n.Short = long(author), "#"+long(room), long(text), short
+		n.Content.Author = long(author)
+		n.Content.Room = "#" + long(room)
+		n.Content.Text = long(text)
+		n.Short = short
 		d, size := read(t, n)
-		whole, body := readable(withoutMarks(n.Content.Text)), d.Notification.Body
+		whole := readable(withoutMarks(n.Content.Text))
+		body := d.Notification.Body
 		if short && size > 1200 {
 			t.Errorf("the short payload has %d bytes", size)
 		}
 		if whole == "" || body == whole {
 			return
 		}
-		if start, ok := strings.CutSuffix(body, ellipsis); !ok || !strings.HasPrefix(whole, start) || !short && size < maxPayload-150 {
+		if start, ok := strings.CutSuffix(body, ellipsis); !ok || !strings.HasPrefix(whole, start) || (!short && size < maxPayload-150) {
 			t.Errorf("in %d bytes, %q became %q", size, whole, body)
 		}
 	})

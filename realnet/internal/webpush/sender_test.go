@@ -44,7 +44,8 @@ func mentionAt(endpoint string) replica.Notification {
 
 // startTLS runs a service that speaks HTTP/2, and makes s trust its certificate.
 func startTLS(t testing.TB, s *Sender, handler http.HandlerFunc) (server *httptest.Server, connections *atomic.Int64) {
-	server, connections = httptest.NewUnstartedServer(handler), new(atomic.Int64)
+	server = httptest.NewUnstartedServer(handler)
+	connections = new(atomic.Int64)
 	server.EnableHTTP2 = true
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
@@ -55,7 +56,8 @@ func startTLS(t testing.TB, s *Sender, handler http.HandlerFunc) (server *httpte
 	server.StartTLS()
 	t.Cleanup(server.Close)
 	trust := server.Client().Transport.(*http.Transport).TLSClientConfig
-	s.public.TLSClientConfig, s.anywhere.TLSClientConfig = trust.Clone(), trust.Clone()
+	s.public.TLSClientConfig = trust.Clone()
+	s.anywhere.TLSClientConfig = trust.Clone()
 	return server, connections
 }
 
@@ -90,15 +92,19 @@ func TestSend(t *testing.T) {
 
 // A topic is the same within a conversation of one device, and differs for every other pair.
 func TestTopic(t *testing.T) {
-	service, s := pushtest.Start(t), newSender(t)
-	phone, laptop := service.NewDevice(clusterKey.Public), service.NewDevice(clusterKey.Public)
+	service := pushtest.Start(t)
+	s := newSender(t)
+	phone := service.NewDevice(clusterKey.Public)
+	laptop := service.NewDevice(clusterKey.Public)
 	topicOf := func(d *pushtest.Device, c replica.Content) string {
 		n := mention(d)
 		n.Content = c
 		s.Send(t.Context(), n)
 		return d.Next(t).Header.Get("Topic")
 	}
-	first, second, elsewhere := mention(phone).Content, mention(phone).Content, mention(phone).Content
+	first := mention(phone).Content
+	second := mention(phone).Content
+	elsewhere := mention(phone).Content
 	second.Seq++
 	elsewhere.Conversation++
 	if topic := topicOf(phone, first); topic != topicOf(phone, second) || topic == topicOf(phone, elsewhere) || topic == topicOf(laptop, first) {
@@ -118,7 +124,8 @@ func TestNoTopicForGoogle(t *testing.T) {
 
 // Each status has its outcome. Why has the service's error code, and never the endpoint's path.
 func TestStatuses(t *testing.T) {
-	service, s := pushtest.Start(t), newSender(t)
+	service := pushtest.Start(t)
+	s := newSender(t)
 	d := service.NewDevice(clusterKey.Public)
 	path := strings.TrimPrefix(d.Endpoint, service.Origin+"/push/")
 	wait := http.Header{"Retry-After": {"120"}}
@@ -152,7 +159,8 @@ func TestStatuses(t *testing.T) {
 
 // A redirect is a failure, and its target gets no request.
 func TestRedirectIsNotFollowed(t *testing.T) {
-	d, target := pushtest.Start(t).NewDevice(clusterKey.Public), pushtest.Start(t)
+	d := pushtest.Start(t).NewDevice(clusterKey.Public)
+	target := pushtest.Start(t)
 	for _, status := range []int{301, 302, 303, 307, 308} {
 		d.Answer(pushtest.Answer{Status: status, Header: http.Header{"Location": {target.Origin + "/secret"}}})
 		wantFailure(t, newSender(t).Send(t.Context(), mention(d)), "redirects are not followed")
@@ -212,7 +220,8 @@ func TestProxy(t *testing.T) {
 
 // Keys and endpoints that no browser can have end the subscription. Other bad input fails. Nothing is sent for either.
 func TestBadInput(t *testing.T) {
-	service, s := pushtest.Start(t), newSender(t)
+	service := pushtest.Start(t)
+	s := newSender(t)
 	good := mention(service.NewDevice(clusterKey.Public))
 	with := func(change func(*replica.Notification)) replica.NotificationDone {
 		n := good
@@ -275,7 +284,8 @@ func TestUnknownCertificate(t *testing.T) {
 
 // Requests that get no answer hold a bounded number of connections, delay no other service, and end with their context.
 func TestServiceThatNeverAnswers(t *testing.T) {
-	dead, s := pushtest.Start(t), newSender(t)
+	dead := pushtest.Start(t)
+	s := newSender(t)
 	dead.AnswerAll(pushtest.Never)
 	d := dead.NewDevice(clusterKey.Public)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -301,7 +311,8 @@ func TestServiceThatNeverAnswers(t *testing.T) {
 
 // Send has its own deadline, which is shorter for a test notification.
 func TestDeadlines(t *testing.T) {
-	s, n := newSender(t), mentionAt(pushtest.Start(t).Origin+"/secret")
+	s := newSender(t)
+	n := mentionAt(pushtest.Start(t).Origin + "/secret")
 	var deadline time.Time
 	s.anywhere.Proxy = func(r *http.Request) (*url.URL, error) {
 		deadline, _ = r.Context().Deadline()

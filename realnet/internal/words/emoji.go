@@ -17,7 +17,7 @@ var (
 // namedEmoji lists the emoji that a text has by their names. As in messages, 12:100:5 and a::b::c have none.
 func namedEmoji(text string) (list []term) {
 	touches := func(i int) bool {
-		return 0 <= i && i < len(text) && ('0' <= text[i] && text[i] <= ':' || 'a' <= text[i]|' ' && text[i]|' ' <= 'z')
+		return 0 <= i && i < len(text) && (('0' <= text[i] && text[i] <= ':') || ('a' <= text[i]|' ' && text[i]|' ' <= 'z'))
 	}
 	if strings.Count(text, ":") < 2 {
 		return nil
@@ -38,9 +38,11 @@ func namedEmoji(text string) (list []term) {
 
 // withEmoji replaces the names of emoji.
 func withEmoji(text string) string {
-	shown, end := "", 0
+	shown := ""
+	end := 0
 	for _, e := range namedEmoji(text) {
-		shown, end = shown+text[end:e.Start]+e.text, e.End
+		shown = shown + text[end:e.Start] + e.text
+		end = e.End
 	}
 	return shown + text[end:]
 }

@@ -42,16 +42,21 @@ var (
 // and is:. me is the name of who searches, and now has their time zone. Its errors are for that person.
 func CutFilters(text, me string, now time.Time, forgiving bool) (Filters, error) {
 	var f Filters
-	pattern, plain, kept, end := exactFilters, keyboardSigns.Replace(text), "", 0
+	pattern := exactFilters
+	plain := keyboardSigns.Replace(text)
+	kept := ""
+	end := 0
 	if forgiving {
-		pattern, plain = forgivingFilters, wideSigns.Replace(plain)
+		pattern = forgivingFilters
+		plain = wideSigns.Replace(plain)
 	}
 	given := map[string]string{}
 	for _, at := range pattern.FindAllStringSubmatchIndex(plain, -1) {
 		if at[4] < 0 {
 			continue
 		}
-		key, value := strings.ToLower(plain[at[4]:at[5]]), strings.Trim(plain[at[6]:at[7]], `" `)
+		key := strings.ToLower(plain[at[4]:at[5]])
+		value := strings.Trim(plain[at[6]:at[7]], `" `)
 		var err error
 		switch excludes := at[2] < at[3]; {
 		case !slices.Contains([]string{"from", "in", "before", "after", "on", "during"}, key):
@@ -66,7 +71,9 @@ func CutFilters(text, me string, now time.Time, forgiving bool) (Filters, error)
 		if err != nil {
 			return Filters{}, err
 		}
-		given[key], kept, end = value, kept+plain[end:at[0]]+" ", at[1]
+		given[key] = value
+		kept = kept + plain[end:at[0]] + " "
+		end = at[1]
 	}
 	if f.Until != 0 && f.Since >= f.Until {
 		return Filters{}, noDayError(given)
@@ -139,14 +146,18 @@ func (f *Filters) setDates(key, value string, now time.Time) error {
 	if !ok {
 		return fmt.Errorf("%s: needs a date, not %q. Write it as 2026-03-14, 2026-03, yesterday, friday or march", key, value)
 	}
-	since, until := startOf(first, now.Location()), startOf(next, now.Location())
+	since := startOf(first, now.Location())
+	until := startOf(next, now.Location())
 	switch key {
 	case "before":
-		since, until = 0, since
+		until = since
+		since = 0
 	case "after":
-		since, until = until, f.Until
+		since = until
+		until = f.Until
 	}
-	f.Since, f.Until = max(f.Since, since), min(cmp.Or(f.Until, until), until)
+	f.Since = max(f.Since, since)
+	f.Until = min(cmp.Or(f.Until, until), until)
 	return nil
 }
 
@@ -170,8 +181,9 @@ func period(text string, now time.Time) (first, next time.Time, ok bool) {
 	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, time.UTC)
 	isCalled := func(name string) bool { return strings.EqualFold(text, name) || strings.EqualFold(text, name[:3]) }
 	for back := range 12 {
-		day, month := today.AddDate(0, 0, -back), today.AddDate(0, -back, 1-today.Day())
-		if isCalled(day.Weekday().String()) || back == 0 && text == "today" || back == 1 && text == "yesterday" {
+		day := today.AddDate(0, 0, -back)
+		month := today.AddDate(0, -back, 1-today.Day())
+		if isCalled(day.Weekday().String()) || (back == 0 && text == "today") || (back == 1 && text == "yesterday") {
 			return day, day.AddDate(0, 0, 1), true
 		}
 		if isCalled(month.Month().String()) {

@@ -53,7 +53,7 @@ func TestCutFilters(t *testing.T) {
 		for _, forgiving := range []bool{false, true} {
 			f, err := CutFilters(text, "eve", now, forgiving)
 			got := fmt.Sprintf("%s|%s|%s|%s|%s", f.Words, f.From, f.In, date(f.Since), date(f.Until))
-			if err == nil && got != want || err != nil && !strings.Contains(err.Error(), want) {
+			if (err == nil && got != want) || (err != nil && !strings.Contains(err.Error(), want)) {
 				t.Errorf("%s: %s, %v; want %s", text, got, err, want)
 			}
 		}
@@ -100,7 +100,7 @@ func FuzzCutFilters(f *testing.F) {
 	f.Add(`during:2026 after:2026/3 -has:link`)
 	f.Fuzz(func(t *testing.T, text string) {
 		got, err := CutFilters(text, "eve", time.UnixMilli(1.8e12).UTC(), true)
-		if err == nil && (got == Filters{Words: got.Words} && got.Words != text || got.Until != 0 && got.Since >= got.Until) {
+		if err == nil && ((got == Filters{Words: got.Words} && got.Words != text) || (got.Until != 0 && got.Since >= got.Until)) {
 			t.Errorf("%q gives %+v", text, got)
 		}
 	})

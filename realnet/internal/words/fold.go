@@ -54,7 +54,7 @@ func foldCached(r rune) []char {
 func fold(r rune) (chars []char) {
 	// Decomposing would turn ‼ into punctuation, ™ into letters, and ㅋㅠ into a syllable.
 	c := classOf(r)
-	if c == trademark || c == apostrophe || c == accent || isEmoji(r) || c == unspaced && 0x3131 <= r && r <= 0xd7a3 && unicode.Is(unicode.Hangul, r) {
+	if c == trademark || c == apostrophe || c == accent || isEmoji(r) || (c == unspaced && 0x3131 <= r && r <= 0xd7a3 && unicode.Is(unicode.Hangul, r)) {
 		return []char{{r, c}}
 	}
 	for _, part := range norm.NFKD.String(string(r)) {
@@ -68,7 +68,7 @@ func fold(r rune) (chars []char) {
 			}
 		}
 	}
-	if isSuperscript := r == '¹' || r == '²' || r == '³' || '⁰' <= r && r <= '⁹'; isSuperscript { // m² is m2, and note¹ is a note
+	if isSuperscript := r == '¹' || r == '²' || r == '³' || ('⁰' <= r && r <= '⁹'); isSuperscript { // m² is m2, and note¹ is a note
 		return append([]char{{r, joiner}}, chars...)
 	}
 	return chars
@@ -132,9 +132,9 @@ func classOf(r rune) class {
 		return accent
 	case isEmoji(r) || unicode.Is(unicode.So, r):
 		return symbol
-	case unicode.IsMark(r) || 0x1160 <= r && r <= 0x11ff: // with the vowels and final consonants of a decomposed Hangul syllable
+	case unicode.IsMark(r) || (0x1160 <= r && r <= 0x11ff): // with the vowels and final consonants of a decomposed Hangul syllable
 		return mark
-	case r == 'ー' || unicode.In(r, unspacedScripts...) || 0x20000 <= r && r <= 0x3ffff: // two planes are reserved for Han
+	case r == 'ー' || unicode.In(r, unspacedScripts...) || (0x20000 <= r && r <= 0x3ffff): // two planes are reserved for Han
 		return unspaced
 	case unicode.IsLetter(r) || unicode.IsNumber(r):
 		return letter
@@ -156,6 +156,6 @@ func isAccent(r rune) bool {
 // emoji that are punctuation or have a decomposition.
 func isEmoji(r rune) bool {
 	const squaredLetters, lastSquaredLetter = 0x1f100, 0x1f16f
-	return 0x1f000 <= r && r <= 0x1faff && (r < squaredLetters || r > lastSquaredLetter) || 0x1fc00 <= r && r <= 0x1fffd ||
+	return (0x1f000 <= r && r <= 0x1faff && (r < squaredLetters || r > lastSquaredLetter)) || (0x1fc00 <= r && r <= 0x1fffd) ||
 		strings.ContainsRune("‼⁉ℹ↔Ⓜ◻◼◽◾⤴⤵〰〽㊗㊙", r)
 }

@@ -114,7 +114,7 @@ func parsePhrase(text string, longerForms bool) (p phrase, err error) {
 	}
 	last := t.words[len(t.words)-1]
 	first, _ := utf8.DecodeRuneInString(last.text)
-	p.prefix = (strings.HasSuffix(text, "*") || longerForms && hasLongerForms(last.text)) && classOf(first) == letter
+	p.prefix = (strings.HasSuffix(text, "*") || (longerForms && hasLongerForms(last.text))) && classOf(first) == letter
 	for _, name := range t.names {
 		if name.End > last.End { // C++* is C++
 			p.prefix = false
@@ -189,7 +189,7 @@ func (p phrase) find(terms []term) (spans []Span) {
 	last := len(p.words) - 1
 	for i := 0; i+last < len(terms); i++ {
 		end := terms[i+last]
-		if (end.text == p.words[last] || p.prefix && strings.HasPrefix(end.text, p.words[last])) &&
+		if (end.text == p.words[last] || (p.prefix && strings.HasPrefix(end.text, p.words[last]))) &&
 			slices.EqualFunc(terms[i:i+last], p.words[:last], func(t term, word string) bool { return t.text == word }) {
 			spans = append(spans, Span{terms[i].Start, end.End})
 		}

@@ -91,7 +91,9 @@ func scan(text string) terms {
 	for i := 0; i < len(text); {
 		if c := text[i]; s.open == letter && 'a' <= c && c <= 'z' { // most of most texts
 			i++
-			s.buf, s.last, s.span.End = append(s.buf, c), rune(c), i
+			s.buf = append(s.buf, c)
+			s.last = rune(c)
+			s.span.End = i
 			continue
 		}
 		r, size := utf8.DecodeRuneInString(text[i:])
@@ -142,7 +144,7 @@ func (s *scanner) take(c char, at Span) {
 		}
 		s.span.End = at.End
 	case joiner:
-		if s.open == letter && (len(s.parts) == 0 || s.parts[len(s.parts)-1].inTerm < len(s.buf) && s.parts[len(s.parts)-1].End < at.Start) {
+		if s.open == letter && (len(s.parts) == 0 || (s.parts[len(s.parts)-1].inTerm < len(s.buf) && s.parts[len(s.parts)-1].End < at.Start)) {
 			s.parts = append(s.parts, cut{len(s.buf), at})
 		}
 	case unspaced, symbol:
@@ -174,11 +176,14 @@ func (s *scanner) begin(c class, start int) {
 	if s.open != separator || c != letter {
 		s.end(false)
 	}
-	s.open, s.span.Start = c, start
+	s.open = c
+	s.span.Start = start
 }
 
 func (s *scanner) add(r rune, end int) {
-	s.buf, s.last, s.span.End = utf8.AppendRune(s.buf, r), r, end
+	s.buf = utf8.AppendRune(s.buf, r)
+	s.last = r
+	s.span.End = end
 }
 
 // end ends the open term, if there is one. ties says that an apostrophe ends it.
@@ -196,7 +201,10 @@ func (s *scanner) end(ties bool) {
 		}
 	}
 	s.tied = ties && s.open == letter
-	s.open, s.buf, s.parts, s.composes = separator, s.buf[:0], s.parts[:0], false
+	s.open = separator
+	s.buf = s.buf[:0]
+	s.parts = s.parts[:0]
+	s.composes = false
 }
 
 func (s *scanner) compose(b []byte) string {
@@ -229,7 +237,8 @@ func (s *scanner) addElided(w term) {
 		s.elided = w
 		return
 	}
-	s.elided.text, s.elided.End = s.elided.text+w.text, w.End
+	s.elided.text = s.elided.text + w.text
+	s.elided.End = w.End
 	s.aliases = append(s.aliases, s.elided)
 }
 

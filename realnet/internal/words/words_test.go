@@ -28,9 +28,12 @@ func TestMatches(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		text, got, at := strings.NewReplacer("[", "", "]", "").Replace(want), "", 0
+		text := strings.NewReplacer("[", "", "]", "").Replace(want)
+		got := ""
+		at := 0
 		for _, s := range q.Matches(text) {
-			got, at = got+text[at:s.Start]+"["+text[s.Start:s.End]+"]", s.End
+			got = got + text[at:s.Start] + "[" + text[s.Start:s.End] + "]"
+			at = s.End
 		}
 		if got += text[at:]; got != want {
 			t.Errorf("%s: %s, want %s", query, got, want)
@@ -88,7 +91,8 @@ func FuzzTerms(f *testing.F) {
 		if len(q.Matches(query)) == 0 {
 			t.Errorf("%+q does not find itself", query)
 		}
-		text, end := strings.ToValidUTF8(text, "?"), -1
+		text = strings.ToValidUTF8(text, "?")
+		end := -1
 		for _, s := range q.Matches(text) {
 			if s.Start <= end || s.End < s.Start || !utf8.ValidString(text[s.Start:s.End]) {
 				t.Errorf("%+q finds %v in %+q", query, q.Matches(text), text)

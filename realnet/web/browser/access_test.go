@@ -46,7 +46,8 @@ func TestPageTellsConsequences(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()
-	other, eve := c.person(chat.Login{Name: "ada"}), c.person(chat.Signup{Name: "eve"})
+	other := c.person(chat.Login{Name: "ada"})
+	eve := c.person(chat.Signup{Name: "eve"})
 	board := chat.Where{Name: "#board"}
 	other.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: board, Private: true})
 	other.do(chat.CreateHook{Room: board, Name: "alerts", Hash: chat.InviteHash{1}})

@@ -143,7 +143,8 @@ func TestResetLinkInAnothersBrowser(t *testing.T) {
 		return ada.shownLink()
 	}
 	ada.click("Administration")
-	replaced, link := newLink(), newLink()
+	replaced := newLink()
+	link := newLink()
 	bob := ada.another(link[:len(link)-3])
 	bob.sees("h1", "cut off")
 	bob.until("location.href = $[0]", replaced)
@@ -243,7 +244,8 @@ func TestAllRooms(t *testing.T) {
 func TestPrivateRoomGetsAnOwner(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
-	bob, room := c.person(chat.Signup{Name: "bob"}), chat.Where{Name: "#ops"}
+	bob := c.person(chat.Signup{Name: "bob"})
+	room := chat.Where{Name: "#ops"}
 	c.person(chat.Signup{Name: "cy"})
 	bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: room, Private: true})
 	bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: "cy"})

@@ -171,7 +171,8 @@ func TestRestoreNoticeOffersAllLostMessages(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
-	ada, bob := c.signUpAdmin(c.url), open(t, c.url).signUp("bob")
+	ada := c.signUpAdmin(c.url)
+	bob := open(t, c.url).signUp("bob")
 	restore := c.backUp()
 	for p, texts := range map[*tab]string{ada: "one two three", bob: "four five"} {
 		for text := range strings.FieldsSeq(texts) {
@@ -233,7 +234,8 @@ func TestPolicyIsRefreshedOnlyForPeople(t *testing.T) {
 func TestFurtherDownLeavesOutThreads(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	ada.is("document.hasFocus = () => false") // nothing is marked as read
 	root := bob.say("#general", "a plan")
 	bob.fillThread("#general", root, 25)

@@ -115,9 +115,12 @@ func (s sharer) shareAs(send chat.Send, samples ...sample) (chat.Result, []uploa
 	var names []string
 	for _, f := range samples {
 		file := s.store(f)
-		files, ids, names = append(files, file), append(ids, file.id()), append(names, file.Name)
+		files = append(files, file)
+		ids = append(ids, file.id())
+		names = append(names, file.Name)
 	}
-	send.Body, send.Files = chat.WithFiles(send.Body, names...), chat.FileIDsOf(ids...)
+	send.Body = chat.WithFiles(send.Body, names...)
+	send.Files = chat.FileIDsOf(ids...)
 	return s.client.do(send), files
 }
 

@@ -46,7 +46,8 @@ func TestPageLeavesAnAnnouncedServer(t *testing.T) {
 	for name, hidden := range map[string]bool{"visible": false, "hidden": true} {
 		t.Run(name, func(t *testing.T) {
 			c := startCluster(t, 3)
-			bob, p := c.person(chat.Signup{Name: "bob"}), openWithStandbys(c, hidden)
+			bob := c.person(chat.Signup{Name: "bob"})
+			p := openWithStandbys(c, hidden)
 			frozen := c.pid(value[int](p, "(await importFile('lib/state.js')).state.hello.id"))
 			check(t, syscall.Kill(frozen, syscall.SIGSTOP))
 			defer func() { check(t, syscall.Kill(frozen, syscall.SIGCONT)) }()

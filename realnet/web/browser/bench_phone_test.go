@@ -119,7 +119,8 @@ func BenchmarkSlowPhone(b *testing.B) {
 	}
 	median := func(all []float64) float64 { return slices.Sorted(slices.Values(all))[rounds/2] }
 	for kind, name := range []string{"open", "reload", "tap"} {
-		before, today := median(times[kind][0]), median(times[kind][1])
+		before := median(times[kind][0])
+		today := median(times[kind][1])
 		b.Logf("%s: %.0f ms with 0.4, %.0f ms today", name, times[kind][0], times[kind][1])
 		b.ReportMetric(before, name+"-0.4-ms")
 		b.ReportMetric(today, name+"-ms")

@@ -50,7 +50,8 @@ const timeScrolling = `await (async () => {
 
 // A long room is opened 21 times, and then scrolled for 600 frames. Three servers and the browser share the machine.
 func BenchmarkLongRoom(b *testing.B) {
-	c, room := startCluster(b, 3), chat.Where{Name: "#long"}
+	c := startCluster(b, 3)
+	room := chat.Where{Name: "#long"}
 	bob := c.person(chat.Signup{Name: "bob"})
 	bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: room})
 	bob.fill(room.Name, *messages)
@@ -73,7 +74,8 @@ func BenchmarkLongRoom(b *testing.B) {
 // How much a server's peak memory grows with open pages. Each is a WebSocket of another account that asks what a page asks.
 func BenchmarkOpenPages(b *testing.B) {
 	c := startCluster(b, 1, "--auth", "open") // hashing passwords would set the peak
-	url, before := c.pageOf(1), gauge.PeakMB(c.pid(1))
+	url := c.pageOf(1)
+	before := gauge.PeakMB(c.pid(1))
 	for i := range *pages {
 		r, _ := http.NewRequest("POST", url+"/api/session", strings.NewReader(fmt.Sprintf(`{"signup":{"name":"u%d"}}`, i)))
 		r.Header.Set("Origin", url)

@@ -47,7 +47,8 @@ const timeOpeningThread = `await (async () => {
 // Half of a room's messages are replies, and the last 5,000 of those are in one thread. The room and that thread are opened 21 times each.
 func BenchmarkLongThreads(b *testing.B) {
 	const long = 5000
-	c, room := startCluster(b, 3), chat.Where{Name: "#long"}
+	c := startCluster(b, 3)
+	room := chat.Where{Name: "#long"}
 	bob := c.person(chat.Signup{Name: "bob"})
 	bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: room})
 	threads := (*messages/2 - long) / 5
@@ -73,7 +74,8 @@ func BenchmarkLongThreads(b *testing.B) {
 // A server's live heap when it is new, when it has taken half of the messages, and when it has all. The second half has the threads,
 // which a tenth of all messages begin. Then three tenths get a reaction.
 func BenchmarkActivityMemory(b *testing.B) {
-	c, metrics := startCluster(b, 1), realnettest.FreeAddresses(b, 1)[0]
+	c := startCluster(b, 1)
+	metrics := realnettest.FreeAddresses(b, 1)[0]
 	bob := c.person(chat.Signup{Name: "bob"})
 	c.stop()
 	c.restart(1, "--metrics", metrics)

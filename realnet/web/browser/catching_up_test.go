@@ -36,7 +36,8 @@ func (p person) takeBack(m chat.Result) {
 func TestSignsLeadToWhatWaits(t *testing.T) {
 	tier.Slow(t)
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	for i := range 25 {
 		bob.createRoom(fmt.Sprint("#team-", 10+i), "ada")
 	}
@@ -80,7 +81,8 @@ func TestSignsLeadToWhatWaits(t *testing.T) {
 func TestEdgeOfAMessageIsNotRead(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	bob.createRoom("#ops", "ada")
 	bob.fill("#ops", 30)
 	bob.say("#ops", "@ada please\nread\nthis")
@@ -155,8 +157,10 @@ func TestAddedRoomOpensWhenChoicesAreFull(t *testing.T) {
 func TestThreadsViewTakesAnswers(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
-	first, second := bob.say("ada", "first"), bob.say("#general", "second")
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
+	first := bob.say("ada", "first")
+	second := bob.say("#general", "second")
 	one := bob.reply("ada", first, "one")
 	bob.reply("#general", second, "@ada two")
 	ada.sees("#threads .badge", "2")
@@ -184,7 +188,8 @@ func TestThreadsViewTakesAnswers(t *testing.T) {
 func TestGroupHeaderAndForcedSignOut(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.named("bob", "Secret Bob")
+	ada := open(t, c.url).signUp("ada")
+	bob := c.named("bob", "Secret Bob")
 	c.named("cy", "Cy")
 	root := bob.say("ada,cy", "secret plan")
 	ada.visit("#/c/%d/t/%d", root.Conversation, root.Seq)

@@ -170,7 +170,8 @@ func TestCompanyRefusalsInThePage(t *testing.T) {
 
 	p.follow("button", "Continue with Acme")
 	p.sees("#as-ada", "")
-	answer, exchanges := value[string](p, "all('#as-ada')[0].href"), c.provider.Requests(oidctest.TokenPath)
+	answer := value[string](p, "all('#as-ada')[0].href")
+	exchanges := c.provider.Requests(oidctest.TokenPath)
 	check(t, p.window.navigate(strings.Replace(answer, "state=", "state=test-", 1)))
 	p.until("all('[name=address]')[0].value.includes($[0])", oidctest.SecretPrefix)
 	p.look("company-trial")
@@ -216,7 +217,8 @@ func TestCompanyRefusalsInThePage(t *testing.T) {
 func TestTeamMovesToItsProvider(t *testing.T) {
 	tier.Nightly(t, "signin")
 	servers := startCluster(t, 1)
-	ada, bob := servers.signUpAdmin(servers.pageOf(1)), open(t, servers.pageOf(1)).signUp("bob")
+	ada := servers.signUpAdmin(servers.pageOf(1))
+	bob := open(t, servers.pageOf(1)).signUp("bob")
 	c := startCompany(servers, 1)
 	c.give(chat.Set{Name: "login-policy", Value: "multi"})
 	ada.clicks("Administration")
@@ -278,7 +280,8 @@ func TestTeamMovesToItsProvider(t *testing.T) {
 func TestRemovalAtTheProviderInThePage(t *testing.T) {
 	tier.Nightly(t, "signin")
 	c := startCompany(startCluster(t, 1), 1, "--refresh-every", "1s")
-	ada, lea := open(t, c.url).joinAs("ada"), open(t, c.url).joinAs("lea")
+	ada := open(t, c.url).joinAs("ada")
+	lea := open(t, c.url).joinAs("lea")
 	c.makeAdmin("ada")
 	lea.until(`((send) => WebSocket.prototype.send = function (frame) { if (!frame.includes('"send"')) send.call(this, frame); })(WebSocket.prototype.send)`)
 	lea.say("not sent yet")

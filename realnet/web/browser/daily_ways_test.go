@@ -24,7 +24,8 @@ func (p *tab) hasTexts(css, want string) {
 func TestResultsStandBeside(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startSharing(t, 1)
-	bob, general := c.named("bob", "Bob Okafor"), chat.Where{Name: "#general"}
+	bob := c.named("bob", "Bob Okafor")
+	general := chat.Where{Name: "#general"}
 	bob.createRoom("#ops", "ada")
 	plan := bob.say("#general", "the plan")
 	bob.reply("#general", plan, "a better plan")

@@ -16,7 +16,8 @@ import (
 func TestDraftForDeletedAccount(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	c.person(chat.Signup{Name: "cy"})
 	names := []string{"bob", "ada,bob,cy"}
 	for _, name := range names {
@@ -73,7 +74,8 @@ func TestGroupOfUnclaimedLeavesRoomToWrite(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()
-	i, group := startImport(t, c), "bob"
+	i := startImport(t, c)
+	group := "bob"
 	for n := range 7 {
 		name := fmt.Sprint("person", n)
 		i.do(chat.ImportAccount{Name: name, Source: name, Role: chat.AsMember, DisplayName: fmt.Sprint("Nora Quist ", n)})

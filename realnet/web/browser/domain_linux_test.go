@@ -47,7 +47,9 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	n := startInternet(t)
 	_, root := n.startCA(36 * time.Second)
 	chromium := trustingChromium(t, root)
-	n1, n2, n3 := n.newMachine(1), n.newMachine(2), n.newMachine(3)
+	n1 := n.newMachine(1)
+	n2 := n.newMachine(2)
+	n3 := n.newMachine(3)
 	records := func(m *machine) []string {
 		return []string{" " + teamName + " A " + m.ip, m.name + "." + teamName + " A " + m.ip}
 	}
@@ -81,7 +83,8 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	n2.parleyd([]string{"invite"}, "https://"+teamName+"/join#")
 
 	n1.kill()
-	shared, own := n2.serves(teamName, nil), n2.serves("n2."+teamName, nil)
+	shared := n2.serves(teamName, nil)
+	own := n2.serves("n2."+teamName, nil)
 	laptop.say("without n1")
 	phone.shows("from the laptop", "from the phone", "without n1")
 

@@ -19,12 +19,14 @@ func TestReleasedDomain(t *testing.T) {
 		n := startInternet(t)
 		ca, _ := n.startCA(90 * 24 * time.Hour)
 		upgrade := install(t, r)
-		m, own := n.newMachine(1), "n1."+teamName
+		m := n.newMachine(1)
+		own := "n1." + teamName
 		n.setRecords(teamName, m.ip)
 		n.setRecords(own, m.ip)
 		m.parleyd(append([]string{"init", "--team", "--domain", teamName, "--advertise", m.ip + ":2056"}, n.caFlags()...))
 		m.serve("serve")
-		shared, its := m.serves(teamName, nil), m.serves(own, nil)
+		shared := m.serves(teamName, nil)
+		its := m.serves(own, nil)
 		m.kill()
 
 		upgrade()

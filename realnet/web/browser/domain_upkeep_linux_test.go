@@ -65,7 +65,8 @@ func TestDomainIsRecalledChangedAndRevoked(t *testing.T) {
 			}
 		}
 	}
-	file, revoke := filepath.Join(t.TempDir(), "backup"), []string{"domain", "off", "--revoke"}
+	file := filepath.Join(t.TempDir(), "backup")
+	revoke := []string{"domain", "off", "--revoke"}
 	restored := n.newMachine(2)
 	refused := func(m *machine, why string) {
 		t.Helper()

@@ -14,7 +14,8 @@ import (
 func TestDoubtInThePage(t *testing.T) {
 	tier.Nightly(t, "signin")
 	c := startCompany(startCluster(t, 1), 1, "--refresh-every", "1s")
-	ada, lea := open(t, c.url).joinAs("ada"), open(t, c.url).joinAs("lea")
+	ada := open(t, c.url).joinAs("ada")
+	lea := open(t, c.url).joinAs("lea")
 	c.makeAdmin("ada")
 	refuse := oidctest.Refuse(http.StatusBadRequest, "invalid_grant", "")
 	c.provider.Behave(oidctest.Behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: refuse}})

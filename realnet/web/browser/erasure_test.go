@@ -107,7 +107,8 @@ func TestReportAndRemove(t *testing.T) {
 func TestTakenBackLeavesNoCopy(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	takeBack := func(m chat.Result) { bob.do(chat.Unsend{In: chat.Where{ID: m.Conversation}, Seq: m.Seq}) }
 	root := bob.say("#general", "a regretted root")
 	ada.act("a regretted root", "Reply in thread")
@@ -117,7 +118,8 @@ func TestTakenBackLeavesNoCopy(t *testing.T) {
 	ada.hasNoCopyOf("a regretted root")
 
 	bob.createRoom("#ops")
-	hit, pinned := bob.say("#ops", "a regretted hit"), bob.say("#ops", "a pinned slip")
+	hit := bob.say("#ops", "a regretted hit")
+	pinned := bob.say("#ops", "a pinned slip")
 	bob.do(chat.Pin{In: chat.Where{Name: "#ops"}, Seq: pinned.Seq})
 	ada.search("regretted", "a regretted hit")
 	ada.click("Close")
@@ -143,7 +145,8 @@ func TestEraseAccountsAndDeleteRoom(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	bob := open(t, c.url).signUp("bob")
-	carla, dmitri := c.person(chat.Signup{Name: "carla"}), c.person(chat.Signup{Name: "dmitri"})
+	carla := c.person(chat.Signup{Name: "carla"})
+	dmitri := c.person(chat.Signup{Name: "dmitri"})
 	carla.createRoom("#ops", "bob", "dmitri")
 	carla.say("#ops", "marked in ops")
 	dmitri.say("#ops", "doomed")

@@ -33,8 +33,10 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	tier.Nightly(t, "promises")
 	c := startMortalCluster(t)
 	page := c.pageOf(c.leader())
-	zoe, bob := keyboardUser{open(t, page)}, newPhoneUser(open(t, page))
-	cy, dora := c.terminal(program(t, "parley")), c.terminal(filepath.Join(proctest.Named("0.2").Commands(t), "parley"))
+	zoe := keyboardUser{open(t, page)}
+	bob := newPhoneUser(open(t, page))
+	cy := c.terminal(program(t, "parley"))
+	dora := c.terminal(filepath.Join(proctest.Named("0.2").Commands(t), "parley"))
 	var said []string // in the room, as typed
 	text := func(typed string) string {
 		said = append(said, typed)
@@ -62,7 +64,8 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	zoe.add("cy")
 	cy.run("room", "invite", "launch", "bob.okafor")
 	cy.run("room", "invite", "launch", "dora")
-	cysWatch, dorasWatch := cy.start("watch", "--live"), dora.start("watch")
+	cysWatch := cy.start("watch", "--live")
+	dorasWatch := dora.start("watch")
 	bob.goTo("launch")
 	t.Log("room: all four are in the private #launch; Cy keeps watch --live running, and Dora the released watch")
 

@@ -43,7 +43,8 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	again := c.serveAlone()
-	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})
+	ada := pane{open(t, c.url).signUp("ada"), "#talk"}
+	bob := c.person(chat.Signup{Name: "bob"})
 	bob.createRoom("#dev-ops", "ada")
 	bob.createRoom("#bobsleigh")
 	bob.say("#dev-ops", "the plan")
@@ -135,7 +136,8 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 func TestComposerOffersNames(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})
+	ada := pane{open(t, c.url).signUp("ada"), "#talk"}
+	bob := c.person(chat.Signup{Name: "bob"})
 	c.person(chat.Signup{Name: "bea"})
 	bob.createRoom("#ops", "ada")
 	bob.createRoom("#dev-ops")

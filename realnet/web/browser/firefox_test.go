@@ -139,7 +139,8 @@ func (f *firefox) read() {
 }
 
 func (f *firefox) call(method string, params object, result any) error {
-	id, answer := f.lastID.Add(1), make(chan bidiMessage, 1)
+	id := f.lastID.Add(1)
+	answer := make(chan bidiMessage, 1)
 	f.calls.Store(id, answer)
 	defer f.calls.Delete(id)
 	if err := wsjson.Write(context.Background(), f.socket, object{"id": id, "method": method, "params": params}); err != nil {

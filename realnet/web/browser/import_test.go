@@ -51,7 +51,9 @@ func (i importer) begin(c chat.BeginImport, messages ...chat.ImportMessage) chat
 	id := i.do(c).Conversation
 	for n := range messages {
 		m := &messages[n]
-		m.Conversation, m.Seq, m.Date = id, uint64(n+1), time.Date(2019, 3, 14, 12, 10*n, 0, 0, time.UTC).UnixMilli()
+		m.Conversation = id
+		m.Seq = uint64(n + 1)
+		m.Date = time.Date(2019, 3, 14, 12, 10*n, 0, 0, time.UTC).UnixMilli()
 	}
 	_, err := i.Messages(i.t.Context(), messages)
 	check(i.t, err)
@@ -60,7 +62,8 @@ func (i importer) begin(c chat.BeginImport, messages ...chat.ImportMessage) chat
 
 // importGeneral has all that only an import can bring.
 func (i importer) importGeneral() {
-	bob, cy := i.uids["bob"], i.uids["cy"]
+	bob := i.uids["bob"]
+	cy := i.uids["cy"]
 	id := i.begin(chat.BeginImport{Name: "#general"},
 		chat.ImportMessage{Author: i.uids["gone"], Body: "We moved the office", Edited: true, Reactions: []chat.ImportedReaction{
 			{Emoji: ":partyparrot:", By: []chat.UID{bob, cy}}, {Emoji: "🎉", By: []chat.UID{cy}}}},
@@ -78,7 +81,9 @@ func TestImportAppears(t *testing.T) {
 	c, ada := startTeam(t, 1)
 	ada.write("textarea", "a draft")
 	i := startImport(t, c)
-	me, bob, cy := i.uids["ada"], i.uids["bob"], i.uids["cy"]
+	me := i.uids["ada"]
+	bob := i.uids["bob"]
+	cy := i.uids["cy"]
 	hello := chat.ImportMessage{Author: bob, Body: "hello"}
 	i.importGeneral()
 	ada.shows("We moved the office", "1 new commit", "Nobody wrote this", "@ada welcome")

@@ -65,7 +65,9 @@ func TestTwoTimelines(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	first, second := twoPanes(t, c)
-	ada, bob, side := first.tab, c.person(chat.Signup{Name: "bob"}), chat.Where{Name: "#side"}
+	ada := first.tab
+	bob := c.person(chat.Signup{Name: "bob"})
+	side := chat.Where{Name: "#side"}
 	last := bob.fill("#general", 40)
 	// All is read first. Otherwise the line "New messages" would move later, and the rows below it too.
 	ada.until("all('#talk .scroller')[0].scrollTop = 1e9, (await import('/chat/conversations.js')).joined()[0].read === $[0]", last.Seq)

@@ -305,7 +305,8 @@ func TestTabTakesNewVersion(t *testing.T) {
 	for name, script := range map[string]string{"worker": "", "no worker": "delete Navigator.prototype.serviceWorker;"} {
 		t.Run(name, func(t *testing.T) {
 			f := startFileProxy(t, startCluster(t, 1))
-			first, second := f.version("first"), f.version("second")
+			first := f.version("first")
+			second := f.version("second")
 			f.answer(first)
 			ada := openWith(t, f.url, script+"Object.defineProperty(document, 'hidden', {get: () => window.away})").signUp("ada")
 			ada.write("textarea", "a draft")
@@ -316,7 +317,8 @@ func TestTabTakesNewVersion(t *testing.T) {
 				ada.runsVersion(version)
 			}
 			// Downloads have turns of their own. If they took all those of the first version, the tab would be right to leave it.
-			index, files := inTurns(first, second, second), inTurns(first, second, second)
+			index := inTurns(first, second, second)
+			files := inTurns(first, second, second)
 			f.answer(func(w http.ResponseWriter, r *http.Request) {
 				if r.URL.Path == "/" {
 					index(w, r)
@@ -385,7 +387,8 @@ func TestTabAsksForVersionAfterReconnect(t *testing.T) {
 func TestFilesOnDemandMeetTwoVersions(t *testing.T) {
 	tier.Nightly(t, "page")
 	f := startFileProxy(t, startCluster(t, 1))
-	first, second := f.version("first"), f.version("second")
+	first := f.version("first")
+	second := f.version("second")
 	var asked atomic.Int32
 	f.answer(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/parts/directory/rooms.js") && asked.Add(1) < 20 {

@@ -187,7 +187,9 @@ func lookAtOwnRoom(ada *tab, eve person) {
 
 // converse fills a cluster with a team's morning. It returns somebody who has said nothing.
 func converse(c *cluster) person {
-	bob, carla, dmitri := c.person(chat.Signup{Name: "bob"}), c.person(chat.Signup{Name: "carla"}), c.person(chat.Signup{Name: "dmitri"})
+	bob := c.person(chat.Signup{Name: "bob"})
+	carla := c.person(chat.Signup{Name: "carla"})
+	dmitri := c.person(chat.Signup{Name: "dmitri"})
 	for _, name := range []string{"#release", "#design", "#lunch"} {
 		room := chat.Where{Name: name}
 		bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: room, Topic: "Version 2.4 ships on Thursday"})

@@ -107,7 +107,8 @@ func (n *internet) startCA(life time.Duration, refused ...string) (_ *process, r
 		block, _ := pem.Decode([]byte(root))
 		return block != nil
 	})
-	n.roots, rootFile = x509.NewCertPool(), filepath.Join(n.dir, "root.pem")
+	n.roots = x509.NewCertPool()
+	rootFile = filepath.Join(n.dir, "root.pem")
 	n.roots.AppendCertsFromPEM([]byte(root))
 	check(n.t, os.WriteFile(rootFile, []byte(root), 0o600))
 	return p, rootFile

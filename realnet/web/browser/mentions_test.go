@@ -23,7 +23,8 @@ func TestMentionsAndFollowedThreads(t *testing.T) {
 	ada.shows("mine")
 	mine := chat.Result{Seq: value[uint64](ada, "Number(all('article')[0].dataset.seq)")}
 	ada.until(recordNotifications)
-	other, asked := bob.say("#general", "other"), bob.say("#general", "asked")
+	other := bob.say("#general", "other")
+	asked := bob.say("#general", "asked")
 	bob.reply("#general", other, "not followed")
 	bob.reply("#general", mine, "followed")
 	ada.until("shown.includes('Bob Okafor replied in #general: followed')")

@@ -83,7 +83,8 @@ func issueCertificate(t testing.TB, dir string) *x509.CertPool {
 		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 		check(t, err)
 		if parent == nil {
-			parent, parentKey = c, key
+			parent = c
+			parentKey = key
 		}
 		c.NotBefore, c.NotAfter = time.Now().Add(-time.Hour), time.Now().AddDate(0, 0, 90)
 		der, err := x509.CreateCertificate(rand.Reader, c, parent, key.Public(), parentKey)
@@ -98,7 +99,8 @@ func issueCertificate(t testing.TB, dir string) *x509.CertPool {
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, ca, caKey)
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	check(t, err)
-	chain, private := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: leaf.Raw}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
+	chain := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: leaf.Raw})
+	private := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 	for name, text := range map[string][]byte{"fullchain.pem": chain, "privkey.pem": private, "both.pem": append(chain, private...)} {
 		check(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
 	}

@@ -90,7 +90,8 @@ func (p *tab) withFakePush(url string, s *pushService) *tab {
 // while it has no Web Push, and signing out ends the subscription.
 func TestSubscribing(t *testing.T) {
 	tier.Slow(t)
-	c, service := startCluster(t, 1), startPushService(t)
+	c := startCluster(t, 1)
+	service := startPushService(t)
 	c.give(chat.Set{Name: "push-delay", Value: "1s"})
 	bob := c.person(chat.Signup{Name: "bob"})
 	ada := open(t, "about:blank").withFakePush(c.url, service).signUp("ada")
@@ -155,7 +156,8 @@ func TestSubscribing(t *testing.T) {
 // Where subscribing never ends, the page notifies by itself. It follows the account's settings, which take over the browser's own choices.
 func TestSettingsOfNotifications(t *testing.T) {
 	tier.Nightly(t, "page")
-	c, service := startCluster(t, 1), startPushService(t)
+	c := startCluster(t, 1)
+	service := startPushService(t)
 	c.give(chat.Set{Name: "push-hosts", Value: service.url})
 	bob := c.person(chat.Signup{Name: "bob"})
 	ada := open(t, "about:blank").withFakePush(c.url, service)
@@ -226,7 +228,8 @@ func TestSettingsOfNotifications(t *testing.T) {
 // Cluster shows what a push service has answered.
 func TestReadingAThreadStopsItsPush(t *testing.T) {
 	tier.Nightly(t, "page")
-	c, service := startCluster(t, 1), startPushService(t)
+	c := startCluster(t, 1)
+	service := startPushService(t)
 	c.give(chat.Set{Name: "push-delay", Value: "1h"})
 	c.give(chat.Set{Name: "push-hosts", Value: service.url})
 	bob := c.person(chat.Signup{Name: "bob"})

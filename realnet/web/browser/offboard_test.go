@@ -17,7 +17,8 @@ func TestOffboarding(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()
-	lea, ops := c.named("lea", "Lea Brandt"), chat.Where{Name: "#ops"}
+	lea := c.named("lea", "Lea Brandt")
+	ops := chat.Where{Name: "#ops"}
 	c.give(chat.SetRole{Name: "lea", Admin: true})
 	token := strings.Repeat("a", 32)
 	lea.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true})
@@ -54,7 +55,9 @@ func TestOffboardingDeletedAccount(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()
-	lea, ops, token := c.named("lea", "Lea Brandt"), chat.Where{Name: "#ops"}, strings.Repeat("a", 32)
+	lea := c.named("lea", "Lea Brandt")
+	ops := chat.Where{Name: "#ops"}
+	token := strings.Repeat("a", 32)
 	lea.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: ops})
 	lea.do(chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ada"})
 	lea.do(chat.CreateHook{Room: ops, Name: "alerts", Hash: sha256.Sum256([]byte(token))})

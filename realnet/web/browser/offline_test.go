@@ -100,8 +100,10 @@ func TestOfflineStartMeetsAnotherCluster(t *testing.T) {
 		t.Run(told, func(t *testing.T) {
 			c := startCluster(t, 1)
 			serveAgain := c.serveAlone()
-			ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
-			restore, image := c.backUp(), t.TempDir()
+			ada := open(t, c.url).signUp("ada")
+			bob := c.person(chat.Signup{Name: "bob"})
+			restore := c.backUp()
+			image := t.TempDir()
 			c.stop()
 			run(t, "cp", "-a", c.dir(1), image)
 			serveAgain()
@@ -131,7 +133,8 @@ func TestOfflineStartMeetsAnotherCluster(t *testing.T) {
 func TestArrivedMessagesAreReadableOffline(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	room, thread := ada.roomAndThread()
 	bob.createRoom("#ops", "ada")
 	counted := bob.say("ada", "before the reload")

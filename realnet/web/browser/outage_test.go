@@ -183,7 +183,8 @@ type outageTable struct{ rows []string }
 // measure adds a row with the longest times of all rounds. Each round is a benchmark of its own, so that it cleans up after itself.
 func (table *outageTable) measure(b *testing.B, cells []string, round func(testing.TB) outageTimes) {
 	var worst outageTimes
-	ran, ok := false, true
+	ran := false
+	ok := true
 	for i := 0; i < *rounds && ok; i++ {
 		ok = b.Run(fmt.Sprint(strings.Join(cells, "/"), "/", i+1), func(b *testing.B) {
 			times := round(b)

@@ -104,7 +104,8 @@ func TestFormattingKeysAtEdges(t *testing.T) {
 func TestThreadsCardWithManyReplies(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	bob.fillThread("ada", bob.say("ada", "first"), 40)
 	ada.sees("#threads .badge", "1")
 	ada.click("Threads")

@@ -221,7 +221,8 @@ func TestGroupByKeyboard(t *testing.T) {
 func TestPageShowsClosedGroup(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, cy := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "cy"})
+	ada := open(t, c.url).signUp("ada")
+	cy := c.person(chat.Signup{Name: "cy"})
 	c.person(chat.Signup{Name: "bob"})
 	closed := cy.say("ada,bob", "hello").Conversation
 	ada.visit("#/c/%d", closed)
@@ -290,7 +291,8 @@ func TestGuestOnAPhone(t *testing.T) {
 func TestRoomSettings(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
+	ada := open(t, c.url).signUp("ada")
+	bob := open(t, c.url).signUp("bob")
 	ada.clicks("Find or create a room", "Create a room", "Private")
 	ada.submit("name", strings.Repeat("ü", 81))
 	ada.sees(".error", "cannot be used")
@@ -331,7 +333,8 @@ func TestRoomSettings(t *testing.T) {
 	ada.sees(".setting", "only what was said since")
 	ada.clicks("Archive", "Archive")
 	bob.sees(".readonly", "archived")
-	carl, room := c.person(chat.Signup{Name: "carl"}), chat.Where{Name: long}
+	carl := c.person(chat.Signup{Name: "carl"})
+	room := chat.Where{Name: long}
 	carl.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: room})
 	ada.clicks("Details", "Unarchive")
 	ada.sees(".error", "Another room has the name")

@@ -78,7 +78,8 @@ func (p *tab) isOnline(want bool) {
 func TestNewMessagesAreNotMissed(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	bob.fill("#general", 30)
 	ada.do(chromedp.EmulateViewport(360, 600))
 	ada.readsToTheEnd("message 30")
@@ -118,7 +119,8 @@ func TestNewMessagesAreNotMissed(t *testing.T) {
 func TestMentionOfSomebodyElsewhere(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	for _, name := range []string{"Cy", "dan", "eve"} {
 		c.person(chat.Signup{Name: name})
 	}
@@ -144,7 +146,8 @@ func TestWhileTheConnectionIsAway(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	for _, room := range []string{"#ops", "#unopened", "#busy"} {
 		bob.createRoom(room, "ada")
 	}
@@ -209,7 +212,8 @@ func TestCacheIsBounded(t *testing.T) {
 func TestDraftsAreKept(t *testing.T) {
 	tier.Slow(t)
 	c := startCluster(t, 1)
-	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})
+	ada := pane{open(t, c.url).signUp("ada"), "#talk"}
+	bob := c.person(chat.Signup{Name: "bob"})
 	bob.createRoom("#ops", "ada")
 	question := bob.say("#general", "question")
 	ada.say("mine")
@@ -303,7 +307,8 @@ func TestStoredTargetsAfterARestore(t *testing.T) {
 func TestPlaceIsKept(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	bob.createRoom("#ops", "ada")
 	bob.fill("#general", 120)
 	ada.readsToTheEnd("message 120")
@@ -341,7 +346,8 @@ func TestPlaceIsKept(t *testing.T) {
 func TestPlaceIsKeptAmongUnreadMessages(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	ada.sees(".beginning", "Say hello")
 	ada.until("document.hasFocus = () => false")
 	bob.fill("#general", 120)
@@ -397,7 +403,8 @@ func TestTargetsAfterARollback(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
-	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})
+	ada := pane{open(t, c.url).signUp("ada"), "#talk"}
+	bob := c.person(chat.Signup{Name: "bob"})
 	eve := c.person(chat.Signup{Name: "eve"})
 	ada.say("kept")
 	ada.shows("kept")

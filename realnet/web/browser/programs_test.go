@@ -28,7 +28,8 @@ func (p *tab) shownSecret() string {
 // postTo sends a payload as curl -d does, and again after a passing refusal.
 func postTo(t *testing.T, url, payload string, want int) {
 	t.Helper()
-	key, status := rand.Text(), 0
+	key := rand.Text()
+	status := 0
 	realnettest.Until(t, "a webhook's answer", func() bool {
 		request, err := http.NewRequestWithContext(t.Context(), "POST", url, strings.NewReader(payload))
 		check(t, err)
@@ -57,7 +58,8 @@ func TestWebhooks(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()
-	namesake, mimic := c.named("alerts", "Alice Lerts"), c.named("eve", "alerts bot")
+	namesake := c.named("alerts", "Alice Lerts")
+	mimic := c.named("eve", "alerts bot")
 	bob := open(t, c.url).signUp("bob")
 	bob.clicks("Find or create a room", "Create a room")
 	bob.submit("name", "ops")

@@ -57,7 +57,8 @@ func (s *site) startProxy(name string) {
 	}
 	check(s.t, os.WriteFile(filepath.Join(s.data, "main.conf"), []byte(nginxMain), 0o600))
 	cmd := exec.Command(tier.Tool(s.t, name), proxyArguments[name]...)
-	cmd.Dir, cmd.Env = s.data, append(os.Environ(), "HOME="+s.data, "XDG_CONFIG_HOME="+s.data, "XDG_DATA_HOME="+s.data)
+	cmd.Dir = s.data
+	cmd.Env = append(os.Environ(), "HOME="+s.data, "XDG_CONFIG_HOME="+s.data, "XDG_DATA_HOME="+s.data)
 	proxy := startCommand(s.t, cmd)
 	s.t.Cleanup(func() { proxy.Kill() }) // some would wait for open connections
 	s.awaitPage()

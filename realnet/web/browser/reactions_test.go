@@ -34,7 +34,8 @@ func (p *tab) outboxIsEmpty() {
 func TestReactionsAcrossKilledLeader(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
-	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
+	ada := open(t, c.url).signUp("ada")
+	bob := open(t, c.url).signUp("bob")
 	// The six seconds of typing end when the test calls expire.
 	bob.until("(f => window.setTimeout = (g, ms, ...more) => f(g, ms === 6000 ? (window.expire = () => g(...more), 1e9) : ms, ...more))(setTimeout.bind(window))")
 	types := func() {
@@ -163,7 +164,8 @@ func TestReactionsByKeysAndByFinger(t *testing.T) {
 func TestActivityLooks(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	bob, zoe := c.named("bob", "Bob Okafor"), c.named("zoe", "Zoë Müller")
+	bob := c.named("bob", "Bob Okafor")
+	zoe := c.named("zoe", "Zoë Müller")
 	ada := pane{open(t, c.url).signUp("ada"), "#talk"}
 	plan := bob.say("#general", "*Release 2.4* is on staging :tada: @channel\n- run `migrate --dry-run`\n- read [the notes](https://example.com/2.4)")
 	question := zoe.say("#general", "@ada does it need ~downtime~ _any_ downtime? @bob says no, see #general")

@@ -24,7 +24,8 @@ type lemonLDAP struct {
 }
 
 func startLemonLDAP(t *testing.T, names ...string) *lemonLDAP {
-	tool, l := tier.Tool(t, "lemonldap-ng"), &lemonLDAP{cluster: startCluster(t, 1)}
+	tool := tier.Tool(t, "lemonldap-ng")
+	l := &lemonLDAP{cluster: startCluster(t, 1)}
 	l.awaitLevel()
 	args := []string{t.TempDir(), oidctest.ClientID, oidctest.ClientSecret, strings.TrimSuffix(l.pageOf(1), "/") + "/signin"}
 	l.portal = proctest.Start(t, exec.Command(tool, append(args, names...)...))
@@ -91,7 +92,9 @@ func (l *lemonLDAP) join(name string) *tab {
 func TestLemonLDAP(t *testing.T) {
 	tier.Nightly(t, "signin")
 	l := startLemonLDAP(t, "ada", "lea", "leo")
-	ada, lea, leo := l.join("ada"), l.join("lea"), l.join("leo")
+	ada := l.join("ada")
+	lea := l.join("lea")
+	leo := l.join("leo")
 	l.operate("sso", "set", "--refresh-every", "1s")
 	talks := func(text string, people ...*tab) {
 		for i, p := range people {

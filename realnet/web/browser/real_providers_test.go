@@ -29,7 +29,8 @@ func TestRealProviders(t *testing.T) {
 	} {
 		t.Run(provider.tool, func(t *testing.T) {
 			const name = "test-user2"
-			tool, c := tier.Tool(t, provider.tool), startCluster(t, 1)
+			tool := tier.Tool(t, provider.tool)
+			c := startCluster(t, 1)
 			c.awaitLevel()
 			page := strings.TrimSuffix(c.pageOf(1), "/")
 			log := proctest.Start(t, exec.Command(tool, oidctest.ClientID, oidctest.ClientSecret, page+"/signin")).Log

@@ -25,7 +25,8 @@ func eachRelease(t *testing.T, level uint8, test func(*testing.T, proctest.Relea
 
 // install makes the parleyd of a release that of all tests, until this one ends. So the test must not be parallel.
 func install(t testing.TB, r proctest.Release) (uninstall func()) {
-	path, parleyd := program(t, "parleyd"), filepath.Join(r.Commands(t), "parleyd")
+	path := program(t, "parleyd")
+	parleyd := filepath.Join(r.Commands(t), "parleyd")
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("BROKEN PROMISE of %s (%s): its page goes on working, and what it stored opens whole", r.Name, r.Commit)
@@ -49,7 +50,8 @@ func TestReleasedPage(t *testing.T) {
 	version := func() string { return c.says(`server started" .* version=(\S+)`) }
 	released := version()
 	bob := c.person(chat.Signup{Name: "bob"})
-	ada, cleo := open(t, c.url).signUp("ada"), open(t, c.url).signUp("cleo")
+	ada := open(t, c.url).signUp("ada")
+	cleo := open(t, c.url).signUp("cleo")
 	dora := open(t, c.url).signUp("dora")
 	dora.write("textarea", "a draft of dora")
 	bob.say("dora", "hello")
@@ -125,7 +127,8 @@ func TestReleasedWorkerDraftsAndUploads(t *testing.T) {
 		serveAgain := c.serveAlone()
 		bob := c.person(chat.Signup{Name: "bob"})
 		root := bob.say("#general", "a question")
-		plan, video := onDisk(t, "plan.pdf", noise(3000)), onDisk(t, "video.bin", noise(100<<10))
+		plan := onDisk(t, "plan.pdf", noise(3000))
+		video := onDisk(t, "video.bin", noise(100<<10))
 		var tabs []*tab
 		for _, name := range []string{"ada", "cleo", "dora"} {
 			p := open(t, c.url).signUp(name)
@@ -142,7 +145,9 @@ func TestReleasedWorkerDraftsAndUploads(t *testing.T) {
 			p.hasKept()
 			tabs = append(tabs, p)
 		}
-		stillOpen, closed, withoutPage := tabs[0], tabs[1], tabs[2]
+		stillOpen := tabs[0]
+		closed := tabs[1]
+		withoutPage := tabs[2]
 		startURL := value[string](closed, "(await (await fetch('/manifest.json')).json()).start_url")
 		stillOpen.staysInUse()
 
@@ -195,7 +200,8 @@ func TestReleasedPendingChoice(t *testing.T) {
 		upgrade := install(t, r)
 		c := startCluster(t, 1)
 		serveAgain := c.serveAlone()
-		ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+		ada := open(t, c.url).signUp("ada")
+		bob := c.person(chat.Signup{Name: "bob"})
 		bob.say("ada", "hello")
 		ada.openConversation("bob")
 		ada.shows("hello")

@@ -43,7 +43,8 @@ func (p *tab) roundTrip(word string, except ...string) {
 func TestReturnVisitTakesTwoRoundTrips(t *testing.T) {
 	c := startCluster(t, 1)
 	url := c.pageOf(1)
-	ada, bob := open(t, url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	root := bob.say("#general", "a question")
 	reply := bob.do(chat.Send{To: "#general", Body: "an answer", ReplyTo: root.Seq, Placement: chat.InThread})
 	ada.visit("#/c/%d/t/%d", root.Conversation, root.Seq)
@@ -70,7 +71,8 @@ func TestReturnVisitAsksForMessagesEarly(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	url := c.pageOf(1)
-	ada, bob := open(t, url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	ada.click("Details") // so she reads nothing
 	ada.sees(".check", "Mute")
 	last := bob.fill("#general", 80)
@@ -100,7 +102,8 @@ func TestReturnVisitChecksEarlyAnswers(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	url := c.pageOf(1)
-	ada, bob := open(t, url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	ada.hasKept()
 
 	p := ada.returnTo(url)

@@ -121,7 +121,8 @@ func (c *cluster) restart(node int, flags ...string) *process {
 func (c *cluster) serveAlone() (again func()) {
 	c.stop()
 	address := realnettest.FreeAddresses(c.t, 1)[0]
-	c.url, again = "http://"+address, func() { c.process = c.restart(1, "--web", address) }
+	c.url = "http://" + address
+	again = func() { c.process = c.restart(1, "--web", address) }
 	again()
 	return again
 }

@@ -18,7 +18,8 @@ var secret = chat.Where{Name: "#secret"}
 
 // withSecret gives ada's page on a private room that she owns. Bob has made it.
 func withSecret(t *testing.T, c *cluster) (ada *tab, bob person) {
-	ada, bob = open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada = open(t, c.url).signUp("ada")
+	bob = c.person(chat.Signup{Name: "bob"})
 	bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: secret, Private: true})
 	bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: secret, User: "ada"})
 	bob.do(chat.ChangeRoom{Op: chat.SetMemberRole, Room: secret, User: "ada", Owner: true})

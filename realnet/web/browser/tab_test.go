@@ -103,7 +103,8 @@ func (b *browser) quit() {
 	if b.stop != nil {
 		b.stop()
 	}
-	b.newProfile, b.stop = nil, nil
+	b.newProfile = nil
+	b.stop = nil
 }
 
 // tab is an open page.

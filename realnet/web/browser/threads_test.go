@@ -61,7 +61,8 @@ func (p *tab) hasUnreadReplies(root chat.Result, following bool, unread int) {
 func TestThreadWhileTheLeaderIsKilled(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
-	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
+	ada := open(t, c.url).signUp("ada")
+	bob := open(t, c.url).signUp("bob")
 	adasRoom, adasThread := ada.roomAndThread()
 	bobsRoom, bobsThread := bob.roomAndThread()
 	bob.say("question")
@@ -121,7 +122,8 @@ func TestThreadWhileTheLeaderIsKilled(t *testing.T) {
 func TestLongThread(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	room, thread := ada.roomAndThread()
 	root := bob.say("#general", "root")
 	bob.fillThread("#general", root, 150)
@@ -176,7 +178,8 @@ func TestLongThread(t *testing.T) {
 func TestRoomOpensWithItsNewestSummary(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	in := chat.Where{ID: bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#ops"}}).Conversation}
 	bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: "ada"})
 	seq := bob.say("#ops", "linked").Seq
@@ -196,12 +199,14 @@ func TestThreadOutlastsAnOutageAndARename(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	room, thread := ada.roomAndThread()
 	in := chat.Where{ID: bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#old"}, Private: true}).Conversation}
 	early := bob.say("#old", "early")
 	bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: "ada"})
-	root, other := bob.say("#old", "root"), bob.say("#old", "other")
+	root := bob.say("#old", "root")
+	other := bob.say("#old", "other")
 	ada.visit("#/c/%d/%d", in.ID, bob.reply("#old", early, "late").Seq)
 	thread.holds("late")
 	ada.sees("#thread .beginning", "before you joined")

@@ -45,7 +45,8 @@ window.WebSocket = class extends WebSocket {
 func TestPageSkipsUnknownEvents(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	devtools(ada, page.AddScriptToEvaluateOnNewDocument, `{"source":%q}`, laterServer)
 	ada.do(chromedp.Reload())
 	ada.sees(".beginning", "#general")

@@ -69,7 +69,9 @@ func TestReleasedTabInRollingUpgrade(t *testing.T) {
 		return c.restart(node, "--web", strings.TrimPrefix(c.pageOf(node), "http://"))
 	}
 	f := startFileProxy(t, c)
-	ada, bob, cy := c.signUpAdmin(f.url), open(t, f.url).signUp("bob"), open(t, f.url).signUp("cy")
+	ada := c.signUpAdmin(f.url)
+	bob := open(t, f.url).signUp("bob")
+	cy := open(t, f.url).signUp("cy")
 	released := ada.version()
 	const keepsAdministration = "(await (await caches.open('page')).keys()).some((r) => r.url.includes($[0]) && r.url.endsWith('/admin.js'))"
 	ada.until(wakeUp+", "+keepsAdministration, released)
@@ -97,7 +99,8 @@ func TestReleasedTabInRollingUpgrade(t *testing.T) {
 	ada.until(wakeUp+", "+keepsAdministration, today)
 	devtools(ada, network.ClearBrowserCache, "{}")
 	room, _ := ada.roomAndThread()
-	plan, video := onDisk(t, "plan.pdf", noise(3000)), onDisk(t, "video.bin", noise(100<<10))
+	plan := onDisk(t, "plan.pdf", noise(3000))
+	video := onDisk(t, "video.bin", noise(100<<10))
 	room.choose(plan)
 	ada.hasStored(1)
 	ada.say("the plan")

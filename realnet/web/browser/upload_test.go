@@ -155,7 +155,9 @@ func TestSendFiles(t *testing.T) {
 	c := startCluster(t, 1)
 	ada := open(t, c.url).signUp("ada")
 	room, thread := ada.roomAndThread()
-	plan, odd, log := onDisk(t, "plan.pdf", noise(3000)), onDisk(t, "@bob's `a&b` 100%.txt", noise(10)), onDisk(t, "log.txt", noise(70000))
+	plan := onDisk(t, "plan.pdf", noise(3000))
+	odd := onDisk(t, "@bob's `a&b` 100%.txt", noise(10))
+	log := onDisk(t, "log.txt", noise(70000))
 	c.person(chat.Signup{Name: "bob"}).say("ada", "hello")
 
 	ada.pasteScreenshot()
@@ -207,7 +209,8 @@ func TestRefusedFiles(t *testing.T) {
 	set("max-file", "1MiB")
 	ada := open(t, c.pageOf(1)).signUp("ada")
 	room, _ := ada.roomAndThread()
-	large, small := onDisk(t, "large.bin", noise(1<<20+200<<10)), onDisk(t, "small.txt", noise(10))
+	large := onDisk(t, "large.bin", noise(1<<20+200<<10))
+	small := onDisk(t, "small.txt", noise(10))
 
 	ada.until("window.requests = 0, ((send) => XMLHttpRequest.prototype.send = function (body) { requests++; send.call(this, body); })(XMLHttpRequest.prototype.send)")
 	room.drop(onDisk(t, "empty.txt", nil), large, diskFile{path: t.TempDir()})
@@ -230,7 +233,8 @@ func TestRefusedFiles(t *testing.T) {
 
 	// The message is sent before a server has refused: the two before it take their time.
 	ada.limitUploads(1)
-	first, second := onDisk(t, "first.bin", noise(200<<10)), onDisk(t, "second.bin", noise(200<<10))
+	first := onDisk(t, "first.bin", noise(200<<10))
+	second := onDisk(t, "second.bin", noise(200<<10))
 	room.choose(first, second, large, small)
 	ada.until("all('.tile').length === 4")
 	room.press("Send")

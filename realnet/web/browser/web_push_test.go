@@ -38,7 +38,8 @@ func TestPushWhileTheLeaderIsKilled(t *testing.T) {
 	firefox.shown("reach this device")
 	firefox.close(page)
 
-	ada, bobsPhone := c.person(chat.Signup{Name: "ada"}), c.person(chat.Login{Name: "bob"})
+	ada := c.person(chat.Signup{Name: "ada"})
+	bobsPhone := c.person(chat.Login{Name: "bob"})
 	read := ada.say("bob", "you have read this")
 	bobsPhone.do(chat.MarkRead{In: chat.Where{ID: read.Conversation}, Seq: read.Seq})
 	ada.say("#general", "@bob the disk is full")

@@ -22,7 +22,8 @@ import (
 // startWebKit starts nothing yet: WebKitGTK's driver has only one session, so each profile needs a driver of its own.
 func startWebKit(_ testing.TB, path string) (func(testing.TB) profile, func()) {
 	return func(t testing.TB) profile {
-		w, isUsed := newWebKitWindow(t, path), false
+		w := newWebKitWindow(t, path)
+		isUsed := false
 		return func(t testing.TB) *tab {
 			if isUsed {
 				tier.Lacks(t, "a second tab, which the tests cannot open in WebKit")

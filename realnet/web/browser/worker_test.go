@@ -159,8 +159,10 @@ func TestTapOpensItsMessage(t *testing.T) {
 	c := startCluster(t, 1)
 	p := openPushed(t, c)
 	m := c.person(chat.Signup{Name: "bob"}).say("ada", "hello")
-	mine, others := pushOf(p.uid, uint64(m.Conversation), uint64(m.Seq), "hello"), pushOf(p.uid+1, uint64(m.Conversation), uint64(m.Seq), "hello")
-	link, tap := fmt.Sprintf("#/c/%d/%d", m.Conversation, m.Seq), askWorker(fmt.Sprintf("{tap: 'c%d'}", m.Conversation))
+	mine := pushOf(p.uid, uint64(m.Conversation), uint64(m.Seq), "hello")
+	others := pushOf(p.uid+1, uint64(m.Conversation), uint64(m.Seq), "hello")
+	link := fmt.Sprintf("#/c/%d/%d", m.Conversation, m.Seq)
+	tap := askWorker(fmt.Sprintf("{tap: 'c%d'}", m.Conversation))
 	refused := func() {
 		t.Helper()
 		p.sees("#toast", "for another account")

@@ -157,7 +157,8 @@ func TestReading(t *testing.T) {
 func TestComposerInRoomOfOwners(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
 	bob.createRoom("#news", "ada")
 	bob.do(chat.SetRoomOption{Room: chat.Where{Name: "#news"}, Option: chat.OwnersOnly, On: true})
 	bob.say("#news", "we move")
@@ -175,7 +176,9 @@ func TestLinksToMessages(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := withSecret(t, c)
-	first, second, note := bob.say("#secret", "the *plan*"), bob.say("#secret", "a slip"), bob.say("bob", "a note")
+	first := bob.say("#secret", "the *plan*")
+	second := bob.say("#secret", "a slip")
+	note := bob.say("bob", "a note")
 	links := ""
 	for _, m := range []chat.Result{note, first, second} {
 		links += fmt.Sprintf("%s/#/c/%d/%d\n", c.url, m.Conversation, m.Seq)

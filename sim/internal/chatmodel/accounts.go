@@ -255,7 +255,8 @@ func (m *Model) deleteAccount(a *Account) chat.Result {
 	m.closeDevices(a, nil, chat.AccountDeleted)
 	m.setToken(a.program, chat.InviteHash{})
 	m.endHooks(func(p *Program) bool { return p.Maker() == a && a.Suspended })
-	a.until, a.deletedOn = m.at.Index, m.at.Date
+	a.until = m.at.Index
+	a.deletedOn = m.at.Date
 	for _, v := range a.directs {
 		if partner, delivered := v.Partner(a), v.Member(a, Now).delivered; partner.Lives() && delivered < v.Last() {
 			m.tell(partner, v, chat.UndeliverableEvent, delivered+1, v.Last())

@@ -164,11 +164,13 @@ func (m *Model) keep(s *subject, private bool) {
 		}
 	}
 	if !s.msg.HasActivity() {
-		m.active, s.in.activated = append(m.active, s.msg), cmp.Or(s.in.activated, m.at.Index)
+		m.active = append(m.active, s.msg)
+		s.in.activated = cmp.Or(s.in.activated, m.at.Index)
 	}
 	s.since = m.at.Index
 	s.msg.activity.set(m.at.Index, &s.activity)
-	m.want.subject, m.want.private = s.msg, private
+	m.want.subject = s.msg
+	m.want.private = private
 }
 
 func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
@@ -261,7 +263,8 @@ func (m *Model) firstFollowers(e *Entry, root *subject) []*Account {
 // namedByRoot lists whom the newest text of a root names that the leader can have read. If that was overwritten, it
 // notes from when on the leader could have known. The leader may have read the text before the level rose.
 func (m *Model) namedByRoot(e *Entry, root *subject) []*Account {
-	author, versions := m.Account(root.msg.Author), root.msg.versions()
+	author := m.Account(root.msg.Author)
+	versions := root.msg.versions()
 	read := root.in.namedBy(author, e.Evidence.Named, m.Level())
 	for i, version := range slices.Backward(when(!author.Erased(Now), versions)) {
 		isReadAt := func(level uint8) bool { return slices.Equal(root.in.namedBy(author, version.Body, level), read) }
@@ -340,7 +343,8 @@ func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activi
 	var repliers []chat.UID
 	for _, reply := range slices.Backward(t.replies[max(0, len(t.replies)-m.sizes.KeptNumbers):]) {
 		if len(repliers) < m.sizes.ShownRepliers && !slices.Contains(repliers, reply.Author) {
-			repliers, shown.Repliers = append(repliers, reply.Author), append(shown.Repliers, m.authorName(reply.Author, pos))
+			repliers = append(repliers, reply.Author)
+			shown.Repliers = append(shown.Repliers, m.authorName(reply.Author, pos))
 		}
 		if shown.Following && reply.Seq > shown.Read && reply.Author != a.UID {
 			shown.Unread++
@@ -352,7 +356,8 @@ func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activi
 // withActivity adds what an account sees at a position to a message as it is shown. One that was taken back keeps only its thread.
 func (m *Model) withActivity(a *Account, shown chat.Message, pos uint64) chat.Message {
 	if shown.Activity = m.shownActivity(a, m.MessageOf(shown.Index), pos); shown.Activity != nil && shown.Body == "" {
-		shown.Activity.Reactions, shown.Activity.PinnedBy = nil, ""
+		shown.Activity.Reactions = nil
+		shown.Activity.PinnedBy = ""
 	}
 	return shown
 }

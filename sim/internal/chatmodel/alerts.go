@@ -29,8 +29,9 @@ func (msg *Message) root() uint64 { return when(msg.Placement != chat.InConversa
 
 // hearsEverything says that messages without a mention notify the member at a position.
 func (member *Membership) hearsEverything(pos uint64) bool {
-	level, v := member.level.at(pos), member.In
-	return level == chat.NotifyEverything || level == chat.NotifyDefault && (v.IsDirect() || v.IsGroup())
+	level := member.level.at(pos)
+	v := member.In
+	return level == chat.NotifyEverything || (level == chat.NotifyDefault && (v.IsDirect() || v.IsGroup()))
 }
 
 // Unwanted says why an alert must not be sent at a position, or nothing.
@@ -108,7 +109,8 @@ func (m *Model) followAlerts(cmd chat.Command) {
 }
 
 func (m *Model) alertsAfter(cmd chat.Command) {
-	by, r := m.want.caller, m.want.result
+	by := m.want.caller
+	r := m.want.result
 	inThread := func(root, upTo uint64) func(*Alert) bool {
 		return func(alert *Alert) bool {
 			return alert.Conversation == r.Conversation && alert.root() == root && alert.Seq <= upTo
@@ -213,7 +215,8 @@ func (m *Model) Content(alert *Alert, pos uint64) replica.Content {
 		c.Author = chosen + when(lower(chosen) != author.key, " (@"+author.Name+")")
 	}
 	if !alert.Member.Account.notify.at(pos).HideText {
-		c.Text, c.Date = alert.At(pos).Body, alert.Date
+		c.Text = alert.At(pos).Body
+		c.Date = alert.Date
 	}
 	return c
 }

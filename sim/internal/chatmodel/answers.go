@@ -44,13 +44,15 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 	a := d.Account
 	switch q := query.(type) {
 	case replica.Whoami:
-		login, cursor := d.login.at(pos), m.cursorOf(d, pos)
+		login := d.login.at(pos)
+		cursor := m.cursorOf(d, pos)
 		return answer{identity: &identity{a.UID, a.Name, login.label, login.epoch, cursor, a.Length(pos) - cursor, a.admin.at(pos), a.guest.at(pos), a.IsProgram(),
 			m.isLinked(a, pos), m.mustLink(a, pos), a.noPassword.at(pos), m.needsFactor(a, pos) && !a.hasFactors(pos)}}, true
 	case replica.ListFactors:
 		return answer{factors: a.listFactors(pos)}, true
 	case replica.List:
-		prefix, after := lower(q.Prefix), lower(q.After)
+		prefix := lower(q.Prefix)
+		after := lower(q.After)
 		names := m.names(func(o *Account) bool {
 			return o.has(pos) && strings.HasPrefix(o.key, prefix) && o.key > after && m.sees(a, o, pos)
 		})
@@ -110,21 +112,31 @@ func pageOf[T any](list []T, asked, usual, most int) (page []T, more bool) {
 
 func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 	s := chat.Summary{ID: v.ID, Name: v.name.at(pos), First: v.FirstFor(a, pos), Last: v.lastAt(pos), Topic: v.topic.at(pos), Private: v.privateAt(pos)}
-	s.Erased, s.RetentionSec = v.Erased(pos), int64(m.Retention(v, pos)/time.Second)
+	s.Erased = v.Erased(pos)
+	s.RetentionSec = int64(m.Retention(v, pos) / time.Second)
 	if s.First <= s.Last {
 		s.LastIndex = v.Messages[s.Last-1].Index
 	}
 	if v.IsDirect() {
-		s.Name, s.Partner = v.Partner(a).shownName(pos), v.Partner(a).UID
+		s.Name = v.Partner(a).shownName(pos)
+		s.Partner = v.Partner(a).UID
 	} else {
-		s.Members, s.Archived = count(v.memberships, func(member *Membership) bool { return member.has(pos) }), !v.Active(pos)
-		s.Group, s.SharedHistory = v.IsGroup(), v.shared.at(pos)
-		s.OwnersOnly, s.AutoJoin, s.RepliesOnly = v.ownersOnly.at(pos), v.autoJoin.at(pos), v.repliesOnly(a, pos)
+		s.Members = count(v.memberships, func(member *Membership) bool { return member.has(pos) })
+		s.Archived = !v.Active(pos)
+		s.Group = v.IsGroup()
+		s.SharedHistory = v.shared.at(pos)
+		s.OwnersOnly = v.ownersOnly.at(pos)
+		s.AutoJoin = v.autoJoin.at(pos)
+		s.RepliesOnly = v.repliesOnly(a, pos)
 		s.Guests = v.guests(pos)
 	}
 	if member := v.Member(a, pos); member != nil {
 		c := member.counts.at(pos)
-		s.Member, s.Owner, s.Read, s.Unread, s.Mentions = true, member.owner.at(pos), c.read, member.unread(pos), c.mentions
+		s.Member = true
+		s.Owner = member.owner.at(pos)
+		s.Read = c.read
+		s.Unread = member.unread(pos)
+		s.Mentions = c.mentions
 		s.Added = !s.Group && member.inviter() != nil && c.read <= member.Joined+when(v.Private, uint64(1))
 		if s.UnreadReplies = m.unreadReplies(member, pos); s.UnreadReplies > 0 {
 			m.observer.Met(coverage.RepliesUnread)
@@ -163,7 +175,7 @@ func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) answe
 	if q.Room.ID == 0 && isGroupName(q.Room.Name) {
 		_, v, _ = m.group(a, q.Room.Name, pos)
 	}
-	if v == nil || !v.readableBy(a, pos) && !v.ManagedBy(a, pos) {
+	if v == nil || (!v.readableBy(a, pos) && !v.ManagedBy(a, pos)) {
 		return answer{code: chat.NoSuchRoom}
 	}
 	want := m.listing(a, []*Conversation{v}, 1, pos)
@@ -222,7 +234,9 @@ func (m *Model) directHistory(a *Account, q replica.History, pos uint64, lost []
 	t.Names = m.shownNames(t.Members, pos)
 	var readable []*Message
 	if v := direct(a, partner, pos); v != nil {
-		t.Conversation, t.First, t.Last = v.ID, when(v.Erased(pos) > 0, v.Erased(pos)+1), v.lastAt(pos)
+		t.Conversation = v.ID
+		t.First = when(v.Erased(pos) > 0, v.Erased(pos)+1)
+		t.Last = v.lastAt(pos)
 		readable = v.Messages[v.Erased(pos):t.Last]
 	}
 	return m.page(t, readable, q, pos, lost)
@@ -250,7 +264,8 @@ func (m *Model) page(t *replica.Thread, readable []*Message, q replica.History, 
 	if q.Root > t.Last {
 		return answer{code: chat.NoSuchMessage}
 	}
-	root, list := first(when(q.Root != 0, readable), func(msg *Message) bool { return msg.Seq == q.Root }), readable
+	root := first(when(q.Root != 0, readable), func(msg *Message) bool { return msg.Seq == q.Root })
+	list := readable
 	if q.Root != 0 {
 		list = filter(list, func(msg *Message) bool {
 			return msg.Placement != chat.InConversation && msg.ReplyTo == q.Root && !slices.Contains(lost, msg.Index)
@@ -259,10 +274,12 @@ func (m *Model) page(t *replica.Thread, readable []*Message, q replica.History, 
 		list = filter(list, func(msg *Message) bool { return msg.Placement != chat.InThread })
 	}
 	upTo := func(seq uint64) int { return sort.Search(len(list), func(i int) bool { return list[i].Seq > seq }) }
-	size, more := pageSize(q.Limit, 50, m.settings.pageMessages.at(pos)), false
+	size := pageSize(q.Limit, 50, m.settings.pageMessages.at(pos))
+	more := false
 	if q.Latest || q.Before != 0 {
 		list = list[:upTo(q.Before-1)] // without Before, that wraps around
-		list, more = list[max(0, len(list)-size):], len(list) > size
+		more = len(list) > size
+		list = list[max(0, len(list)-size):]
 	} else {
 		list, more = pageOf(list[upTo(q.After):], size, size, size)
 	}
@@ -370,7 +387,7 @@ func (m *Model) hits(a *Account, q replica.Search, authors []chat.UID, entries [
 // hasWrongTraits leaves links to the index.
 func (m *Model) hasWrongTraits(q replica.Search, msg *chat.Message, pos uint64) bool {
 	isWrong := func(trait replica.Traits, has bool) bool {
-		return has && q.Without&trait != 0 || !has && q.With&trait != 0
+		return (has && q.Without&trait != 0) || (!has && q.With&trait != 0)
 	}
 	isReply := msg.Placement == chat.InThread || msg.Placement == chat.InBoth
 	isRoot := msg.Activity != nil && msg.Activity.LastReply != 0

@@ -40,14 +40,15 @@ func mayBeCarried(cmd chat.Command, level uint8) bool {
 		return level >= chat.Continuity
 	case chat.ChangeRoom:
 		later := []chat.RoomOp{chat.CreateRoom, chat.SetTopic, chat.ArchiveRoom, chat.LeaveRoom, chat.InviteMember}
-		return c.Op == chat.JoinRoom || level >= chat.Continuity && slices.Contains(later, c.Op)
+		return c.Op == chat.JoinRoom || (level >= chat.Continuity && slices.Contains(later, c.Op))
 	}
 	return false
 }
 
 // runCarried runs the first command with a key by the rules for a device, without its lease.
 func (m *Model) runCarried(e *Entry, p *Program, c chat.Post, got *chat.Outcome) chat.Result {
-	cmd, d := Carried(c), &Device{Account: p.Account}
+	cmd := Carried(c)
+	d := &Device{Account: p.Account}
 	switch {
 	case p.Room == nil && p.Account.Suspended, p.Room != nil && p.Maker().Suspended:
 		return refusal(chat.Suspended)
@@ -55,7 +56,8 @@ func (m *Model) runCarried(e *Entry, p *Program, c chat.Post, got *chat.Outcome)
 		return refusal(chat.NotAllowed)
 	}
 	e.Evidence, _ = chat.DecodeEvidence([]byte(c.Evidence))
-	m.want.caller, m.want.actor = p.Account, p.Account
+	m.want.caller = p.Account
+	m.want.actor = p.Account
 	r := m.withinDay(d, cmd, func() chat.Result { return m.execute(e, d, cmd, got) })
 	if r.Code != chat.OK {
 		return r
@@ -72,7 +74,9 @@ func (m *Model) runCarried(e *Entry, p *Program, c chat.Post, got *chat.Outcome)
 
 // answerToToken demands that a token reads exactly what a device of its bot would. No world asks for files with a token.
 func (s *Server) answerToToken(c Call, r *replica.Reply) {
-	m, pos, token := s.model, uint64(r.Pos.Index), chat.InviteHash(c.Token)
+	m := s.model
+	pos := uint64(r.Pos.Index)
+	token := chat.InviteHash(c.Token)
 	want := chat.Code(session.NoSession)
 	switch c.Query.(type) {
 	case replica.History, replica.ListConversations, replica.ListRooms, replica.ListMembers, replica.ListPeople,

@@ -29,7 +29,9 @@ func (msg *Message) AttachmentsQuery() replica.FindAttachments {
 
 // foundAttachments demands the line of exactly the text that the bot asks about, while it may read its own message.
 func (s *Server) foundAttachments(bot *Account, c Call, r *replica.Reply) {
-	m, q, pos := s.model, c.Query.(replica.FindAttachments), uint64(r.Pos.Index)
+	m := s.model
+	q := c.Query.(replica.FindAttachments)
+	pos := uint64(r.Pos.Index)
 	var want chat.Result
 	v, code := m.Find(bot, chat.Where{ID: q.Conversation}, pos)
 	if code == chat.OK && v.FirstFor(bot, pos) <= q.Seq && q.Seq <= v.lastAt(pos) {

@@ -63,7 +63,8 @@ func (m *Model) configureRoom(by *Account, c chat.ConfigureRoom) chat.Result {
 	if code := refuseConfiguring(v, by, c.Op); code != chat.OK {
 		return refusal(code)
 	}
-	notice, r := "", chat.Result{}
+	notice := ""
+	r := chat.Result{}
 	switch c.Op {
 	case chat.RenameRoom:
 		notice, r = m.rename(v, c.Name)
@@ -86,10 +87,11 @@ func (m *Model) configureRoom(by *Account, c chat.ConfigureRoom) chat.Result {
 }
 
 func refuseConfiguring(v *Conversation, by *Account, op chat.ConfigureOp) chat.Code {
-	if v == nil || v.archived.now() && op != chat.UnarchiveRoom {
+	if v == nil || (v.archived.now() && op != chat.UnarchiveRoom) {
 		return chat.NoSuchRoom
 	}
-	manages, member := v.ManagedBy(by, Now), v.Member(by, Now) != nil
+	manages := v.ManagedBy(by, Now)
+	member := v.Member(by, Now) != nil
 	switch {
 	case !manages && !v.readableBy(by, Now):
 		return chat.NoSuchRoom

@@ -92,7 +92,10 @@ func (msg *Message) At(pos uint64) chat.Message {
 	shown := msg.Message
 	for _, e := range msg.Edits {
 		if e.Index <= pos {
-			shown.Body, shown.Edited, shown.AuthorErased, shown.RemovedBy = e.Body, e.Index, e.authorErased, ""
+			shown.Body = e.Body
+			shown.Edited = e.Index
+			shown.AuthorErased = e.authorErased
+			shown.RemovedBy = ""
 			if e.remover != nil {
 				shown.RemovedBy = e.remover.shownName(pos)
 			}
@@ -166,7 +169,7 @@ func (v *Conversation) pair() [2]chat.UID {
 
 // readableBy is the rule of who may see a conversation at all.
 func (v *Conversation) readableBy(a *Account, pos uint64) bool {
-	return v.exists(pos) && !v.Deleted(pos) && !v.Importing(pos) && (!v.IsDirect() && !v.privateAt(pos) && (a == nil || !a.guest.at(pos)) || v.Member(a, pos) != nil)
+	return v.exists(pos) && !v.Deleted(pos) && !v.Importing(pos) && ((!v.IsDirect() && !v.privateAt(pos) && (a == nil || !a.guest.at(pos))) || v.Member(a, pos) != nil)
 }
 
 // FirstFor is the first number that an account may read at a position. A private room shows nothing from before the last join,
@@ -241,7 +244,8 @@ func (m *Model) admit(v *Conversation, a *Account) *Membership {
 	member := &Membership{Account: a, In: v, Joined: v.Last(), span: span{since: m.at.Index}, announced: true, fed: v.Last()}
 	member.read = v.Last()
 	m.recount(member)
-	v.memberships, v.Members = append(v.memberships, member), append(slices.Clip(v.Members), member)
+	v.Members = append(slices.Clip(v.Members), member)
+	v.memberships = append(v.memberships, member)
 	slices.SortFunc(v.Members, func(x, y *Membership) int { return cmp.Compare(x.Account.UID, y.Account.UID) })
 	if v.IsDirect() {
 		a.directs = append(a.directs, v)
@@ -257,8 +261,13 @@ func (m *Model) write(v *Conversation, by *Account, msg chat.Message) chat.Resul
 	if v.Last() > 0 {
 		msg.Chain = v.Messages[v.Last()-1].Chain
 	}
-	msg.Index, msg.Time, msg.Date = m.at.Index, m.at.Time, m.at.Date
-	msg.Conversation, msg.Seq, msg.Author, msg.Program = v.ID, v.Last()+1, by.UID, by.IsProgram()
+	msg.Index = m.at.Index
+	msg.Time = m.at.Time
+	msg.Date = m.at.Date
+	msg.Conversation = v.ID
+	msg.Seq = v.Last() + 1
+	msg.Author = by.UID
+	msg.Program = by.IsProgram()
 	link := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(msg.Chain[:], msg.Seq), uint64(by.UID))
 	msg.Chain = checksum.Of(append(link, msg.Body...)).Bytes()
 	m.want.message = &Message{Message: msg, hidden: v.hiddenUpTo(v.Last()) + when(msg.Placement == chat.InThread, uint64(1))}
@@ -321,7 +330,8 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 	}
 	r := m.write(v, by, chat.Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
 	m.tellDirect(v, by, to)
-	r.Members, r.Sent = v.pair(), to.leaseHolder() != nil
+	r.Members = v.pair()
+	r.Sent = to.leaseHolder() != nil
 	r.Recreated = when(r.Seq == 1, cmp.Or(to.recreated, by.recreated))
 	return r
 }
@@ -362,14 +372,19 @@ func (m *Model) revise(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Res
 
 // rewrite gives a message another text, or none. From level Teams on, its reactions and its pin go with the text.
 func (m *Model) rewrite(e *Entry, msg *Message, edit Edit) chat.Result {
-	v, by, unsend := m.Conversation(msg.Conversation), m.want.actor, edit.Body == ""
+	v := m.Conversation(msg.Conversation)
+	by := m.want.actor
+	unsend := edit.Body == ""
 	edit.Index = m.at.Index
 	m.outdateUpdate(v, msg)
 	m.metIf(v.HasImported(msg.Seq, Now), coverage.ImportedChanged)
-	msg.Edits, v.edited = append(msg.Edits, edit), cmp.Or(v.edited, m.at.Index)
+	msg.Edits = append(msg.Edits, edit)
+	v.edited = cmp.Or(v.edited, m.at.Index)
 	if unsend && m.at.Level >= chat.Teams {
 		s := m.subjectOf(e, msg)
-		s.reactions, s.emoji, s.pinnedBy = nil, nil, nil
+		s.reactions = nil
+		s.emoji = nil
+		s.pinnedBy = nil
 		m.keep(s, false)
 	}
 	if !v.IsDirect() && (unsend || m.at.Level >= chat.Teams) {

@@ -51,7 +51,8 @@ func (a *Account) tokenHolder(pos uint64) string {
 }
 
 func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
-	a, to := first(m.bearers(c.Name), func(a *Account) bool { return a.UID == c.UID }), m.Named(c.To, Now)
+	a := first(m.bearers(c.Name), func(a *Account) bool { return a.UID == c.UID })
+	to := m.Named(c.To, Now)
 	switch {
 	case a == nil:
 		return refusal(chat.NoSuchUser)
@@ -98,9 +99,10 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 }
 
 func (m *Model) takeHook(by *Account, c chat.TakeHook) chat.Result {
-	p, renews := first(m.Hooks(Now), func(p *Program) bool { return p.Account.UID == c.ID }), c.Hash != chat.InviteHash{}
+	p := first(m.Hooks(Now), func(p *Program) bool { return p.Account.UID == c.ID })
+	renews := c.Hash != chat.InviteHash{}
 	switch {
-	case p == nil || !by.Admin() && !p.Room.ownedBy(by, Now):
+	case p == nil || (!by.Admin() && !p.Room.ownedBy(by, Now)):
 		return refusal(chat.NoSuchHook)
 	case by.Guest(), renews && p.Room.Private && p.Room.Member(by, Now) == nil:
 		return refusal(chat.NotAllowed)
@@ -118,7 +120,7 @@ func (m *Model) takeHook(by *Account, c chat.TakeHook) chat.Result {
 
 // suspendedIn is what the sender of a message is told about its recipients. A room tells nothing.
 func (m *Model) suspendedIn(v *Conversation) string {
-	if m.at.Level < chat.Upkeep || !v.IsDirect() && !v.IsGroup() {
+	if m.at.Level < chat.Upkeep || (!v.IsDirect() && !v.IsGroup()) {
 		return ""
 	}
 	return strings.Join(m.names(func(a *Account) bool { return a.Suspended && v.Member(a, Now) != nil }), ",")
@@ -126,7 +128,8 @@ func (m *Model) suspendedIn(v *Conversation) string {
 
 // belongings leaves out what depends on the time of the answer: invites, reset links, and all of a device but its id.
 func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) answer {
-	bearers, admin := filter(m.bearers(q.Name), func(a *Account) bool { return a.since <= pos }), by.admin.at(pos)
+	bearers := filter(m.bearers(q.Name), func(a *Account) bool { return a.since <= pos })
+	admin := by.admin.at(pos)
 	if code := cmp.Or(when(!admin && m.Named(q.Name, pos) != by, chat.NotAdmin), when(len(bearers) == 0, chat.NoSuchUser)); code != chat.OK {
 		return answer{code: code}
 	}
@@ -169,7 +172,9 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) an
 
 func belongingsDifference(got, want *chat.Belongings) *difference {
 	is := *got
-	is.Invites, is.ResetLinks, is.Devices = nil, 0, nil
+	is.Invites = nil
+	is.ResetLinks = 0
+	is.Devices = nil
 	for _, d := range got.Devices {
 		is.Devices = append(is.Devices, chat.Device{ID: d.ID})
 	}

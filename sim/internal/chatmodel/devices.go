@@ -156,7 +156,8 @@ func (m *Model) fence(a *Account, but *Device, by string) {
 func (m *Model) endFeed(d *Device, why chat.EndReason, by string) {
 	if !d.fenced.now() {
 		end := chat.Ending{Device: d.ID, Reason: why, By: by}
-		m.want.endings, d.endings = append(m.want.endings, end), append(d.endings, version[chat.Ending]{m.at.Index, end})
+		m.want.endings = append(m.want.endings, end)
+		d.endings = append(d.endings, version[chat.Ending]{m.at.Index, end})
 	}
 }
 
@@ -164,14 +165,16 @@ func (m *Model) openDevice(a *Account, id chat.DeviceID, label string) {
 	d := &Device{ID: id, Account: a, span: span{since: m.at.Index}, seen: m.at.Time}
 	d.login.set(m.at.Index, login{a.epoch, label, m.at.Date})
 	d.cursor.set(m.at.Index, a.cursor.now())
-	m.devices[id], a.Devices = d, append(a.Devices, d)
+	m.devices[id] = d
+	a.Devices = append(a.Devices, d)
 	a.everOpen = append(a.everOpen, d)
 	slices.SortFunc(a.Devices, func(x, y *Device) int { return bytes.Compare(x.ID[:], y.ID[:]) })
 }
 
 func (m *Model) closeDevice(d *Device, why chat.EndReason) {
 	m.endFeed(d, why, "")
-	d.until, d.leased = m.at.Index, false
+	d.until = m.at.Index
+	d.leased = false
 	d.Account.Devices = filter(d.Account.Devices, func(other *Device) bool { return other != d })
 	m.want.closed = append(m.want.closed, d.ID)
 	m.dropAcknowledged(d.Account)
@@ -197,7 +200,8 @@ func (m *Model) renew(d *Device) {
 func (m *Model) expire(c chat.Expire) {
 	for _, l := range c.Leases {
 		if d := m.Device(l.Device); d != nil && d.login.now().epoch == l.Epoch && d.leased && d.leaseEnd <= m.at.Time {
-			d.leased, m.want.lapsed = false, append(m.want.lapsed, d.ID)
+			d.leased = false
+			m.want.lapsed = append(m.want.lapsed, d.ID)
 		}
 	}
 }

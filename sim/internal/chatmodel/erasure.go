@@ -57,13 +57,16 @@ func (m *Model) setRetention(c chat.SetRetention) chat.Result {
 	if code != chat.OK {
 		return refusal(code)
 	}
-	own, of := &m.retention, "the cluster"
+	own := &m.retention
+	of := "the cluster"
 	if v != nil {
-		own, of = &v.retention, v.Name
+		own = &v.retention
+		of = v.Name
 	}
 	if own.now() != c.Seconds {
 		own.set(m.at.Index, c.Seconds)
-		m.want.erases, m.want.action = true, "set the retention of "+of+" to "
+		m.want.erases = true
+		m.want.action = "set the retention of " + of + " to "
 	}
 	return chat.Result{Conversation: c.Room}
 }
@@ -75,7 +78,8 @@ func (m *Model) expireMessages(c chat.ExpireMessages) {
 		if v == nil || item.Through <= v.Erased(Now) || item.Through > v.Last() {
 			continue
 		}
-		said, keep := v.Messages[item.Through-1], m.Retention(v, Now)
+		said := v.Messages[item.Through-1]
+		keep := m.Retention(v, Now)
 		if item.Time != said.Time {
 			m.broken(ofErasure, "the leader gives a message another time than it has", "entry", m.entryText(m.at.Index), "message", m.messageText(&said.Message))
 		}
@@ -174,11 +178,13 @@ func (m *Model) eraseAccount(a *Account) {
 		}
 	}
 	for _, msg := range m.active {
-		t, own := *msg.activityAt(Now), msg.Author == a.UID
+		t := *msg.activityAt(Now)
+		own := msg.Author == a.UID
 		left := slices.DeleteFunc(slices.Clone(t.reactions), func(r reaction) bool { return own || r.by == a })
-		if len(left) < len(t.reactions) || own && t.pinnedBy != nil {
+		if len(left) < len(t.reactions) || (own && t.pinnedBy != nil) {
 			m.metIf(!own, coverage.ReactionErased)
-			t.reactions, t.pinnedBy = left, when(!own, t.pinnedBy)
+			t.reactions = left
+			t.pinnedBy = when(!own, t.pinnedBy)
 			t.emoji = slices.DeleteFunc(slices.Clone(t.emoji), func(emoji string) bool { return len(t.reactors(emoji)) == 0 })
 			msg.activity.set(m.at.Index, &t)
 			if len(msg.stored) > 0 {
@@ -245,7 +251,7 @@ func (m *Model) Unblanked(hot []row.Row) *Message {
 		for _, msg := range v.Messages[v.Erased(Now):] {
 			author := m.Account(msg.Author)
 			hasText := author.Erased(Now) && msg.swept == 0 && msg.At(author.erased-1).Body != ""
-			if hasText || msg.unpruned != "" && msg.unpruned == msg.stored[len(msg.stored)-1] {
+			if hasText || (msg.unpruned != "" && msg.unpruned == msg.stored[len(msg.stored)-1]) {
 				return msg
 			}
 		}

@@ -72,7 +72,7 @@ func (m *Model) preview(by *Account, q replica.PreviewErasure, began uint64, now
 	today := m.Today(began, now)
 	p.ByDate = today != 0
 	for _, v := range when(code == chat.OK && keep > 0, m.conversations) {
-		if (v == room || room == nil && v.retention.at(began) == 0) && !v.Importing(began) {
+		if (v == room || (room == nil && v.retention.at(began) == 0)) && !v.Importing(began) {
 			old := count(v.Messages[:v.lastAt(began)], func(msg *Message) bool { return msg.Time <= now-keep*int64(time.Second) })
 			dated := v.OldByDate(cmp.Or(today, q.DateMs), time.Duration(keep)*time.Second, began)
 			through := max(uint64(old), when(p.ByDate, dated))
@@ -91,10 +91,12 @@ func (m *Model) countErasure(p *chat.Preview, v *Conversation, through, pos uint
 	if through <= v.Erased(pos) {
 		return
 	}
-	p.Messages, p.Conversations = p.Messages+through-v.Erased(pos), p.Conversations+1
+	p.Messages = p.Messages + through - v.Erased(pos)
+	p.Conversations = p.Conversations + 1
 	for _, msg := range v.Messages[v.Erased(pos):through] {
 		for _, f := range msg.filesAt(pos) {
-			p.Files.Files, p.Files.Bytes = p.Files.Files+1, p.Files.Bytes+f.Size
+			p.Files.Files = p.Files.Files + 1
+			p.Files.Bytes = p.Files.Bytes + f.Size
 		}
 	}
 }
@@ -108,7 +110,8 @@ func (m *Model) previewAccount(by *Account, q replica.PreviewErasure, pos uint64
 	p = chat.Preview{UID: a.UID, Name: a.Name, Deleted: !a.has(pos)}
 	for _, f := range m.files {
 		if f.ownerAt(pos) == a && f.has(pos) && (f.Message == nil || f.Waits(pos) || !m.IsErased(f.Message, pos)) {
-			p.Files.Files, p.Files.Bytes = p.Files.Files+1, p.Files.Bytes+f.file.Size
+			p.Files.Files = p.Files.Files + 1
+			p.Files.Bytes = p.Files.Bytes + f.file.Size
 		}
 	}
 	return p, when(a == by, chat.Yourself)
@@ -116,7 +119,9 @@ func (m *Model) previewAccount(by *Account, q replica.PreviewErasure, pos uint64
 
 // previewed checks a preview. Cluster time runs on between entries, so the counts must lie between those of two times.
 func (s *Server) previewed(by *Account, q replica.PreviewErasure, c Call, r *replica.Reply) {
-	m, pos, got := s.model, uint64(r.Pos.Index), *cmp.Or(r.Preview, &chat.Preview{})
+	m := s.model
+	pos := uint64(r.Pos.Index)
+	got := *cmp.Or(r.Preview, &chat.Preview{})
 	var least, most chat.Preview
 	var code chat.Code
 	for began := min(c.Applied, pos); began <= pos; began++ {
@@ -126,7 +131,8 @@ func (s *Server) previewed(by *Account, q replica.PreviewErasure, c Call, r *rep
 		unsure := uint64(count(when(q.Pins, m.active), func(msg *Message) bool {
 			return msg.activity.changed() > began || msg.At(pos).AuthorErased
 		}))
-		least.Pins, most.Pins = least.Pins-min(least.Pins, unsure), most.Pins+unsure
+		least.Pins = least.Pins - min(least.Pins, unsure)
+		most.Pins = most.Pins + unsure
 		if r.Code == string(code) && (code != chat.OK || between(least, got, most)) {
 			m.metIf(q.Kind == replica.PreviewRetention && got.Messages > 0, coverage.PreviewCountsMessages)
 			return
@@ -142,7 +148,9 @@ func between(least, p, most chat.Preview) bool {
 	within.Conversations = min(max(p.Conversations, least.Conversations), most.Conversations)
 	within.Files.Files = min(max(p.Files.Files, least.Files.Files), most.Files.Files)
 	within.Files.Bytes = min(max(p.Files.Bytes, least.Files.Bytes), most.Files.Bytes)
-	least.Messages, least.Conversations, least.Files = within.Messages, within.Conversations, within.Files
+	least.Messages = within.Messages
+	least.Conversations = within.Conversations
+	least.Files = within.Files
 	least.Imported = min(max(p.Imported, most.Imported), least.Imported) // fewer stay as time passes
 	least.Pins = min(max(p.Pins, least.Pins), most.Pins)
 	return p == least

@@ -52,7 +52,8 @@ func (a *Account) Factors() Factors { return a.factorsAt(Now) }
 func (a *Account) factorsAt(pos uint64) (f Factors) {
 	if a.hasFactors(pos) {
 		f = *a.factors.at(pos)
-		f.Passkeys, f.Recovery = slices.Clone(f.Passkeys), slices.Clone(f.Recovery)
+		f.Passkeys = slices.Clone(f.Passkeys)
+		f.Recovery = slices.Clone(f.Recovery)
 	}
 	return f
 }
@@ -77,8 +78,9 @@ func (m *Model) refuseChallenge(a *Account, p chat.Proof) chat.Code {
 }
 
 func (m *Model) refuseEnrolment(a *Account, p chat.Proof) chat.Code {
-	key, codes := p.Factor.Passkey.Key != "", p.Factor.Recovery != ""
-	whole := codes && (key || p.Factor.Seed != "") || a.hasFactors(Now) && p.Factor != chat.NewFactor{}
+	key := p.Factor.Passkey.Key != ""
+	codes := p.Factor.Recovery != ""
+	whole := (codes && (key || p.Factor.Seed != "")) || (a.hasFactors(Now) && p.Factor != chat.NewFactor{})
 	taken := key && slices.ContainsFunc(m.accounts, func(other *Account) bool {
 		return other.Lives() && slices.ContainsFunc(other.Factors().Passkeys, func(f Factor) bool {
 			return f.Passkey.Credential == p.Factor.Passkey.Credential
@@ -127,21 +129,27 @@ func (m *Model) refuseCode(a *Account, p chat.Proof) chat.Result {
 }
 
 func (m *Model) spendFactor(a *Account, p chat.Proof) {
-	f, added := a.Factors(), Factor{ID: m.at.Index, Seed: p.Factor.Seed, Passkey: p.Factor.Passkey, Counter: p.Counter, added: m.at.Date}
+	f := a.Factors()
+	added := Factor{ID: m.at.Index, Seed: p.Factor.Seed, Passkey: p.Factor.Passkey, Counter: p.Counter, added: m.at.Date}
 	m.metIf(p.Way != chat.ByNewFactor, coverage.FactorUsed)
-	f.failures, f.lockedUntil = 0, 0
+	f.failures = 0
+	f.lockedUntil = 0
 	switch {
 	case p.Way == chat.ByCode:
-		f.App.Counter, f.App.used = p.Counter, m.at.Date
+		f.App.Counter = p.Counter
+		f.App.used = m.at.Date
 	case p.Way == chat.ByRecoveryCode:
 		f.Recovery = slices.DeleteFunc(f.Recovery, func(code string) bool { return code == p.Data })
 	case p.Way == chat.ByPasskey:
 		key := &f.Passkeys[f.passkey(p.Version)]
-		key.Counter, key.used, f.challenged = max(key.Counter, p.Counter), m.at.Date, m.at.Index
+		key.Counter = max(key.Counter, p.Counter)
+		key.used = m.at.Date
+		f.challenged = m.at.Index
 	case added.Seed != "":
 		f.App = added
 	case added.Passkey.Key != "":
-		f.Passkeys, f.challenged = append(f.Passkeys, added), m.at.Index
+		f.Passkeys = append(f.Passkeys, added)
+		f.challenged = m.at.Index
 	}
 	if p.Factor.Recovery != "" {
 		f.Recovery = RecoveryCodes(p.Factor.Recovery)
@@ -153,7 +161,7 @@ func (m *Model) addFactor(e *Entry, d *Device) chat.Code {
 	complies := m.isFresh(d) && m.needsFactor(d.Account, Now)
 	code := cmp.Or(m.refuseFactors(d.Account, Now), when(!complies, m.refuseUnproved(d)), m.refuseEnrolment(d.Account, e.proof()))
 	if code == chat.OK {
-		if a, n := d.Account, e.proof().Factor; a.hasFactors(Now) && (n.Recovery != "" || n.Seed != "" && a.Factors().App.ID != 0) {
+		if a, n := d.Account, e.proof().Factor; a.hasFactors(Now) && (n.Recovery != "" || (n.Seed != "" && a.Factors().App.ID != 0)) {
 			a.endGrants()
 			a.endProofs(d)
 		}
@@ -164,7 +172,8 @@ func (m *Model) addFactor(e *Entry, d *Device) chat.Code {
 }
 
 func (m *Model) removeFactor(d *Device, c chat.RemoveFactor) chat.Code {
-	a, f := d.Account, d.Account.Factors()
+	a := d.Account
+	f := d.Account.Factors()
 	had := len(f.all())
 	f.App, f.Passkeys = when(f.App.ID != c.ID, f.App), slices.DeleteFunc(f.Passkeys, func(key Factor) bool { return key.ID == c.ID })
 	code := cmp.Or(m.refuseUnproved(d), when(len(f.all()) == had, chat.NoSuchFactor), when(had == 1 && m.needsFactor(a, Now), chat.FactorNeeded))
@@ -183,7 +192,8 @@ func (m *Model) resetFactors(d *Device, c chat.ResetFactors) chat.Result {
 	case d != nil && m.refuseUnproved(d) != chat.OK:
 		return refusal(chat.ProofNeeded)
 	case a.hasFactors(Now):
-		r.Discarded, m.want.action = uint64(len(a.Factors().all())), "removed the second factors of "+a.Name
+		r.Discarded = uint64(len(a.Factors().all()))
+		m.want.action = "removed the second factors of " + a.Name
 		a.factors.set(m.at.Index, nil)
 		a.endGrants()
 		a.endProofs(nil)
@@ -206,9 +216,11 @@ func (a *Account) listFactors(pos uint64) *chat.FactorList {
 func (m *Model) showSignIn(shown *chat.Account, a *Account, pos uint64) {
 	f := a.factorsAt(pos)
 	shown.OutsideRules = m.isLinked(a, pos) && !a.link.at(pos).matched && m.hasRules.at(pos)
-	shown.Linked, shown.Removed = m.isLinked(a, pos), m.isLinked(a, pos) && a.link.at(pos).removed
+	shown.Linked = m.isLinked(a, pos)
+	shown.Removed = m.isLinked(a, pos) && a.link.at(pos).removed
 	shown.InDoubt = a.inDoubt.at(pos)
-	shown.App, shown.Passkeys = f.App.ID != 0, len(f.Passkeys)
+	shown.App = f.App.ID != 0
+	shown.Passkeys = len(f.Passkeys)
 	for _, key := range f.Passkeys {
 		shown.PasskeyHost = key.Passkey.Host
 	}

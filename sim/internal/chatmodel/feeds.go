@@ -34,7 +34,8 @@ func (m *Model) tell(a *Account, v *Conversation, kind chat.EventKind, from, to 
 	if kind == chat.EditEvent {
 		e.Said = v.Messages[from-1].Index
 	}
-	a.events, m.want.events = append(a.events, e), append(m.want.events, e)
+	a.events = append(a.events, e)
+	m.want.events = append(m.want.events, e)
 }
 
 // placesFor is how much of the queue of an account a direct message in v may use. v is nil for the first message.
@@ -43,7 +44,8 @@ func (m *Model) placesFor(v *Conversation, to *Account) uint64 {
 	if v == nil || m.at.Level < chat.InboxIsKept {
 		return places
 	}
-	undelivered, share := v.Last()-v.Member(to, Now).delivered, max(places/2, 1000)
+	undelivered := v.Last() - v.Member(to, Now).delivered
+	share := max(places/2, 1000)
 	if undelivered > places/1000 {
 		places -= places / 10
 	}
@@ -55,7 +57,8 @@ func (m *Model) placesFor(v *Conversation, to *Account) uint64 {
 
 // tellDirect tells both accounts of the last message. The author's own full queue holds it back, and a block drops it.
 func (m *Model) tellDirect(v *Conversation, by, to *Account) {
-	seq, author := v.Last(), v.Member(by, Now)
+	seq := v.Last()
+	author := v.Member(by, Now)
 	if m.at.Level >= chat.OwnIsDelivered && author.delivered == seq-1 {
 		author.delivered = seq
 	}
@@ -89,7 +92,8 @@ func (m *Model) tellEdit(v *Conversation, by *Account, msg *Message) {
 
 // tellHeldBack gives a feed the join and the messages that it lacks.
 func (m *Model) tellHeldBack(member *Membership) {
-	a, v := member.Account, member.In
+	a := member.Account
+	v := member.In
 	if !member.announced {
 		if member.since < m.at.Index {
 			m.observer.Met(coverage.RoomJoinDeferred)
@@ -102,7 +106,8 @@ func (m *Model) tellHeldBack(member *Membership) {
 		}
 		m.tell(a, v, chat.CatchUpEvent, member.fed+1, v.Last())
 	}
-	member.announced, member.fed = true, v.Last()
+	member.announced = true
+	member.fed = v.Last()
 }
 
 // catchUp tells what was held back, as far as there is space: direct conversations first, older ones first.
@@ -146,7 +151,8 @@ func (m *Model) hear(c chat.Heard) {
 // dropAcknowledged drops the events that all open devices have, some blocks of 16 at a time. From level Upkeep on, each account does so
 // up to a step later.
 func (m *Model) dropAcknowledged(a *Account) {
-	all, step := a.cursor.now(), 16*uint64(m.sizes.TrimmedBlocks)
+	all := a.cursor.now()
+	step := 16 * uint64(m.sizes.TrimmedBlocks)
 	for _, d := range a.Devices {
 		all = min(all, m.cursorOf(d, Now))
 	}
@@ -172,9 +178,11 @@ func (m *Model) Event(uid chat.UID, n uint64) *chat.Event {
 }
 
 func (m *Model) wrongEvent(rule string, got, want *chat.Event) {
-	expected, cause := "no event of that number", got.Index
+	expected := "no event of that number"
+	cause := got.Index
 	if want != nil {
-		expected, cause = m.eventText(want), want.Index
+		expected = m.eventText(want)
+		cause = want.Index
 	}
 	m.broken(ofFeed, rule, "entry", m.entryText(cause), "feed", m.feedText(got.Account), "got", m.eventText(got), "expected", expected)
 }

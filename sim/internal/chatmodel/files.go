@@ -95,7 +95,7 @@ func (m *Model) InBucket(f *File, pos, epoch uint64) bool {
 }
 
 func (m *Model) setBucket(c chat.SetBucket) {
-	if old := m.Bucket(Now); c.URL != old.URL || c.URL != "" && c.Epoch != old.Epoch {
+	if old := m.Bucket(Now); c.URL != old.URL || (c.URL != "" && c.Epoch != old.Epoch) {
 		m.buckets = append(m.buckets, chat.Bucket{Since: m.at.Index, URL: c.URL, Folder: cmp.Or(old.Folder, c.Folder), Epoch: c.Epoch})
 	}
 }
@@ -158,7 +158,8 @@ func (m *Model) touchFile(f *File) {
 
 func (m *Model) removeFiles(fits func(*File) bool) (n int) {
 	for _, f := range filter(m.files, func(f *File) bool { return f.has(Now) && fits(f) }) {
-		f.until, n = m.at.Index, n+1
+		f.until = m.at.Index
+		n = n + 1
 		m.touchFile(f)
 	}
 	return n
@@ -253,7 +254,9 @@ func (m *Model) photoOf(a *Account, pos uint64) chat.FileKey {
 
 // sendFiles is a Send that names files.
 func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) chat.Result {
-	ids, list, lines := c.Files.List(), []*File{}, ""
+	ids := c.Files.List()
+	list := []*File{}
+	lines := ""
 	if len(ids) > 10 {
 		return refusal(chat.BadFile)
 	}
@@ -262,7 +265,8 @@ func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) c
 		if !f.MayName(d.Account) || slices.Contains(list, f) {
 			return refusal(chat.NoSuchFile)
 		}
-		list, lines = append(list, f), lines+"\n[file: "+strings.ReplaceAll(strings.ReplaceAll(f.file.Name, "@", "＠"), "`", "'")+"]"
+		list = append(list, f)
+		lines = lines + "\n[file: " + strings.ReplaceAll(strings.ReplaceAll(f.file.Name, "@", "＠"), "`", "'") + "]"
 	}
 	if !strings.HasSuffix("\n"+c.Body, lines) {
 		return refusal(chat.BadFile)
@@ -275,7 +279,8 @@ func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) c
 	msg := m.want.message
 	msg.files = list
 	for _, f := range list {
-		f.Message, f.named = msg, m.at.Index
+		f.Message = msg
+		f.named = m.at.Index
 		m.touchFile(f)
 	}
 	m.observer.Met(coverage.FileSent)
@@ -306,7 +311,8 @@ func fileText(f *chat.File) string {
 
 // compareFiles demands that core has changed the same rows in the same way.
 func (m *Model) compareFiles(got *chat.Outcome) {
-	rows, byID := slices.Clone(got.Files), func(a, b chat.FileRow) int { return cmp.Compare(a.ID, b.ID) }
+	rows := slices.Clone(got.Files)
+	byID := func(a, b chat.FileRow) int { return cmp.Compare(a.ID, b.ID) }
 	for i := range rows {
 		rows[i].Changed = 0
 	}
@@ -371,9 +377,12 @@ type fileAnswer struct {
 // answersAboutFile checks the answer to a query about one file, and says false for any other query. An upload is answered, and a
 // download is told of a loss, when it has waited: its device may have been closed meanwhile.
 func (s *Server) answersAboutFile(c Call, r *replica.Reply) bool {
-	m, d, pos := s.model, s.model.devices[chat.DeviceID(c.Device)], uint64(r.Pos.Index)
+	m := s.model
+	d := s.model.devices[chat.DeviceID(c.Device)]
+	pos := uint64(r.Pos.Index)
 	got, want := fileAnswer{r.Result, *cmp.Or(r.File, &chat.File{})}, fileAnswer{}
-	got.result.Code, got.result.UID = chat.Code(r.Code), 0
+	got.result.Code = chat.Code(r.Code)
+	got.result.UID = 0
 	uploader := cmp.Or(d, &Device{}).Account
 	switch q := c.Query.(type) {
 	case replica.MayUpload:

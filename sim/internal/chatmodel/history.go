@@ -73,7 +73,8 @@ func (m *Model) CommandText(index uint64) string {
 	if e == nil {
 		return ""
 	}
-	text, r := describe.Command(e.command), &e.result
+	text := describe.Command(e.command)
+	r := &e.result
 	if e.caller != nil {
 		text = e.caller.Name + ": " + text
 	}

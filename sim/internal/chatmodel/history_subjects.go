@@ -224,7 +224,7 @@ func (m *Model) subjectsOfFailure(checker, text string, about []subjects) (s sub
 		case n == 0:
 		case label == "message" || label == "seq" || label == "root":
 			seqs = append(seqs, n)
-		case label == "entry" || label == "position" || label == "after" && strings.Contains(text, "after: "):
+		case label == "entry" || label == "position" || (label == "after" && strings.Contains(text, "after: ")):
 			isPosition := i >= 2 && (words[i-2] == "at" || words[i-2] == "to")
 			if n < uint64(len(about)) && !isPosition {
 				s.addOfEntry(about[n])

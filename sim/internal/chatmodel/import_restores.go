@@ -36,7 +36,8 @@ func (m *Model) finishRestore(c chat.FinishRestore) chat.Result {
 }
 
 func (m *Model) refuseRestore(v *Conversation, c chat.FinishRestore) chat.Code {
-	former, members := m.Conversation(c.Former), c.Finish.Members
+	former := m.Conversation(c.Former)
+	members := c.Finish.Members
 	switch {
 	case former == nil || !former.Deleted(Now) || former.ID > v.ID:
 		return chat.NoSuchRoom

@@ -47,7 +47,9 @@ func (msg *Message) isRevised() bool {
 func (v *Conversation) Basis(ordinal uint64) (b chat.ImportBasis) {
 	if msg := v.importedAs(ordinal); msg != nil {
 		b = chat.ImportBasis{Message: msg.Message, Revised: msg.isRevised(), Unsent: msg.At(Now).Body == ""}
-		b.Message.Body, b.Message.Edited, b.Message.Program = "", 0, false
+		b.Message.Body = ""
+		b.Message.Edited = 0
+		b.Message.Program = false
 		if len(msg.stored) > 0 {
 			b.Activity = msg.stored[len(msg.stored)-1]
 		}
@@ -92,7 +94,8 @@ func (m *Model) updateImport(c chat.UpdateImport) chat.Result {
 }
 
 func (m *Model) takeStep(e *Entry, c chat.ImportMessage, got *chat.Outcome) (code chat.Code) {
-	v, u := m.Conversation(c.Conversation), m.openUpdate()
+	v := m.Conversation(c.Conversation)
+	u := m.openUpdate()
 	switch {
 	case v == nil || v.Source == "" || v.Deleted(Now):
 		return chat.NoSuchRoom
@@ -109,7 +112,8 @@ func (m *Model) takeStep(e *Entry, c chat.ImportMessage, got *chat.Outcome) (cod
 		code = m.addLate(e, v, c, got)
 	}
 	if code == chat.OK {
-		u.steps, m.want.changed = append(u.steps, m.at.Index), nil
+		u.steps = append(u.steps, m.at.Index)
+		m.want.changed = nil
 		for _, member := range when(c.Late.Shows, v.Members) {
 			if member.Account.Lives() && v.FirstFor(member.Account, Now) <= v.Last() {
 				m.countChanged(member.Account, v.ID)
@@ -126,9 +130,13 @@ func (m *Model) presentSubject(msg *Message) *subject {
 }
 
 func (m *Model) addLate(e *Entry, v *Conversation, c chat.ImportMessage, got *chat.Outcome) chat.Code {
-	author, answered := cmp.Or(m.Account(c.Author), &Account{}), cmp.Or(v.importedAs(max(c.Root, c.Quote)), &Message{})
+	author := cmp.Or(m.Account(c.Author), &Account{})
+	answered := cmp.Or(v.importedAs(max(c.Root, c.Quote)), &Message{})
 	if author.Erased(Now) || c.Body == "" {
-		c.Body, c.Edited, c.Reactions, c.PinnedBy = "", false, nil, 0
+		c.Body = ""
+		c.Edited = false
+		c.Reactions = nil
+		c.PinnedBy = 0
 	}
 	switch {
 	case c.Seq != uint64(len(v.ImportedMessages()))+1:
@@ -143,7 +151,8 @@ func (m *Model) addLate(e *Entry, v *Conversation, c chat.ImportMessage, got *ch
 	m.observer.Met(coverage.LateImported)
 	for _, member := range v.Members {
 		if member.unread(Now) == 0 {
-			member.read, member.older = v.Last()+1, 0
+			member.read = v.Last() + 1
+			member.older = 0
 			m.recount(member)
 		}
 		member.fed += when(member.upToDate(), uint64(1))
@@ -185,7 +194,8 @@ func (m *Model) amend(v *Conversation, c chat.ImportMessage) chat.Code {
 	case m.refuseBody(c.Body) != chat.OK:
 		return m.refuseBody(c.Body)
 	default:
-		msg.Edits, v.edited = append(msg.Edits, Edit{Index: m.at.Index, Body: c.Body, imported: true}), cmp.Or(v.edited, m.at.Index)
+		msg.Edits = append(msg.Edits, Edit{Index: m.at.Index, Body: c.Body, imported: true})
+		v.edited = cmp.Or(v.edited, m.at.Index)
 	}
 	m.observer.Met(coverage.ImportAmended)
 	s := m.presentSubject(msg)
@@ -202,7 +212,9 @@ func (m *Model) amend(v *Conversation, c chat.ImportMessage) chat.Code {
 }
 
 func (m *Model) adjustImport(c chat.AdjustImport) (r chat.Result) {
-	v, a, deed := m.Conversation(c.Room), m.Account(c.User), ""
+	v := m.Conversation(c.Room)
+	a := m.Account(c.User)
+	deed := ""
 	switch {
 	case !v.isRoom(Now) || v.Source == "" || v.Deleted(Now) || v.Importing(Now) != (c.Op == chat.AdjustRecordRestore):
 		return refusal(chat.NoSuchRoom)
@@ -228,7 +240,9 @@ func (m *Model) adjustImport(c chat.AdjustImport) (r chat.Result) {
 	}
 	if deed != "" {
 		verb, _, _ := strings.Cut(deed, " ") // the record of actions goes on in other words than a notice
-		m.want.action, v.configured, r.Conversation = verb+" ", m.at.Index, v.ID
+		m.want.action = verb + " "
+		v.configured = m.at.Index
+		r.Conversation = v.ID
 		for _, member := range v.Members {
 			m.countChanged(member.Account, v.ID)
 		}
@@ -258,7 +272,8 @@ func (m *Model) adjustMember(v *Conversation, a *Account, op chat.AdjustOp) chat
 }
 
 func (m *Model) makePrivate(v *Conversation) {
-	v.Private, v.madePrivate = true, m.at.Index
+	v.Private = true
+	v.madePrivate = m.at.Index
 	v.shared.set(m.at.Index, true)
 	v.autoJoin.set(m.at.Index, false)
 	for _, member := range v.Members {
@@ -270,13 +285,14 @@ func (m *Model) makePrivate(v *Conversation) {
 }
 
 func (m *Model) rematchImport(c chat.RematchImport) chat.Result {
-	t, a := first(m.ties, func(t *tie) bool { return t.source == c.Source }), m.Account(c.UID)
+	t := first(m.ties, func(t *tie) bool { return t.source == c.Source })
+	a := m.Account(c.UID)
 	if t == nil || a == nil || !a.Lives() {
 		return refusal(chat.NoSuchUser)
 	}
 	switch old := t.account.now(); {
 	case old == a:
-	case uint64(old.UID) == t.since && (old.Lives() && m.Unclaimed(old, Now) || old.neverLived() && !old.IsProgram() && !old.Erased(Now)):
+	case uint64(old.UID) == t.since && ((old.Lives() && m.Unclaimed(old, Now)) || (old.neverLived() && !old.IsProgram() && !old.Erased(Now))):
 		t.account.set(m.at.Index, a)
 		m.want.action = "gave " + a.Name + " the history of"
 	default:

@@ -164,7 +164,8 @@ func (m *Model) beginImport(c chat.BeginImport) chat.Result {
 		return refusal(chat.NoSuchUser)
 	default:
 		v = m.openRoom(c.Name, c.Private || c.Pair[0] != 0)
-		v.Source, v.partners = c.Source, c.Pair
+		v.Source = c.Source
+		v.partners = c.Pair
 		m.archive(v)
 	}
 	return chat.Result{Conversation: v.ID}
@@ -177,9 +178,14 @@ func (m *Model) isLabel(uid chat.UID) bool {
 
 // importMessage takes core's word that a sweep is under way. The importer has a deadline, so that is no excuse for ever.
 func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome) chat.Code {
-	v, author := m.Conversation(c.Conversation), cmp.Or(m.Account(c.Author), &Account{})
+	v := m.Conversation(c.Conversation)
+	author := cmp.Or(m.Account(c.Author), &Account{})
 	if author.Erased(Now) || c.Body == "" {
-		c.Body, c.Edited, c.Reactions, c.PinnedBy, c.Files = "", false, nil, 0, ""
+		c.Body = ""
+		c.Edited = false
+		c.Reactions = nil
+		c.PinnedBy = 0
+		c.Files = ""
 	}
 	ids := c.Files.List()
 	switch {
@@ -212,7 +218,10 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 	for _, id := range ids {
 		m.observer.Met(coverage.FileImported)
 		f := m.File(id)
-		f.Owner, f.Message, f.named, msg.files = m.Account(c.Author), msg, m.at.Index, append(msg.files, f)
+		f.Owner = m.Account(c.Author)
+		f.Message = msg
+		f.named = m.at.Index
+		msg.files = append(msg.files, f)
 		m.touchFile(f)
 	}
 	m.importActivities(e, v, c, got)
@@ -223,13 +232,15 @@ func (m *Model) writeImported(v *Conversation, author *Account, c chat.ImportMes
 	m.at.Date = c.Date
 	m.write(v, author, chat.Message{Body: c.Body, Notice: c.Notice, ReplyTo: replyTo, Placement: c.Placement})
 	msg := m.want.message
-	m.want.unheard, m.want.changed = true, nil
+	m.want.changed = nil
+	m.want.unheard = true
 	m.compareImported(msg, got)
 	if author.Erased(Now) {
 		m.observer.Met(coverage.ImportedOfErased)
 		msg.Edits = append(msg.Edits, Edit{Index: author.erased, authorErased: true})
 	} else if c.Edited || c.Body == "" {
-		msg.Edited, v.edited = m.at.Index, cmp.Or(v.edited, m.at.Index)
+		msg.Edited = m.at.Index
+		v.edited = cmp.Or(v.edited, m.at.Index)
 	}
 	return msg
 }
@@ -339,9 +350,9 @@ func (m *Model) finishRoom(v *Conversation, people []*Account, c chat.FinishImpo
 	old := m.room(chat.Where{Name: c.Name}, Now)
 	replaces := old != nil && old.IsGeneral() && old.Last() == 0 && !v.Private && !c.Archived
 	members := filter(m.accounts, func(a *Account) bool {
-		return a.Lives() && (slices.Contains(people, a) || replaces && old.Member(a, Now) != nil)
+		return a.Lives() && (slices.Contains(people, a) || (replaces && old.Member(a, Now) != nil))
 	})
-	archived := c.Archived || v.Private && len(members) == 0
+	archived := c.Archived || (v.Private && len(members) == 0)
 	if r := cmp.Or(refusal(when(old != nil && !archived && !replaces, chat.NameTaken)), m.limitImported(members)); r.Code != chat.OK {
 		return r
 	}
@@ -368,7 +379,8 @@ func (m *Model) finishGroup(v *Conversation, people []*Account, archived bool) c
 	for _, a := range slices.CompactFunc(slices.Clone(people), func(x, y *Account) bool { return x.key == y.key }) {
 		names = append(names, a.Name)
 	}
-	name, members := strings.Join(names, ","), filter(people, (*Account).Lives)
+	name := strings.Join(names, ",")
+	members := filter(people, (*Account).Lives)
 	archived = archived || len(members) < len(people)
 	switch {
 	case len(names) < len(people), len(people) < 3, len(people) > 9, !v.Private:
@@ -403,7 +415,8 @@ func (m *Model) showImported(v *Conversation, name string, archived bool, member
 }
 
 func (m *Model) finishDirect(v *Conversation) chat.Result {
-	a, b := m.Account(v.partners[0]), m.Account(v.partners[1])
+	a := m.Account(v.partners[0])
+	b := m.Account(v.partners[1])
 	if direct(a, b, Now) != nil {
 		return refusal(chat.NameTaken)
 	}

@@ -47,7 +47,7 @@ func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
 	hasLeaversName := first(m.accounts, func(o *Account) bool { return m.mayBeLeaver(o, c) }) != nil
 	why := cmp.Or(
 		when(!m.passes(c) && !a.Guest(), "An invite has admitted an identity outside the allowed domains and groups."),
-		when(isNew && (hasLeaversName || !invited && len(leavers) > 0),
+		when(isNew && (hasLeaversName || (!invited && len(leavers) > 0)),
 			"It may be somebody who is suspended and not linked: "+strings.Join(leavers, ", ")+"."),
 		when(isNew && !invited && len(m.bearers(a.Name)) > 1, "A deleted account had that name."))
 	repeatsWarnings := isNew && a.Admin() && len(m.warnings) > 0

@@ -49,7 +49,8 @@ func (m *Model) relist(v *Conversation, msg *Message, gained, kept, lost []*Acco
 	for _, a := range append(gained, when(anew, kept)...) {
 		m.listMention(a, msg, true, shared)
 		if shared && !slices.Contains(v.mentionedWithMany, a) {
-			a.sharesMentions, v.mentionedWithMany = true, append(v.mentionedWithMany, a)
+			a.sharesMentions = true
+			v.mentionedWithMany = append(v.mentionedWithMany, a)
 		}
 	}
 }
@@ -113,7 +114,10 @@ func (m *Model) listMessagesRefusal(a *Account, q replica.ListMessages, pos uint
 
 // listDifference holds the places of a page to the answer's position, and what it shows of them to the moment at which it leaves.
 func (s *Server) listDifference(d *Device, c Call, r *replica.Reply) *difference {
-	m, q, pos, got := s.model, c.Query.(replica.ListMessages), uint64(r.Pos.Index), r.Found
+	m := s.model
+	q := c.Query.(replica.ListMessages)
+	pos := uint64(r.Pos.Index)
+	got := r.Found
 	table := [...]string{replica.Mentions: "mention", replica.FollowedThreads: "followed", replica.Pins: "pin", replica.Files: "shared_file"}[q.Kind]
 	all, shrunk := m.list(d.Account, q, pos)
 	owner := uint64(d.Account.UID)
@@ -134,7 +138,8 @@ func (s *Server) listDifference(d *Device, c Call, r *replica.Reply) *difference
 		}
 		// The store may still have had rows that are gone. Then the page ends early, at the place of one of them.
 		if n := count(list, func(x listed) bool { return x.place >= got.Next }); shrunk && got.Next != 0 && got.Next < cmp.Or(q.Before, Now) && n <= len(page) {
-			page, next = page[:n], got.Next
+			page = page[:n]
+			next = got.Next
 		}
 		return cmp.Or(differ(got.Next, next, func(n *uint64) string { return fmt.Sprint("the next page begins before ", *n) }),
 			s.atSomeMoment(pos, func(at moment) *difference {
@@ -153,7 +158,7 @@ func (m *Model) listedHits(a *Account, kind replica.ListKind, page []listed, at 
 		switch msg := at.text(v, x.Message); {
 		case !v.readableBy(a, at.pos), msg.Seq < v.FirstFor(a, at.pos):
 		case kind != replica.FollowedThreads && msg.Body == "":
-		case kind == replica.FollowedThreads && (v.Member(a, at.pos) == nil || v.IsDirect() && a.Blocks(v.Partner(a), at.pos)):
+		case kind == replica.FollowedThreads && (v.Member(a, at.pos) == nil || (v.IsDirect() && a.Blocks(v.Partner(a), at.pos))):
 		default:
 			m.observer.Met([...]plan.Mark{replica.Mentions: coverage.MentionListed, replica.FollowedThreads: coverage.ThreadListed,
 				replica.Pins: coverage.PinListed, replica.Files: coverage.FileListed}[kind])
@@ -190,7 +195,8 @@ func (s *Server) lostDuring(c Call, table string, owner uint64) (entries []uint6
 
 // despiteLosses is nil if there is no difference once some of the lost entries are left out.
 func despiteLosses(lost []uint64, without func(lost []uint64) *difference) *difference {
-	diff, sets := without(nil), [][]uint64{nil}
+	diff := without(nil)
+	sets := [][]uint64{nil}
 	for _, entry := range when(diff != nil, lost) {
 		for _, set := range sets {
 			if set = append(slices.Clip(set), entry); without(set) == nil {

@@ -28,8 +28,9 @@ func (m *Model) activityPush(a *Account, pos uint64) *replica.ActivityChange {
 	if e == nil || e.subject == nil {
 		return nil
 	}
-	msg, v := e.subject, m.Conversation(e.subject.Conversation)
-	if e.private && a != e.caller || v.Member(a, pos) == nil || msg.Seq < v.FirstFor(a, pos) || v.IsDirect() && a.Blocks(e.actor, pos) {
+	msg := e.subject
+	v := m.Conversation(e.subject.Conversation)
+	if (e.private && a != e.caller) || v.Member(a, pos) == nil || msg.Seq < v.FirstFor(a, pos) || (v.IsDirect() && a.Blocks(e.actor, pos)) {
 		return nil
 	}
 	return &replica.ActivityChange{Conversation: v.ID, Seq: msg.Seq, Activity: *m.shownActivity(a, msg, pos)}
@@ -76,7 +77,7 @@ func (m *Model) typist(t typing, pos uint64) *replica.Typist {
 	}
 	a := d.Account
 	v, code := m.Find(a, t.In, pos)
-	if code != chat.OK || v.Member(a, pos) == nil || v.archived.at(pos) || v.IsDirect() && a.Blocks(v.Partner(a), pos) {
+	if code != chat.OK || v.Member(a, pos) == nil || v.archived.at(pos) || (v.IsDirect() && a.Blocks(v.Partner(a), pos)) {
 		return nil
 	}
 	return &replica.Typist{Conversation: v.ID, Root: t.Root, UID: a.UID, Name: a.Name}
@@ -84,7 +85,8 @@ func (m *Model) typist(t typing, pos uint64) *replica.Typist {
 
 // hearsTyping says that a feed is to be told of a typist at a position.
 func (m *Model) hearsTyping(f *subscription, t *replica.Typist, pos uint64) bool {
-	a, v := f.device.Account, m.Conversation(t.Conversation)
+	a := f.device.Account
+	v := m.Conversation(t.Conversation)
 	return f.Live && a.UID != t.UID && v.exists(pos) && v.Member(a, pos) != nil && !a.Blocks(m.Account(t.UID), pos)
 }
 

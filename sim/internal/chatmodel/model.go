@@ -145,7 +145,8 @@ type outcome struct {
 func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	w := &m.want
 	given := &entry{command: e.Command, term: e.Term, time: e.Time, level: e.Level, device: e.Device, invite: e.Evidence.Invite}
-	m.at, *w = e.Stamp, outcome{given, w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0], w.files[:0], "", "", false}
+	m.at = e.Stamp
+	*w = outcome{given, w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0], w.files[:0], "", "", false}
 	m.entries = append(append(m.entries, make([]*entry, int(e.Index)-1-len(m.entries))...), w.entry)
 	open := m.warnings
 	warned := filter(when(len(open) > 0, m.accounts), (*Account).isWarned)
@@ -181,7 +182,8 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 	_, logout := e.Command.(chat.Logout)
 	_, unsubscribe := e.Command.(chat.Unsubscribe)
 	if d != nil {
-		m.want.caller, m.want.actor = d.Account, d.Account
+		m.want.caller = d.Account
+		m.want.actor = d.Account
 	}
 	switch {
 	case d != nil && d.fenced.now() && !login && !logout && !unsubscribe:
@@ -338,7 +340,10 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.Suspend:
 		return m.manage(by, c.Name, m.suspend)
 	case chat.Resume:
-		return m.manage(by, c.Name, func(a *Account) { a.Suspended, a.refused = false, nil })
+		return m.manage(by, c.Name, func(a *Account) {
+			a.Suspended = false
+			a.refused = nil
+		})
 	case chat.ResetPassword:
 		return m.setPassword(by, c.Name)
 	case chat.SetPassword:
@@ -386,7 +391,8 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		if c.Seq != m.operatorSeq+1 {
 			return refusal(chat.Retry)
 		}
-		m.operatorSeq, m.at.Date = m.operatorSeq+1, cmp.Or(c.Date, m.at.Date)
+		m.operatorSeq = m.operatorSeq + 1
+		m.at.Date = cmp.Or(c.Date, m.at.Date)
 		return m.execute(e, nil, c.Command, got)
 	case chat.Raise:
 		before := m.Level()
@@ -458,7 +464,8 @@ func sameItems[T comparable](a, b []T) bool {
 func (m *Model) compareEvents(got []chat.Event) {
 	for _, e := range slices.Concat(m.want.events, got) {
 		ofOthers := func(other chat.Event) bool { return other.Account != e.Account }
-		is, want := slices.DeleteFunc(slices.Clone(got), ofOthers), slices.DeleteFunc(slices.Clone(m.want.events), ofOthers)
+		is := slices.DeleteFunc(slices.Clone(got), ofOthers)
+		want := slices.DeleteFunc(slices.Clone(m.want.events), ofOthers)
 		if !slices.Equal(is, want) {
 			m.broken(cmp.Or(m.want.checker, ofFeed), "an entry gives a feed other events than it should", "entry", m.entryText(m.at.Index),
 				"feed", m.feedText(e.Account), "got", m.eventsText(is), "expected", m.eventsText(want))

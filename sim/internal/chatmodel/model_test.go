@@ -93,7 +93,8 @@ func TestFeedShowsEditsToMembersOnly(t *testing.T) {
 				l.run(ann, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, nil)
 			}
 			l.run(ann, chat.Edit{In: ops, Seq: 2, Body: "second"}, nil)
-			l.said.Body, l.said.Edited = chat.ReplacedBody, l.last
+			l.said.Body = chat.ReplacedBody
+			l.said.Edited = l.last
 			if showsEdit {
 				l.said.Body = "second"
 			}

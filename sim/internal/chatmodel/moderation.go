@@ -82,14 +82,15 @@ func (m *Model) removable(by *Account, c chat.RemoveMessage) (*Message, chat.Cod
 	}
 	v := m.Conversation(msg.Conversation)
 	member := v.Member(by, Now)
-	return msg, when(v.IsDirect() || v.IsGroup() || !by.Admin() && (member == nil || !member.Owner()), chat.NotAllowed)
+	return msg, when(v.IsDirect() || v.IsGroup() || (!by.Admin() && (member == nil || !member.Owner())), chat.NotAllowed)
 }
 
 func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.Result {
 	msg, code := m.removable(by, c)
 	if reported := m.reportedIn(by, c.In, c.Seq); reported != nil && code != chat.OK {
 		m.observer.Met(coverage.RemovedForReport)
-		msg, code = reported, chat.OK
+		msg = reported
+		code = chat.OK
 	}
 	if code == chat.OK {
 		code = refuseTextless(e, msg)
@@ -181,8 +182,9 @@ func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
 	_, operated := e.Command.(chat.ByOperator)
 	byToken := !e.Numbered && !operated && m.want.caller != nil
 	must, may := m.recorded(e.Command)
-	if m.at.Level < chat.Teams || m.want.result.Code != chat.OK || !e.Numbered && !operated && !byToken {
-		must, may = false, false
+	if m.at.Level < chat.Teams || m.want.result.Code != chat.OK || (!e.Numbered && !operated && !byToken) {
+		must = false
+		may = false
 	}
 	rows := written(got, "admin_action")
 	wrong := func(is string) {
@@ -192,7 +194,9 @@ func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
 		wrong(fmt.Sprint(len(rows), " lines"))
 	}
 	for _, r := range rows {
-		a, by, read := chat.ActionOf(r), "", cmp.Or(e.Evidence.Message, &chat.Message{})
+		a := chat.ActionOf(r)
+		by := ""
+		read := cmp.Or(e.Evidence.Message, &chat.Message{})
 		if d := m.devices[e.Device]; e.Numbered && d != nil {
 			by = d.Account.Name
 		} else if byToken {

@@ -100,7 +100,7 @@ func (m *Model) authorsMeant(reader *Account, name string, pos uint64) (uids []c
 	}
 	last, others := all[len(all)-1], filter(all[:len(all)-1], (*Account).neverLived)
 	for _, a := range slices.Concat([]*Account{last}, when(!last.has(pos) || last.IsProgram(), others)) {
-		if m.sees(reader, a, pos) || a.IsProgram() && a.program.Room != nil && a.program.Room.Member(reader, pos) != nil {
+		if m.sees(reader, a, pos) || (a.IsProgram() && a.program.Room != nil && a.program.Room.Member(reader, pos) != nil) {
 			uids = append(uids, a.UID)
 		}
 	}
@@ -163,7 +163,8 @@ func (m *Model) createHook(by *Account, c chat.CreateHook) chat.Result {
 	}
 	m.observer.Met(coverage.HookCreated)
 	p := m.markProgram(m.addAuthor(c.Name), c.Hash)
-	p.Room, p.date = v, m.at.Date
+	p.Room = v
+	p.date = m.at.Date
 	p.maker.set(m.at.Index, by)
 	m.want.action = when(!v.ownedBy(by, Now), "made the webhook "+c.Name)
 	r := m.notice(v, by, hookNotice+c.Name)
@@ -173,7 +174,7 @@ func (m *Model) createHook(by *Account, c chat.CreateHook) chat.Result {
 
 func (m *Model) revokeHook(by *Account, c chat.RevokeHook) chat.Result {
 	p := first(m.Hooks(Now), func(p *Program) bool { return p.Account.UID == c.ID })
-	if p == nil || !by.Admin() && !p.Room.ownedBy(by, Now) {
+	if p == nil || (!by.Admin() && !p.Room.ownedBy(by, Now)) {
 		return refusal(chat.NoSuchHook)
 	}
 	m.observer.Met(coverage.HookRevoked)
@@ -183,12 +184,13 @@ func (m *Model) revokeHook(by *Account, c chat.RevokeHook) chat.Result {
 }
 
 func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) answer {
-	v, admin := m.room(q.Room, pos), a.admin.at(pos)
+	v := m.room(q.Room, pos)
+	admin := a.admin.at(pos)
 	switch all := q.Room == (chat.Where{}); {
 	case all && !admin:
 		return answer{code: chat.NotAdmin}
 	case all:
-	case !v.isRoom(pos) || !admin && !v.readableBy(a, pos):
+	case !v.isRoom(pos) || (!admin && !v.readableBy(a, pos)):
 		return answer{code: chat.NoSuchRoom}
 	case !admin && !v.ownedBy(a, pos):
 		return answer{code: chat.NotAllowed}
@@ -257,7 +259,8 @@ func (m *Model) setPassword(by *Account, name string) chat.Result {
 
 // storePost stores only the first post with a key. The maker of a webhook answers for it, also with a daily limit for all of them.
 func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Result {
-	m.want.checker, m.at.Date = ofPrograms, c.Date
+	m.want.checker = ofPrograms
+	m.at.Date = c.Date
 	p := m.Holder(c.Hash, Now)
 	if p == nil {
 		m.observer.Met(coverage.PostRefusedInLog)
@@ -271,9 +274,11 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 	case c.Command != "":
 		return m.runCarried(e, p, c, outcome)
 	}
-	answerable, spent := p.Account, &p.Account.day
+	answerable := p.Account
+	spent := &p.Account.day
 	if p.Room != nil {
-		answerable, spent = p.Maker(), &p.Maker().dayOfHooks
+		answerable = p.Maker()
+		spent = &p.Maker().dayOfHooks
 	}
 	r := refusal(chat.Suspended)
 	if !answerable.Suspended {

@@ -19,7 +19,8 @@ func prose(text string) string {
 			rest = strings.TrimLeft(text[1:], alphanumeric+punctuation)
 			kept = append(kept, text[:len(text)-len(rest)]...)
 		default:
-			kept, rest = append(kept, text[0]), text[1:]
+			kept = append(kept, text[0])
+			rest = text[1:]
 		}
 		text = rest
 	}
@@ -41,7 +42,7 @@ func cutCodeOrLink(text string, before byte) (rest string, found bool) {
 	}
 	beyondASCII := false
 	for i, r := range text {
-		if r <= ' ' || strings.ContainsRune("<>\"`", r) || r == '@' && beyondASCII {
+		if r <= ' ' || strings.ContainsRune("<>\"`", r) || (r == '@' && beyondASCII) {
 			return text[i:], true
 		}
 		beyondASCII = r > 127
@@ -91,5 +92,5 @@ func isLatin(r rune) bool {
 	within := func(first, last rune) bool { return first <= r && r <= last }
 	isAccent := within(0x300, 0x36f) || within(0x1ab0, 0x1aff) || within(0xfe20, 0xfe2f)
 	isRare := within(0x2c60, 0x2c7f) || within(0xa720, 0xa7ff) || within(0xab30, 0xab6f) || within('ﬀ', 'ﬆ')
-	return within('À', 'ʻ') && r != '×' && r != '÷' || within('ᴀ', 'ỿ') || r == 'ª' || r == 'º' || isAccent || isRare
+	return (within('À', 'ʻ') && r != '×' && r != '÷') || within('ᴀ', 'ỿ') || r == 'ª' || r == 'º' || isAccent || isRare
 }

@@ -89,7 +89,8 @@ func (m *Model) setProvider(p chat.Provider) chat.Code {
 		m.settings.show(m.at.Index, "company-sign-in", "optional")
 	}
 	p.Version = m.at.Index
-	m.provider, m.want.action = p, cmp.Or(when(p.Issuer == "", "turned"), "set")+" company sign-in"
+	m.want.action = cmp.Or(when(p.Issuer == "", "turned"), "set") + " company sign-in"
+	m.provider = p
 	m.issuer.set(m.at.Index, p.Issuer)
 	m.hasRules.set(m.at.Index, !p.Everybody && len(p.Domains)+len(p.Groups) > 0)
 	m.beginAges()
@@ -138,7 +139,8 @@ func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invit
 		}
 		return a, nil, refusal(m.tooWeak(a, chat.ByPassword))
 	}
-	v, waiting := m.openInvite(code), filter(m.accounts, func(a *Account) bool { return a.Lives() && a.address != "" && a.address == c.Address })
+	v := m.openInvite(code)
+	waiting := filter(m.accounts, func(a *Account) bool { return a.Lives() && a.address != "" && a.address == c.Address })
 	switch {
 	case code != chat.InviteHash{} && v == nil:
 		return nil, nil, refusal(chat.NoSuchInvite)
@@ -160,7 +162,7 @@ func (m *Model) mayBeLeaver(a *Account, c chat.Claims) bool {
 	names := func(claim string) bool { return strings.HasPrefix(lower(claim)+"@", a.key+"@") }
 	return a.Lives() && a.Suspended && !a.IsProgram() && !m.isLinked(a, Now) &&
 		(names(c.Username) || names(c.Address) || slices.ContainsFunc(c.Aliases, names) ||
-			c.DisplayName != "" && lower(c.DisplayName) == lower(a.profile.now().displayName))
+			(c.DisplayName != "" && lower(c.DisplayName) == lower(a.profile.now().displayName)))
 }
 
 func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
@@ -183,7 +185,8 @@ func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	m.link(a, claims.Subject)
 	m.announceAdmission(a, claims, v != nil)
 	r = m.enter(e, nil, a, chat.Login(c))
-	r.Label, r.Sent = a.Name, a.since == m.at.Index
+	r.Label = a.Name
+	r.Sent = a.since == m.at.Index
 	return r
 }
 
@@ -210,7 +213,8 @@ func (m *Model) link(a *Account, subject string) {
 }
 
 func (m *Model) linkProvider(e *Entry, d *Device) chat.Result {
-	a, p := d.Account, e.proof()
+	a := d.Account
+	p := e.proof()
 	switch code := cmp.Or(when(a.IsProgram(), chat.IsBot), when(!m.isFresh(d), chat.ProofNeeded), m.refuseClaims(p)); {
 	case code != chat.OK:
 		return refusal(code)

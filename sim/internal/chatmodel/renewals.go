@@ -67,14 +67,16 @@ func (a *Account) forgetToken(gone *refreshToken) {
 
 func (m *Model) dropToken(a *Account, removed bool) {
 	l := a.link.now()
-	a.tokens, l.removed = nil, l.removed || removed
+	a.tokens = nil
+	l.removed = l.removed || removed
 	a.link.set(m.at.Index, l)
 }
 
 // confirmLink notes that the provider has accepted the person, and given or renewed a token.
 func (m *Model) confirmLink(a *Account, c chat.Claims, t *refreshToken) {
 	l := a.link.now()
-	l.matched, l.removed = l.matched || c.Subject != "" && m.matches(c), false
+	l.matched = l.matched || (c.Subject != "" && m.matches(c))
+	l.removed = false
 	a.link.set(m.at.Index, l)
 	announced := when(c.TokenLifeSec > 0, m.at.Time+int64(c.TokenLifeSec)*int64(time.Second))
 	kept := when(m.at.Time-t.expires <= int64(2*time.Second), t.expires)
@@ -86,7 +88,8 @@ func (m *Model) signedInAtProvider(a *Account, p chat.Proof) {
 	next := &refreshToken{of: when(keepsSpares, m.behind(a, p))}
 	m.confirmLink(a, p.Claims, next)
 	for _, t := range m.tokensOf(a) {
-		t.doubt, t.refused = 0, 0
+		t.doubt = 0
+		t.refused = 0
 	}
 	if p.Claims.RefreshToken != "" {
 		a.tokens = append(filter(when(keepsSpares, a.tokens), func(t *refreshToken) bool {
@@ -117,13 +120,16 @@ func (m *Model) refreshed(c chat.Refreshed) chat.Result {
 }
 
 func (m *Model) refreshFailed(c chat.RefreshFailed) (r chat.Result) {
-	a, now := m.Account(c.Account), m.at.Time
+	a := m.Account(c.Account)
+	now := m.at.Time
 	t := m.answeredToken(a, c.TokenVersion)
 	if t == nil {
 		return r
 	}
-	t.version, t.doubt, t.refused = m.at.Index, cmp.Or(t.doubt, now), cmp.Or(t.refused, when(c.Failure != chat.TokenUnanswered, now))
-	expired := c.Failure == chat.TokenExpired || t.expires != 0 && t.expires <= cmp.Or(when(c.Final, now), t.refused)
+	t.version = m.at.Index
+	t.doubt = cmp.Or(t.doubt, now)
+	t.refused = cmp.Or(t.refused, when(c.Failure != chat.TokenUnanswered, now))
+	expired := c.Failure == chat.TokenExpired || (t.expires != 0 && t.expires <= cmp.Or(when(c.Final, now), t.refused))
 	switch {
 	case !c.Final && now < t.doubt+m.UnconfirmedMax():
 		if t == a.newestToken() {

@@ -43,7 +43,8 @@ func (s *Server) Replied(c Call, r *replica.Reply) {
 
 // result demands the result of the entry that a reply names. That it names the right one is for the checker of sessions.
 func (s *Server) result(c Call, r *replica.Reply) {
-	m, index := s.model, uint64(r.Pos.Index)
+	m := s.model
+	index := uint64(r.Pos.Index)
 	e := m.entry(index)
 	if e == nil || r.Code == string(session.Window) || r.Code == string(session.SeqReused) {
 		return
@@ -94,7 +95,8 @@ func (m *Model) respelled(call Call, pos uint64) string {
 
 // answer demands exactly what the device may see at the position that the reply names.
 func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
-	m, pos := s.model, uint64(r.Pos.Index)
+	m := s.model
+	pos := uint64(r.Pos.Index)
 	wrong := func(rule, got, want string) {
 		m.broken(ofAnswers, s.name+" "+rule, "query", m.queryText(d, c.Query, pos), "got", got, "expected", want)
 	}
@@ -278,8 +280,16 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 		First, Last  uint64
 	}
 	headOf := func(t *replica.Thread) head { return head{t.Conversation, t.Members, t.Names, t.Room, t.First, t.Last} }
-	m, a, t, pos := s.model, d.Account, r.Thread, uint64(r.Pos.Index)
-	sameText := func(x, y chat.Message) bool { x.Activity, x.Files, x.RemovedBy = nil, nil, y.RemovedBy; return x == y }
+	m := s.model
+	a := d.Account
+	t := r.Thread
+	pos := uint64(r.Pos.Index)
+	sameText := func(x, y chat.Message) bool {
+		x.Activity = nil
+		x.Files = nil
+		x.RemovedBy = y.RemovedBy
+		return x == y
+	}
 	if diff := cmp.Or(listsDifferBy(sameText, t.Messages, want.Messages, m.messageText), differ(headOf(t), headOf(want), fields)); diff != nil {
 		return diff
 	}
@@ -317,7 +327,8 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 // activitiesDifference demands that a page has the activities of a position, and that its reader may still see them then. A page may
 // have none if its conversation had none at the answer's own position.
 func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.Message, pos uint64) *difference {
-	m, got := s.model, r.Thread.Messages
+	m := s.model
+	got := r.Thread.Messages
 	v := m.Conversation(r.Thread.Conversation)
 	if !slices.ContainsFunc(got, func(msg chat.Message) bool { return msg.Activity != nil }) {
 		pos = uint64(r.Pos.Index)
@@ -370,7 +381,8 @@ func (s *Server) Lacks(lost func(entry uint64) bool) {
 
 // foundDifference compares the hits with the messages that the index has named and that the account may see when the reply leaves.
 func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) *difference {
-	m, pos := s.model, uint64(r.Pos.Index)
+	m := s.model
+	pos := uint64(r.Pos.Index)
 	i := slices.IndexFunc(s.searches, func(x *search) bool { return x.Words == q.Words })
 	if i < 0 {
 		return &difference{"hits", "a question to the index first"}
@@ -395,7 +407,7 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	var hidden []chat.ConversationID
 	for _, v := range filter(m.rooms, func(v *Conversation) bool {
 		wasPublic := v.madePrivate != 0 && v.privateAt(pos) && !v.Deleted(pos) && v.Member(d.Account, pos) == nil
-		return everywhere && v.exists(pos) && (v.Importing(pos) && !v.privateAt(pos) || wasPublic)
+		return everywhere && v.exists(pos) && ((v.Importing(pos) && !v.privateAt(pos)) || wasPublic)
 	}) {
 		hidden = append(hidden, v.ID)
 	}

@@ -72,7 +72,7 @@ func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
 // endResets ends the links that an account has made and, with own, the one for itself.
 func (m *Model) endResets(of *Account, own bool) {
 	for _, a := range m.accounts {
-		if a.reset.now().by == of || own && a == of {
+		if a.reset.now().by == of || (own && a == of) {
 			a.reset.set(m.at.Index, resetLink{})
 		}
 	}
@@ -134,9 +134,11 @@ func (m *Model) endDevice(d *Device, by string) {
 }
 
 func (m *Model) manageRoom(c chat.ManageRoom) chat.Result {
-	v, user, appoints := when(c.Room != 0, m.room(chat.Where{ID: c.Room}, Now)), m.Named(c.Owner, Now), c.Owner != ""
+	v := when(c.Room != 0, m.room(chat.Where{ID: c.Room}, Now))
+	user := m.Named(c.Owner, Now)
+	appoints := c.Owner != ""
 	switch {
-	case v == nil || v.IsGroup() || appoints && v.archived.now():
+	case v == nil || v.IsGroup() || (appoints && v.archived.now()):
 		return refusal(chat.NoSuchRoom)
 	case appoints && user == nil:
 		return refusal(chat.NoSuchUser)
@@ -179,7 +181,8 @@ func (m *Model) devicesDifference(from *Device, q replica.ListDevices, got *repl
 	for i, d := range m.loggedIn(a, pos) {
 		want = append(want, chat.Device{ID: d.ID, Label: d.login.at(pos).label, Since: d.login.at(pos).date, Current: d == from})
 		if i < len(got.Devices) {
-			want[i].IdleNs, want[i].Online = got.Devices[i].IdleNs, got.Devices[i].Online
+			want[i].IdleNs = got.Devices[i].IdleNs
+			want[i].Online = got.Devices[i].Online
 		}
 	}
 	return cmp.Or(differ(got.Name, a.Name, fields), listsDiffer(got.Devices, want, fields))

@@ -25,9 +25,9 @@ func (m *Model) setRoomOption(by *Account, c chat.SetRoomOption) chat.Result {
 			m.want.action = when(!v.ownedBy(by, Now), "changed "+v.Name)
 			return m.notice(v, by, cmp.Or(when(c.On, ownersOnlyNotice), "let all members begin messages"))
 		}
-	case v == nil || !v.Active(Now) || by != nil && !v.readableBy(by, Now):
+	case v == nil || !v.Active(Now) || (by != nil && !v.readableBy(by, Now)):
 		return refusal(chat.NoSuchRoom)
-	case c.Option != chat.AutoJoin || by != nil && !by.Admin() || v.Private || v.IsGeneral() && !c.On:
+	case c.Option != chat.AutoJoin || (by != nil && !by.Admin()) || v.Private || (v.IsGeneral() && !c.On):
 		return refusal(chat.NotAllowed)
 	case !v.IsGeneral() && v.autoJoin.now() != c.On:
 		v.autoJoin.set(m.at.Index, c.On)

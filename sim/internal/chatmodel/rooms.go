@@ -36,7 +36,7 @@ func (v *Conversation) ManagedBy(a *Account, pos uint64) bool {
 	owners := filter(v.memberships, func(member *Membership) bool {
 		return member.has(pos) && member.owner.at(pos) && !member.Account.ownsNothing.at(pos)
 	})
-	return len(owners) == 0 && a.admin.at(pos) && !v.IsGroup() && !v.Importing(pos) || first(owners, func(member *Membership) bool { return member.Account == a }) != nil
+	return (len(owners) == 0 && a.admin.at(pos) && !v.IsGroup() && !v.Importing(pos)) || first(owners, func(member *Membership) bool { return member.Account == a }) != nil
 }
 
 // KnowsMakers says that servers know who made each room and membership, now and from now on. Below level Teams they do not.
@@ -64,7 +64,8 @@ func (m *Model) room(w chat.Where, pos uint64) *Conversation {
 func (m *Model) openRoom(name string, private bool) *Conversation {
 	v := &Conversation{ID: chat.ConversationID(m.at.Index), Private: private}
 	m.setName(v, name)
-	m.conversations, m.rooms = append(m.conversations, v), append(m.rooms, v)
+	m.conversations = append(m.conversations, v)
+	m.rooms = append(m.rooms, v)
 	return v
 }
 
@@ -172,7 +173,8 @@ func (m *Model) changeRoom(by *Account, c chat.ChangeRoom) chat.Result {
 	if c.Op == chat.CreateRoom {
 		return m.createRoom(by, c)
 	}
-	v, user := m.room(c.Room, Now), by
+	v := m.room(c.Room, Now)
+	user := by
 	if c.Op == chat.InviteMember || c.Op == chat.RemoveMember || c.Op == chat.SetMemberRole {
 		user = m.seen(by, c.User, Now)
 	}
@@ -195,7 +197,7 @@ func (m *Model) changeRoom(by *Account, c chat.ChangeRoom) chat.Result {
 
 // refuseChange has the order of core/chat/rules/rooms.md. An outsider cannot tell a private room from none.
 func (m *Model) refuseChange(v *Conversation, by, user *Account, op chat.RoomOp) chat.Code {
-	if v == nil || v.archived.now() && op != chat.LeaveRoom {
+	if v == nil || (v.archived.now() && op != chat.LeaveRoom) {
 		return chat.NoSuchRoom
 	}
 	forManagers := op != chat.JoinRoom && op != chat.LeaveRoom && op != chat.InviteMember
@@ -223,7 +225,9 @@ func (m *Model) refuseChange(v *Conversation, by, user *Account, op chat.RoomOp)
 }
 
 func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRoom) chat.Result {
-	r, member, notice := chat.Result{Conversation: v.ID, UID: user.UID, Seq: v.Last()}, v.Member(user, Now), ""
+	r := chat.Result{Conversation: v.ID, UID: user.UID, Seq: v.Last()}
+	member := v.Member(user, Now)
+	notice := ""
 	switch {
 	case c.Op == chat.SetMemberRole:
 		m.setOwner(member, c.Owner)
@@ -255,7 +259,8 @@ func (m *Model) announce(v *Conversation, by *Account, text string) {
 	m.observer.Met(coverage.MembersAnnounced)
 	for _, member := range v.Members {
 		if member.unread(Now) == 0 {
-			member.read, member.older = v.Last()+1, 0
+			member.read = v.Last() + 1
+			member.older = 0
 			m.recount(member)
 		}
 	}
@@ -264,7 +269,8 @@ func (m *Model) announce(v *Conversation, by *Account, text string) {
 
 func (m *Model) addMember(v *Conversation, a, maker *Account) {
 	member := m.admit(v, a)
-	member.announced, member.maker = false, maker
+	member.announced = false
+	member.maker = maker
 	if m.hasSpace(a) {
 		m.tellHeldBack(member)
 	}
@@ -293,16 +299,18 @@ func (m *Model) dismiss(member *Membership, removed bool) {
 }
 
 func (m *Model) endMembership(member *Membership) {
-	v, a := member.In, member.Account
+	v := member.In
+	a := member.Account
 	others := func(other *Membership) bool { return other != member }
 	member.until, v.Members, a.rooms = m.at.Index, filter(v.Members, others), filter(a.rooms, others)
 	if v.Creator == a && m.at.Level < chat.Teams {
-		v.Creator, m.olderRooms = nil, true
+		v.Creator = nil
+		m.olderRooms = true
 	}
 	if v.IsGroup() && v.Active(Now) {
 		m.observer.Met(coverage.GroupArchived)
 	}
-	if v.IsGroup() || v.Private && len(v.Members) == 0 {
+	if v.IsGroup() || (v.Private && len(v.Members) == 0) {
 		m.archive(v)
 	}
 }
@@ -325,9 +333,9 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 	spares := m.at.Level >= chat.Upkeep && !c.Spam
 	r.Seq = m.archiveAll(m.sizes.Cleaned, func(v *Conversation) bool { return theirs(v) && (!spares || !v.IsGroup()) })
 	for _, v := range filter(m.rooms, theirs) {
-		if spares && (v.IsGroup() || v.Private && v.Last() > 1) {
+		if spares && (v.IsGroup() || (v.Private && v.Last() > 1)) {
 			reader := first(v.Members, func(member *Membership) bool { return member.invitedBy(meant) && !member.hasWritten() })
-			r.Queued += when(v.IsGroup() && v.Active(Now) || reader != nil, uint64(1))
+			r.Queued += when((v.IsGroup() && v.Active(Now)) || reader != nil, uint64(1))
 			continue
 		}
 		r.Discarded += m.dismissSilent(v.Members, m.sizes.Cleaned-int(r.Seq+r.Discarded), true, func(member *Membership) bool {
@@ -347,7 +355,7 @@ func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
 	}
 	spared := count(by.rooms, func(member *Membership) bool { return stays(member) && member.invitedBy(meant) && !member.hasWritten() })
 	return chat.Result{Queued: uint64(spared), Discarded: m.dismissSilent(by.rooms, m.sizes.Cleaned, false, func(member *Membership) bool {
-		return member.invitedBy(meant) && !stays(member) || c.InvitedBy == "" && !member.In.Active(Now)
+		return (member.invitedBy(meant) && !stays(member)) || (c.InvitedBy == "" && !member.In.Active(Now))
 	})}
 }
 
@@ -357,13 +365,14 @@ func (v *Conversation) createdBy(accounts []*Account) bool {
 	if v.Creator != nil || v.ofCluster() || v.Source != "" {
 		return slices.Contains(accounts, v.Creator)
 	}
-	founder, end := v.memberships[0].Account, v.Messages[v.Last()-1]
-	return slices.Contains(accounts, founder) && (v.Last() == 1 || v.Last() == 2 && end.Author == founder.UID && end.Body == archivedNotice)
+	founder := v.memberships[0].Account
+	end := v.Messages[v.Last()-1]
+	return slices.Contains(accounts, founder) && (v.Last() == 1 || (v.Last() == 2 && end.Author == founder.UID && end.Body == archivedNotice))
 }
 
 // invitedBy takes the room's creator for the inviter where nobody is known to have made the membership.
 func (member *Membership) invitedBy(accounts []*Account) bool {
-	return slices.Contains(accounts, member.inviter()) || member.maker == nil && member.In.createdBy(accounts)
+	return slices.Contains(accounts, member.inviter()) || (member.maker == nil && member.In.createdBy(accounts))
 }
 
 // dismissSilent ends those memberships that are due and have no message, and counts them.

@@ -76,8 +76,10 @@ func (m *Model) Watch(name string, older bool, acks Acknowledgements) *Server {
 
 // Stepped looks at a step after which the server has applied the log up to a position. Its replies come next: see Replied.
 func (s *Server) Stepped(in replica.Input, out *replica.Output, applied uint64) {
-	s.before, s.applied = min(s.applied, applied), applied
-	s.steps, s.out = s.steps+1, out
+	s.before = min(s.applied, applied)
+	s.applied = applied
+	s.steps = s.steps + 1
+	s.out = out
 	s.took(in)
 	for i := range out.Fetches {
 		s.fetches = append(s.fetches, fetch{out.Fetches[i].ID, s.before, applied})
@@ -110,7 +112,8 @@ func (s *Server) Stepped(in replica.Input, out *replica.Output, applied uint64) 
 }
 
 func (s *Server) took(in replica.Input) {
-	s.fetched, s.heard = fetch{}, nil
+	s.fetched = fetch{}
+	s.heard = nil
 	switch in := in.(type) {
 	case replica.Peer:
 		s.heard = in.Message.Typist
@@ -187,7 +190,10 @@ func (s *Server) attached(a *replica.Attached) {
 	if diff := differ(grant{a.UID, a.Epoch, a.After}, want, fields); diff != nil {
 		s.wrongFeed(f, "begins a feed at the wrong place", pos, diff.got, diff.want)
 	}
-	f.device, f.granted, f.grantedIn, f.pushed = d, pos, s.steps, a.After
+	f.device = d
+	f.granted = pos
+	f.grantedIn = s.steps
+	f.pushed = a.After
 	s.acks.of(d.ID).add(a.After, nil) // a feed that begins there says as much
 }
 
@@ -206,7 +212,8 @@ func (f *subscription) ending() (uint64, chat.Ending) {
 
 // closed demands that a feed is told the true reason for its end. A server may always send it elsewhere.
 func (s *Server) closed(c *replica.Closing) {
-	f, pos := cmp.Or(s.feed(c.Conn, c.Sub, true), s.feed(c.Conn, c.Sub, false)), uint64(c.Pos.Index)
+	f := cmp.Or(s.feed(c.Conn, c.Sub, true), s.feed(c.Conn, c.Sub, false))
+	pos := uint64(c.Pos.Index)
 	s.feeds = slices.DeleteFunc(s.feeds, func(other *subscription) bool { return other == f })
 	switch {
 	case f == nil, c.Why == replica.Resume, c.Why == replica.OtherHistory, c.Why == replica.NoSession:
@@ -283,7 +290,7 @@ func (s *Server) pushed(p *replica.Push) {
 		if v, code := m.Find(a, chat.Where{ID: want.ID}, pos); code == chat.OK {
 			want = m.summary(v, a, pos)
 		}
-		if !f.Reads || want.Group && f.Level < chat.Teams || !slices.Contains(cmp.Or(m.entry(pos), &entry{}).changed, counter{a, want.ID}) {
+		if !f.Reads || (want.Group && f.Level < chat.Teams) || !slices.Contains(cmp.Or(m.entry(pos), &entry{}).changed, counter{a, want.ID}) {
 			s.wrongFeed(f, "tells a device of a conversation unasked", pos, m.summaryText(p.Read), "nothing")
 		} else if *p.Read != want {
 			s.wrongFeed(f, "tells a device a wrong state of a conversation", pos, m.summaryText(p.Read), m.summaryText(&want))
@@ -328,12 +335,16 @@ func shownBy(p *replica.Push) shown {
 
 // shown is an event as a feed is to get it at a moment.
 func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
-	m, a, v, pos := s.model, f.device.Account, s.model.Conversation(e.Conversation), at.pos
+	m := s.model
+	a := f.device.Account
+	v := s.model.Conversation(e.Conversation)
+	pos := at.pos
 	want := shown{event: *e, room: v.name.at(pos)}
 	if hasText := e.Kind == chat.MessageEvent || e.Kind == chat.EditEvent; hasText && e.From <= v.Erased(pos) {
 		m.observer.Met(coverage.ErasedEventShown)
 		e = &want.event
-		e.Kind, e.Said = chat.ErasedEvent, 0
+		e.Kind = chat.ErasedEvent
+		e.Said = 0
 	} else if hasText {
 		want.message = m.textInFeed(a, v, e, at)
 		want.author = when(!v.IsDirect(), m.authorName(want.message.Author, pos))
@@ -370,11 +381,14 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 // textInFeed is "Which text is shown" in docs/programming/guarantees.md. A feed has the present text. But it withholds one that is newer than the event
 // from who may not read the message any more, and from who blocks its author or cannot block it any more. Taking back always shows.
 func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at moment) chat.Message {
-	said, pos := v.Messages[e.From-1], at.pos
-	present, author := at.text(v, said), m.Account(said.Author)
+	said := v.Messages[e.From-1]
+	pos := at.pos
+	present := at.text(v, said)
+	author := m.Account(said.Author)
 	withheld := said.Message
 	if m.level.at(pos) >= chat.Teams { // the first text is erased
-		withheld.Body, withheld.Edited = chat.ReplacedBody, present.Edited
+		withheld.Body = chat.ReplacedBody
+		withheld.Edited = present.Edited
 	}
 	switch {
 	case present.Edited == 0:
@@ -398,7 +412,8 @@ func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at moment
 
 // substitute is the direct message that an older client gets in place of an event.
 func (m *Model) substitute(a *Account, of *shown, why string, pos uint64) shown {
-	e, msg := &of.event, &of.message
+	e := &of.event
+	msg := &of.message
 	author := m.authorName(msg.Author, pos)
 	words := author + ": " + msg.Body
 	switch {
@@ -425,7 +440,9 @@ func (m *Model) substitute(a *Account, of *shown, why string, pos uint64) shown 
 
 // asMessage is a direct message with some words, under the number of an event.
 func (m *Model) asMessage(a *Account, of *shown, words string, pos uint64) shown {
-	e, msg, from := &of.event, &of.message, chat.UID(of.event.Conversation)
+	e := &of.event
+	msg := &of.message
+	from := chat.UID(of.event.Conversation)
 	old := shown{
 		event: chat.Event{Account: a.UID, N: e.N, Kind: chat.MessageEvent, Index: e.Index, From: e.N, To: e.N},
 		message: chat.Message{Index: e.Index, Seq: e.N, Author: cmp.Or(when(msg.Author == a.UID, a.UID), from),

@@ -188,9 +188,11 @@ func (m *Model) spend(spent *writingDay, cost int64, cmd chat.Command, run func(
 	if cost == 0 || m.settings.sendRate == 0 {
 		return run()
 	}
-	since, bytes := spent.since, spent.bytes+cost
+	since := spent.since
+	bytes := spent.bytes + cost
 	if spent.bytes == 0 || m.at.Time-since >= day {
-		since, bytes = m.at.Time, cost
+		since = m.at.Time
+		bytes = cost
 	}
 	if m.settings.reached("daily-bytes", int(bytes-1)) {
 		m.observer.Met(coverage.DailyLimitReached)
@@ -317,5 +319,5 @@ func (m *Model) Usage(limit string, by, user *Account, v *Conversation) (n int) 
 // chosen says that a membership counts against the member's own limit.
 func (member *Membership) chosen() bool {
 	v := member.In
-	return v.Active(Now) && (member.maker == member.Account || member.maker == nil && !v.ofCluster() && member.hasWritten())
+	return v.Active(Now) && (member.maker == member.Account || (member.maker == nil && !v.ofCluster() && member.hasWritten()))
 }

@@ -44,7 +44,8 @@ func (a *Account) Grant(way chat.Way) chat.InviteHash {
 }
 
 func (a *Account) endGrants() {
-	a.grants[chat.ByApproval], a.grants[chat.BySinglePassword] = grant{}, grant{}
+	a.grants[chat.ByApproval] = grant{}
+	a.grants[chat.BySinglePassword] = grant{}
 }
 
 func (m *Model) hasGrant(a *Account, way chat.Way) bool { return m.at.Time < a.grants[way].expires }
@@ -163,9 +164,10 @@ func (m *Model) refuseEntry(e *Entry, a *Account) chat.Result {
 func (m *Model) entered(e *Entry, d *Device) {
 	p := e.proof()
 	if d.hasAge = d.hasAge || p.Way != chat.ByPassword || m.limitsAges(); d.hasAge {
-		d.signedIn, d.proof = m.at.Time, m.behind(d.Account, p)
+		d.signedIn = m.at.Time
+		d.proof = m.behind(d.Account, p)
 	}
-	if p.Way == chat.ByPassword || p.Way == chat.BySinglePassword || p.Way == chat.ByApproval && d.since == m.at.Index {
+	if p.Way == chat.ByPassword || p.Way == chat.BySinglePassword || (p.Way == chat.ByApproval && d.since == m.at.Index) {
 		d.proof.freshUntil = 0
 	}
 	m.spendProof(d.Account, p)
@@ -186,7 +188,8 @@ func (m *Model) spendProof(a *Account, p chat.Proof) {
 
 func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	p := e.proof()
-	a, unknown := m.Account(p.Account), cmp.Or(p.Refusal, chat.BadProof)
+	a := m.Account(p.Account)
+	unknown := cmp.Or(p.Refusal, chat.BadProof)
 	switch p.Way {
 	case chat.ByProvider:
 		if code := m.refuseClaims(p); code != chat.OK {
@@ -201,7 +204,8 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	case chat.ByApproval:
 		a = m.grantor(c.Name, p.Way, ApprovalHash(c.Token[:]))
 	case chat.ByRescue:
-		a, unknown = m.grantor(c.Name, p.Way, e.Evidence.Invite), chat.NoSuchReset
+		a = m.grantor(c.Name, p.Way, e.Evidence.Invite)
+		unknown = chat.NoSuchReset
 	}
 	switch {
 	case a == nil || !a.Lives():
@@ -234,7 +238,8 @@ func (m *Model) grantor(name string, way chat.Way, hash chat.InviteHash) *Accoun
 }
 
 func (m *Model) prove(e *Entry, d *Device) chat.Result {
-	a, p := d.Account, e.proof()
+	a := d.Account
+	p := e.proof()
 	if p.Way != chat.ByProvider && p.Way != chat.ByPasskey && m.passwordChanged(e, a) {
 		return refusal(chat.Retry)
 	}
@@ -243,7 +248,8 @@ func (m *Model) prove(e *Entry, d *Device) chat.Result {
 	}
 	d.proof = m.behind(a, p)
 	if !d.hasAge || m.refuseWay(a, p.Way) == chat.OK {
-		d.hasAge, d.signedIn = true, m.at.Time
+		d.hasAge = true
+		d.signedIn = m.at.Time
 	}
 	m.spendProof(a, p)
 	return chat.Result{}
@@ -285,7 +291,8 @@ func (m *Model) makeGrant(d *Device, way chat.Way, hash chat.InviteHash) chat.Co
 
 // setCredential gives an account a password, or leaves it claimed without one. Whatever stood in for the old one ends.
 func (m *Model) setCredential(a *Account, password bool) {
-	a.password, a.address = m.at.Index, ""
+	a.password = m.at.Index
+	a.address = ""
 	a.unclaimed.set(m.at.Index, false)
 	a.noPassword.set(m.at.Index, !password)
 	a.link.set(m.at.Index, link{})

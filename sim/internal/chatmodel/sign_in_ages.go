@@ -36,7 +36,8 @@ func (m *Model) openDevices(yield func(*Device) bool) {
 func (m *Model) beginAges() {
 	for d := range m.openDevices {
 		if !d.hasAge && m.limitsAges() {
-			d.hasAge, d.signedIn = true, m.at.Time
+			d.hasAge = true
+			d.signedIn = m.at.Time
 		}
 	}
 }
@@ -45,7 +46,8 @@ func (m *Model) beginAges() {
 func (m *Model) restartAges(of func(*Account) bool) {
 	for d := range m.openDevices {
 		if of(d.Account) {
-			d.hasAge, d.signedIn = true, m.at.Time
+			d.hasAge = true
+			d.signedIn = m.at.Time
 		}
 	}
 }
@@ -60,12 +62,13 @@ func (m *Model) setSessionIdle(idle int64) {
 }
 
 func (m *Model) isTooOld(d *Device, now int64) bool {
-	a, idle := d.Account, m.settings.sessionIdle
+	a := d.Account
+	idle := m.settings.sessionIdle
 	most := cmp.Or(m.settings.sessionMax, when(m.isLinked(a, Now) || m.mustLink(a, Now), 30*day))
 	if m.isLinked(a, Now) && !a.HasRefreshToken() {
 		most = min(most, day)
 	}
-	return !a.IsProgram() && (most != 0 && now >= d.signedIn+most || idle != 0 && now >= d.seen+idle+m.seenEvery())
+	return !a.IsProgram() && ((most != 0 && now >= d.signedIn+most) || (idle != 0 && now >= d.seen+idle+m.seenEvery()))
 }
 
 // OverdueSession names an open device that had reached a time limit by a cluster time, or nothing.

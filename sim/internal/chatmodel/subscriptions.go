@@ -121,12 +121,16 @@ func (m *Model) setPush(c chat.Set) chat.Result {
 const minutesOfDay = 24 * 60
 
 func (m *Model) setNotify(by *Account, c chat.SetNotify) chat.Result {
-	n, given := by.notify.now(), c.Settings
+	n := by.notify.now()
+	given := c.Settings
 	if c.Parts&chat.NotifyPause != 0 {
 		n.PausedUntil = given.PausedUntil
 	}
 	if c.Parts&chat.NotifyQuiet != 0 {
-		n.QuietFrom, n.QuietTo, n.Zone, n.OffsetMin = given.QuietFrom, given.QuietTo, given.Zone, given.OffsetMin
+		n.QuietFrom = given.QuietFrom
+		n.QuietTo = given.QuietTo
+		n.Zone = given.Zone
+		n.OffsetMin = given.OffsetMin
 		if onlyHours := given.QuietDays == 0 && given.QuietFrom != given.QuietTo; !onlyHours {
 			n.QuietDays = when(given.QuietDays != chat.NoQuietDays, given.QuietDays)
 		}
@@ -162,7 +166,7 @@ func (a *Account) Silent(pos uint64, date int64) bool {
 	if n.QuietFrom > n.QuietTo { // over midnight
 		return date < n.PausedUntil || minute >= n.QuietFrom || minute < n.QuietTo
 	}
-	return date < n.PausedUntil || minute >= n.QuietFrom && minute < n.QuietTo
+	return date < n.PausedUntil || (minute >= n.QuietFrom && minute < n.QuietTo)
 }
 
 // hostOf is empty if an endpoint is no plain HTTPS address. It knows only those flaws that workloads draw.
@@ -176,7 +180,7 @@ func hostOf(endpoint string) string {
 func (m *Model) Service(endpoint string, pos uint64) chat.PushService {
 	host := hostOf(endpoint)
 	is := func(pattern string) bool {
-		return host == pattern || pattern[0] == '*' && strings.HasSuffix(host, pattern[1:])
+		return host == pattern || (pattern[0] == '*' && strings.HasSuffix(host, pattern[1:]))
 	}
 	added := strings.Split(m.settings.texts["push-hosts"].at(pos), ",")
 	if i := slices.IndexFunc(added, is); i >= 0 {
@@ -228,7 +232,8 @@ func (m *Model) subscribe(d *Device, c chat.Subscribe) chat.Result {
 		return chat.Result{}
 	default: // what waits goes to the new endpoint
 		m.metIf(old.waits(), coverage.SubscriptionRenewed)
-		sub.through, sub.fenced = slices.Clone(old.through), old.fenced
+		sub.through = slices.Clone(old.through)
+		sub.fenced = old.fenced
 	}
 	m.endSubscriptions("", func(old *Subscription) bool { return old.Device == d })
 	m.endSubscriptions(coverage.EndpointTaken, func(old *Subscription) bool { return old.Endpoint == c.Endpoint })

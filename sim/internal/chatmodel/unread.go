@@ -39,7 +39,8 @@ func (member *Membership) unread(pos uint64) uint64 {
 
 // unreadReplies counts those of them that are shown only in threads. Own replies whose numbers the mark does not keep count too.
 func (m *Model) unreadReplies(member *Membership, pos uint64) uint64 {
-	v, c := member.In, member.counts.at(pos)
+	v := member.In
+	c := member.counts.at(pos)
 	last := v.lastAt(pos)
 	from := v.beforeLastRuns(c.read, last, m.sizes.KeptRuns)
 	n := v.hiddenUpTo(last) - v.hiddenUpTo(from)
@@ -113,7 +114,8 @@ func (m *Model) passMark(member *Membership, seq uint64) {
 	}
 	member.read = seq
 	if member.older > 0 {
-		member.read, member.older = max(seq, append(slices.Clip(member.own), member.In.Last()+1)[0]-1), 0
+		member.read = max(seq, append(slices.Clip(member.own), member.In.Last()+1)[0]-1)
+		member.older = 0
 	}
 	m.recount(member)
 }
@@ -159,7 +161,7 @@ func (m *Model) countedFrom(counted chat.OwnCount, seq uint64) uint64 {
 // keepsAllOwn says that the mark alone shows that it has all own messages behind seq, so that no count is needed.
 func (m *Model) keepsAllOwn(member *Membership, seq uint64) bool {
 	sinceJoin := !member.In.IsDirect() && seq >= member.Joined && len(member.own) < m.sizes.KeptNumbers
-	return sinceJoin || len(member.own) > 0 && member.own[0] <= seq+1
+	return sinceJoin || (len(member.own) > 0 && member.own[0] <= seq+1)
 }
 
 // suffices says that the leader has counted from seq on, and that the mark keeps all own messages that came later.
@@ -171,7 +173,8 @@ func (m *Model) suffices(member *Membership, counted chat.OwnCount, seq uint64) 
 // countMentions counts a message for the members whom its present text addresses. quoted is whom it answers, or nil. The others lose
 // the mention, unless the text cannot tell whom it has mentioned.
 func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted *Account) {
-	seq, body := msg.Seq, msg.At(Now).Body
+	seq := msg.Seq
+	body := msg.At(Now).Body
 	kept, names := m.sizes.KeptMentions, mentioned(prose(body), m.at.Level)
 	if m.at.Level < chat.Teams {
 		kept, names = m.sizes.KeptNumbers, mentioned(body, m.at.Level)
@@ -179,18 +182,19 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 	says := func(word string) bool { return m.at.Level >= chat.Teams && slices.Contains(names, word) }
 	everybody := says("channel") || says("everyone")
 	here := says("here") && !everybody
-	keeps := body != "" && (here || msg.ReplyTo != 0 && msg.Placement == chat.InConversation)
+	keeps := body != "" && (here || (msg.ReplyTo != 0 && msg.Placement == chat.InConversation))
 	var gained, stayed, lost []*Account
 	for _, member := range v.Members {
 		a := member.Account
-		byText := everybody || here && a.leaseHolder() != nil || slices.Contains(names, a.key)
+		byText := everybody || (here && a.leaseHolder() != nil) || slices.Contains(names, a.key)
 		named := a != by && (a == quoted || byText)
 		if here && !named && a != by {
 			m.observer.Met(coverage.AbsentSpared)
 		}
 		switch i, counted := slices.BinarySearch(member.mentions, seq); {
 		case counted && !named && !keeps:
-			member.mentions, lost = slices.Delete(member.mentions, i, i+1), append(lost, a)
+			member.mentions = slices.Delete(member.mentions, i, i+1)
+			lost = append(lost, a)
 		case !counted && named && seq > member.Joined && !a.Blocks(by, Now):
 			member.mentions = slices.Insert(member.mentions, i, seq)
 			member.mentions = member.mentions[max(0, len(member.mentions)-kept):]

@@ -45,10 +45,12 @@ func (m *Model) repeatWarnings(open []chat.Warn, warned []*Account) {
 		return
 	}
 	m.observer.Met(coverage.WarningsRepeated)
-	text, left := "Still open, repeated for a new administrator:\nWarning: "+open[0].Text, open[1:]
+	text := "Still open, repeated for a new administrator:\nWarning: " + open[0].Text
+	left := open[1:]
 	more := func() string { return when(len(left) > 0, fmt.Sprintf("\n`parleyd status` shows %d more.", len(left))) }
 	for len(left) > 0 && len(text+"\nWarning: "+left[0].Text+more()) <= m.settings.maxBody {
-		text, left = text+"\nWarning: "+left[0].Text, left[1:]
+		text = text + "\nWarning: " + left[0].Text
+		left = left[1:]
 	}
 	m.tellAdministrators(text + more())
 	if _, signsIn := m.want.command.(chat.SignIn); signsIn { // the account is new, so its whole feed waits

@@ -95,7 +95,8 @@ func (m *Model) EntriesText(from, to uint64) (text string) {
 
 // sinceText lists what has happened to the message of an event up to a position, and to its reader's right to see it.
 func (m *Model) sinceText(e *chat.Event, pos uint64) string {
-	v, a := m.Conversation(e.Conversation), m.Account(e.Account)
+	v := m.Conversation(e.Conversation)
+	a := m.Account(e.Account)
 	var entries []uint64
 	if e.Kind == chat.MessageEvent || e.Kind == chat.EditEvent {
 		said := v.Messages[e.From-1]

@@ -62,7 +62,8 @@ type essence struct {
 }
 
 func (m *Model) essenceOf(msg *Message) essence {
-	shown, t := msg.At(Now), msg.activityAt(Now)
+	shown := msg.At(Now)
+	t := msg.activityAt(Now)
 	e := essence{Author: msg.Author, PinnedBy: t.pinnedBy.uid(), Date: msg.Date, Body: shown.Body, Notice: msg.Notice,
 		Edited: shown.Body != "" && shown.Edited != 0, ReplyTo: msg.ReplyTo, Placement: msg.Placement, Replies: len(t.replies)}
 	for _, r := range t.reactions {

@@ -26,7 +26,8 @@ func fingerprint(cmd chat.Command) uint64 { return chat.Fingerprint(chat.EncodeC
 
 // operatorEntry looks at an entry of the leader's that has just been applied.
 func (k *Checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
-	l, result := &k.Ledger, &k.Ledger.outcome.Result
+	l := &k.Ledger
+	result := &k.Ledger.outcome.Result
 	switch c, ok := cmd.(chat.ByOperator); {
 	case !ok:
 	case result.Code == chat.Retry:
@@ -44,7 +45,8 @@ func (k *Checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
 func (k *Checks) operatorGave(cmd chat.Command, more int) {
 	k.Looked(ofAccounts)
 	id := commandID{fingerprint: fingerprint(cmd)}
-	a, ran := k.attempts[id], 0
+	a := k.attempts[id]
+	ran := 0
 	a.standing[0] += more
 	k.attempts[id] = a
 	for _, o := range k.Ledger.operated {

@@ -15,30 +15,38 @@ const OperatorSalt = "0$"
 
 // managed follows a command of an operator that has succeeded, and tells the judge.
 func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
-	l, uid := &k.Ledger, k.Ledger.outcome.Result.UID
-	seq, result := c.Seq, chat.Result{}
+	l := &k.Ledger
+	uid := k.Ledger.outcome.Result.UID
+	seq := c.Seq
+	result := chat.Result{}
 	call := lin.Event{Op: lin.OpAdmin, Dev: lin.Operator, Dseq: seq}
 	switch c := c.Command.(type) {
 	case chat.SetPassword:
 		l.passwords[uid] = append(l.passwords[uid], Password{c.Hash[len(OperatorSalt):], e.Index})
-		call.Kind, call.Name = lin.AdminReset, c.Name
+		call.Kind = lin.AdminReset
+		call.Name = c.Name
 	case chat.Set, chat.Suspend, chat.Resume, chat.EndDevices, chat.ManageRoom, chat.SetRole, chat.CreateInvite,
 		chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.AgeImports, chat.Offboard, chat.Unlink:
 		call = describe.Call(c)
-		call.Dev, call.Dseq = lin.Operator, seq
+		call.Dev = lin.Operator
+		call.Dseq = seq
 	case chat.CleanRooms, chat.CreateBot, chat.SetBotToken, chat.ImportAccount, chat.BeginImport, chat.FinishImport, chat.FinishRestore:
 		if _, person := c.(chat.ImportAccount); person && uint64(uid) != uint64(e.Index) { // it has made no account
 			return
 		}
-		call, result = describe.Call(c), l.outcome.Result
-		call.Dev, call.Dseq = lin.Operator, seq
+		call = describe.Call(c)
+		result = l.outcome.Result
+		call.Dev = lin.Operator
+		call.Dseq = seq
 	case chat.SetRoomOption:
-		call.Kind, call.Room = describe.Call(c).Kind, uint64(l.outcome.Result.Conversation)
+		call.Kind = describe.Call(c).Kind
+		call.Room = uint64(l.outcome.Result.Conversation)
 	case chat.DeleteUser:
 		if uid == 0 {
 			return
 		}
-		call.Kind, call.Name = lin.AdminDelete, c.Name
+		call.Kind = lin.AdminDelete
+		call.Name = c.Name
 	default:
 		return
 	}

@@ -133,7 +133,7 @@ func (k *Checks) truthful(s *view.Server, c *OpenCall, r *replica.Reply) {
 	case r.Code == string(session.NoSession):
 		k.unknownDevice(s, c, r, d)
 	case r.Code == string(session.Window):
-		if d == nil || c.DSeq > d.through && c.DSeq <= c.Through+session.MaxAhead {
+		if d == nil || (c.DSeq > d.through && c.DSeq <= c.Through+session.MaxAhead) {
 			k.fail(ofAnswers, "n%d has forgotten the answer to number %d of device %s, which has not confirmed it", s.ID, c.DSeq, describe.Device(c.Device))
 		}
 	case r.Code == string(replica.BadPassword):

@@ -63,7 +63,8 @@ func (k *Checks) announces(step view.Step, now time.Duration) {
 
 // letsGo demands that a server without a leader ends its feeds, so that their readers go elsewhere.
 func (k *Checks) letsGo(step view.Step, now time.Duration) {
-	s, f := step.Server, &k.facts[step.Server.ID].feeds
+	s := step.Server
+	f := &k.facts[step.Server.ID].feeds
 	if step.Was.Role != s.Status.Raft.Role && step.Was.Role.Leader != 0 {
 		f.leaderless = now
 	}

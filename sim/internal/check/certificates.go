@@ -78,7 +78,8 @@ func (m *domainModel) follow(cmd chat.Command, now time.Duration, succeeded bool
 		m.set(c)
 	case chat.RenewCertificates:
 		for _, n := range m.names {
-			n.asked, n.excused = n.begun.Order != 0, true
+			n.asked = n.begun.Order != 0
+			n.excused = true
 		}
 	case chat.BeginOrder:
 		return m.begin(c, now, succeeded), true
@@ -100,14 +101,18 @@ func (m *domainModel) set(c chat.SetDomain) {
 	case c.Directory != "" && c.Directory != m.ca:
 		m.ca = c.Directory
 		for _, n := range m.names {
-			n.open, n.token, n.failed, n.validations = false, "", nil, nil
+			n.open = false
+			n.token = ""
+			n.failed = nil
+			n.validations = nil
 		}
 	}
 }
 
 func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool) string {
 	n := m.of(c.Name)
-	since, life := now-n.last, n.life()
+	since := now - n.last
+	life := n.life()
 	current := n.have.Chain != "" && n.from == m.ca
 	young := current && (c.DateMs-n.have.NotBeforeMs+2)*3 < (n.have.NotAfterMs-n.have.NotBeforeMs)*2
 	old := current && (c.DateMs-n.have.NotBeforeMs)*3 >= (n.have.NotAfterMs-n.have.NotBeforeMs)*2
@@ -117,22 +122,25 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 	spent := len(n.validations) >= 5 && now-n.validations[len(n.validations)-5] < time.Hour
 	pausing := spent && since < time.Duration(c.DateMs-n.have.NotAfterMs)*time.Millisecond/2 // half the time since the certificate ended
 	switch {
-	case !succeeded && entitled && !repeat && (n.begun.Order == 0 || old && !n.open && n.failed == nil && since > life/2 && !pausing):
+	case !succeeded && entitled && !repeat && (n.begun.Order == 0 || (old && !n.open && n.failed == nil && since > life/2 && !pausing)):
 		return "the order is due"
-	case !succeeded || repeat && n.open:
+	case !succeeded || (repeat && n.open):
 		return ""
 	case !entitled || repeat:
 		return "that server may not order this name, or that order has ended"
-	case n.open && (since < 10*time.Second || c.Down != n.begun.Server && since < 90*time.Second):
+	case n.open && (since < 10*time.Second || (c.Down != n.begun.Server && since < 90*time.Second)):
 		return fmt.Sprintf("n%d has been ordering for only %v", n.begun.Server, since)
 	case young && !n.asked:
 		return "two thirds of the certificate's life have not passed"
-	case !n.open && n.failed != nil && (since < time.Duration(n.failed.HoldNs) || slow && !n.excused && since < 2*time.Second):
+	case !n.open && n.failed != nil && (since < time.Duration(n.failed.HoldNs) || (slow && !n.excused && since < 2*time.Second)):
 		return fmt.Sprintf("the last order has failed only %v before", since)
 	case slow && spent:
 		return "the name has had five validations within an hour"
 	}
-	n.begun, n.open, n.token, n.last = c, true, "", now
+	n.begun = c
+	n.open = true
+	n.token = ""
+	n.last = now
 	m.names = slices.DeleteFunc(m.names, func(o *nameModel) bool { // what has ended, and nobody renews
 		return o.have.NotAfterMs < c.DateMs && now-o.last > max(Day, o.life())
 	})
@@ -146,14 +154,25 @@ func (m *domainModel) update(c chat.UpdateOrder, now time.Duration, succeeded bo
 		return "only the open order can go on, and that one always can"
 	case !succeeded:
 	case c.Chain != "":
-		n.have, n.from, n.asked, n.failed, n.open, n.token, n.last = c, m.ca, false, nil, false, "", now
+		n.have = c
+		n.from = m.ca
+		n.asked = false
+		n.failed = nil
+		n.open = false
+		n.token = ""
+		n.last = now
 	case c.Error != "":
 		if n.token == "" && !c.Away { // a refusal counts like a validation
 			n.validations = append(n.validations, now)
 		}
-		n.failed, n.excused, n.open, n.token, n.last = &c, false, false, "", now
+		n.failed = &c
+		n.excused = false
+		n.open = false
+		n.token = ""
+		n.last = now
 	case c.Token != n.token:
-		n.token, n.validations = c.Token, append(n.validations, now)
+		n.token = c.Token
+		n.validations = append(n.validations, now)
 	}
 	return ""
 }

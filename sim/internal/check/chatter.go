@@ -60,7 +60,10 @@ type acts struct {
 }
 
 func (k *Checks) chatters(step view.Step) {
-	w, l, s, in := k.w, &k.chatter, step.Server, step.In
+	w := k.w
+	l := &k.chatter
+	s := step.Server
+	in := step.In
 	defer eachSent(s, l.noteSent)
 	phase, settled := w.LivenessPhase()
 	if !settled || w.KeptBroken(s.ID) {
@@ -82,7 +85,8 @@ func (k *Checks) chatters(step view.Step) {
 			continue
 		}
 		k.Looked(ofChatter)
-		c, sent := &l.between[s.ID][m.To], &l.sent[s.ID][m.To]
+		c := &l.between[s.ID][m.To]
+		sent := &l.sent[s.ID][m.To]
 		if entries := len(m.Entries); entries > 0 && sent.Term == m.Term && m.Index < sent.Index {
 			if c.resends += entries; w.Plan().Network.Streams && c.resends > resendsAtMost+4*len(k.Log) {
 				k.fail(ofChatter, "n%d sends n%d the same entries again and again: %d, now from %d on", s.ID, m.To, c.resends, m.Index+1)

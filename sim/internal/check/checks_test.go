@@ -37,7 +37,8 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		}},
 		{"a log loses what it had saved and committed", "order", "its log was saved", func(k *Checks) {
 			was := &k.order.seen[0]
-			was.saved, was.commit = was.saved+100, was.commit+100
+			was.saved = was.saved + 100
+			was.commit = was.commit + 100
 			k.ordered(k.server(1), &raft.Status{Role: raft.Role{Term: was.term}, Commit: was.commit})
 		}},
 		{"a snapshot is older than what is there", "order", "installs a snapshot of 0", func(k *Checks) {
@@ -63,7 +64,8 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		}},
 		{"a follower takes itself for the only voter", "configuration", "could both decide", func(k *Checks) {
 			s := aFollower(k)
-			s.InForce().Voters, k.w = []raft.ID{s.ID}, changing{k.w}
+			s.InForce().Voters = []raft.ID{s.ID}
+			k.w = changing{k.w}
 			k.intersect()
 		}},
 		{"a leader reads without its followers", "freshness", "no quorum has followed it", func(k *Checks) {
@@ -205,13 +207,16 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			k.OutcomeHeard(dev, 999, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 6}})
 		}},
 		{"what left no trace takes effect", "answers", "which takes effect now", func(k *Checks) {
-			s, d := k.w.Leader(), k.Ledger.Open(0)[0]
+			s := k.w.Leader()
+			d := k.Ledger.Open(0)[0]
 			call := replica.Call{Device: d.ID, Token: d.Token, DSeq: uint64(len(d.Decisions) + 1), Command: chat.Void{}}
 			k.Calling(s, replica.Calls{List: []replica.Call{call}})
 			open := k.Calls[s.ID][len(k.Calls[s.ID])-1]
 			k.truthful(s, open, &replica.Reply{Class: session.NotApplied, Code: string(replica.Busy)})
 			var req replica.Request
-			req.Device, req.DSeq, req.Fingerprint = d.ID, call.DSeq, open.command.fingerprint
+			req.Device = d.ID
+			req.DSeq = call.DSeq
+			req.Fingerprint = open.command.fingerprint
 			k.executed(&raft.Entry{Term: s.Leads()}, &req)
 		}},
 		{"an answer is forgotten before it is confirmed", "answers", "has not confirmed it", func(k *Checks) {
@@ -256,10 +261,14 @@ func (settled) LivenessPhase() (int, bool) { return 1, true }
 
 // chatty makes it so that the leader has said this much to each peer, and has sent each more entries than it has.
 func chatty(k *Checks, said chatter) {
-	lead, last := k.w.Leader().ID, k.w.Leader().Status.Raft.Last
-	k.w, k.chatter.phase, k.chatter.acts = settled{k.w}, 1, acts{since: k.w.Now()}
+	lead := k.w.Leader().ID
+	last := k.w.Leader().Status.Raft.Last
+	k.chatter.phase = 1
+	k.chatter.acts = acts{since: k.w.Now()}
+	k.w = settled{k.w}
 	k.w.Plan().Network.Streams = true
 	for _, s := range k.w.Servers() {
-		k.chatter.between[lead][s.ID], k.chatter.sent[lead][s.ID] = said, raft.Mark{Index: last.Index + 100, Term: last.Term}
+		k.chatter.between[lead][s.ID] = said
+		k.chatter.sent[lead][s.ID] = raft.Mark{Index: last.Index + 100, Term: last.Term}
 	}
 }

@@ -37,7 +37,7 @@ func (k *Checks) overlooked(s *view.Server, st *raft.Status) string {
 	text := ""
 	for _, o := range k.w.Servers() {
 		last := o.Status.Raft.Last
-		ahead := last.Term > had.Term || last.Term == had.Term && last.Index > had.Index
+		ahead := last.Term > had.Term || (last.Term == had.Term && last.Index > had.Index)
 		if o != s && ahead && k.order.votes[ballot{o.ID, st.Role.Term}] == s.ID {
 			text += fmt.Sprintf("\nn%d voted for n%d, whose log ended at entry %d of term %d; its own goes up to entry %d of term %d",
 				o.ID, s.ID, had.Index, had.Term, last.Index, last.Term)

@@ -54,13 +54,15 @@ func (k *Checks) MembersAt(at raft.Index) *raft.Members {
 
 // configured looks at the configuration of a replica after a step.
 func (k *Checks) configured(s *view.Server, in replica.Input, st *raft.Status) {
-	w, was, c := k.w, &k.order.seen[s.ID-1], s.InForce()
+	w := k.w
+	was := &k.order.seen[s.ID-1]
+	c := s.InForce()
 	won := s.Leads() != 0 && was.led != s.Leads()
-	if k.found.Failed() || c == was.members && !won && (!w.MembersMayChange() || st.Last == was.last) {
+	if k.found.Failed() || (c == was.members && !won && (!w.MembersMayChange() || st.Last == was.last)) {
 		return
 	}
 	k.Looked(ofConfiguration)
-	if want := k.lastInLog(s, st); c.Index != want.Index || c != was.members && !bytes.Equal(c.Encode(), want.Encode()) {
+	if want := k.lastInLog(s, st); c.Index != want.Index || (c != was.members && !bytes.Equal(c.Encode(), want.Encode())) {
 		k.fail(ofConfiguration, "n%d counts by the configuration of entry %d, and its log has that of entry %d\nit has %v, the log %v", s.ID, c.Index, want.Index, c, want)
 	}
 	if won || c != was.members {
@@ -96,7 +98,7 @@ func (k *Checks) backers(s *view.Server) Group {
 	return k.those(func(o *view.Server) bool {
 		d := o.Disk.Durable()
 		return o.Halted == "" && !o.RolledBack &&
-			(d.Hard.Term <= s.Leads() || d.LastTerm() < last.Term || d.LastTerm() == last.Term && d.Last() <= last.Index)
+			(d.Hard.Term <= s.Leads() || d.LastTerm() < last.Term || (d.LastTerm() == last.Term && d.Last() <= last.Index))
 	})
 }
 
@@ -130,7 +132,7 @@ func (k *Checks) appended(s *view.Server, in replica.Input, st *raft.Status, fro
 	same := *from
 	same.Index = to.Index
 	switch {
-	case st.Commit < from.Index || from.Joint() && (to.Joint() || !slices.Equal(from.Voters, to.Voters)):
+	case st.Commit < from.Index || (from.Joint() && (to.Joint() || !slices.Equal(from.Voters, to.Voters))):
 		k.fail(ofConfiguration, "n%d appends a configuration as entry %d while that of entry %d is under way, with commit %d", s.ID, to.Index, from.Index, st.Commit)
 	case st.Commit == 0 || k.Log[st.Commit-1].Term != st.Role.Term:
 		k.fail(ofConfiguration, "n%d appends a configuration as entry %d before it has committed anything of term %d", s.ID, to.Index, st.Role.Term)
@@ -169,7 +171,8 @@ func (k *Checks) appended(s *view.Server, in replica.Input, st *raft.Status, fro
 
 // reconfigured notes a configuration that was just committed.
 func (k *Checks) reconfigured(e *raft.Entry) {
-	w, from := k.w, k.Members()
+	w := k.w
+	from := k.Members()
 	to, _ := raft.MembersOf(e) // a replica has read it
 	k.markOn(from.Joint() && !w.Healed(), coverage.ChangedInChaos, "")
 	for _, s := range w.Members() {
@@ -201,7 +204,8 @@ func (k *Checks) changeDecided(s *view.Server, call *OpenCall, c *replica.Change
 		k.found.Mark(coverage.ChangeRejected, s.Name)
 		return
 	}
-	at, done := k.MembersAt(r.Pos.Index), false
+	at := k.MembersAt(r.Pos.Index)
+	done := false
 	switch c.Kind {
 	case replica.Invite:
 		done = ticketIn(at, c.Ticket.Hash) != nil

@@ -37,8 +37,10 @@ const clockStep = time.Millisecond
 
 // putsOff looks at a leader's answer to a change that it has not carried out.
 func (k *Checks) putsOff(s *view.Server, c *replica.Change, dateMs int64, code replica.Code, why string) {
-	f, from, applied := &k.facts[s.ID], s.InForce(), s.Status.Applied
-	changing := from != f.members || from.Index > applied || from.Joint() && c.Kind != replica.Lead
+	f := &k.facts[s.ID]
+	from := s.InForce()
+	applied := s.Status.Applied
+	changing := from != f.members || from.Index > applied || (from.Joint() && c.Kind != replica.Lead)
 	if s.Leads() == 0 || changing || applied < f.leading.first || f.resigning || f.condemned {
 		return
 	}
@@ -85,12 +87,13 @@ func (k *Checks) obstaclesToChange(s *view.Server, c *replica.Change, to *raft.M
 	if to == nil {
 		return nil
 	}
-	f, from := &k.facts[s.ID], s.InForce()
-	if f.leading.transfer != 0 || c.Kind == replica.Join && c.Level < k.levelInLog(s) {
+	f := &k.facts[s.ID]
+	from := s.InForce()
+	if f.leading.transfer != 0 || (c.Kind == replica.Join && c.Level < k.levelInLog(s)) {
 		list = append(list, obstacle{})
 	}
 	full := k.those(func(o *view.Server) bool { return from.Has(o.ID) && f.leading.answers[o.ID].full })
-	if f.full || full != 0 && !(^(full | k.silentTo(s))).Decides(from) {
+	if f.full || (full != 0 && !(^(full | k.silentTo(s))).Decides(from)) {
 		list = append(list, obstacle{says: saysNoRoom})
 	}
 	if away := k.mayBeAway(s); !slices.Equal(from.Voters, to.Voters) && !(^away).Decides(to) {
@@ -109,7 +112,7 @@ func (k *Checks) obstaclesToLead(s *view.Server, id raft.ID) (list []obstacle) {
 		list = append(list, obstacle{says: saysAway})
 	}
 	triedLately := l.wished[id] != 0 && k.w.LocalTime(s) < l.wished[id]+transferEvery*timing.ElectionBase+clockStep
-	if id == s.ID && l.transfer != 0 || id != s.ID && (k.handsTo(s, id) || triedLately) {
+	if (id == s.ID && l.transfer != 0) || (id != s.ID && (k.handsTo(s, id) || triedLately)) {
 		list = append(list, obstacle{says: saysNotTaken})
 	}
 	return list
@@ -118,12 +121,13 @@ func (k *Checks) obstaclesToLead(s *view.Server, id raft.ID) (list []obstacle) {
 // handsTo says that a leader has acted on the wish for a successor. One that is short of space may choose another in the same step.
 func (k *Checks) handsTo(s *view.Server, id raft.ID) bool {
 	to := s.Status.Raft.Transfer
-	return to == id || to != 0 && k.facts[s.ID].short
+	return to == id || (to != 0 && k.facts[s.ID].short)
 }
 
 // silentTo are the peers that have not answered a leader for an election timeout, which is the least that it waits.
 func (k *Checks) silentTo(s *view.Server) Group {
-	l, now := &k.facts[s.ID].leading, k.w.LocalTime(s)
+	l := &k.facts[s.ID].leading
+	now := k.w.LocalTime(s)
 	return k.those(func(o *view.Server) bool { return o != s && now-l.answers[o.ID].at >= timing.ElectionBase-clockStep })
 }
 

@@ -72,7 +72,8 @@ func ruleInvite(from *raft.Members, t raft.Ticket, dateMs int64) ruling {
 }
 
 func ruleJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) ruling {
-	to, owner := from.Clone(), KeyOwner(from, c.Server.Key)
+	to := from.Clone()
+	owner := KeyOwner(from, c.Server.Key)
 	t := ticketIn(to, c.Ticket.Hash)
 	switch {
 	case t == nil:
@@ -106,7 +107,8 @@ func ruleJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) 
 	if len(to.Servers) >= raft.MaxServers {
 		return against("the cluster has %d servers", raft.MaxServers)
 	}
-	to.Servers, to.Next = append(to.Servers, newcomer), to.Next+1
+	to.Servers = append(to.Servers, newcomer)
+	to.Next = to.Next + 1
 	return ruling{to: to}
 }
 
@@ -114,7 +116,7 @@ func ruleJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) 
 func sameAddress(a, b string) bool {
 	a, portA, _ := strings.Cut(a, ":")
 	b, portB, _ := strings.Cut(b, ":")
-	sameLetter := func(x, y byte) bool { return x == y || x|0x20 == y|0x20 && 'a' <= x|0x20 && x|0x20 <= 'z' }
+	sameLetter := func(x, y byte) bool { return x == y || (x|0x20 == y|0x20 && 'a' <= x|0x20 && x|0x20 <= 'z') }
 	return portA == portB && slices.EqualFunc([]byte(strings.TrimSuffix(a, ".")), []byte(strings.TrimSuffix(b, ".")), sameLetter)
 }
 
@@ -172,7 +174,9 @@ func changeRequested(s *view.Server, in replica.Input) (c *replica.Change, dateM
 // explained demands a cause for a configuration that a leader has appended in a step.
 func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Members) {
 	c, dateMs, sender := changeRequested(s, in)
-	level, want, cause := k.levels.at(s.Status.Applied), from.Clone(), ""
+	level := k.levels.at(s.Status.Applied)
+	want := from.Clone()
+	cause := ""
 	var leavers []raft.ID
 	if f := &k.facts[s.ID]; f.full || f.condemned || k.keptHandingOver(s, in) {
 		k.fail(ofConfiguration, "n%d appends a configuration as entry %d while it must hand over\nits disk is full: %t; its rows are condemned: %t; its successor: %v",
@@ -181,24 +185,31 @@ func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Memb
 	switch own := from.Server(s.ID); {
 	case from.Joint():
 		want.Servers = slices.DeleteFunc(want.Servers, func(o raft.Server) bool { return from.Votes(o.ID) && !slices.Contains(from.Voters, o.ID) })
-		want.Old, cause = nil, "end the joint state"
+		want.Old = nil
+		cause = "end the joint state"
 	case to.Server(s.ID).Address != own.Address || to.Server(s.ID).Key != own.Key:
-		want, cause = withAddress(want, s.ID, s.Self), "note its own address"
+		want = withAddress(want, s.ID, s.Self)
+		cause = "note its own address"
 	case c == nil || c.Kind == replica.Lead:
-		want, cause = k.promoted(s, from, to), "promote a learner"
+		want = k.promoted(s, from, to)
+		cause = "promote a learner"
 		if want == nil {
 			return
 		}
 	case c.Kind == replica.Announce && to.Server(sender) != from.Server(sender):
-		want, cause = withAddress(want, sender, c.Server), fmt.Sprintf("note the address of %v", sender)
-	case c.Kind == replica.Announce || !slices.Equal(from.Voters, to.Voters) && c.Kind != replica.Remove:
-		want, cause = k.promoted(s, from, to), "promote a learner"
+		want = withAddress(want, sender, c.Server)
+		cause = fmt.Sprintf("note the address of %v", sender)
+	case c.Kind == replica.Announce || (!slices.Equal(from.Voters, to.Voters) && c.Kind != replica.Remove):
+		want = k.promoted(s, from, to)
+		cause = "promote a learner"
 		if want == nil {
 			return
 		}
 	default:
 		r := rule(from, c, dateMs, max(level, k.levelInLog(s)))
-		want, cause, leavers = r.to, describe.Change(c), leaversOf(c)
+		want = r.to
+		cause = describe.Change(c)
+		leavers = leaversOf(c)
 		if r.to == nil {
 			k.fail(ofConfiguration, "n%d appends entry %d for a change that it must refuse, or that is in force\nit was asked to %s among %v: %s",
 				s.ID, to.Index, cause, from, r.against)
@@ -224,7 +235,8 @@ func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Memb
 
 func withAddress(c *raft.Members, id raft.ID, to raft.Server) *raft.Members {
 	if at := c.Place(id); at >= 0 {
-		c.Servers[at].Address, c.Servers[at].Key = to.Address, to.Key
+		c.Servers[at].Address = to.Address
+		c.Servers[at].Key = to.Key
 	}
 	return c
 }
@@ -244,7 +256,8 @@ func viaJoint(from, to *raft.Members) *raft.Members {
 
 // promoted is what a configuration becomes when the learners get a vote that have one in the next; nil after a failure.
 func (k *Checks) promoted(s *view.Server, from, to *raft.Members) *raft.Members {
-	gained, want := (GroupOf(to.Voters...) &^ GroupOf(from.Voters...)).IDs(), from.Clone()
+	gained := (GroupOf(to.Voters...) &^ GroupOf(from.Voters...)).IDs()
+	want := from.Clone()
 	want.Voters = (GroupOf(from.Voters...) | GroupOf(gained...)).IDs()
 	replacing := slices.ContainsFunc(gained, func(id raft.ID) bool { return from.Votes(from.Server(id).InsteadOf) })
 	switch {
@@ -362,7 +375,8 @@ func (k *Checks) answersChange(s *view.Server, r *replica.Reply) bool {
 
 // ruledSo demands that the rules give an answer for some configuration that was committed during the call.
 func (k *Checks) ruledSo(s *view.Server, call *OpenCall, c *replica.Change, r *replica.Reply) {
-	before, level := k.MembersAt(call.committed), k.levels.at(raft.Index(len(k.Log)))
+	before := k.MembersAt(call.committed)
+	level := k.levels.at(raft.Index(len(k.Log)))
 	for _, m := range k.Configs[slices.Index(k.Configs, before):] {
 		if is := rule(m, c, call.Date, level); is.to == nil && (is.against != "") == (r.Class == session.Rejected) && (!m.Joint() || c.Kind == replica.Lead) {
 			k.markOn(c.Kind == replica.Join && is.against != "", coverage.JoinRefused, s.Name)

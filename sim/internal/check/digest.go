@@ -53,12 +53,14 @@ func (o origin) String() string {
 }
 
 func (k *Checks) noteOrigin(step view.Step) {
-	s, o := step.Server, &k.digest.origins[step.Server.ID]
+	s := step.Server
+	o := &k.digest.origins[step.Server.ID]
 	if o.life != s.Life {
 		*o = origin{life: s.Life, at: s.Disk.Applied}
 	}
 	if save := s.Out.Save; save != nil && save.Install != nil {
-		o.at, o.snapshot = save.Install.Mark.Index, true
+		o.at = save.Install.Mark.Index
+		o.snapshot = true
 	}
 }
 
@@ -117,7 +119,8 @@ func (k *Checks) AllWritten(s *view.Server) {
 // unloadable describes how a replica that began with the disk of s would differ from s.
 func (k *Checks) unloadable(s *view.Server, restarted *replica.Machine) string {
 	again := *s
-	again.Machine, again.Life = restarted, s.Life+1
+	again.Machine = restarted
+	again.Life = s.Life + 1
 	k.digest.origins[s.ID] = origin{life: again.Life, at: s.Disk.Applied}
 	return "\nif it were started again:" + k.rowDifference(inMemory, &again)
 }

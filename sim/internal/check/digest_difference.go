@@ -72,7 +72,8 @@ func memoryRows(m *replica.Machine) []row.Row {
 func (k *Checks) rowsByLog(s *view.Server, at raft.Index, where rowSource) (rows []row.Row, ok bool) {
 	defer func() {
 		if recover() != nil { // the bug may break an invariant here, too; the failure is told all the same
-			rows, ok = nil, false
+			rows = nil
+			ok = false
 		}
 	}()
 	d := k.w.FirstDisk()
@@ -80,7 +81,8 @@ func (k *Checks) rowsByLog(s *view.Server, at raft.Index, where rowSource) (rows
 		return nil, false
 	}
 	if at > d.Applied {
-		d.Log, d.Hard = slices.Clone(k.Log[d.Applied:at]), raft.Hard{Term: k.Log[at-1].Term, Commit: at}
+		d.Log = slices.Clone(k.Log[d.Applied:at])
+		d.Hard = raft.Hard{Term: k.Log[at-1].Term, Commit: at}
 	}
 	m, err := k.revived(s, d)
 	if err != nil {
@@ -108,7 +110,8 @@ func (k *Checks) rowsByLog(s *view.Server, at raft.Index, where rowSource) (rows
 }
 
 func (k *Checks) describeDifference(s *view.Server, where rowSource, at raft.Index, r row.Row, have, want []row.Row) string {
-	has, wanted := find(have, r), find(want, r)
+	has := find(have, r)
+	wanted := find(want, r)
 	text := fmt.Sprintf("\nthe first row that differs is %s", describe.Key(r))
 	text += fmt.Sprintf("\nn%d has %s %s; the first %d entries make %s", s.ID, contrast(has, wanted), where, at, contrast(wanted, has))
 	entry, before := k.lastWritten(s, at, where, r, wanted)
@@ -168,7 +171,9 @@ func (k *Checks) lastWritten(s *view.Server, at raft.Index, where rowSource, key
 		}
 		return ok
 	}
-	first, same, other := k.w.FirstDisk().Applied, at, at
+	first := k.w.FirstDisk().Applied
+	same := at
+	other := at
 	for step := raft.Index(1); ; step *= 2 {
 		if other == first {
 			return 0, before

@@ -132,7 +132,9 @@ func (k *Checks) purgeStepped(step view.Step) {
 	if !k.w.Plan().HasErasure() || s.Out.Fatal != "" {
 		return
 	}
-	l, now, after := &k.erasure.lives[s.ID], k.w.LocalTime(s), time.Duration(k.w.Plan().Knobs.PurgeAfter)
+	l := &k.erasure.lives[s.ID]
+	now := k.w.LocalTime(s)
+	after := time.Duration(k.w.Plan().Knobs.PurgeAfter)
 	if l.life != s.Life {
 		*l = purgingLife{life: s.Life, keepsLog: k.w.Config(s).KeepEntries >= 1<<20}
 	}
@@ -209,7 +211,8 @@ const shortRetention = 10 * time.Second
 func (k *Checks) Unerased(upTo uint64) string {
 	m := k.Ledger.Model
 	for _, v := range m.Conversations() {
-		keep, next := m.Retention(v, chatmodel.Now), v.Erased(chatmodel.Now)
+		keep := m.Retention(v, chatmodel.Now)
+		next := v.Erased(chatmodel.Now)
 		if v.Swept() < v.Erased(upTo) {
 			return fmt.Sprintf("erased messages are not swept\nthey are %d to %d of conversation %d", v.Swept()+1, next, v.ID)
 		}
@@ -239,7 +242,7 @@ func (k *Checks) Unerased(upTo uint64) string {
 func (k *Checks) mustErase() []*view.Server {
 	halted := len(k.standing()) < len(k.w.Members())
 	return slices.DeleteFunc(k.standing(), func(s *view.Server) bool {
-		return !k.holdsLog(s) || halted && s.Status.Erasure.Files > 0 && (s.Status.Copy || s.Status.Aside)
+		return !k.holdsLog(s) || (halted && s.Status.Erasure.Files > 0 && (s.Status.Copy || s.Status.Aside))
 	})
 }
 
@@ -284,7 +287,8 @@ func (k *Checks) isLeftOver(r row.Row) bool {
 	}
 	const placesInRow = 16
 	m := k.Ledger.Model
-	id, seq := chat.ConversationID(column("conversation")), column("seq")
+	id := chat.ConversationID(column("conversation"))
+	seq := column("seq")
 	switch msg := m.MessageOf(column("message")); {
 	case r.Table.Name == "unsent", r.Table.Name == "erasure": // the first goes after a day, and the second says how far a walk is
 		return false
@@ -293,7 +297,8 @@ func (k *Checks) isLeftOver(r row.Row) bool {
 	case r.Table.Name == "edit_log" && k.proposedBelowTeams(column("index")): // nothing leads there, and no more of them come
 		return false
 	case msg != nil:
-		id, seq = msg.Conversation, msg.Seq
+		id = msg.Conversation
+		seq = msg.Seq
 	case r.Table.Name == "reply_run":
 		seq = column("last")
 	case r.Table.Name == "thread":

@@ -56,7 +56,7 @@ type facts struct {
 func (k *Checks) Born(s *view.Server) {
 	d := s.Disk
 	spoilt := d.RowDamage() != ""
-	k.facts[s.ID] = facts{condemned: spoilt || s.Joined != nil && d.Applied == 0, holes: d.Hole() != 0, copy: d.Copied && !spoilt,
+	k.facts[s.ID] = facts{condemned: spoilt || (s.Joined != nil && d.Applied == 0), holes: d.Hole() != 0, copy: d.Copied && !spoilt,
 		keepsAside: d.Aside != nil, began: remainsOf(d), applied: d.Applied}
 	if d.Aside != nil {
 		k.facts[s.ID].asideUpTo = d.Last()
@@ -80,13 +80,16 @@ func (k *Checks) LogWasLonger() bool { return len(k.book.pages) > len(k.Log) }
 
 // statusAgrees follows a step of a server, and compares its Status with the facts. It comes before the checkers that use them.
 func (k *Checks) statusAgrees(step view.Step) {
-	s, in := step.Server, step.In
-	f, st := &k.facts[s.ID], &s.Status
-	rowless, mending := f.condemned, f.holes && (st.Mending != "" || f.saving != nil && f.members == nil)
+	s := step.Server
+	in := step.In
+	f := &k.facts[s.ID]
+	st := &s.Status
+	rowless := f.condemned
+	mending := f.holes && (st.Mending != "" || (f.saving != nil && f.members == nil))
 	f.in = in
 	k.took(s, in, mending)
 	stopping := f.resigning || f.feeds.drainAsked != 0
-	f.resigning = f.resigning || stopping && st.Feeds == 0
+	f.resigning = f.resigning || (stopping && st.Feeds == 0)
 	f.holes = f.holes && st.Mending != ""
 	if st.Mending != "" {
 		k.mends(s)
@@ -144,7 +147,7 @@ func (k *Checks) took(s *view.Server, in replica.Input, mending bool) {
 	case replica.Disk:
 		if !mending {
 			f.short = in.Free < k.w.Config(s).SoftSpace
-			f.full = in.Free < k.w.Config(s).HardSpace || f.full && f.short
+			f.full = in.Free < k.w.Config(s).HardSpace || (f.full && f.short)
 		}
 	case replica.Scrubbed:
 		if in.Verdict == replica.StateDamaged && !f.scrubStale {
@@ -153,7 +156,8 @@ func (k *Checks) took(s *view.Server, in replica.Input, mending bool) {
 		if in.Verdict == replica.EntryDamaged && !f.scrubStale {
 			f.rotten = max(f.rotten, in.Entry)
 		}
-		f.scrubbing, f.scrubStale = false, false
+		f.scrubbing = false
+		f.scrubStale = false
 	case replica.Peer:
 		if c := in.Message.Chunk; c != nil && mending {
 			if f.snapshotTerms == nil {
@@ -167,11 +171,16 @@ func (k *Checks) took(s *view.Server, in replica.Input, mending bool) {
 		}
 		if f.saving.Install != nil {
 			if f.condemned && s.Disk.Aside != nil {
-				f.keepsAside, f.asideUpTo = true, max(f.asideUpTo, f.saving.Install.Mark.Index)
+				f.keepsAside = true
+				f.asideUpTo = max(f.asideUpTo, f.saving.Install.Mark.Index)
 			}
-			f.condemned, f.copy, f.scrubStale = false, true, f.scrubbing
+			f.condemned = false
+			f.copy = true
+			f.scrubStale = f.scrubbing
 			k.comparisons.forget(s.ID, false)
-			f.compared.told, f.compared.splitAt, f.compared.unsaved = nil, nil, false
+			f.compared.told = nil
+			f.compared.splitAt = nil
+			f.compared.unsaved = false
 		}
 		f.saving = nil
 		if s.Out.Save == nil {
@@ -190,7 +199,9 @@ func (k *Checks) took(s *view.Server, in replica.Input, mending bool) {
 // condemn notes that a replica has learnt that its rows are wrong.
 func (k *Checks) condemn(s *view.Server) {
 	f := &k.facts[s.ID]
-	f.condemned, f.compared.told, f.compared.splitAt = true, nil, nil
+	f.condemned = true
+	f.compared.told = nil
+	f.compared.splitAt = nil
 	k.comparisons.forget(s.ID, false)
 }
 
@@ -234,13 +245,14 @@ func (k *Checks) mends(s *view.Server) {
 // mended demands that a repaired log has all that its server may have acknowledged (core/replica/mend.go).
 func (k *Checks) mended(s *view.Server, save *replica.Save) {
 	k.Looked(ofRepair)
-	was, is := k.facts[s.ID].began, remainsOf(s.Disk)
+	was := k.facts[s.ID].began
+	is := remainsOf(s.Disk)
 	k.facts[s.ID].asideUpTo = is.end.Index
 	k.markOn(save.Install != nil, coverage.MendedBySnapshot, s.Name)
 	if save.Install != nil && is.hard.Term < k.facts[s.ID].snapshotTerms[save.Install.Mark.Index] {
 		k.fail(ofRepair, "n%d has mended its log with a snapshot of a later term, and stays in term %d, whose leader may lack some of that", s.ID, is.hard.Term)
 	}
-	if is.end == was.end || save.Install != nil && is.compact.Index >= was.end.Index {
+	if is.end == was.end || (save.Install != nil && is.compact.Index >= was.end.Index) {
 		return
 	}
 	k.found.Mark(coverage.MendedAnotherLog, s.Name)
@@ -258,6 +270,7 @@ func (k *Checks) lookedOver(s *view.Server) {
 	f := &k.facts[s.ID]
 	f.applied = s.Status.Applied
 	if s.Status.Mending == "" {
-		f.members, f.last = s.InForce(), s.Status.Raft.Last.Index
+		f.members = s.InForce()
+		f.last = s.Status.Raft.Last.Index
 	}
 }

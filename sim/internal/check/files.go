@@ -107,7 +107,8 @@ func (k *Checks) isSafe(f *chatmodel.File, c *raft.Members, at raft.Index) {
 
 // filesStepped looks at what a step asks the shell to do, and at what it proposes.
 func (k *Checks) filesStepped(step view.Step) {
-	s, f := step.Server, &k.facts[step.Server.ID].files
+	s := step.Server
+	f := &k.facts[step.Server.ID].files
 	if !f.scanned {
 		k.proposes(step)
 		return
@@ -130,7 +131,8 @@ func (k *Checks) filesStepped(step view.Step) {
 
 func (k *Checks) beginsJob(s *view.Server, j *replica.FileJob) {
 	k.Looked(ofFiles)
-	m, epoch := k.Ledger.Model, k.w.Epoch()
+	m := k.Ledger.Model
+	epoch := k.w.Epoch()
 	own := slices.ContainsFunc(m.Buckets(), func(b chat.Bucket) bool { return b.Place() == j.Bucket && b.Epoch == epoch })
 	switch {
 	case (j.Kind == replica.PutInBucket || j.Kind == replica.RemoveFromBucket) && !own:
@@ -148,7 +150,9 @@ func (k *Checks) beginsJob(s *view.Server, j *replica.FileJob) {
 
 // deletes demands that a replica may delete a copy or an object.
 func (k *Checks) deletes(s *view.Server, j *replica.FileJob) {
-	m, facts, pos := k.Ledger.Model, &k.facts[s.ID], uint64(s.Status.Applied)
+	m := k.Ledger.Model
+	facts := &k.facts[s.ID]
+	pos := uint64(s.Status.Applied)
 	f, gone := m.File(j.Key.ID), uint64(j.Key.ID) // from this entry on no row can name it
 	if f != nil && f.Key() == j.Key {
 		gone = f.Removed()
@@ -189,7 +193,8 @@ func (f *fileFacts) sinceApplied(index raft.Index, now time.Duration) time.Durat
 
 // fileAnswered looks at the copies behind an answer. The model has the rest of it.
 func (k *Checks) fileAnswered(a Answer) {
-	s, r := a.Server, a.Reply
+	s := a.Server
+	r := a.Reply
 	if r.Class != session.Applied {
 		return
 	}

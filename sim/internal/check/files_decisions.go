@@ -68,15 +68,20 @@ func (f *fileFacts) setGood(key chat.FileKey, good bool) {
 
 // followCopies draws the facts about files from a step.
 func (k *Checks) followCopies(step view.Step) {
-	s, f := step.Server, &k.facts[step.Server.ID].files
+	s := step.Server
+	f := &k.facts[step.Server.ID].files
 	switch in := step.In.(type) {
 	case replica.FilesDisk:
 		if in.Away {
-			f.scanned, f.away, f.good = true, true, nil
+			f.scanned = true
+			f.away = true
+			f.good = nil
 		}
 	case replica.FilesFound:
 		if f.away {
-			f.scanned, f.away, f.good = false, false, nil
+			f.scanned = false
+			f.away = false
+			f.good = nil
 		}
 		for _, found := range in.List {
 			if !f.scanned && !found.Damaged {
@@ -145,7 +150,7 @@ func (f *fileFacts) jobDone(in *replica.FileDone) {
 
 // hear keeps the newest report of each peer.
 func (f *fileFacts) hear(r *report, now time.Duration) {
-	if old := f.heard[r.from]; old.report == nil || r.boot > old.boot || r.boot == old.boot && r.seq > old.seq {
+	if old := f.heard[r.from]; old.report == nil || r.boot > old.boot || (r.boot == old.boot && r.seq > old.seq) {
 		f.heard[r.from] = heardReport{r, now}
 	}
 }
@@ -168,7 +173,8 @@ func (k *Checks) holders(s *view.Server, key chat.FileKey) Group {
 
 // proposes looks at the entries that a leader has appended in a step.
 func (k *Checks) proposes(step view.Step) {
-	s, m := step.Server, k.Ledger.Model
+	s := step.Server
+	m := k.Ledger.Model
 	if s.Leads() == 0 || len(m.Files()) == 0 {
 		return
 	}
@@ -226,7 +232,9 @@ func (k *Checks) declaresLost(s *view.Server, f *chatmodel.File, c *raft.Members
 
 // changesVoters demands that a majority of the new voters has reported each stored file that needs the disks.
 func (k *Checks) changesVoters(s *view.Server, joint *raft.Members) {
-	m, pos, next := k.Ledger.Model, uint64(s.Status.Applied), &raft.Members{Voters: joint.Voters}
+	m := k.Ledger.Model
+	pos := uint64(s.Status.Applied)
+	next := &raft.Members{Voters: joint.Voters}
 	for _, f := range m.Files() {
 		if f.State(pos) != chat.FileStored || m.InBucket(f, pos, k.w.Epoch()) {
 			continue
@@ -242,7 +250,9 @@ func (k *Checks) changesVoters(s *view.Server, joint *raft.Members) {
 // filesInTheWay lists the obstacles to new voters: a file that is stored or may soon be, and that no majority of them has reported
 // lately, knowing its row as it is.
 func (k *Checks) filesInTheWay(s *view.Server, voters []raft.ID) []obstacle {
-	m, pos, now := k.Ledger.Model, uint64(s.Status.Applied), k.w.LocalTime(s)
+	m := k.Ledger.Model
+	pos := uint64(s.Status.Applied)
+	now := k.w.LocalTime(s)
 	for _, f := range m.Files() {
 		if f.State(pos) == 0 {
 			continue

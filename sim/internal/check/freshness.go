@@ -69,7 +69,10 @@ func (k *Checks) ClockShifted(s *view.Server, by time.Duration) {
 
 // staleReads looks at a step of a server, which was as given before.
 func (k *Checks) staleReads(s *view.Server, in replica.Input, was *raft.Status) {
-	c, now, st, limit := &k.contact[s.ID], k.w.LocalTime(s), &s.Status.Raft, time.Duration(k.w.Plan().Knobs.StaleFor)
+	c := &k.contact[s.ID]
+	now := k.w.LocalTime(s)
+	st := &s.Status.Raft
+	limit := time.Duration(k.w.Plan().Knobs.StaleFor)
 	if s.Status.Mending != "" {
 		return
 	}

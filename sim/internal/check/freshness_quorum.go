@@ -46,7 +46,7 @@ type asking struct {
 // proves nothing, and must not replace those that a paused leader will take before it.
 func (k *Checks) Arriving(s *view.Server, m *raft.Message, sent time.Duration) {
 	was := &k.facts[s.ID].reads.followed[m.From]
-	if showsTerm(m) && m.Term <= s.Status.Raft.Role.Term && (m.Term > was.term || m.Term == was.term && sent > was.at) {
+	if showsTerm(m) && m.Term <= s.Status.Raft.Role.Term && (m.Term > was.term || (m.Term == was.term && sent > was.at)) {
 		*was = inTerm{m.Term, sent}
 	}
 }
@@ -82,13 +82,14 @@ func (k *Checks) coverReads(s *view.Server, c *raft.Members) {
 // readsStepped looks at the questions and the grants of a step.
 func (k *Checks) readsStepped(step view.Step) {
 	s := step.Server
-	f, m := &k.facts[s.ID], raftMessage(step)
+	f := &k.facts[s.ID]
+	m := raftMessage(step)
 	if m != nil && m.Kind == raft.ReadIndexReply && !m.Reject {
 		f.reads.covered = max(f.reads.covered, k.questions[question{s.ID, m.ReadID, false}].at)
 	}
 	if s.Leads() != 0 {
 		c := s.InForce()
-		if m != nil && showsTerm(m) || c != f.members || len(c.Voters) == 1 {
+		if (m != nil && showsTerm(m)) || c != f.members || len(c.Voters) == 1 {
 			k.coverReads(s, c)
 		}
 		if c != f.members && f.members != nil { // the step may have granted reads before it appended a configuration
@@ -119,7 +120,9 @@ func conclusive(c session.Class) bool { return c == session.Applied || c == sess
 
 // readAnswered looks at an answer, if it is one that rests on a read.
 func (k *Checks) readAnswered(a Answer) {
-	s, c, r := a.Server, a.Call, a.Reply
+	s := a.Server
+	c := a.Call
+	r := a.Reply
 	refused := r.Code == string(session.NoSession) || r.Code == string(replica.BadPassword)
 	switch c.Query.(type) {
 	case nil: // a command is refused by a read, or by its entry
@@ -139,7 +142,7 @@ func (k *Checks) readAnswered(a Answer) {
 		}
 		return
 	default:
-		if isStale(&c.Call) || !refused && !conclusive(r.Class) {
+		if isStale(&c.Call) || (!refused && !conclusive(r.Class)) {
 			return
 		}
 	}

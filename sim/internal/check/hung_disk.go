@@ -22,7 +22,8 @@ func hungDiskChecker() Checker {
 
 // hanging looks how long a leader has waited for its disk. One without room or rows hands over anyway, as soon as it can.
 func (k *Checks) hanging(s *view.Server) {
-	w, st := k.w, &s.Status
+	w := k.w
+	st := &s.Status
 	saved, written := s.Machine.Raft().Stored()
 	waits := s.Stalled > 0 && s.Disk.InFlight != nil && max(written, st.Raft.Commit) > saved
 	if !waits || s.Leads() == 0 || SoleVoter(s.InForce(), s.ID) || st.Full || st.Quarantine != "" {

@@ -35,7 +35,8 @@ func (k *Checks) importApplied(a Applied) {
 	if a.Outcome.Result.Code != chat.OK || k.found.Failed() {
 		return
 	}
-	m, index := k.Ledger.Model, uint64(a.Entry.Index)
+	m := k.Ledger.Model
+	index := uint64(a.Entry.Index)
 	switch c := unwrapped(a.Command).(type) {
 	case chat.ImportAccount:
 		if uid := a.Outcome.Result.UID; uint64(uid) == index {
@@ -49,7 +50,8 @@ func (k *Checks) importApplied(a Applied) {
 				k.fail(ofImports, "a message is imported while the sweep for an erased account goes on\nit is entry %d", index)
 			}
 			call := describe.Call(c)
-			call.Dev, call.Dseq = lin.Operator, importedFrom+index
+			call.Dev = lin.Operator
+			call.Dseq = importedFrom + index
 			k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
 		}
 	case chat.FinishRestore:
@@ -65,15 +67,20 @@ func (k *Checks) importApplied(a Applied) {
 
 // stepApplied tells the judge of a step that has made or edited a message, by that message's number.
 func (k *Checks) stepApplied(a Applied, c chat.ImportMessage) {
-	m, index := k.Ledger.Model, uint64(a.Entry.Index)
+	m := k.Ledger.Model
+	index := uint64(a.Entry.Index)
 	if m.HasApplied(&c, index-1) {
 		return
 	}
 	if _, walking := k.Ledger.Chat.Sweeps(); walking {
 		k.fail(ofImports, "a step of an update is taken while the sweep for an erased account goes on\nit is entry %d", index)
 	}
-	msg, call := m.Conversation(c.Conversation).ImportedMessages()[c.Seq-1], describe.Call(c)
-	call.Kind, call.Dev, call.Dseq, call.Seq = lin.AdminImportLate, lin.Operator, importedFrom+index, msg.Seq
+	msg := m.Conversation(c.Conversation).ImportedMessages()[c.Seq-1]
+	call := describe.Call(c)
+	call.Kind = lin.AdminImportLate
+	call.Dev = lin.Operator
+	call.Dseq = importedFrom + index
+	call.Seq = msg.Seq
 	if c.Root != 0 {
 		call.Root = msg.ReplyTo
 	}
@@ -125,7 +132,9 @@ func (k *Checks) batchAnswered(a Answer) {
 		return
 	}
 	k.Looked(ofImports)
-	m, r, pos := k.Ledger.Model, a.Reply, uint64(a.Reply.Pos.Index)
+	m := k.Ledger.Model
+	r := a.Reply
+	pos := uint64(a.Reply.Pos.Index)
 	i := slices.IndexFunc(q.List, func(msg chat.ImportMessage) bool {
 		refused := r.Class == session.Rejected && msg.Conversation == r.Result.Conversation && msg.Seq == r.Result.Seq
 		return refused || !m.HasApplied(&msg, pos)

@@ -77,7 +77,8 @@ func (k *Checks) answerLimit(c *OpenCall) time.Duration {
 
 // punctual looks at all calls without an answer.
 func (k *Checks) punctual() {
-	w, last := k.w, k.timed
+	w := k.w
+	last := k.timed
 	if w.Now() < last+latencyEvery {
 		return
 	}
@@ -93,12 +94,13 @@ func (k *Checks) punctual() {
 			_, post := c.Query.(replica.Post)
 			dropped := (operator || post) && healthy[s.ID] && s != lead && k.WritesStopped(lead.ID) && !k.WritesStopped(s.ID)
 			unreached := s.Older && c.Command != nil && s.Status.Applied < k.facts[s.ID].places.earlier
-			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || dropped || unreached || crowded && c.Query != nil {
+			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || dropped || unreached || (crowded && c.Query != nil) {
 				c.since = w.Now()
 				continue
 			}
 			k.Looked(ofLatency)
-			open, limit := w.Now()-c.since, k.answerLimit(c)
+			open := w.Now() - c.since
+			limit := k.answerLimit(c)
 			k.Counts.LatencyHeat = max(k.Counts.LatencyHeat, int(100*open/limit))
 			if open > limit {
 				k.fail(ofLatency, "n%d leaves a call without an answer for %v under a healthy leader\nit is %s; n%d has led term %d all that time, with a majority",
@@ -137,7 +139,7 @@ func (k *Checks) healthy(since time.Duration) (lead *view.Server, are [plan.MaxM
 		its := &s.Status.Raft
 		are[s.ID] = lead.InForce().Has(s.ID) && k.sound(s, since) && its.Role.Term == st.Role.Term && its.Role.Leader == lead.ID &&
 			min(its.Saved, s.Status.Applied)+backlog >= st.Last.Index && s.Status.Applied >= st.Compact.Index &&
-			(s == lead || w.LinkClear(lead.ID, s.ID, since) && w.LinkClear(s.ID, lead.ID, since))
+			(s == lead || (w.LinkClear(lead.ID, s.ID, since) && w.LinkClear(s.ID, lead.ID, since)))
 	}
 	if !are[lead.ID] || !k.those(func(s *view.Server) bool { return are[s.ID] }).Decides(lead.InForce()) {
 		clear(are[:])

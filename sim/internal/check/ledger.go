@@ -55,7 +55,8 @@ type Decision struct {
 }
 
 func newLedger(k *Checks) Ledger {
-	settings, sizes := k.w.Plan().Settings(), k.w.Plan().Knobs.Sizes
+	settings := k.w.Plan().Settings()
+	sizes := k.w.Plan().Knobs.Sizes
 	return Ledger{Chat: chat.NewSized(settings, sizes), Model: chatmodel.New(settings, sizes, modelObserver{k}),
 		Devices:  map[session.DeviceID]*Device{},
 		Settings: map[string]string{}, passwords: map[chat.UID][]Password{}}
@@ -156,7 +157,8 @@ func (l *Ledger) executes(req *replica.Request) *Device {
 		case chat.UseReset:
 			d.Token = session.Token(c.Token)
 		}
-		l.Devices[d.ID], l.All = d, append(l.All, d)
+		l.Devices[d.ID] = d
+		l.All = append(l.All, d)
 	}
 	if d == nil || d.Closed != 0 || req.DSeq != uint64(len(d.Decisions))+1 || req.DSeq > max(d.through, req.Through)+session.MaxAhead {
 		return nil
@@ -189,7 +191,8 @@ type Replacement struct{ New, Old session.DeviceID }
 
 // TakeReplacements returns the replacements since the last call. No answer names the old device, so only the log can tell the judge.
 func (l *Ledger) TakeReplacements() (list []Replacement) {
-	list, l.replaced = l.replaced, nil
+	list = l.replaced
+	l.replaced = nil
 	return list
 }
 

@@ -78,7 +78,8 @@ func (k *Checks) opensLevel(s *view.Server) {
 
 // levelsStepped looks at the requests for a level that a step has taken, and at the levels that it proposes.
 func (k *Checks) levelsStepped(s *view.Server, in replica.Input) {
-	f, inForce := &k.facts[s.ID], k.levels.at(s.Status.Applied)
+	f := &k.facts[s.ID]
+	inForce := k.levels.at(s.Status.Applied)
 	// A server that waits for a repair applies nothing, and may have lost the row that names the level.
 	if inForce > f.levels.knows && s.Status.Quarantine+s.Status.Mending == "" {
 		k.fail(ofLevels, "n%d has applied entry %d under feature level %d, and its program knows only level %d", s.ID, s.Status.Applied, inForce, k.facts[s.ID].levels.knows)
@@ -113,7 +114,8 @@ func levelRequested(in replica.Input) uint8 {
 
 func (k *Checks) proposesLevel(s *view.Server, at raft.Index, level uint8) {
 	k.Looked(ofLevels)
-	f, members := &k.facts[s.ID], s.InForce()
+	f := &k.facts[s.ID]
+	members := s.InForce()
 	if members.Index > at {
 		members = f.members
 	}
@@ -143,7 +145,7 @@ func (k *Checks) UpgradeAnswered(s *view.Server, r *replica.Reply) {
 		}
 	}
 	silent := k.facts[s.ID].levels.behind(s.InForce(), chat.FirstLevel)
-	if named == 0 || named&^behind != 0 || named&silent != 0 && strings.Contains(r.Why, "older version") {
+	if named == 0 || named&^behind != 0 || (named&silent != 0 && strings.Contains(r.Why, "older version")) {
 		k.fail(ofLevels, "n%d refuses the newest level, and must name who is behind\nit says: %s; behind are %v, of which %v have said nothing",
 			s.ID, r.Why, behind.IDs(), silent.IDs())
 	}

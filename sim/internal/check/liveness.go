@@ -35,7 +35,7 @@ func (k *Checks) askedToVote(step view.Step) {
 // at which the voter stands itself (https://github.com/tikv/raft-rs/issues/14).
 func (k *Checks) unmoved(s *view.Server, m *raft.Message, was *raft.Status) {
 	now := &s.Status.Raft
-	if was.Role.Kind == raft.Leader || now.Vote == m.From && now.Role.Term == m.Term {
+	if was.Role.Kind == raft.Leader || (now.Vote == m.From && now.Role.Term == m.Term) {
 		return
 	}
 	k.Looked(ofLiveness)
@@ -47,7 +47,7 @@ func (k *Checks) unmoved(s *view.Server, m *raft.Message, was *raft.Status) {
 // unhindered: who looks for a leader itself does not refuse another as if there were one, or two could hold each
 // other back for good (https://github.com/tikv/raft-rs/issues/84).
 func (k *Checks) unhindered(s *view.Server, m *raft.Message, was *raft.Status) {
-	behind := m.LogTerm < was.Last.Term || m.LogTerm == was.Last.Term && (m.Index < was.Last.Index || m.Chain != was.Last.Chain && m.Index == was.Last.Index)
+	behind := m.LogTerm < was.Last.Term || (m.LogTerm == was.Last.Term && (m.Index < was.Last.Index || (m.Chain != was.Last.Chain && m.Index == was.Last.Index)))
 	if was.Role.Kind != raft.PreCandidate || m.Term <= was.Role.Term || behind {
 		return
 	}

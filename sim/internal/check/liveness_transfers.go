@@ -55,10 +55,15 @@ const (
 
 // hears notes what an input tells a server about leaders, followers and learners.
 func (k *Checks) hears(step view.Step) {
-	s, in := step.Server, step.In
-	l, st := &k.facts[s.ID].leading, &s.Status.Raft
+	s := step.Server
+	in := step.In
+	l := &k.facts[s.ID].leading
+	st := &s.Status.Raft
 	if t := s.Leads(); t != 0 && t != l.term {
-		l.term, l.first, l.wonAt, l.tried = t, k.facts[s.ID].last+1, k.w.LocalTime(s), 0
+		l.term = t
+		l.first = k.facts[s.ID].last + 1
+		l.wonAt = k.w.LocalTime(s)
+		l.tried = 0
 		clear(l.answers[:])
 		clear(l.wished[:])
 		if l.wonAt-l.heardAt >= justFailed*timing.ElectionBase || k.order.votes[ballot{l.leader, t}] == s.ID {
@@ -69,8 +74,9 @@ func (k *Checks) hears(step view.Step) {
 		l.answers[down.Peer].probing = true
 	}
 	p, ok := in.(replica.Peer)
-	if _, tick := in.(replica.Tick); tick || ok && p.Message.Raft != nil {
-		l.raftAt, l.patience = k.w.LocalTime(s), st.Patience
+	if _, tick := in.(replica.Tick); tick || (ok && p.Message.Raft != nil) {
+		l.raftAt = k.w.LocalTime(s)
+		l.patience = st.Patience
 	}
 	if !ok {
 		return
@@ -87,12 +93,15 @@ func (k *Checks) hears(step view.Step) {
 		l.toldFor = st.Role.Term
 	case m.Term != st.Role.Term:
 	case m.Kind == raft.Append && m.From == st.Role.Leader:
-		l.leader, l.heardAt = m.From, now
+		l.leader = m.From
+		l.heardAt = now
 	case m.Kind == raft.AppendReply && s.Leads() != 0:
 		a := &l.answers[m.From]
-		a.at, a.full = now, m.Full
+		a.at = now
+		a.full = m.Full
 		if !m.Reject {
-			a.saved, a.probing = max(a.saved, m.Index), false
+			a.saved = max(a.saved, m.Index)
+			a.probing = false
 		} else if m.Index >= a.saved { // else an acknowledgement has overtaken it
 			a.probing = true
 		}
@@ -116,7 +125,8 @@ func (k *Checks) unanswering(s *view.Server, id raft.ID) string {
 
 // transfers looks at a transfer that is under way after a step.
 func (k *Checks) transfers(s *view.Server, in replica.Input) {
-	f, to := &k.facts[s.ID], s.Status.Raft.Transfer
+	f := &k.facts[s.ID]
+	to := s.Status.Raft.Transfer
 	l := &f.leading
 	asked, _, _ := changeRequested(s, in)
 	if asked != nil && asked.Kind == replica.Lead && asked.IDs[0] != l.tried {
@@ -128,13 +138,14 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 		return
 	}
 	k.Looked(ofLiveness)
-	c, now := s.InForce(), k.w.LocalTime(s)
+	c := s.InForce()
+	now := k.w.LocalTime(s)
 	if asked != nil && asked.Kind == replica.Lead && k.handsTo(s, asked.IDs[0]) {
 		l.wished[asked.IDs[0]] = now
 	}
 	leaves := c.Joint() && !slices.Contains(c.Voters, s.ID)
 	_, drains := f.in.(replica.Drain)
-	mustGo := drains || f.resigning || f.short || f.condemned || f.busySince != 0 && now-f.busySince >= timing.ElectionBase
+	mustGo := drains || f.resigning || f.short || f.condemned || (f.busySince != 0 && now-f.busySince >= timing.ElectionBase)
 	k.givesUp(s, in, begun || mustGo || leaves)
 	if !begun {
 		return
@@ -151,7 +162,8 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 		if l.tried == to && now < l.triedAt+transferEvery*timing.ElectionBase {
 			why = fmt.Sprintf("it tried that only %v ago", now-l.triedAt)
 		}
-		l.tried, l.triedAt = to, now
+		l.tried = to
+		l.triedAt = now
 	case k.w.Plan().Prefer && to < s.ID && now < l.wonAt+2*timing.ElectionBase && l.toldFor != l.term:
 		why = k.unanswering(s, to)
 		if to == l.leader {
@@ -179,12 +191,14 @@ func (k *Checks) keptHandingOver(s *view.Server, in replica.Input) bool {
 // givesUp demands that a transfer ends. A successor has an election timeout to catch up, and another from when it is told to
 // stand. A leader that has to go may give up and begin anew in one step.
 func (k *Checks) givesUp(s *view.Server, in replica.Input, mayBeNew bool) {
-	l, now := &k.facts[s.ID].leading, k.w.LocalTime(s)
+	l := &k.facts[s.ID].leading
+	now := k.w.LocalTime(s)
 	if _, tick := in.(replica.Tick); tick && !mayBeNew && now >= l.giveUpAt+clockStep {
 		k.fail(ofLiveness, "endless transfer: n%d takes no writes while it waits for n%d, and had to give that up %v ago", s.ID, l.transfer, now-l.giveUpAt)
 	}
 	if mayBeNew {
-		l.giveUpAt, l.ordered = now+timing.ElectionBase, false
+		l.giveUpAt = now + timing.ElectionBase
+		l.ordered = false
 	}
 	if !l.ordered && slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
 		return p.Raft != nil && p.Raft.Kind == raft.TimeoutNow && p.To == l.transfer

@@ -131,7 +131,8 @@ type target struct {
 func (s *sender) target(subscription uint64) *target {
 	i := slices.IndexFunc(s.targets, func(t *target) bool { return t.subscription == subscription })
 	if i < 0 {
-		i, s.targets = len(s.targets), append(s.targets, &target{subscription: subscription})
+		i = len(s.targets)
+		s.targets = append(s.targets, &target{subscription: subscription})
 	}
 	return s.targets[i]
 }
@@ -143,7 +144,8 @@ func (n *notifyCheck) follow(step view.Step) {
 	if s.life != v.Life {
 		*s = sender{life: v.Life}
 	}
-	s.now, s.done = n.k.w.LocalTime(v), replica.Notification{}
+	s.now = n.k.w.LocalTime(v)
+	s.done = replica.Notification{}
 	if last := len(s.committed) - 1; last >= 0 && s.committed[last].entries == len(n.k.Log) {
 		s.committed = s.committed[:last]
 	}
@@ -152,10 +154,13 @@ func (n *notifyCheck) follow(step view.Step) {
 		s.committed = s.committed[1:]
 	}
 	if s.applied != v.Status.Applied {
-		s.applied, s.appliedAt = v.Status.Applied, s.now
+		s.applied = v.Status.Applied
+		s.appliedAt = s.now
 	}
 	if s.term != v.Leads() {
-		s.term, s.ahead, s.targets = v.Leads(), time.Duration(v.Status.Raft.Last.Time)-s.now, nil
+		s.term = v.Leads()
+		s.ahead = time.Duration(v.Status.Raft.Last.Time) - s.now
+		s.targets = nil
 	}
 	switch in := step.In.(type) {
 	case replica.ClockRead:
@@ -171,7 +176,8 @@ func (n *notifyCheck) ended(v *view.Server, s *sender, in *replica.NotificationD
 	if i < 0 { // the request was found wrong, and the checker is not heard
 		return
 	}
-	r, t := s.out[i], s.out[i].target
+	r := s.out[i]
+	t := s.out[i].target
 	s.out = slices.Delete(s.out, i, i+1)
 	if in.Outcome == replica.Accepted {
 		s.done = r.Notification
@@ -179,14 +185,17 @@ func (n *notifyCheck) ended(v *view.Server, s *sender, in *replica.NotificationD
 	if t == nil {
 		return
 	}
-	t.out, t.failed = false, in.Outcome == replica.Failed
+	t.out = false
+	t.failed = in.Outcome == replica.Failed
 	switch in.Outcome {
 	case replica.Accepted:
 		n.k.found.Mark(NotificationAccepted, v.Name)
-		t.accepted, n.accepted[r.Device] = append(t.accepted, r.Content), append(n.accepted[r.Device], r.Content)
+		t.accepted = append(t.accepted, r.Content)
+		n.accepted[r.Device] = append(n.accepted[r.Device], r.Content)
 		t.notBefore = s.now + requestGap
 	case replica.Gone:
-		n.gone, t.notBefore = append(n.gone, t.subscription), s.now+alertsKept
+		n.gone = append(n.gone, t.subscription)
+		t.notBefore = s.now + alertsKept
 	case replica.Failed:
 		t.notBefore = s.now + max(requestGap, in.RetryAfter)
 	}
@@ -204,7 +213,8 @@ func (n *notifyCheck) owed(sub *chatmodel.Subscription, pos uint64, now time.Dur
 
 // committed demands that a position moves only over what needs nothing more: no later leader looks behind it.
 func (n *notifyCheck) committed(e *raft.Entry) {
-	k, m := n.k, n.k.Ledger.Model
+	k := n.k
+	m := n.k.Ledger.Model
 	req, _ := k.RequestAt(e.Index)
 	c, ok := req.Command.(chat.Notified)
 	if !ok || k.rewinding {

@@ -75,7 +75,9 @@ func (x *sending) flaw() (rule, why string) {
 }
 
 func (x *sending) wrongMoment() (rule, why string) {
-	s, t, a := x.s, x.s.target(x.sub.ID), x.sub.Device.Account
+	s := x.s
+	t := x.s.target(x.sub.ID)
+	a := x.sub.Device.Account
 	settings := a.NotifySettings(x.pos)
 	awake := func(r reading) bool {
 		return s.now-r.at <= clockGoodFor && !a.Silent(x.pos, r.date+(s.now-r.at).Milliseconds())
@@ -98,7 +100,8 @@ func (x *sending) wrongMoment() (rule, why string) {
 
 // age bounds how old a message is for the server, in cluster time. The server counts on from the last entry that it has applied.
 func (x *sending) age(alert *chatmodel.Alert) (least, most time.Duration) {
-	s, said := x.s, time.Duration(alert.Time)
+	s := x.s
+	said := time.Duration(alert.Time)
 	return time.Duration(x.k.Log[x.pos-1].Time) + s.now - s.appliedAt - said, s.now + s.ahead - said
 }
 
@@ -127,7 +130,8 @@ func (x *sending) objection(alert *chatmodel.Alert) (rule, why string) {
 }
 
 func (x *sending) wrongMessage() (rule, why string) {
-	alert, got := x.alert(), x.Content
+	alert := x.alert()
+	got := x.Content
 	if alert == nil {
 		return "notifies of a message that does not wait for that subscription", "it never was to notify, or the position has passed it"
 	}
@@ -138,7 +142,9 @@ func (x *sending) wrongMessage() (rule, why string) {
 	if got.Kind == replica.OfSummary {
 		want = replica.Content{Kind: replica.OfSummary, Index: alert.Index}
 	}
-	want.Messages, want.Conversations, want.Badge = got.Messages, got.Conversations, got.Badge
+	want.Messages = got.Messages
+	want.Conversations = got.Conversations
+	want.Badge = got.Badge
 	if got != want {
 		return "sends another text than the account may see", describe.Mismatch(got, want)
 	}
@@ -147,7 +153,8 @@ func (x *sending) wrongMessage() (rule, why string) {
 
 // wrongChoice looks at the other alerts that wait. Some are surely due. Others may have been passed over, or accepted in an earlier term.
 func (x *sending) wrongChoice() (rule, why string) {
-	got, delay := &x.Content, x.m.PushDelay(x.pos)
+	got := &x.Content
+	delay := x.m.PushDelay(x.pos)
 	var surely, possibly dueAlerts
 	for _, alert := range x.sub.Alerts(x.pos) {
 		if rule, _ := x.objection(alert); rule != "" {
@@ -182,20 +189,24 @@ type dueAlerts struct {
 }
 
 func (b *dueAlerts) add(alert *chatmodel.Alert, late bool) {
-	b.messages, b.late = b.messages+1, b.late || late
+	b.messages = b.messages + 1
+	b.late = b.late || late
 	if !slices.Contains(b.conversations, alert.Conversation) {
 		b.conversations = append(b.conversations, alert.Conversation)
 	}
 }
 
 func (b *dueAlerts) needsSummary() bool {
-	return len(b.conversations) > mostSingle || len(b.conversations) > 1 && b.late
+	return len(b.conversations) > mostSingle || (len(b.conversations) > 1 && b.late)
 }
 
 // note remembers a request that is right, and makes its marks.
 func (x *sending) note() {
-	t, alert, c := x.s.target(x.sub.ID), x.alert(), &x.Content
-	t.out, x.s.out = true, append(x.s.out, request{*x.Notification, t})
+	t := x.s.target(x.sub.ID)
+	alert := x.alert()
+	c := &x.Content
+	t.out = true
+	x.s.out = append(x.s.out, request{*x.Notification, t})
 	mark := func(so bool, m plan.Mark) { x.k.markOn(so, m, x.server.Name) }
 	mark(true, NotificationSent)
 	mark(x.accepted[x.Device].covers(alert), notifiedAgain)

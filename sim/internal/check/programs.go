@@ -46,7 +46,8 @@ func TokenText(hash chat.InviteHash) string {
 
 // programApplied makes a bot's token its password, and tells the judge of a post that is stored.
 func (k *Checks) programApplied(a Applied) {
-	l, result := &k.Ledger, a.Outcome.Result
+	l := &k.Ledger
+	result := a.Outcome.Result
 	if result.Code != chat.OK || k.found.Failed() {
 		return
 	}
@@ -97,7 +98,8 @@ func (k *Checks) uploadsStayKnown(msg *chatmodel.Message) {
 // storedKey demands that no call takes effect twice, even if its key is forgotten meanwhile. It returns a key for the judge, who
 // forgets none, and does not know that a token may have been another program's.
 func (k *Checks) storedKey(c chat.Post, at uint64) chat.PostKey {
-	p, calls := k.Ledger.Model.Holder(c.Hash, at), 0
+	p := k.Ledger.Model.Holder(c.Hash, at)
+	calls := 0
 	for _, q := range k.posts {
 		if q.Key == c.Key {
 			calls++
@@ -124,7 +126,9 @@ func (k *Checks) postAnswered(a Answer) {
 
 // wrongPostAnswer names the rule that an answer breaks, or nothing.
 func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
-	m, r, pos := k.Ledger.Model, a.Reply, uint64(a.Reply.Pos.Index)
+	m := k.Ledger.Model
+	r := a.Reply
+	pos := uint64(a.Reply.Pos.Index)
 	switch {
 	case r.Result.Code == chat.NoSuchHook && m.Holder(q.Hash, pos) == nil:
 		k.found.Mark(postRevoked, a.Server.Name)
@@ -140,7 +144,7 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 	}
 	var p *chatmodel.Program // a token may go from one to another during the call
 	for at := a.Call.committed; at <= max(a.Call.committed, a.Server.Status.Applied); at++ {
-		if holder := m.Holder(q.Hash, uint64(at)); p == nil || holder != nil && holder.Account.UID == r.Result.UID {
+		if holder := m.Holder(q.Hash, uint64(at)); p == nil || (holder != nil && holder.Account.UID == r.Result.UID) {
 			p = holder
 		}
 	}
@@ -190,10 +194,13 @@ func (k *Checks) carriedApplied(a Applied, c chat.Post) {
 
 // wrongCarriedAnswer is wrongPostAnswer for a post with a command.
 func (k *Checks) wrongCarriedAnswer(q replica.Post, a Answer) string {
-	m, r, pos := k.Ledger.Model, a.Reply, uint64(a.Reply.Pos.Index)
+	m := k.Ledger.Model
+	r := a.Reply
+	pos := uint64(a.Reply.Pos.Index)
 	cmd, decided := m.Decided(pos)
 	c, _ := cmd.(chat.Post)
-	bot, held := m.Holder(c.Hash, pos), false
+	bot := m.Holder(c.Hash, pos)
+	held := false
 	for at := a.Call.applied; at <= a.Server.Status.Applied; at++ {
 		held = held || m.Holder(q.Hash, uint64(at)) == bot
 	}
@@ -213,5 +220,5 @@ func (k *Checks) wrongCarriedAnswer(q replica.Post, a Answer) string {
 // isCutFrom says that a text is the one that was sent, or its beginning with the mark of a cut.
 func isCutFrom(text, sent string) bool {
 	kept, cut := strings.CutSuffix(text, "…")
-	return text == sent || cut && strings.HasPrefix(sent, kept)
+	return text == sent || (cut && strings.HasPrefix(sent, kept))
 }

@@ -35,7 +35,8 @@ type quarantines struct {
 
 // stepped demands that condemned rows are not handed on, and that nobody takes itself out whose rows are right.
 func (k *quarantines) stepped(step view.Step) {
-	s, wrong := step.Server, k.w.WrongRows()
+	s := step.Server
+	wrong := k.w.WrongRows()
 	for i := range s.Out.Sends {
 		m := &s.Out.Sends[i]
 		if m.Chunk != nil && s.Status.Quarantine != "" {

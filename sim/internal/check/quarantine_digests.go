@@ -54,7 +54,8 @@ func (all *comparisons) forget(id raft.ID, life bool) {
 // note adds a digest to what a server knows of an index.
 func (all *comparisons) note(id raft.ID, c *comparison, v replica.VoterDigest) {
 	if c.lives[id] != all.lives[id] {
-		c.lives[id], c.heard[id] = all.lives[id], 0
+		c.lives[id] = all.lives[id]
+		c.heard[id] = 0
 	}
 	if v.Voter == id {
 		c.own[id] = all.rows[id]
@@ -66,7 +67,8 @@ func (all *comparisons) note(id raft.ID, c *comparison, v replica.VoterDigest) {
 	}
 	c.unclear = c.unclear || slices.ContainsFunc(c.said, func(o replica.VoterDigest) bool { return o.Voter == v.Voter })
 	if c.said = append(c.said, v); !c.differ && v.Digest != c.said[0].Digest {
-		c.differ, all.differing = true, append(all.differing, c)
+		c.differ = true
+		all.differing = append(all.differing, c)
 	}
 }
 
@@ -111,7 +113,8 @@ func votersOf(c *raft.Members) Group { return GroupOf(c.Voters...) | GroupOf(c.O
 func (k *Checks) verdictAmong(s *view.Server, c *comparison, voters Group) verdict {
 	known := k.comparisons.knownTo(s.ID, c)
 	var own row.Digest
-	digests, originals := make([]row.Digest, 0, plan.MaxMachines), [plan.MaxMachines]int{}
+	digests := make([]row.Digest, 0, plan.MaxMachines)
+	originals := [plan.MaxMachines]int{}
 	for _, v := range c.said {
 		if v.Voter == s.ID {
 			own = v.Digest
@@ -146,14 +149,18 @@ func (k *Checks) verdictAmong(s *view.Server, c *comparison, voters Group) verdi
 
 // compares follows the digests of a step, and what the replica has concluded.
 func (k *Checks) compares(s *view.Server, in replica.Input) {
-	f, st, all := &k.facts[s.ID], &s.Status, &k.comparisons
-	news, wasSplit := k.hearsDigests(s, in), f.split
+	f := &k.facts[s.ID]
+	st := &s.Status
+	all := &k.comparisons
+	news := k.hearsDigests(s, in)
+	wasSplit := f.split
 	if st.Quarantine != "" && !f.condemned && slices.ContainsFunc(all.differing, func(c *comparison) bool { return k.mayFind(s, c, outvoted) }) {
 		k.condemn(s)
 	}
 	alone := len(s.InForce().Servers) == 1 // it tells nobody what it compares
 	if f.copy && !st.Copy && (alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool { return k.mayFind(s, c, proven) })) {
-		f.copy, f.compared.unsaved = false, true
+		f.copy = false
+		f.compared.unsaved = true
 	}
 	k.followsSplit(s, in, alone)
 	if f.keepsAside {
@@ -163,7 +170,7 @@ func (k *Checks) compares(s *view.Server, in replica.Input) {
 		k.concludes(s, c)
 	}
 	if save := s.Out.Save; save != nil && save.Install == nil {
-		if save.Proven && f.copy || !save.Proven && f.compared.unsaved {
+		if (save.Proven && f.copy) || (!save.Proven && f.compared.unsaved) {
 			k.fail(ofQuarantine, "n%d tells its store that its rows are proven: %t; by the digests that it has heard they are: %t", s.ID, save.Proven, !f.copy)
 		}
 		f.compared.unsaved = false
@@ -204,13 +211,16 @@ func (k *Checks) releases(s *view.Server, alone bool) {
 		if !f.compared.shared {
 			k.fail(ofRepair, "n%d removes the copy from before its repair, and has not heard that most voters hold its rows at entry %d or later", s.ID, f.asideUpTo)
 		}
-		f.keepsAside, f.asideUpTo, f.compared.shared = false, 0, false
+		f.keepsAside = false
+		f.asideUpTo = 0
+		f.compared.shared = false
 	}
 }
 
 // hearsDigests notes those that a step has taken and told, and says whether the newest comparison has grown.
 func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
-	f, all := &k.facts[s.ID], &k.comparisons
+	f := &k.facts[s.ID]
+	all := &k.comparisons
 	note := func(c *comparison, v replica.VoterDigest) {
 		before := all.knownTo(s.ID, c)
 		all.note(s.ID, c, v)
@@ -221,10 +231,11 @@ func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
 		if split := f.compared.splitAt; split != nil && c.index > split.index && !slices.Contains(f.compared.since, c) {
 			f.compared.since = append(f.compared.since, c)
 		}
-		news = news || c == f.compared.newest && before != all.knownTo(s.ID, c)
+		news = news || (c == f.compared.newest && before != all.knownTo(s.ID, c))
 	}
 	if p, ok := in.(replica.Peer); ok && p.Message.Digests != nil {
-		c, members := all.of(p.Message.Digests.Index), s.Machine.Raft().MembersAt(p.Message.Digests.Index)
+		c := all.of(p.Message.Digests.Index)
+		members := s.Machine.Raft().MembersAt(p.Message.Digests.Index)
 		for _, v := range p.Message.Digests.Of {
 			if v.Voter != s.ID && members.Has(v.Voter) {
 				note(c, v)
@@ -236,7 +247,8 @@ func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
 		if d == nil {
 			continue
 		}
-		c, at := all.of(d.Index), slices.IndexFunc(d.Of, func(v replica.VoterDigest) bool { return v.Voter == s.ID })
+		c := all.of(d.Index)
+		at := slices.IndexFunc(d.Of, func(v replica.VoterDigest) bool { return v.Voter == s.ID })
 		if at < 0 || all.knownTo(s.ID, c)&GroupOf(s.ID) != 0 {
 			continue
 		}
@@ -265,14 +277,16 @@ func (k *Checks) tellsOwn(s *view.Server, v replica.VoterDigest, saved row.Diges
 // concludes demands of a replica what follows from its newest comparison.
 func (k *Checks) concludes(s *view.Server, c *comparison) {
 	k.Looked(ofQuarantine)
-	f, heard := &k.facts[s.ID], k.comparisons.knownTo(s.ID, c)
+	f := &k.facts[s.ID]
+	heard := k.comparisons.knownTo(s.ID, c)
 	switch v := k.verdictOf(s, c); {
 	case v == outvoted:
 		k.fail(ofQuarantine, "n%d has other rows than most voices at entry %d, and does not take itself out\nit has the digests of %v", s.ID, c.index, heard.IDs())
 	case v == nobodyRight && !f.split:
 		k.fail(ofQuarantine, "n%d does not stop writes, though replicas differ at entry %d and none is known to be right\nit has the digests of %v", s.ID, c.index, heard.IDs())
 	case v == nobodyRight:
-		f.compared.splitAt, f.compared.since = c, []*comparison{c}
+		f.compared.splitAt = c
+		f.compared.since = []*comparison{c}
 	case v == proven && f.split:
 		k.fail(ofQuarantine, "n%d keeps writes stopped, though most voices agree with it at entry %d\nit has the digests of %v", s.ID, c.index, heard.IDs())
 	case v == proven && f.copy:

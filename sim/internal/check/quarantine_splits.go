@@ -33,7 +33,7 @@ func (k *Checks) followsSplit(s *view.Server, in replica.Input, alone bool) {
 	f.split = s.Status.Diverged
 	f.compared.unseen = f.split && (alone || f.compared.unseen)
 	p, _ := in.(replica.Peer)
-	concluded := !was || p.Message != nil && p.Message.Digests != nil && !f.condemned // it does so only when it gets a digest
+	concluded := !was || (p.Message != nil && p.Message.Digests != nil && !f.condemned) // it does so only when it gets a digest
 	switch c := f.compared.splitAt; {
 	case f.split && concluded && !f.compared.unseen && !k.splitStands(s):
 		k.fail(ofQuarantine, "n%d stops writes because replicas differ, and by the digests that it has heard no split is open", s.ID)
@@ -76,7 +76,8 @@ func (k *Checks) decides(s *view.Server, c *comparison) bool {
 // heardAgain says that the rows of each voter of a split are compared again at a later comparison: its own, or the same ones of
 // another that is no copy. Nobody waits for a server that has lost its vote since.
 func (k *Checks) heardAgain(s *view.Server, split, c *comparison) bool {
-	voters, heard := k.voicesHeard(s, split), k.voicesHeard(s, c)
+	voters := k.voicesHeard(s, split)
+	heard := k.voicesHeard(s, c)
 	return c != split && !slices.ContainsFunc((voters&votersKnown(s, c)&^heard).IDs(), func(id raft.ID) bool {
 		missing, _ := k.digestAt(s, split, id)
 		return s.Older || !slices.ContainsFunc((voters&heard).IDs(), func(o raft.ID) bool { // the version before takes no other
@@ -92,7 +93,7 @@ func (k *Checks) splitStands(s *view.Server) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(k.comparisons.differing, func(split *comparison) bool {
 		return k.maySplit(s, split) && !slices.ContainsFunc(k.facts[s.ID].compared.recent, func(c *comparison) bool {
-			return c.index >= split.index && !c.unclear && (k.decides(s, c) || !split.unclear && !k.differs(s, c) && k.heardAgain(s, split, c))
+			return c.index >= split.index && !c.unclear && (k.decides(s, c) || (!split.unclear && !k.differs(s, c) && k.heardAgain(s, split, c)))
 		})
 	})
 }
@@ -102,7 +103,7 @@ func (k *Checks) settled(s *view.Server, since []*comparison) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(since, func(split *comparison) bool {
 		return (split == since[0] || k.maySplit(s, split)) && slices.ContainsFunc(since, func(c *comparison) bool {
-			return c.index >= split.index && (split.unclear || c.unclear || k.decides(s, c) || !k.differs(s, c) && k.heardAgain(s, split, c))
+			return c.index >= split.index && (split.unclear || c.unclear || k.decides(s, c) || (!k.differs(s, c) && k.heardAgain(s, split, c)))
 		})
 	})
 }

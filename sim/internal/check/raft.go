@@ -109,7 +109,8 @@ func raftMessage(step view.Step) *raft.Message {
 
 // logStepped looks at the role, the log and the votes of a replica after a step.
 func (k *Checks) logStepped(step view.Step) {
-	s, st := step.Server, &step.Server.Status.Raft
+	s := step.Server
+	st := &step.Server.Status.Raft
 	k.leadership(s, st)
 	if save := s.Out.Save; save != nil {
 		for i := range save.Append {
@@ -138,7 +139,7 @@ func (k *Checks) obeyed(s *view.Server, m *raft.Message, was *raft.Status) {
 	now := &s.Status.Raft
 	writes := was.Role.Kind == raft.Leader // its log grows in any step, by what had to wait until then
 	switch {
-	case now.Role == was.Role && (writes || now.Last == was.Last && now.Commit == was.Commit):
+	case now.Role == was.Role && (writes || (now.Last == was.Last && now.Commit == was.Commit)):
 	case m.Kind == raft.TimeoutNow:
 		k.fail(ofRaft, "n%d, in term %d, obeys n%d, whose order to stand is of term %d", s.ID, was.Role.Term, m.From, m.Term)
 	default:
@@ -186,7 +187,7 @@ func (k *Checks) leadership(s *view.Server, st *raft.Status) {
 func (k *Checks) elected(s *view.Server, st *raft.Status) {
 	k.Looked(ofRaft)
 	voted := k.those(func(o *view.Server) bool {
-		return k.order.votes[ballot{o.ID, st.Role.Term}] == s.ID || o == s && SoleVoter(s.InForce(), s.ID)
+		return k.order.votes[ballot{o.ID, st.Role.Term}] == s.ID || (o == s && SoleVoter(s.InForce(), s.ID))
 	})
 	if votes, n := voted.short(s.InForce()); n > 0 {
 		k.fail(ofRaft, "n%d leads term %d by %d votes of %d", s.ID, st.Role.Term, votes, n)

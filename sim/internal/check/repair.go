@@ -77,7 +77,7 @@ func (k *Checks) repairing(s *view.Server, save *replica.Save) {
 				"have had that as rows", s.ID, top, on.Size(), len(k.w.Members()))
 		}
 	}
-	rowless := s.Status.Quarantine != "" || s.Status.Mending != "" && k.repair.rowless[s.ID]
+	rowless := s.Status.Quarantine != "" || (s.Status.Mending != "" && k.repair.rowless[s.ID])
 	if d := s.Disk; rowless && save.Install == nil && save.Compact > d.Compact.Index {
 		k.Looked(ofRepair)
 		if at := k.missed(s, save.Compact); at != 0 {

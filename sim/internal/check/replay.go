@@ -39,7 +39,8 @@ func (k *Checks) replay(s *view.Server, log []raft.Entry) *replica.Machine {
 	k.Looked(ofReplay)
 	d := k.w.FirstDisk()
 	last := log[len(log)-1]
-	d.Log, d.Hard = log[d.Applied:], raft.Hard{Term: last.Term, Commit: last.Index}
+	d.Log = log[d.Applied:]
+	d.Hard = raft.Hard{Term: last.Term, Commit: last.Index}
 	m, err := k.revived(s, d)
 	if err != nil {
 		k.fail(ofReplay, "the committed log is no log: %v", err)

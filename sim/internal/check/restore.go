@@ -32,29 +32,38 @@ func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 		old.digest.states[to] = stateOf(m)
 	}
 	k.reset()
-	k.attempts, k.feed.shown, k.digest.states[to] = old.attempts, old.feed.shown, old.digest.states[to]
+	k.attempts = old.attempts
+	k.feed.shown = old.feed.shown
+	k.digest.states[to] = old.digest.states[to]
 	k.once.messages = old.once.messages
-	k.since, k.CommittedAt = old.since[:to], old.CommittedAt[:to]
+	k.since = old.since[:to]
+	k.CommittedAt = old.CommittedAt[:to]
 	k.rewinding = true
 	for i := range to {
-		k.Log, k.since[i] = old.Log[:i+1], 0
+		k.Log = old.Log[:i+1]
+		k.since[i] = 0
 		k.LeasesEnded[i+1] = old.LeasesEnded[i+1]
 		k.commit(&k.Log[i])
 	}
-	k.Log[to-1].Chain, k.operatedTaken, k.rewinding = chain, len(k.operated), false
+	k.Log[to-1].Chain = chain
+	k.operatedTaken = len(k.operated)
+	k.rewinding = false
 }
 
 // Founded makes the checkers forget everything, because a new cluster begins.
 func (k *Checks) Founded() {
-	k.workspaces, k.posts = nil, nil
+	k.workspaces = nil
+	k.posts = nil
 	k.reset()
 }
 
 // RolledBack makes the checkers forget all behind an entry, because every server was put back to a copy that ends there.
 func (k *Checks) RolledBack(to raft.Index) {
-	configs, contact := k.Configs, k.contact
+	configs := k.Configs
+	contact := k.contact
 	k.Rewind(to, k.Log[to-1].Chain)
-	k.Configs, k.contact = configs, contact
+	k.Configs = configs
+	k.contact = contact
 	maps.DeleteFunc(k.once.messages, func(_ string, key int64) bool { return key>>16 > int64(to) }) // they may be sent again
 }
 

@@ -156,7 +156,8 @@ func (s *signInCheck) applied(a Applied) {
 	case chat.ResetPassword, chat.SetPassword:
 		s.gotPassword(s.of(uid))
 	case chat.ResetFactors:
-		s.of(uid).factors, s.of(uid).recovery = nil, ""
+		s.of(uid).factors = nil
+		s.of(uid).recovery = ""
 	case chat.Unlink:
 		s.of(uid).issuer = ""
 	case chat.CreateRescue:
@@ -184,7 +185,8 @@ func (s *signInCheck) gotPassword(c *credentials) {
 }
 
 func (s *signInCheck) fromDevice(d *Device, cmd chat.Command, p *proofs.Proof) {
-	c, until := s.of(d.UID), int64(s.entry.Time)+permitLife
+	c := s.of(d.UID)
+	until := int64(s.entry.Time) + permitLife
 	switch cmd := cmd.(type) {
 	case chat.Prove:
 		s.proved[d.ID] = permit{strength: s.verify(d, p), until: until}
@@ -239,7 +241,9 @@ func (s *signInCheck) entered(d *Device, cmd chat.Command, p *proofs.Proof) {
 
 // suffices demands a strength for an account. bySettings is false for the commands that add what the settings require, such as a first factor.
 func (s *signInCheck) suffices(uid chat.UID, has strength, bySettings bool) {
-	m, c, needs := s.k.Ledger.Model, s.of(uid), has
+	m := s.k.Ledger.Model
+	c := s.of(uid)
+	needs := has
 	switch a := cmp.Or(m.Account(uid), &chatmodel.Account{}); {
 	case has == rescued, a.IsProgram(), !s.k.w.Plan().Password:
 	case s.isLinked(c), bySettings && m.Setting("company-sign-in") == "required" && !a.WasGuest(uint64(s.entry.Index)):
@@ -278,7 +282,8 @@ func (s *signInCheck) verify(d *Device, p *proofs.Proof) strength {
 		s.demand(own && !p.Mistyped, "a code or passkey works that is not the account's")
 		s.spendFactor(p)
 	default:
-		given, secret := c.permits[p.Way], p.Secret
+		given := c.permits[p.Way]
+		secret := p.Secret
 		if p.Way == chat.ByApproval {
 			secret = chatmodel.ApprovalHash(d.Token[:])
 		}

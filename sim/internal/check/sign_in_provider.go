@@ -66,7 +66,9 @@ func (s *signInCheck) claim(uid chat.UID, g *proofs.Grant) {
 	if !s.isConfirmed(g) {
 		return
 	}
-	m, c, at := s.k.Ledger.Model, s.of(uid), uint64(s.entry.Index)
+	m := s.k.Ledger.Model
+	c := s.of(uid)
+	at := uint64(s.entry.Index)
 	evidence, _ := replica.EvidenceOf(s.entry.Data)
 	switch a := m.Account(uid); {
 	case uint64(uid) == at || a == nil:
@@ -103,7 +105,8 @@ func (s *signInCheck) verifyGrant(c *credentials, g *proofs.Grant) {
 // stepped demands that a leader spends no code or token twice, because the provider would then end that sign-in. Only a change of
 // leaders, or an answer that is lost, may have that price.
 func (s *signInCheck) stepped(step view.Step) {
-	k, n := s.k, step.Server
+	k := s.k
+	n := step.Server
 	if done, ok := step.In.(replica.RefreshDone); ok && done.Claims.RefreshToken == "" {
 		s.refreshes = slices.DeleteFunc(s.refreshes, func(r *refresh) bool { return r.server == n.ID && r.life == n.Life && r.id == done.ID })
 	}
@@ -131,7 +134,7 @@ func (s *signInCheck) exchanging(n *view.Server, ask *replica.CheckProof) {
 	underWay := func(e exchange) bool {
 		return e.term == n.Leads() && e.call.command == c.command && slices.Contains(open, e.call)
 	}
-	if was := s.k.Ledger.Devices[c.Device].Decided(c.DSeq); was != nil && was.At <= c.told || slices.ContainsFunc(s.exchanges, underWay) {
+	if was := s.k.Ledger.Devices[c.Device].Decided(c.DSeq); (was != nil && was.At <= c.told) || slices.ContainsFunc(s.exchanges, underWay) {
 		s.k.fail(ofSignIn, "n%d sends an authorization code again for a command that is decided or under way\nit is %s", n.ID, c)
 	}
 	s.exchanges = append(s.exchanges, exchange{c, n.Leads()})

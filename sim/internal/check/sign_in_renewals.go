@@ -59,9 +59,11 @@ func (s *signInCheck) isOverdue(t *heldToken, now int64) bool {
 func (s *signInCheck) count() (good, dead int, last *heldToken) {
 	for _, a := range s.k.Ledger.Model.Accounts() {
 		if t := s.newestToken(a); t != nil && t.grant.Revoked {
-			dead, last = dead+1, t
+			dead = dead + 1
+			last = t
 		} else if t != nil {
-			good, last = good+1, t
+			good = good + 1
+			last = t
 		}
 	}
 	return good, dead, last
@@ -93,12 +95,14 @@ func (s *signInCheck) refreshed(cmd chat.Refreshed, out *chat.Outcome) {
 	if t == nil {
 		return
 	}
-	told, next := t.grant.Told, cmd.Claims.RefreshToken
+	told := t.grant.Told
+	next := cmd.Claims.RefreshToken
 	if i := slices.IndexFunc(told, func(c chat.Claims) bool { return c.RefreshToken == next }); i > 0 && next != "" {
 		s.replaced[told[i-1].RefreshToken] = s.entry.Term
 	}
 	renewed := s.hold(t.grant, t.owner, cmd.Claims)
-	renewed.brought, renewed.expires = t.brought, cmp.Or(renewed.expires, t.expires)
+	renewed.brought = t.brought
+	renewed.expires = cmp.Or(renewed.expires, t.expires)
 	if len(out.Closed) > 0 {
 		s.demand(slices.ContainsFunc(told, s.excludes), "devices end although the provider confirms the person")
 		s.devicesEnded(cmd.Account, out, true)
@@ -107,7 +111,8 @@ func (s *signInCheck) refreshed(cmd chat.Refreshed, out *chat.Outcome) {
 
 // refreshFailed demands that a good token ends devices only in the cases that G22 names.
 func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
-	t, now := s.answered(cmd.TokenVersion, out), int64(s.entry.Time)
+	t := s.answered(cmd.TokenVersion, out)
+	now := int64(s.entry.Time)
 	if t == nil {
 		return
 	}
@@ -119,9 +124,10 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	if len(out.Closed) == 0 {
 		return
 	}
-	outages, expired := t.grant.Outages(), t.expires != 0 && now >= t.expires
+	outages := t.grant.Outages()
+	expired := t.expires != 0 && now >= t.expires
 	alone := t.wasAlone && cmd.Failure != chat.TokenRefused
-	s.demand(t.grant.Denied || overdue || outages > 1 || outages == 1 && (alone || expired), "an outage of the provider ends devices")
+	s.demand(t.grant.Denied || overdue || outages > 1 || (outages == 1 && (alone || expired)), "an outage of the provider ends devices")
 	left := s.newestToken(s.k.Ledger.Model.Account(cmd.Account))
 	hasAnother := left != nil
 	s.demand(!hasAnother || left.brought < t.brought, "devices end although the provider has not refused the newest sign-in")
@@ -131,11 +137,13 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 
 // devicesEnded tells the judge if an account has lost all devices. After a removal it must have.
 func (s *signInCheck) devicesEnded(uid chat.UID, out *chat.Outcome, removed bool) {
-	c, l := s.of(uid), &s.k.Ledger
+	c := s.of(uid)
+	l := &s.k.Ledger
 	all := len(out.Closed) == len(l.Open(uid))
 	if removed {
 		s.demand(all, "somebody who is removed at the provider keeps a device")
-		c.permits[chat.ByApproval], c.permits[chat.BySinglePassword] = permit{}, permit{}
+		c.permits[chat.ByApproval] = permit{}
+		c.permits[chat.BySinglePassword] = permit{}
 	}
 	if all {
 		call := lin.Event{Op: lin.OpAdmin, Kind: lin.AdminEndDevices, Name: l.Model.Account(uid).Name,
@@ -155,7 +163,7 @@ func (k *Checks) StillSignedIn(now int64, outage bool) string {
 			continue
 		}
 		g := t.grant
-		canTell := good > 0 && (dead < 3 || dead <= good) || good+dead == 1 && g.Person.Refusal != chat.TokenRefused
+		canTell := (good > 0 && (dead < 3 || dead <= good)) || (good+dead == 1 && g.Person.Refusal != chat.TokenRefused)
 		switch {
 		case s.isOverdue(t, now):
 			return fmt.Sprintf("somebody stays in doubt beyond unconfirmed-max\nit is %q", a.Name)

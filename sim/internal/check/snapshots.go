@@ -93,7 +93,8 @@ func (k *Checks) revived(s *view.Server, d *disk.Disk) (*replica.Machine, error)
 	cfg := k.w.Config(s)
 	cfg.Older = 0
 	if k.w.MembersMayChange() { // as a founder, which can apply the log from its beginning
-		cfg.Raft.ID, cfg.Raft.Joined = 1, false
+		cfg.Raft.ID = 1
+		cfg.Raft.Joined = false
 	}
 	return replica.New(cfg, rec, 0)
 }

@@ -42,11 +42,14 @@ func (t *teamSettings) applied(a Applied) {
 	var allowed map[string]int // of the values that the workload has
 	switch set.Name {
 	case "min-password":
-		field, allowed = &t.want.minPassword, map[string]int{"0": 0, "12": 12, "128": 128}
+		field = &t.want.minPassword
+		allowed = map[string]int{"0": 0, "12": 12, "128": 128}
 	case "backup-every":
-		field, allowed = &t.want.backupEverySec, map[string]int{"off": 0, "90s": 90, "6h": 21_600}
+		field = &t.want.backupEverySec
+		allowed = map[string]int{"off": 0, "90s": 90, "6h": 21_600}
 	case "backup-keep":
-		field, allowed = &t.want.backupKeep, map[string]int{"1": 1, "30": 30}
+		field = &t.want.backupKeep
+		allowed = map[string]int{"1": 1, "30": 30}
 	}
 	t.k.Looked(ofTeamSettings)
 	value, good := allowed[set.Value]

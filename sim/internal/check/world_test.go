@@ -15,7 +15,8 @@ import (
 func init() {
 	check.RunCalm = func(plant func(*check.Checks)) (checker, text string) {
 		p := simtest.Calm(3)
-		p.Chaos, p.Liveness = plan.Span(2500*time.Millisecond), plan.Liveness{}
+		p.Chaos = plan.Span(2500 * time.Millisecond)
+		p.Liveness = plan.Liveness{}
 		w := world.New(p, world.Config{Features: workload.Features()})
 		w.After(1500*time.Millisecond, "plant", 0, func() { plant(w.Checks) })
 		w.Live()

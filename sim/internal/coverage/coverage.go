@@ -41,7 +41,9 @@ func NewWatcher(mark func(plan.Mark, plan.Target)) *Watcher { return &Watcher{ma
 
 // Stepped marks what a step came to, before its output is carried out.
 func (w *Watcher) Stepped(step view.Step) {
-	s, in, was := step.Server, step.In, step.Was
+	s := step.Server
+	in := step.In
+	was := step.Was
 	w.now = step.Now
 	w.watchElection(s, in, was)
 	w.watchLog(s, in, was)

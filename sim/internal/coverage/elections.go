@@ -55,7 +55,8 @@ var electionMarks = []plan.Mark{
 // watchElection marks what a step was about elections and handing over.
 func (w *Watcher) watchElection(s *view.Server, in replica.Input, was *raft.Status) {
 	now := &s.Status.Raft
-	term, later := now.Role.Term, now.Role.Term > was.Role.Term
+	term := now.Role.Term
+	later := now.Role.Term > was.Role.Term
 	if was.Role != now.Role {
 		w.watchRole(s, was)
 	}
@@ -156,11 +157,12 @@ func (w *Watcher) watchRefusal(s *view.Server, asked *raft.Message, was *raft.St
 	if asked.Kind != raft.Vote || len(s.Out.Sends) == 0 {
 		return
 	}
-	m, last := s.Out.Sends[0].Raft, &was.Last
+	m := s.Out.Sends[0].Raft
+	last := &was.Last
 	if m == nil || m.Kind != raft.VoteReply {
 		return
 	}
-	older := asked.LogTerm < last.Term || asked.LogTerm == last.Term && asked.Index < last.Index
+	older := asked.LogTerm < last.Term || (asked.LogTerm == last.Term && asked.Index < last.Index)
 	switch {
 	case m.Reject && older:
 		w.mark(VoteRefusedStale, s.Name)

@@ -34,7 +34,8 @@ var momentMarks = []plan.Mark{
 
 // lookedAt marks the moments of a step: it came to s.out, which is about to be carried out.
 func (w *Watcher) lookedAt(s *view.Server, in replica.Input) {
-	out, now := &s.Out, &s.Status.Raft
+	out := &s.Out
+	now := &s.Status.Raft
 	if save := out.Save; save != nil {
 		if h := save.Hard; h != nil && h.Vote != 0 && h.Vote != s.ID && (h.Vote != s.Disk.Hard.Vote || h.Term != s.Disk.Hard.Term) {
 			w.mark(VoteUnsaved, s.Name)

@@ -26,7 +26,8 @@ func (c *crowd) signInOften(name string) {
 
 // addGuest has a plain member add a guest to a room. Then somebody tries to remove it, and so does that member.
 func (c *crowd) addGuest(name string) {
-	inviter, guest := c.names[1], c.names[2]
+	inviter := c.names[1]
+	guest := c.names[2]
 	c.operate(chat.SetRole{Name: guest, Guest: !c.oneIn(4)})
 	v := c.newRoom(c.administrator(), c.oneIn(3), append([]string{inviter}, c.names[3:]...)...)
 	if v == nil {

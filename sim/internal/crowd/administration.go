@@ -39,7 +39,8 @@ func (c *crowd) endDevices(name string) {
 // resetPassword makes a link. Something may end it before it is tried.
 func (c *crowd) resetPassword(name string) {
 	const week = 7 * 24 * time.Hour
-	whose, code := pick(c, c.whom(), c.whom(), c.anyAccount().Name), chatmodel.HashOf(c.next())
+	whose := pick(c, c.whom(), c.whom(), c.anyAccount().Name)
+	code := chatmodel.HashOf(c.next())
 	c.administer(name, chat.CreateReset{Name: whose, Hash: code, LifeNs: int64(pick(c, time.Hour, time.Hour, week, week+1, 1, 0))})
 	for range 2 {
 		c.commit()
@@ -89,15 +90,19 @@ func (c *crowd) moderate(string) {
 	remove := chat.RemoveMessage{In: in, Seq: seq}
 	c.do(c.administrator(), pick[chat.Command](c, remove, chat.DismissReport{In: in, Seq: seq}), remove)
 	c.do(reader, chat.React{In: in, Seq: seq, Emoji: c.emoji()}, chat.ReportMessage{In: in, Seq: seq})
-	in, seq = chat.Where{Name: pick(c, author, author, "nobody")}, c.say(author, reader, 1)
+	in = chat.Where{Name: pick(c, author, author, "nobody")}
+	seq = c.say(author, reader, 1)
 	c.do(reader, chat.Block{Name: author}, chat.React{In: in, Seq: seq, Emoji: c.emoji()}, chat.Unblock{Name: author})
 }
 
 // reachLimits sets some limits of rooms in turn to what somebody has, or one more, who then invites and creates.
 func (c *crowd) reachLimits(string) {
 	order := slices.Concat(c.names, c.names)[c.upTo(len(c.names)):]
-	name, owner, guest := order[0], order[1], order[2]
-	v, own := c.newRoom(owner, c.oneIn(2), name), c.newRoom(name, false, guest)
+	name := order[0]
+	owner := order[1]
+	guest := order[2]
+	v := c.newRoom(owner, c.oneIn(2), name)
+	own := c.newRoom(name, false, guest)
 	if v == nil || own == nil || c.account(name) == nil || c.account(guest) == nil {
 		return
 	}

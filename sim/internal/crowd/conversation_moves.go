@@ -68,7 +68,8 @@ func (c *crowd) attachment(name string, v *chatmodel.Conversation, seq uint64) c
 	}
 	cmd := c.reply(c.address(name, v), seq)
 	if c.oneIn(8) {
-		cmd.Body, cmd.ToUID = c.anyText(600), pick[chat.UID](c, 0, 1)
+		cmd.Body = c.anyText(600)
+		cmd.ToUID = pick[chat.UID](c, 0, 1)
 	}
 	return cmd
 }
@@ -154,7 +155,8 @@ func (c *crowd) threadQuery(name string, v *chatmodel.Conversation, root uint64)
 		return pick[replica.Query](c, replica.ListConversations{Groups: true}, replica.ListPeople{Only: c.groupName(c.names...), Limit: pick(c, 0, 2)},
 			replica.ListPeople{After: pick(c, "", c.whom()), Limit: pick(c, 0, 1, 2)})
 	case 5, 6, 7:
-		page.Root, page.WithoutReplies = root, c.oneIn(8)
+		page.Root = root
+		page.WithoutReplies = c.oneIn(8)
 	case 8, 9, 10:
 		page.WithoutReplies = true
 	}
@@ -188,7 +190,8 @@ func (c *crowd) filtered(q replica.Search) replica.Search {
 		q.From = c.whom()
 	}
 	if v := c.conversation(c.somebody(), false); v != nil && v.Last() > 0 {
-		q.Since, q.Until = pick(c, 0, 0, pick(c, v.Messages...).Date), pick(c, 0, 0, pick(c, v.Messages...).Date)
+		q.Since = pick(c, 0, 0, pick(c, v.Messages...).Date)
+		q.Until = pick(c, 0, 0, pick(c, v.Messages...).Date)
 	}
 	return q
 }

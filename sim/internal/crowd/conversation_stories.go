@@ -64,7 +64,8 @@ func (c *crowd) followers() {
 	}
 	c.do(author, chat.Send{To: v.Name, Body: c.text() + " @" + other})
 	c.commit()
-	in, root := chat.Where{ID: v.ID}, v.Last()
+	in := chat.Where{ID: v.ID}
+	root := v.Last()
 	c.do(pick(c, author, other), chat.Follow{In: in, Seq: root, Stop: !c.oneIn(4)})
 	c.do(c.somebody(), pick[chat.Command](c, chat.Block{Name: author}, chat.Void{}))
 	c.do(author, pick[chat.Command](c, c.edit(in, root), chat.Unsend{In: in, Seq: root}, chat.Void{}))
@@ -174,7 +175,8 @@ func (c *crowd) largeRoom() {
 		return
 	}
 	writer, reader := c.two()
-	left, members := c.left, slices.Clone(c.names)
+	left := c.left
+	members := slices.Clone(c.names)
 	for i := range 66 - len(members) {
 		members = append(members, fmt.Sprint("m", i))
 		c.operate(chat.ImportAccount{Source: fmt.Sprint("M", i), Name: fmt.Sprint("m", i), Role: chat.AsMember}) // several at once get E_BUSY
@@ -211,10 +213,13 @@ func (c *crowd) largeRoom() {
 
 // guest has somebody become a guest, by an invite or by a role. The guest asks about all that there is, in and out of a room.
 func (c *crowd) guest() {
-	admin, name := c.administrator(), c.names[1]
+	admin := c.administrator()
+	name := c.names[1]
 	if c.oneIn(2) {
 		invite := c.newInvite()
-		invite.Admin, invite.Guest, name = c.oneIn(8), true, fmt.Sprint("guest", c.next())
+		invite.Admin = c.oneIn(8)
+		invite.Guest = true
+		name = fmt.Sprint("guest", c.next())
 		c.do(admin, invite)
 		c.commit()
 		c.ask(admin, replica.ListInvites{})
@@ -223,7 +228,8 @@ func (c *crowd) guest() {
 		c.do(admin, chat.SetRole{Name: name, Guest: true})
 		c.do(name, chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{Name: chat.General}})
 	}
-	open, own := c.newRoom(admin, false), c.newRoom(admin, c.oneIn(2), c.names[2])
+	open := c.newRoom(admin, false)
+	own := c.newRoom(admin, c.oneIn(2), c.names[2])
 	if open == nil || own == nil {
 		return
 	}
@@ -247,7 +253,8 @@ func (c *crowd) guest() {
 // group has three people begin the same group at once, perhaps behind a block or at a limit. Then one of them goes.
 func (c *crowd) group() {
 	people := c.names[c.upTo(len(c.names)-2):][:3]
-	first, limit := c.account(people[0]), pick(c, "max-rooms", "max-added", "max-added-person", "max-joined", "cluster-memberships")
+	first := c.account(people[0])
+	limit := pick(c, "max-rooms", "max-added", "max-added-person", "max-joined", "cluster-memberships")
 	if first == nil {
 		return
 	}
@@ -309,7 +316,8 @@ func (c *crowd) renamed() {
 	if c.oneIn(3) {
 		c.restartAndLook()
 	}
-	name, limit := c.address(other, v), pick(c, "max-rooms", "cluster-rooms")
+	name := c.address(other, v)
+	limit := pick(c, "max-rooms", "cluster-rooms")
 	c.do(owner, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
 	c.commit()
 	if a := c.account(owner); a != nil && c.oneIn(3) {

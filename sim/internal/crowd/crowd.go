@@ -235,7 +235,10 @@ func (c *crowd) login(name string, takeover bool) {
 	c.order(Order{Device: id, Command: chat.Login{Name: c.spell(name), Token: TokenOf(id), Label: c.label(), Takeover: takeover}})
 }
 
-func (c *crowd) order(o Order) { c.orders, c.left = append(c.orders, o), c.left-1 }
+func (c *crowd) order(o Order) {
+	c.orders = append(c.orders, o)
+	c.left = c.left - 1
+}
 
 // do adds commands of a person to the next round.
 func (c *crowd) do(name string, commands ...chat.Command) {
@@ -270,7 +273,8 @@ func (c *crowd) commit() {
 		c.remember(c.orders, c.queries)
 		c.cluster.Commit(c.orders, c.upTo(12), c.queries)
 	}
-	c.orders, c.queries = nil, nil
+	c.orders = nil
+	c.queries = nil
 }
 
 // administrator is the first person, who is made one if need be.
@@ -310,13 +314,16 @@ func (c *crowd) attachBack(name string, events uint64) {
 	length := d.Account.Length(chatmodel.Now)
 	in := replica.Attach{Sub: c.next(), Device: [16]byte(d.ID), After: length - min(length, events)}
 	if waiting := d.Account.Waiting(); waiting < 30 { // what a feed skips counts as acknowledged
-		in.After, in.FromCursor = min(in.After, length-waiting), c.oneIn(4)
+		in.After = min(in.After, length-waiting)
+		in.FromCursor = c.oneIn(4)
 	}
 	if !c.oneIn(4) {
-		in.Level, in.Reads = chat.NewestLevel, !c.oneIn(4)
+		in.Level = chat.NewestLevel
+		in.Reads = !c.oneIn(4)
 	}
 	if c.conversational {
-		in.Level, in.Live = min(in.Level, pick(c, chat.Rooms, chat.Teams, chat.Teams, chat.Teams)), !c.oneIn(4)
+		in.Level = min(in.Level, pick(c, chat.Rooms, chat.Teams, chat.Teams, chat.Teams))
+		in.Live = !c.oneIn(4)
 	}
 	c.feeds[name] = &feed{c.cluster.Attach(c.upTo(12), in), in.Sub, d}
 }

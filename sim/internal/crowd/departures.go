@@ -9,7 +9,9 @@ import (
 // depart gives somebody a room, a webhook and a bot. Then they are suspended or offboarded, and others take over.
 func (c *crowd) depart(string) {
 	name, other := c.two()
-	a, v, token := c.account(name), c.newRoom(name, !c.oneIn(3), pick(c, other, c.somebody())), c.newToken()
+	a := c.account(name)
+	v := c.newRoom(name, !c.oneIn(3), pick(c, other, c.somebody()))
+	token := c.newToken()
 	if a == nil || v == nil || c.model.Level() < chat.Upkeep {
 		return
 	}

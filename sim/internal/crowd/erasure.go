@@ -19,11 +19,14 @@ func (c *crowd) erases() bool { return c.erasing && c.model.Level() >= chat.Team
 
 // erase is move for these commands.
 func (c *crowd) erase(name string) {
-	v, admin := c.conversation(name, c.oneIn(4)), pick(c, name, c.names[0], c.names[0], c.names[0])
-	in, seq := c.where(name, v), c.root(name, v)
+	v := c.conversation(name, c.oneIn(4))
+	admin := pick(c, name, c.names[0], c.names[0], c.names[0])
+	in := c.where(name, v)
+	seq := c.root(name, v)
 	if reported := c.model.Reported(); len(reported) > 0 && c.oneIn(2) {
 		msg := pick(c, reported...)
-		in, seq = chat.Where{ID: msg.Conversation}, msg.Seq
+		in = chat.Where{ID: msg.Conversation}
+		seq = msg.Seq
 	}
 	switch n := c.upTo(20); {
 	case n < 6:
@@ -53,9 +56,11 @@ func (c *crowd) seconds() int64 {
 
 // erasureQuery is any of these. The conversation may be nil.
 func (c *crowd) erasureQuery(v *chatmodel.Conversation) replica.Query {
-	room, past := c.roomName(), uint64(0)
+	room := c.roomName()
+	past := uint64(0)
 	if v != nil && v.Last() > 0 {
-		room, past = fmt.Sprint("#any:", v.ID), pick(c, 0, pick(c, v.Messages...).Index)
+		room = fmt.Sprint("#any:", v.ID)
+		past = pick(c, 0, pick(c, v.Messages...).Index)
 	}
 	return pick[replica.Query](c, replica.ListErased{After: raft.Index(past)}, replica.ListReports{After: past},
 		replica.ListActions{Before: past, Limit: pick(c, 0, 3)}, replica.ListAllRooms{},
@@ -121,7 +126,8 @@ func (c *crowd) expiringRoom() {
 // erasedAuthor has one of the people in a busy room be erased.
 func (c *crowd) erasedAuthor() {
 	a, b := c.two()
-	v, gone := c.busyRoom(a, b, 2), c.account(pick(c, a, b))
+	v := c.busyRoom(a, b, 2)
+	gone := c.account(pick(c, a, b))
 	if v == nil || gone == nil {
 		return
 	}
@@ -138,7 +144,8 @@ func (c *crowd) erasedAuthor() {
 func (c *crowd) overtakenSweep() {
 	const messages = 12
 	a, b := c.two()
-	in, gone := chat.Where{Name: chat.General}, c.account(b)
+	in := chat.Where{Name: chat.General}
+	gone := c.account(b)
 	c.do(a, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
 	c.do(b, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
 	last := c.say(a, in.Name, messages)
@@ -160,7 +167,8 @@ func (c *crowd) overtakenSweep() {
 // lateTakingBack tries the day of an edit with either setting.
 func (c *crowd) lateTakingBack() {
 	a, b := c.two()
-	in, seq := chat.Where{Name: b}, c.say(a, b, 2)
+	in := chat.Where{Name: b}
+	seq := c.say(a, b, 2)
 	c.operate(chat.Set{Name: "take-back", Value: pick(c, "always", "always", "day")})
 	c.do(a, chat.Unsend{In: in, Seq: seq - 1})
 	c.commit()

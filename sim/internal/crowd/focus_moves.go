@@ -71,7 +71,8 @@ func (e *episode) roomMoves() []func() {
 }
 
 func (e *episode) messageMoves() []func() {
-	in, seq := e.in(), e.seq
+	in := e.in()
+	seq := e.seq
 	return []func(){
 		func() {
 			e.do(e.somebody(), chat.React{In: in, Seq: seq, Emoji: pick(e.crowd, chatmodel.Emoji()[:4]...), Remove: e.oneIn(3)})
@@ -87,7 +88,8 @@ func (e *episode) messageMoves() []func() {
 
 // furnish gives the thing what commands can take away or replace. An episode has too few kinds of moves to build that up itself.
 func (e *episode) furnish(focus Focus) {
-	in, room := e.in(), chat.Where{ID: e.room.ID}
+	in := e.in()
+	room := chat.Where{ID: e.room.ID}
 	switch focus {
 	case OneAccount:
 		e.addDevice()
@@ -162,7 +164,8 @@ func (e *episode) markRead() {
 }
 
 func (e *episode) block() {
-	by, whom := e.other, e.person
+	by := e.other
+	whom := e.person
 	if e.oneIn(3) {
 		by, whom = whom, by
 	}
@@ -171,10 +174,13 @@ func (e *episode) block() {
 
 // membership mostly takes a member out of the room, and brings somebody else in.
 func (e *episode) membership() {
-	name, in := pick(e.crowd, e.other, e.other, e.person, e.somebody()), chat.Where{ID: e.room.ID}
-	own, owners := chat.JoinRoom, chat.InviteMember
+	name := pick(e.crowd, e.other, e.other, e.person, e.somebody())
+	in := chat.Where{ID: e.room.ID}
+	own := chat.JoinRoom
+	owners := chat.InviteMember
 	if isMember := e.room.Member(e.account(name), chatmodel.Now) != nil; isMember != e.oneIn(8) {
-		own, owners = chat.LeaveRoom, chat.RemoveMember
+		own = chat.LeaveRoom
+		owners = chat.RemoveMember
 	}
 	if e.oneIn(3) {
 		e.do(name, chat.ChangeRoom{Op: own, Room: in})

@@ -25,7 +25,8 @@ func (c *crowd) restoreRoom(name string) {
 	for range 5 {
 		c.importMessage(v, begin.Pair)
 	}
-	cmd, away := c.restoreOf(v, former), c.somebody()
+	cmd := c.restoreOf(v, former)
+	away := c.somebody()
 	if c.oneIn(3) {
 		c.operate(chat.Suspend{Name: away})
 		c.operate(cmd)
@@ -49,7 +50,8 @@ func (c *crowd) restoreOf(v, former *chatmodel.Conversation) chat.FinishRestore 
 		if a == nil {
 			continue
 		}
-		cmd.Finish.Members, cmd.Finish.Owners = append(cmd.Finish.Members, a.UID), []chat.UID{a.UID}
+		cmd.Finish.Members = append(cmd.Finish.Members, a.UID)
+		cmd.Finish.Owners = []chat.UID{a.UID}
 		if limited {
 			cmd.First = append(cmd.First, uint64(1+c.upTo(int(v.Last())+1)))
 		}

@@ -43,10 +43,15 @@ func (c *crowd) takeStep(v *chatmodel.Conversation) {
 	}
 	switch c.upTo(5) {
 	case 0, 1:
-		step.Seq, step.OpensThread, step.Late.Amends, step.Late.Unpins = uint64(ordinal), c.oneIn(2), true, c.oneIn(4)
+		step.Seq = uint64(ordinal)
+		step.OpensThread = c.oneIn(2)
+		step.Late.Amends = true
+		step.Late.Unpins = c.oneIn(4)
 		step.Late.Withdrawn = []chat.ImportedReaction{{Emoji: chatmodel.CustomEmoji, By: []chat.UID{c.anyAccount().UID}}}
 	case 2, 3:
-		step.Root, step.Placement, step.EndsThread = uint64(ordinal), pick(c, chat.InThread, chat.InBoth), c.oneIn(2)
+		step.Root = uint64(ordinal)
+		step.Placement = pick(c, chat.InThread, chat.InBoth)
+		step.EndsThread = c.oneIn(2)
 	}
 	in := chat.Where{ID: v.ID}
 	if author := c.model.Account(old.Author); author != nil && c.oneIn(3) {

@@ -25,7 +25,8 @@ func (c *crowd) importAccounts(name string) {
 		cmd := chat.ImportAccount{Source: c.source(), Name: pick(c, "ivy", "jon", name, c.oddName("")), DisplayName: "Zoë", Title: "cook",
 			Role: pick(c, chat.AsMember, chat.AsMember, chat.AsGuest, chat.AsBot, chat.AsDeleted, chat.AsLabel)}
 		if c.oneIn(4) {
-			cmd.Name, cmd.Existing = name, c.anyAccount().UID
+			cmd.Name = name
+			cmd.Existing = c.anyAccount().UID
 		}
 		c.operate(cmd)
 		if c.model.Level() >= chat.Upkeep {
@@ -71,11 +72,15 @@ func (c *crowd) importMessage(v *chatmodel.Conversation, pair [2]chat.UID) {
 	case n == 0:
 		msg.Seq = max(1, earlier)
 	case n == 1:
-		msg.Notice, msg.Author = true, pick(c, 0, msg.Author)
+		msg.Notice = true
+		msg.Author = pick(c, 0, msg.Author)
 	case n < 4:
 		msg.Quote = pick(c, earlier, msg.Seq)
 	case n < 12 && earlier > 0:
-		msg.Root, msg.Placement, msg.OpensThread, msg.EndsThread = earlier, pick(c, chat.InThread, chat.InBoth), c.oneIn(12), c.oneIn(2)
+		msg.Root = earlier
+		msg.Placement = pick(c, chat.InThread, chat.InBoth)
+		msg.OpensThread = c.oneIn(12)
+		msg.EndsThread = c.oneIn(2)
 	}
 	for range pick(c, 0, 0, 1, 3) {
 		msg.Reactions = append(msg.Reactions, chat.ImportedReaction{Emoji: pick(c, chatmodel.CustomEmoji, pick(c, chatmodel.Emoji()[:4]...)),

@@ -178,7 +178,8 @@ func (c *team) someTarget() target {
 
 func (c *team) propose() {
 	c.cluster.Propose(c.orders, c.upTo(12), c.queries)
-	c.orders, c.queries = nil, nil
+	c.orders = nil
+	c.queries = nil
 }
 
 // interfere makes a few moves, and lets the stage end. The last move is applied before that, or its entry comes just before or just

@@ -334,7 +334,8 @@ func (c *team) dismiss(t target) {
 		return
 	}
 	alert := pick(c.crowd, a.WaitingAlerts()...)
-	in, author := chat.Where{ID: alert.Conversation}, c.model.Account(alert.Author)
+	in := chat.Where{ID: alert.Conversation}
+	author := c.model.Account(alert.Author)
 	switch n := c.upTo(6); {
 	case n == 0 || author == nil:
 		c.do(t.person, chat.MarkRead{In: in, Seq: alert.Seq})
@@ -354,7 +355,8 @@ func quietMorning(zone string) chat.NotifySettings {
 
 func (c *team) setNotify(t target) {
 	n := quietMorning(pick(c.crowd, "Asia/Kathmandu", "America/New_York"))
-	n.HideText, n.PausedUntil = c.oneIn(2), pick[int64](c.crowd, 0, 0, 1, chat.PausedForEver)
+	n.HideText = c.oneIn(2)
+	n.PausedUntil = pick[int64](c.crowd, 0, 0, 1, chat.PausedForEver)
 	c.do(t.person, pick[chat.Command](c.crowd, chat.SetNotifyLevel{In: t.in(), Level: chat.NotifyLevel(c.upTo(4))},
 		chat.SetNotify{Parts: chat.NotifyText, Settings: n}, chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet, Settings: n}))
 }
@@ -423,7 +425,8 @@ func (c *team) issueCode(t target) {
 
 // signIn is any command that needs a password. The id and the token of a new device come from the pool.
 func (c *team) signIn(t target) {
-	id, token := chat.DeviceID{1, byte(c.cluster.Identifier()), byte(c.serial / 4), byte(c.nth)}, chat.Token(c.hash())
+	id := chat.DeviceID{1, byte(c.cluster.Identifier()), byte(c.serial / 4), byte(c.nth)}
+	token := chat.Token(c.hash())
 	if c.oneIn(4) {
 		c.do(t.person, pick[chat.Command](c.crowd, chat.Passwd{}, chat.Passwd{CloseOthers: true}, chat.DeleteAccount{}))
 		return

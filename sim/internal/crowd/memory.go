@@ -64,7 +64,8 @@ func (c *crowd) again(o Order) Order {
 	}
 	switch info, d := chat.InfoOf(o.Command), c.device(c.somebody()); {
 	case info.FirstContact:
-		o.Device, o.Token = c.stranger(), info.Token
+		o.Device = c.stranger()
+		o.Token = info.Token
 	case o.Command != nil && d != nil && c.oneIn(4):
 		o.Device = d.ID
 	}
@@ -76,7 +77,8 @@ func (c *signInCrowd) showOldProof(name string) {
 	if len(c.shown[name]) == 0 {
 		return
 	}
-	p, id := c.reused(recall.Pick(c.shown[name], c.upTo)), c.stranger()
+	p := c.reused(recall.Pick(c.shown[name], c.upTo))
+	id := c.stranger()
 	if c.oneIn(8) {
 		name = c.somebody()
 	}
@@ -105,7 +107,8 @@ func (c *signInCrowd) reused(old *proofs.Proof) *proofs.Proof {
 	p := *old
 	switch {
 	case p.Recovery != "" && c.oneIn(4):
-		p.Way, p.Recovery = chat.ByRecoveryCode, p.Recovery[:len(p.Recovery)/chat.RecoveryCodes]
+		p.Way = chat.ByRecoveryCode
+		p.Recovery = p.Recovery[:len(p.Recovery)/chat.RecoveryCodes]
 	case p.Seed != "":
 		p.Way = chat.ByCode
 	case c.oneIn(3):

@@ -97,10 +97,11 @@ func (c *crowd) anyText(limit int) string {
 
 // conversation is mostly a newer one of the person, and otherwise any. It is nil if there is none.
 func (c *crowd) conversation(name string, direct bool) *chatmodel.Conversation {
-	a, anyOne := c.account(name), c.oneIn(5)
+	a := c.account(name)
+	anyOne := c.oneIn(5)
 	var list []*chatmodel.Conversation
 	for _, v := range slices.Backward(c.model.Conversations()) {
-		if v.IsDirect() == direct && (anyOne || v.Member(a, chatmodel.Now) != nil && (direct || v.Active(chatmodel.Now) || c.oneIn(3))) {
+		if v.IsDirect() == direct && (anyOne || (v.Member(a, chatmodel.Now) != nil && (direct || v.Active(chatmodel.Now) || c.oneIn(3)))) {
 			if list = append(list, v); len(list) == 6 {
 				break
 			}
@@ -118,7 +119,7 @@ func (c *crowd) roomName() string {
 
 // where names a conversation by its id or by a name. The conversation may be nil.
 func (c *crowd) where(name string, v *chatmodel.Conversation) chat.Where {
-	if v != nil && (c.oneIn(3) || !v.IsDirect() && !v.Active(chatmodel.Now) && !c.oneIn(4)) {
+	if v != nil && (c.oneIn(3) || (!v.IsDirect() && !v.Active(chatmodel.Now) && !c.oneIn(4))) {
 		return chat.Where{ID: v.ID}
 	}
 	return chat.Where{Name: c.address(name, v)}
@@ -210,7 +211,8 @@ func (c *crowd) changeRoom(name string, v *chatmodel.Conversation) {
 		chat.SetMemberRole, chat.SetMemberRole, chat.SetTopic, chat.SetTopic, chat.ArchiveRoom)}
 	switch cmd.Op {
 	case chat.CreateRoom:
-		cmd.Room, cmd.Private = (chat.Where{Name: c.roomName()}), c.oneIn(2)
+		cmd.Room = (chat.Where{Name: c.roomName()})
+		cmd.Private = c.oneIn(2)
 		if c.oneIn(10) {
 			cmd.Room.Name = c.oddName("#")
 		}
@@ -224,7 +226,8 @@ func (c *crowd) changeRoom(name string, v *chatmodel.Conversation) {
 	case chat.InviteMember:
 		cmd.User = c.whom()
 	case chat.RemoveMember, chat.SetMemberRole:
-		cmd.User, cmd.Owner = c.spell(c.memberOf(v)), cmd.Op == chat.SetMemberRole && c.oneIn(2)
+		cmd.User = c.spell(c.memberOf(v))
+		cmd.Owner = cmd.Op == chat.SetMemberRole && c.oneIn(2)
 	}
 	c.do(name, cmd)
 }

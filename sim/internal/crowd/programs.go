@@ -34,7 +34,8 @@ func (c *crowd) postTwice(token chat.InviteHash) {
 
 // useHook makes a webhook, which posts before and after something happens to it, its room or its maker.
 func (c *crowd) useHook(name string) {
-	v, token := c.conversation(name, c.oneIn(12)), c.newToken()
+	v := c.conversation(name, c.oneIn(12))
+	token := c.newToken()
 	if c.oneIn(2) {
 		v = c.newRoom(name, c.oneIn(2), c.somebody())
 	}
@@ -139,7 +140,8 @@ func (c *crowd) readByToken(person string, token chat.InviteHash) {
 func (c *crowd) commandByToken(bot string) {
 	for i := 0; i < 6 && c.device(bot) != nil; i++ {
 		v := c.conversation(bot, c.oneIn(8))
-		in, own := c.where(bot, v), c.ownNumber(bot, v)
+		in := c.where(bot, v)
+		own := c.ownNumber(bot, v)
 		cmd := pick[chat.Command](c, c.send(bot, v), c.send(bot, v), c.edit(in, own), chat.Unsend{In: in, Seq: own},
 			c.attachment(bot, v, c.number(bot, v)), chat.Pin{In: in, Seq: own}, c.roomChangeOfBot(in), c.roomChangeOfBot(in))
 		c.order(Order{Query: replica.Post{Hash: c.model.TokenOf(c.account(bot)), Key: chat.PostKey{byte(c.upTo(16)), 0, 1}, Command: cmd,

@@ -156,7 +156,8 @@ func (c *signInCrowd) getIn(name string) {
 		who := c.person(name)
 		c.enter(name, c.rightProof(name))
 		if c.device(name) == nil {
-			who.Outsider, who.Unverified = false, false
+			who.Outsider = false
+			who.Unverified = false
 			c.enter(name, c.proof(name, chat.ByNewFactor))
 		}
 	}
@@ -234,7 +235,8 @@ func (c *signInCrowd) resetWithFactor(name string) {
 
 // removeFactor removes one factor or all, and then tries a proof that was made before.
 func (c *signInCrowd) removeFactor(name string) {
-	own, old := cmp.Or(c.account(name), &chatmodel.Account{}).Factors(), c.rightProof(name)
+	own := cmp.Or(c.account(name), &chatmodel.Account{}).Factors()
+	old := c.rightProof(name)
 	if c.oneIn(3) {
 		c.proved(pick(c.crowd, c.administrator(), c.somebody()), chat.ResetFactors{Name: name}, chat.ByPassword)
 	} else {
@@ -261,19 +263,22 @@ func (c *signInCrowd) grant(name string) {
 
 // makeGrant approves a terminal, or makes a single-use password. It returns the tries of two devices with the same token.
 func (c *signInCrowd) makeGrant(name string) (first, second Order) {
-	id, p := c.stranger(), &proofs.Proof{Way: chat.BySinglePassword, Secret: chatmodel.HashOf(c.next())}
+	id := c.stranger()
+	p := &proofs.Proof{Way: chat.BySinglePassword, Secret: chatmodel.HashOf(c.next())}
 	if d := c.device(name); d != nil && c.oneIn(5) { // a terminal that is signed in gets its fresh proof in this way
 		id = d.ID
 	}
 	token := c.world.Token(id)
 	var give chat.Command = chat.CreateSinglePassword{Hash: p.Secret}
 	if c.oneIn(2) {
-		give, p.Way = chat.ApproveDevice{Code: chat.Approval(token[:])}, chat.ByApproval
+		give = chat.ApproveDevice{Code: chat.Approval(token[:])}
+		p.Way = chat.ByApproval
 	}
 	c.proved(name, give, chat.ByPassword)
 	first = c.entry(pick(c.crowd, name, name, name, c.somebody()), id, p)
 	second = first
-	second.Device, second.Token = c.stranger(), token
+	second.Device = c.stranger()
+	second.Token = token
 	return first, second
 }
 
@@ -343,7 +348,8 @@ func (c *signInCrowd) changeSetting(name string) {
 
 // requireMore signs somebody up with a password, and then asks for more than that. Mostly it does so only for a while.
 func (c *signInCrowd) requireMore(string) {
-	name, setting := fmt.Sprint("n", c.next()), pick(c.crowd, "second-factor", "company-sign-in")
+	name := fmt.Sprint("n", c.next())
+	setting := pick(c.crowd, "second-factor", "company-sign-in")
 	c.administrator()
 	c.signup(name, chat.InviteHash{})
 	c.commit()

@@ -19,7 +19,8 @@ func (c *signInCrowd) employee(name string) *chatmodel.Account {
 		return nil
 	}
 	who := c.person(name)
-	who.NoRefreshToken, who.Outsider = false, false
+	who.NoRefreshToken = false
+	who.Outsider = false
 	if c.model.Subject(c.account(name)) == "" {
 		c.proved(name, chat.LinkProvider{}, chat.ByProvider)
 	}

@@ -13,7 +13,8 @@ import (
 // returnAfterLeaving offboards an administrator who is not linked. People then come through the provider: with the
 // refused address, with another name, and with a reset link.
 func (c *signInCrowd) returnAfterLeaving(stays string) {
-	name, code := fmt.Sprint("L", c.next()), chatmodel.HashOf(c.next())
+	name := fmt.Sprint("L", c.next())
+	code := chatmodel.HashOf(c.next())
 	c.operate(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
 	a := c.account(name)
 	if a == nil || c.model.Level() < chat.Continuity {
@@ -38,7 +39,8 @@ func (c *signInCrowd) returnAfterLeaving(stays string) {
 
 // moveProvider gives the provider its other issuer. The operator may say so only after somebody has signed in there.
 func (c *signInCrowd) moveProvider(name string) {
-	p, who := c.model.Provider(), c.person(name)
+	p := c.model.Provider()
+	who := c.person(name)
 	if p.Issuer == "" || c.model.Level() < chat.Continuity {
 		return
 	}

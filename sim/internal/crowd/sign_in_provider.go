@@ -22,7 +22,9 @@ func (c *signInCrowd) person(name string) *proofs.Person {
 func (c *signInCrowd) someProvider() chat.SetProvider {
 	p := pick(c.crowd, chat.Provider{Domains: []string{proofs.Domain}}, chat.Provider{Domains: []string{proofs.Domain}},
 		chat.Provider{Groups: []string{proofs.Group}}, chat.Provider{Everybody: true}, chat.Provider{})
-	p.Issuer, p.ClientID, p.RefreshSec = "https://id.example", "crowd", 1
+	p.Issuer = "https://id.example"
+	p.ClientID = "crowd"
+	p.RefreshSec = 1
 	p.Epoch, _ = c.world.Position()
 	switch c.upTo(8) {
 	case 0:
@@ -65,11 +67,12 @@ func (c *signInCrowd) newcomer(name string) Order {
 // join asks for a new account, with or without an invite. The name may be taken.
 func (c *signInCrowd) join(name string) {
 	o := c.newcomer(name)
-	if c.account(name) == nil && !c.oneIn(4) || c.oneIn(3) {
+	if (c.account(name) == nil && !c.oneIn(4)) || c.oneIn(3) {
 		if c.account(name) != nil {
 			name = fmt.Sprint("n", c.next())
 		}
-		o.Command, o.Proof = chat.Signup{Name: name, Token: TokenOf(o.Device), Label: c.label()}, c.proof(name, pick(c.crowd, chat.ByPassword, chat.ByNewFactor))
+		o.Command = chat.Signup{Name: name, Token: TokenOf(o.Device), Label: c.label()}
+		o.Proof = c.proof(name, pick(c.crowd, chat.ByPassword, chat.ByNewFactor))
 	}
 	if c.oneIn(2) {
 		o.Invite = chatmodel.HashOf(c.next())
@@ -84,7 +87,8 @@ func (c *signInCrowd) join(name string) {
 // replaceAdministrator suspends one who is not linked, while warnings are open. A person of that name then comes through the provider,
 // first without an invite, and then with one for an administrator. Last the old account is resumed.
 func (c *signInCrowd) replaceAdministrator() {
-	name, invite := fmt.Sprint("L", c.next()), chatmodel.HashOf(c.next())
+	name := fmt.Sprint("L", c.next())
+	invite := chatmodel.HashOf(c.next())
 	p := chat.Provider{Issuer: "https://id.example", ClientID: "crowd", Everybody: true, RefreshSec: 1}
 	p.Epoch, _ = c.world.Position()
 	for _, cmd := range []chat.Command{
@@ -165,7 +169,9 @@ func (c *signInCrowd) logOutAtProvider(name string) {
 	cmd := chat.EndProviderSession{Version: c.model.Provider().Version - uint64(c.upTo(8)/7)}
 	for _, p := range c.used[name] {
 		if g := p.Grant; g != nil && !c.oneIn(3) {
-			cmd.Subject, cmd.Session, cmd.IssuedAt = pick(c.crowd, g.Person.Subject, g.Person.Subject, ""), pick(c.crowd, g.Session, ""), g.IssuedAt
+			cmd.Subject = pick(c.crowd, g.Person.Subject, g.Person.Subject, "")
+			cmd.Session = pick(c.crowd, g.Session, "")
+			cmd.IssuedAt = g.IssuedAt
 		}
 	}
 	c.operate(cmd)

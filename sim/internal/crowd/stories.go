@@ -99,8 +99,10 @@ func (c *crowd) blockedPartner() {
 	writer, reader := c.two()
 	c.drain(writer, reader)
 	c.do(reader, chat.Unblock{Name: writer})
-	own, last := c.say(reader, writer, 1), c.say(writer, reader, 2)
-	in, back := chat.Where{Name: reader}, chat.Where{Name: writer}
+	own := c.say(reader, writer, 1)
+	last := c.say(writer, reader, 2)
+	in := chat.Where{Name: reader}
+	back := chat.Where{Name: writer}
 	c.do(writer, c.edit(in, last))
 	c.do(reader, chat.Block{Name: writer})
 	c.commit()
@@ -135,7 +137,8 @@ func (c *crowd) overtakenRead() {
 		return
 	}
 	in, last := chat.Where{ID: v.ID}, c.say(writer, v.Name, 2)
-	remove, invite := chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: reader}, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: reader}
+	remove := chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: reader}
+	invite := chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: reader}
 	c.do(writer, c.edit(in, last))
 	c.commit()
 	for range 2 {
@@ -161,7 +164,8 @@ func (c *crowd) overtakenRead() {
 // overtakenDirect is overtakenRead for a direct conversation, whose name may become free.
 func (c *crowd) overtakenDirect() {
 	writer, reader := c.two()
-	in, last := chat.Where{Name: reader}, c.say(writer, reader, 2)
+	in := chat.Where{Name: reader}
+	last := c.say(writer, reader, 2)
 	c.do(writer, c.edit(in, last))
 	c.commit()
 	if a := c.account(writer); a != nil {
@@ -287,7 +291,8 @@ func (c *crowd) flood() {
 	}
 	c.set("max-queue", "10000", "login-policy", pick(c, "multi", "exclusive"))
 	c.login(reader, true)
-	v, a := c.newRoom(writer, false, reader), c.account(reader)
+	v := c.newRoom(writer, false, reader)
+	a := c.account(reader)
 	if v == nil || a == nil {
 		return
 	}
@@ -309,7 +314,9 @@ func (c *crowd) flood() {
 
 // ownerless has an administrator manage a room from outside, while it has an owner and after.
 func (c *crowd) ownerless() {
-	admin, owner, member := c.administrator(), c.names[1], c.names[2]
+	admin := c.administrator()
+	owner := c.names[1]
+	member := c.names[2]
 	v := c.newRoom(owner, !c.oneIn(3), member)
 	if v == nil {
 		return
@@ -329,7 +336,8 @@ func (c *crowd) ownerless() {
 
 // newGeneral has an administrator replace #general, and a newcomer find it private, full or gone.
 func (c *crowd) newGeneral() {
-	admin, in := c.administrator(), chat.Where{Name: chat.General}
+	admin := c.administrator()
+	in := chat.Where{Name: chat.General}
 	c.do(admin, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
 	c.do(c.somebody(), chat.ChangeRoom{Op: chat.CreateRoom, Room: in})
 	c.do(admin, chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: c.oneIn(3)})
@@ -347,8 +355,11 @@ func (c *crowd) newGeneral() {
 // lowLimits sets some limits in turn to what somebody has, or one more, who then tries all that may count against one.
 func (c *crowd) lowLimits() {
 	name, other := c.two()
-	foreign, open, own := c.newRoom(other, c.oneIn(2), name), c.newRoom(other, false), c.newRoom(name, c.oneIn(2))
-	a, b := c.account(name), c.account(other)
+	foreign := c.newRoom(other, c.oneIn(2), name)
+	open := c.newRoom(other, false)
+	own := c.newRoom(name, c.oneIn(2))
+	a := c.account(name)
+	b := c.account(other)
 	if foreign == nil || open == nil || own == nil || a == nil || b == nil {
 		return
 	}
@@ -362,7 +373,8 @@ func (c *crowd) lowLimits() {
 			"cluster-rooms", "cluster-memberships", "max-blocked")
 		c.set(limit, fmt.Sprint(max(1, c.model.Usage(limit, a, b, foreign)+c.upTo(2))))
 		for range 8 {
-			create, in := chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: fmt.Sprint("#r", c.next())}}, pick(c, own, foreign)
+			create := chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: fmt.Sprint("#r", c.next())}}
+			in := pick(c, own, foreign)
 			c.do(name, pick[chat.Command](c, create, create, change(chat.JoinRoom, pick(c, open, open, own), ""), change(chat.InviteMember, own, other),
 				change(chat.InviteMember, in, c.somebody()), change(chat.InviteMember, in, c.somebody()), change(chat.InviteMember, in, c.somebody()),
 				change(pick(c, chat.LeaveRoom, chat.ArchiveRoom), pick(c, own, open), "")))
@@ -379,7 +391,9 @@ func (c *crowd) lowLimits() {
 func (c *crowd) dailyLimit() {
 	name, other := c.two()
 	c.set("send-rate", pick(c, "0", "1000", "1000", "1000"))
-	v, foreign, a := c.newRoom(name, !c.oneIn(3)), c.newRoom(other, true), c.account(name)
+	v := c.newRoom(name, !c.oneIn(3))
+	foreign := c.newRoom(other, true)
+	a := c.account(name)
 	if v == nil || foreign == nil || a == nil {
 		return
 	}
@@ -463,7 +477,8 @@ func (c *crowd) unusedDevices() {
 // editWindow has a message edited just before its day ends, and just after.
 func (c *crowd) editWindow() {
 	writer, reader := c.two()
-	in, last := chat.Where{Name: reader}, c.say(writer, reader, 2)
+	in := chat.Where{Name: reader}
+	last := c.say(writer, reader, 2)
 	c.do(writer, chat.Unsend{In: in, Seq: last - 1})
 	c.commit()
 	for _, by := range []time.Duration{24*time.Hour - time.Minute, 2 * time.Minute} {
@@ -509,7 +524,8 @@ func (c *crowd) changedPassword() {
 
 // invited has an administrator make invites, lose the right to, and strangers use them before and after.
 func (c *crowd) invited() {
-	admin, second := c.administrator(), c.names[1]
+	admin := c.administrator()
+	second := c.names[1]
 	c.do(admin, chat.SetRole{Name: second, Admin: true}, chat.Set{Name: "max-invites", Value: pick(c, "1", "200")},
 		chat.Set{Name: "registration", Value: pick(c, "open", "invite", "invite", "closed")})
 	c.commit()

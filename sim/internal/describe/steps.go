@@ -136,7 +136,8 @@ func FileJob(j *replica.FileJob) string {
 
 // Notification says what a replica asks its shell to send to a push service.
 func Notification(n *replica.Notification) string {
-	c, what := &n.Content, "a test"
+	c := &n.Content
+	what := "a test"
 	switch c.Kind {
 	case replica.OfMessage:
 		what = fmt.Sprintf("message %d of conversation %d (entry %d), %q", c.Seq, c.Conversation, c.Index, c.Text)

@@ -112,7 +112,8 @@ func Difference[T any](a, b T) (ofA, ofB string) {
 	var as, bs []string
 	compareFields("", reflect.ValueOf(a), reflect.ValueOf(b), func(path, x, y string) {
 		if path != "" {
-			as, bs = append(as, path+x), append(bs, path+y)
+			as = append(as, path+x)
+			bs = append(bs, path+y)
 		}
 	})
 	return strings.Join(as, ", "), strings.Join(bs, ", ")
@@ -140,7 +141,7 @@ func compareFields(path string, a, b reflect.Value, differs func(path, a, b stri
 // Contrast puts the fields in which two values differ before their whole texts, if these fields are only a small part of them.
 func Contrast[T any](a, b T, textA, textB string) (string, string) {
 	ofA, ofB := Difference(a, b)
-	if ofA == "" || textA != textB && 3*(len(ofA)+len(ofB)) > 2*(len(textA)+len(textB)) {
+	if ofA == "" || (textA != textB && 3*(len(ofA)+len(ofB)) > 2*(len(textA)+len(textB))) {
 		return textA, textB
 	}
 	return ofA + "; in full: " + textA, ofB + "; in full: " + textB

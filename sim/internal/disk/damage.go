@@ -207,7 +207,8 @@ func Rots() []Rot {
 		{"entry gone", spoilEntry(func(d *Disk, _ int, _ *plan.Roll) { d.Scars[len(d.Scars)-1].Gone = true }), "", Refetched},
 		{"row changed", spoilRow(ChangeRow), "", Heals},
 		{"row under another key", spoilRow(func(d *Disk, r row.Row) Scar {
-			was, moved := r.Sum(), bumped(r, 0)
+			was := r.Sum()
+			moved := bumped(r, 0)
 			if _, taken := d.find(moved); taken {
 				moved = r
 				moved = bumped(moved, len(r.Table.Columns)-1)
@@ -292,7 +293,7 @@ var keysCopiedIn = map[string]string{"edit": "edited", "removal": "edited", "act
 func (d *Disk) CopyIsDamaged(r row.Row) bool {
 	return slices.ContainsFunc(d.Scars, func(s Scar) bool {
 		other := s.Row
-		if other.Table == nil || keysCopiedIn[r.Table.Name] != other.Table.Name && keysCopiedIn[other.Table.Name] != r.Table.Name {
+		if other.Table == nil || (keysCopiedIn[r.Table.Name] != other.Table.Name && keysCopiedIn[other.Table.Name] != r.Table.Name) {
 			return false
 		}
 		return r.Values[0].Int == other.Values[0].Int%bump && r.Values[1].Int == other.Values[1].Int

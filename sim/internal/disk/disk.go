@@ -80,7 +80,8 @@ func (d *Disk) Durable() *Image {
 // New returns the disk of a server that has never run, with the rows of the cluster's birth.
 func New(chain raft.Chain, genesis []row.Row) *Disk {
 	d := &Disk{Tables: replica.Catalogue()}
-	d.rows, d.Compact.Chain = map[*row.Table]*rows{}, chain
+	d.rows = map[*row.Table]*rows{}
+	d.Compact.Chain = chain
 	for _, r := range genesis {
 		d.Put(r, nil)
 	}
@@ -89,8 +90,11 @@ func New(chain raft.Chain, genesis []row.Row) *Disk {
 
 // FromBackup returns the disk of a server whose cluster begins with a backup.
 func FromBackup(backup *replica.Held, chain raft.Chain) (*Disk, error) {
-	d, begin := New(chain, nil), replica.Restored(backup.Of, chain)
-	d.Hard, d.Compact, d.Applied = begin.Hard, begin.Compact, begin.Applied
+	d := New(chain, nil)
+	begin := replica.Restored(backup.Of, chain)
+	d.Hard = begin.Hard
+	d.Compact = begin.Compact
+	d.Applied = begin.Applied
 	return d, replica.ReadSnapshot(backup.Of, backup.Load, d.Tables, func(r row.Row) error { d.Put(r, nil); return nil })
 }
 
@@ -109,7 +113,8 @@ func tableIn(in map[*row.Table]*rows, t *row.Table) *rows {
 // Reopen begins a new life of the store, in the order of a real one: look, make sure that what was
 // read is on the disk, and only then write, which is the boot number.
 func (d *Disk) Reopen() error {
-	d.InFlight, d.poison = nil, nil
+	d.InFlight = nil
+	d.poison = nil
 	if err := d.check(); err != nil {
 		return err
 	}
@@ -122,7 +127,7 @@ func (d *Disk) Reopen() error {
 	}
 	if found.Verdict != replica.Clean {
 		d.setAside()
-		d.Condemned = d.Condemned || found.Verdict == replica.StateDamaged && d.RowDamage() == ""
+		d.Condemned = d.Condemned || (found.Verdict == replica.StateDamaged && d.RowDamage() == "")
 	}
 	d.Torn = false
 	if !d.Hasty {
@@ -159,11 +164,14 @@ func (d *Disk) Recover() (replica.Recovered, error) {
 		Seq:  d.Seq, Boot: d.Boot, End: d.MarkAt(d.Last()), Aside: d.Aside != nil,
 	}
 	found := d.look()
-	rec.Verdict, rec.Why, rec.Condemned = found.Verdict, found.Why, d.RowDamage() != ""
+	rec.Verdict = found.Verdict
+	rec.Why = found.Why
+	rec.Condemned = d.RowDamage() != ""
 	if rec.Condemned {
 		return rec, nil
 	}
-	rec.Digest, rec.Copy = d.Digest, d.Copied
+	rec.Digest = d.Digest
+	rec.Copy = d.Copied
 	var err error
 	rec.Hot, err = d.hot()
 	return rec, err
@@ -281,12 +289,16 @@ func (d *Disk) LosePower() bool {
 		return false
 	}
 	u.undo.run()
-	d.Image, d.Unsynced = u.durable, nil
+	d.Image = u.durable
+	d.Unsynced = nil
 	return true
 }
 
 // Tear ends a life in the middle of a save: half of it is there, and recovery sees that.
-func (d *Disk) Tear() { d.InFlight, d.Torn = nil, true }
+func (d *Disk) Tear() {
+	d.InFlight = nil
+	d.Torn = true
+}
 
 // Crash ends a life: the save in flight is there, whole, or it is not.
 func (d *Disk) Crash(there bool) error {
@@ -365,7 +377,7 @@ func (d *Disk) Scan(r row.Range) ([]row.Row, error) {
 	var found []row.Row
 	var err error
 	take := func(v row.Row) bool {
-		if list.compare(v, from) < 0 || list.compare(v, to) > 0 || r.Limit > 0 && len(found) == r.Limit {
+		if list.compare(v, from) < 0 || list.compare(v, to) > 0 || (r.Limit > 0 && len(found) == r.Limit) {
 			return false
 		}
 		err = d.verify(v)
@@ -415,7 +427,8 @@ func (d *Disk) Scrub(int) (found replica.Scrubbed, err error) {
 		return found, err
 	}
 	if d.RowDamage() != "" {
-		seen.Verdict, seen.Why = replica.StateDamaged, d.RowDamage()
+		seen.Verdict = replica.StateDamaged
+		seen.Why = d.RowDamage()
 	}
 	return replica.Scrubbed{Verdict: seen.Verdict, Why: seen.Why, Entry: d.Hole()}, nil
 }

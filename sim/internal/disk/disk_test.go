@@ -122,7 +122,8 @@ func TestWhatIsVisibleNeedNotBeDurable(t *testing.T) {
 	} {
 		d := New(chain, nil)
 		d.Hasty = c.hasty
-		seq, last := uint64(0), raft.Mark{Chain: chain}
+		seq := uint64(0)
+		last := raft.Mark{Chain: chain}
 		next := func() replica.Save {
 			e := raft.Entry{Index: last.Index + 1, Term: 1}
 			e.Chain = raft.ChainNext(last.Chain, &e)

@@ -95,7 +95,8 @@ func (f *Folder) PutBack(old Copies) {
 	for _, c := range f.Durable {
 		f.Ruined = append(slices.Clip(f.Ruined), c.Key)
 	}
-	f.Seen, f.Durable = old, old
+	f.Seen = old
+	f.Durable = old
 }
 
 // Sync makes durable what has become of one file.

@@ -34,12 +34,14 @@ func (d *Disk) BeginPurge(through raft.Index) (end func() error, err error) {
 	if d.Applied < through || d.Compact.Index < through {
 		return nil, fmt.Errorf("purge up to %d, but the rows are saved up to %d, and the log is compacted up to %d", through, d.Applied, d.Compact.Index)
 	}
-	rows, entries := len(d.Freed.Rows), len(d.Freed.Entries)
+	rows := len(d.Freed.Rows)
+	entries := len(d.Freed.Entries)
 	return func() error {
 		if err := d.usable(); err != nil {
 			return err
 		}
-		d.Freed.Rows, d.Freed.Entries = slices.Clone(d.Freed.Rows[rows:]), slices.Clone(d.Freed.Entries[entries:])
+		d.Freed.Rows = slices.Clone(d.Freed.Rows[rows:])
+		d.Freed.Entries = slices.Clone(d.Freed.Entries[entries:])
 		if d.Staged.Of.Mark.Index < through {
 			d.Staged = replica.Held{}
 		}

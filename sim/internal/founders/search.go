@@ -46,7 +46,8 @@ func Search(scope Scope) (states int, err error) {
 	first := newWorld(scope)
 	seen := map[world]*arrival{first: nil}
 	for queue := []*world{&first}; len(queue) > 0; queue = queue[1:] {
-		from, path := queue[0], seen[*queue[0]]
+		from := queue[0]
+		path := seen[*queue[0]]
 		if broken := from.check(scope); broken != "" {
 			return len(seen), fmt.Errorf("%s, after:\n%v", broken, path)
 		}

@@ -55,7 +55,8 @@ func (w *world) start(i int) {
 	if i == 0 {
 		cfg.Cluster += fmt.Sprint(".", w.left.Crashes)
 	}
-	p.machine, p.round = founding.New(cfg, p.disk), round{}
+	p.machine = founding.New(cfg, p.disk)
+	p.round = round{}
 }
 
 func (w *world) kill(i int) {
@@ -66,7 +67,8 @@ func (w *world) kill(i int) {
 func (w *world) loseVolume(i int) {
 	w.left.Losses--
 	p := &w.places[i]
-	p.disk, p.server = founding.State{Volume: p.disk.Volume + 1}, ""
+	p.disk = founding.State{Volume: p.disk.Volume + 1}
+	p.server = ""
 	w.start(i)
 }
 
@@ -117,7 +119,8 @@ func (w *world) becomeServer(i int, cluster string) {
 // settle ends request k of founder i.
 func (w *world) settle(i, k int, a founding.Answer) {
 	r := &w.places[i].round
-	r.open[k], r.answers[k] = founding.Request{}, a
+	r.open[k] = founding.Request{}
+	r.answers[k] = a
 }
 
 // advance begins founder i's next round, or ends the one whose requests are all settled.

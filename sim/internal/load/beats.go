@@ -60,7 +60,8 @@ func (p *process) tickBeats() {
 	p.work(&p.stepper, roundCost, func() {
 		p.connections = slices.DeleteFunc(p.connections, func(c *connection) bool { return c.closed })
 		beat := p.newBeat(p.current)
-		p.ticks, p.current = p.ticks+1, false
+		p.ticks = p.ticks + 1
+		p.current = false
 		for _, c := range p.connections {
 			if c.beatTicks == 0 {
 				continue
@@ -68,7 +69,7 @@ func (p *process) tickBeats() {
 			c.quiet++
 			hasTurn := (p.ticks+c.page.number)%c.beatTicks == 0
 			// While the team is founded all get each beat, so that they begin like pages that have long been open.
-			if c.quiet >= c.beatTicks || p.phase == founding || hasTurn && c.lastBeat.Beat != beat.Beat {
+			if c.quiet >= c.beatTicks || p.phase == founding || (hasTurn && c.lastBeat.Beat != beat.Beat) {
 				p.sendBeat(c, beat)
 			}
 		}
@@ -100,7 +101,8 @@ func (p *process) newBeat(current bool) *beat {
 
 func (p *process) sendBeat(c *connection, beat *beat) {
 	if c.beatTicks != 0 {
-		c.lastBeat, p.frameFor(c).beat = beat, beat
+		p.frameFor(c).beat = beat
+		c.lastBeat = beat
 	}
 }
 

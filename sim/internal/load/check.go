@@ -144,7 +144,8 @@ func (k *checker) leaving(p *page) {
 }
 
 func (k *checker) returned(p *page) {
-	a, r := p.absence, &k.returns
+	a := p.absence
+	r := &k.returns
 	if a.due == 0 {
 		return
 	}
@@ -154,7 +155,9 @@ func (k *checker) returned(p *page) {
 	}
 	away := k.now() - a.since
 	k.host.Stats.ReturnHeat = max(k.host.Stats.ReturnHeat, int(100*away/(a.due-a.since)))
-	r.pages, r.connections, p.absence = r.pages+1, r.connections+a.connections, absence{}
+	r.pages = r.pages + 1
+	r.connections = r.connections + a.connections
+	p.absence = absence{}
 	switch {
 	case p.latency == phoneLatency:
 	case p.visible:
@@ -171,9 +174,11 @@ func (k *checker) roleChanged(p *process, role raft.Role) {
 	case role.Kind == raft.Leader:
 		k.host.Stats.Elections++
 		k.electedAt = k.now()
-		left, how := &k.elections, "an election"
+		left := &k.elections
+		how := "an election"
 		if role.Term == k.transferTerm {
-			left, how = &k.transfers, "a transfer"
+			left = &k.transfers
+			how = "a transfer"
 		}
 		k.say("n%d leads term %d, after %s", p.id, role.Term, how)
 		*left--
@@ -215,9 +220,11 @@ func (k *checker) saving(p *process, s *replica.Save) {
 			return
 		}
 	}
-	first, last := p.appliedAt[p.disk.Applied], p.appliedAt[s.Applied-1]
+	first := p.appliedAt[p.disk.Applied]
+	last := p.appliedAt[s.Applied-1]
 	knownAt := max(k.changed, k.electedAt) + lossKnownAfter // only a leader can tell that a silent server is lost
-	gathered, takes := last-max(first, knownAt), p.scaled(times(len(s.Effects), rowCost))
+	gathered := last - max(first, knownAt)
+	takes := p.scaled(times(len(s.Effects), rowCost))
 	if gathered > gatherAtMost && takes > holdUpAtMost {
 		k.fail("rows hold up commits while a server is down\nn%d has gathered %d rows for %v, and needs %v to save them",
 			p.id, len(s.Effects), rounded(last-first), rounded(takes))
@@ -248,7 +255,8 @@ func (k *checker) watchServers() (stopping bool) {
 		switch {
 		case s.process == nil:
 		case s.suffers(plan.Resign):
-			stopping, k.changed = true, k.now()
+			stopping = true
+			k.changed = k.now()
 		case s.suffers(plan.Isolate) && len(k.servers) > 1 && k.now() > s.fault.began+letGoWithin && s.process.feeds > 0:
 			k.fail("n%d is cut off from its peers, and still has %d feeds after %v", s.id, s.process.feeds, letGoWithin)
 		}

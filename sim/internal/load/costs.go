@@ -40,7 +40,8 @@ func times(n int, each time.Duration) time.Duration { return time.Duration(n) * 
 
 // utilization estimates how busy the daily work keeps the slowest server, in percent, if it leads a bare majority.
 func utilization(p *plan.Plan) int {
-	l, survivors := p.Load, p.Voters/2+1
+	l := p.Load
+	survivors := p.Voters/2 + 1
 	deliveries := l.BusyRoom * roomKinds[busyKind].members
 	for _, k := range roomKinds {
 		deliveries += l.Messages * k.percent * min(k.members, l.Pages) / 100

@@ -185,7 +185,8 @@ func (p *process) frameFor(c *connection) *frame {
 
 func (p *process) write(c *connection) {
 	f := c.outbox
-	c.outbox, c.quiet = nil, 0
+	c.outbox = nil
+	c.quiet = 0
 	c.toPage(func() { c.page.receive(c, f) })
 	if f.last {
 		p.hangUp(c)
@@ -199,7 +200,8 @@ const searchingPages = 32
 func (p *process) handOutToClients(out *replica.Output) {
 	for _, a := range out.Attached {
 		if c := p.byID[a.Conn]; c != nil {
-			c.hasFeed, p.frameFor(c).attached = true, &a
+			p.frameFor(c).attached = &a
+			c.hasFeed = true
 		}
 	}
 	for i := range out.Pushes {
@@ -229,7 +231,8 @@ func (p *process) reply(r *replica.Reply) {
 	if taken := (replica.Taken{Conn: r.Conn, ID: r.ID}); r.Long {
 		p.work(&p.writer, 0, func() { p.post(taken) })
 	}
-	c, short := p.byID[r.Conn], reply{r.ID, r.Class, r.Code, r.Pos}
+	c := p.byID[r.Conn]
+	short := reply{r.ID, r.Class, r.Code, r.Pos}
 	switch {
 	case r.Conn == ownConn:
 		p.answerProbes(r.Class == session.Applied)

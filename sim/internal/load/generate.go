@@ -9,7 +9,9 @@ import (
 // Generate fills an empty plan from its seed: a team, servers that can carry it, and one of the scenes.
 func Generate(p plan.Plan) plan.Plan {
 	r := plan.Dice(p.Seed).Roll(forPlans, 0)
-	p.Voters, p.Knobs, p.Network = oneOf(r, 3, 3, 3, 3, 5), plan.PlainKnobs(), plan.PlainNetwork()
+	p.Voters = oneOf(r, 3, 3, 3, 3, 5)
+	p.Knobs = plan.PlainKnobs()
+	p.Network = plan.PlainNetwork()
 	p.Knobs.SaveMax = plan.Span(oneOf(r, time.Millisecond, 5*time.Millisecond))
 	pages := oneOf(r, 200, 500, 500, 1000, 1000, 2000, 2000, 5000)
 	p.Load = &plan.Load{
@@ -58,8 +60,10 @@ func drawFaults(p *plan.Plan, r *plan.Roll, s scene) {
 	case kill:
 		add(plan.Crash, anyone(), oneOf(r, forGood, forGood, time.Second))
 		if p.Load.Pages <= 1000 && r.UpTo(4) == 0 { // the only server restarts
-			p.Voters, p.Load.Speeds = 1, p.Load.Speeds[:1]
-			p.Faults[0].On, p.Faults[0].For = plan.TheLeader, plan.Span(r.Between(time.Second, 6*time.Second))
+			p.Voters = 1
+			p.Load.Speeds = p.Load.Speeds[:1]
+			p.Faults[0].On = plan.TheLeader
+			p.Faults[0].For = plan.Span(r.Between(time.Second, 6*time.Second))
 		}
 	case plannedStop:
 		add(plan.Resign, anyone(), oneOf(r, forGood, time.Second))
@@ -74,7 +78,8 @@ func drawFaults(p *plan.Plan, r *plan.Roll, s scene) {
 		if r.UpTo(4) == 0 { // the majority is lost, at a time when no page expects a rush
 			const later = plan.Span(22 * time.Second)
 			stall := &p.Faults[len(p.Faults)-1]
-			stall.At, stall.For = stall.At+later, plan.Span(r.Between(2*time.Second, 4*time.Second))
+			stall.At = stall.At + later
+			stall.For = plan.Span(r.Between(2*time.Second, 4*time.Second))
 			p.Chaos += later
 		}
 	case cutOff:

@@ -39,7 +39,8 @@ const (
 // limitAfter is how long a page may be away after a fault of its server. After a stop, it counts from when the page is
 // sent away.
 func (p *page) limitAfter(o *outage) time.Duration {
-	work, spread := p.timeToTake(o.pages, returnCost), time.Duration(0)
+	work := p.timeToTake(o.pages, returnCost)
+	spread := time.Duration(0)
 	if !p.visible {
 		spread = times(o.pages, spreadPerPage)
 	}

@@ -152,7 +152,7 @@ type alarm struct{ at time.Duration }
 
 // set says whether a new event is needed for the alarm to ring by that time.
 func (a *alarm) set(now, at time.Duration) bool {
-	if at > now+time.Hour || a.at != 0 && a.at <= at {
+	if at > now+time.Hour || (a.at != 0 && a.at <= at) {
 		return false
 	}
 	a.at = at

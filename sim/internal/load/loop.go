@@ -63,7 +63,8 @@ func (p *process) beginRound() {
 func (p *process) round() {
 	taken := min(len(p.fromClients), roundLimit)
 	inputs := append(p.inbox, p.fromClients[:taken]...)
-	p.inbox, p.fromClients = nil, p.fromClients[taken:]
+	p.inbox = nil
+	p.fromClients = p.fromClients[taken:]
 	for _, in := range inputs {
 		if calls, ok := in.(replica.Calls); ok && calls.List[0].Command != nil {
 			p.commands = append(p.commands, calls.List...)

@@ -90,7 +90,9 @@ func (p *page) closeConnections(out *pagerules.Output) {
 			p.checker.leaving(p)
 		}
 		p.socket.leave()
-		p.socket, p.feedAt, p.calls = nil, nil, nil
+		p.socket = nil
+		p.feedAt = nil
+		p.calls = nil
 	}
 	if out.EndInquiry {
 		p.inquiry.leave()
@@ -106,7 +108,8 @@ func (p *page) useConnections(out *pagerules.Output) {
 		p.inquiry = p.dial(p.rules.Standby(), nil)
 	}
 	if out.Adopt {
-		p.socket, p.inquiry = p.inquiry, nil
+		p.socket = p.inquiry
+		p.inquiry = nil
 		p.identify()
 	}
 	if out.Beats != 0 && p.socket != nil {

@@ -37,7 +37,10 @@ const (
 )
 
 func (p *page) sign(c *connection, call replica.Call) replica.Call {
-	call.Conn, call.ID, call.Device, call.Token = c.id, p.newID(), p.device, p.token
+	call.Conn = c.id
+	call.ID = p.newID()
+	call.Device = p.device
+	call.Token = p.token
 	return call
 }
 
@@ -93,7 +96,9 @@ func (p *page) read(f *frame) {
 
 func (p *page) attached(a *replica.Attached) {
 	p.host.Stats.Attached++
-	p.feedAt, p.n, p.acked = p.socket.process.server, a.After, a.After
+	p.feedAt = p.socket.process.server
+	p.n = a.After
+	p.acked = a.After
 	p.checker.returned(p)
 	p.ask(replica.ListConversations{Groups: true})
 	p.ask(replica.ListErased{})
@@ -126,7 +131,8 @@ func (p *page) show(e chat.Event) {
 		return
 	}
 	isNew := e.To > p.seen[kind]
-	p.n, p.seen[kind] = e.N, max(p.seen[kind], e.To)
+	p.n = e.N
+	p.seen[kind] = max(p.seen[kind], e.To)
 	if isNew && p.visible && kind == p.openKind() && !p.marking {
 		p.marking = true
 		p.after(markAfter, func() {
@@ -198,6 +204,7 @@ func (p *page) commandDone() {
 	if send, ok := p.commands[0].(chat.Send); ok {
 		p.roomNamed(send.To).sent++
 	}
-	p.commands, p.dseq = p.commands[1:], p.dseq+1
+	p.commands = p.commands[1:]
+	p.dseq = p.dseq + 1
 	p.sendCommand()
 }

@@ -43,7 +43,8 @@ type process struct {
 
 func newServer(c *Cluster, id raft.ID) *server {
 	settings := chat.DefaultSettings()
-	settings.OpenAuth, settings.SendPerSec = true, 0
+	settings.OpenAuth = true
+	settings.SendPerSec = 0
 	store := disk.New(raft.Chain{}, replica.Genesis(settings))
 	return &server{Cluster: c, id: id, disk: store, random: c.roll(forServers, int(id))}
 }
@@ -69,7 +70,8 @@ func (s *server) start() {
 	p.machine, err = replica.New(s.config(), recovered, s.now())
 	s.must(err)
 	p.cpu = scheduler{after: p.after, idle: s.plan.Load.Processors}
-	p.applied, p.byID = recovered.Raft.Applied, map[replica.Conn]*connection{}
+	p.applied = recovered.Raft.Applied
+	p.byID = map[replica.Conn]*connection{}
 	s.process = p
 	p.outline()
 	s.host.Tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Node(s.id), N: s.disk.Boot, M: uint64(s.disk.Last())})
@@ -151,7 +153,8 @@ func (p *process) tell(peer raft.ID, arrived func(to *process)) {
 
 func (s *server) transmit(peer *server, arrived func(to *process)) {
 	s.host.Stats.Packets++
-	to, network := peer.process, &s.plan.Network
+	to := peer.process
+	network := &s.plan.Network
 	if to == nil || s.suffers(plan.Isolate) || peer.suffers(plan.Isolate) {
 		s.host.Stats.Lost++
 		return
@@ -194,7 +197,8 @@ func (p *process) fetch(f replica.Fetch) {
 
 // outline notes a new state for the picture of the run.
 func (p *process) outline() {
-	t, state := p.host.Tape, tape.Candidate
+	t := p.host.Tape
+	state := tape.Candidate
 	switch {
 	case t == nil:
 		return

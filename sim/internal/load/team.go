@@ -102,7 +102,8 @@ func (c *Cluster) makeRooms() bool {
 func (c *Cluster) callLeader(calls []replica.Call, atOnce int) (results []chat.Result, ok bool) {
 	for some := range slices.Chunk(calls, atOnce) {
 		for _, call := range some {
-			call.Conn, call.ID = founderConn, c.newID()
+			call.Conn = founderConn
+			call.ID = c.newID()
 			c.leader().process.call(call)
 		}
 		if !c.host.RunUntil(time.Second, func() bool { return len(c.founded) == len(some) }) {

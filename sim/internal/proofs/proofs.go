@@ -26,10 +26,12 @@ type Proof struct {
 // Next is the next good proof of an account in a way that needs no provider. If the account lacks that way, the proof is a wrong one.
 // pos is the end of the committed log, and nth chooses among several.
 func Next(a *chatmodel.Account, way chat.Way, pos uint64, nth int) *Proof {
-	p, own := &Proof{Way: way, Secret: a.Grant(way)}, a.Factors()
+	p := &Proof{Way: way, Secret: a.Grant(way)}
+	own := a.Factors()
 	switch {
 	case way == chat.ByCode:
-		p.Seed, p.Counter = own.App.Seed, own.App.Counter+1
+		p.Seed = own.App.Seed
+		p.Counter = own.App.Counter + 1
 	case way == chat.ByRecoveryCode && len(own.Recovery) > 0:
 		p.Recovery = own.Recovery[nth%len(own.Recovery)]
 	case way == chat.ByPasskey && len(own.Passkeys) > 0:
@@ -47,7 +49,8 @@ func Enrolment(unique uint64, passkey bool, pos uint64) *Proof {
 	}
 	if passkey {
 		p.Passkey = chat.Passkey{Credential: fmt.Sprint("id", unique), Key: fmt.Sprint("key", unique), Host: "chat.example", Name: "phone"}
-		p.Counter, p.Challenge = unique%2, pos
+		p.Counter = unique % 2
+		p.Challenge = pos
 	} else {
 		p.Seed = fmt.Sprintf("%020d", unique)
 	}

@@ -100,7 +100,8 @@ func (p *Provider) Refresh(token string, outage chat.TokenFailure) replica.Refre
 	}
 	switch g := p.grants[i]; {
 	case g.Revoked || g.token != token:
-		g.Revoked, g.Denied = true, true
+		g.Revoked = true
+		g.Denied = true
 		return replica.RefreshDone{Failure: cmp.Or(outage, g.Person.Refusal, chat.TokenInvalid), Trouble: "it is dead"}
 	case outage != 0:
 		g.noteOutage(p.renewals)
@@ -128,12 +129,14 @@ func (g *Grant) noteOutage(renewals int) {
 func (who *Person) Claims() chat.Claims {
 	c := chat.Claims{Subject: who.Subject, Username: who.Name, Domain: Domain, Groups: []string{"all", Group}}
 	if who.Outsider {
-		c.Domain, c.Groups = "not"+Domain, c.Groups[:1]
+		c.Domain = "not" + Domain
+		c.Groups = c.Groups[:1]
 	}
 	c.Address = who.Name + "@" + c.Domain
 	if who.Unverified {
 		c.Aliases = []string{c.Address}
-		c.Address, c.Domain = "", ""
+		c.Address = ""
+		c.Domain = ""
 	}
 	return c
 }
@@ -141,7 +144,9 @@ func (who *Person) Claims() chat.Claims {
 func (g *Grant) tell(newToken bool) chat.Claims {
 	c := g.Person.Claims()
 	c.OldSession = g.OldSession
-	c.Session, c.IssuedAt, c.TokenLifeSec = g.Session, g.IssuedAt, g.Person.TokenLifeSec
+	c.Session = g.Session
+	c.IssuedAt = g.IssuedAt
+	c.TokenLifeSec = g.Person.TokenLifeSec
 	if g.Person.OneSession {
 		c.Session = g.Person.Subject
 	}

@@ -49,10 +49,12 @@ func (d *picturing) call(c *tape.Call) pageCall {
 	attempts := attemptsOf(c)
 	for _, a := range attempts {
 		if hop := &shown.Hops[a.places[0]]; !a.arrived {
-			hop.Lost, hop.Text = true, hop.Text+" It does not arrive."
+			hop.Lost = true
+			hop.Text = hop.Text + " It does not arrive."
 		}
 	}
-	shown.Attempts, shown.Hops = len(attempts), foldRetries(shown.Hops, attempts)
+	shown.Attempts = len(attempts)
+	shown.Hops = foldRetries(shown.Hops, attempts)
 	return shown
 }
 

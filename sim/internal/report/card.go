@@ -39,7 +39,8 @@ func Card(c *Case) string {
 		}
 	}
 	story := c.Story()
-	most, past := cardLines-len(story)-cardEnd, f.Past
+	most := cardLines - len(story) - cardEnd
+	past := f.Past
 	room := func() int { return max(0, most-strings.Count(b.String(), "\n")) }
 	if len(f.Log) > 0 {
 		past = append([]string{"the whole log; * marks the entries about what the failure names"}, f.Log...)
@@ -75,7 +76,8 @@ func Card(c *Case) string {
 
 // details writes what the checker says beside its rule, and the entries that it names. Each entry stands once.
 func (c *Case) details(line func(label, format string, args ...any), rest []string) {
-	label, entries := "got", c.Result.Failure.Entries
+	label := "got"
+	entries := c.Result.Failure.Entries
 	for _, text := range rest {
 		label, text = labelled(label, text)
 		number, _, _ := strings.Cut(text, " ")

@@ -28,7 +28,8 @@ func (d *picturing) clusterEvents(o *tape.Outline) (events []pageHop) {
 
 // reconnections are the moments at which the last cut link returns. Each is drawn at the end that had lost more.
 func (d *picturing) reconnections(changes []tape.LinkChange) (events []pageHop) {
-	cut, lost := 0, map[tape.Who]int{}
+	cut := 0
+	lost := map[tape.Who]int{}
 	for _, c := range changes {
 		if c.Cut {
 			cut++

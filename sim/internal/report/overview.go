@@ -68,7 +68,8 @@ type pageFault struct {
 // distinctTimes gives each step a time of its own. Steps of one instant stand a nanosecond apart, so that the page can
 // spread them out.
 func distinctTimes(t *tape.Tape) []int64 {
-	times, last := make([]int64, len(t.Steps)), int64(-1)
+	times := make([]int64, len(t.Steps))
+	last := int64(-1)
 	for i := range t.Steps {
 		last = max(last+1, int64(t.Steps[i].At))
 		times[i] = last
@@ -77,14 +78,18 @@ func distinctTimes(t *tape.Tape) []int64 {
 }
 
 func (d *picturing) overview() {
-	r, p, o := &d.c.Result, d.p, tape.OutlineOf(d.c.Tape)
+	r := &d.c.Result
+	p := d.p
+	o := tape.OutlineOf(d.c.Tape)
 	p.World, p.Note, p.Verdicts = fmt.Sprintf("seed %d", r.Plan.Seed), r.Plan.Note, verdicts(r)
 	if profile := r.Plan.Profile; profile != "" && profile != plan.Lite {
 		p.World += ", profile " + string(profile)
 	}
 	p.Struck = faultsByFamily(r.Stats.Faults)
-	p.UnderLoad, p.LoadStory = r.Plan.Load != nil, r.Story
-	p.End, p.Chaos = max(int64(r.Stats.Virtual), d.times[len(d.times)-1]), int64(r.Plan.Chaos)
+	p.UnderLoad = r.Plan.Load != nil
+	p.LoadStory = r.Story
+	p.End = max(int64(r.Stats.Virtual), d.times[len(d.times)-1])
+	p.Chaos = int64(r.Plan.Chaos)
 	for i, phase := range o.Phases {
 		if i > 0 {
 			p.Phases[i-1].Until = int64(phase.At)
@@ -105,7 +110,8 @@ func (d *picturing) overview() {
 }
 
 func (d *picturing) states(changes []tape.StateChange) {
-	p, last := d.p, map[tape.Who]int{}
+	p := d.p
+	last := map[tape.Who]int{}
 	for _, c := range changes {
 		if i, ok := last[c.On]; ok {
 			p.States[i].Until = d.times[c.Step]
@@ -116,7 +122,8 @@ func (d *picturing) states(changes []tape.StateChange) {
 }
 
 func (d *picturing) cuts(changes []tape.LinkChange) {
-	p, last := d.p, map[[2]tape.Who]int{}
+	p := d.p
+	last := map[[2]tape.Who]int{}
 	for _, c := range changes {
 		link := [2]tape.Who{c.From, c.To}
 		if !c.Cut {
@@ -129,7 +136,8 @@ func (d *picturing) cuts(changes []tape.LinkChange) {
 }
 
 func (d *picturing) fault(f *tape.Fact) pageFault {
-	at, kind := d.times[f.Step], plan.FaultKind(f.Text)
+	at := d.times[f.Step]
+	kind := plan.FaultKind(f.Text)
 	if d.c.Tape.Steps[f.Step].Name == "epilogue" && f.N == 0 && f.M == 0 {
 		return pageFault{interval: interval{at, at}, Kind: "scenario", Text: "Scenario: " + f.Text + ".", Faint: true}
 	}
@@ -142,9 +150,11 @@ func (d *picturing) fault(f *tape.Fact) pageFault {
 	}
 	family, text := ExplainFault(kind, shown.On)
 	if why := whyNoEffect(d.c.Tape, f); why != "" {
-		text, shown.Faint = fmt.Sprintf("The fault %s has no effect: %s.", kind, why), true
+		text = fmt.Sprintf("The fault %s has no effect: %s.", kind, why)
+		shown.Faint = true
 	}
-	shown.Text, shown.Faint = describe.OneLine(text), shown.Faint || family == scenarios
+	shown.Text = describe.OneLine(text)
+	shown.Faint = shown.Faint || family == scenarios
 	if shown.Faint {
 		shown.Until = at
 	}
@@ -191,7 +201,7 @@ func whyNoEffect(t *tape.Tape, f *tape.Fact) string {
 // porcupinePage has Porcupine draw the history, if Porcupine or the judge has looked at it.
 func (c *Case) porcupinePage() (string, error) {
 	r := &c.Result
-	if r.History == nil || r.Stats.Checks.Of(check.Porcupine) == 0 && !failedBy(r, "history") {
+	if r.History == nil || (r.Stats.Checks.Of(check.Porcupine) == 0 && !failedBy(r, "history")) {
 		return "", nil
 	}
 	report := crosscheck.Check(r.History, crosscheck.Options{Budget: check.PorcupineBudget, Whole: true})

@@ -20,13 +20,17 @@ const aftermath = time.Second
 // shrunk all do. Otherwise a fault does if it struck somebody whom the failure names, and then lasted, was on when the failure
 // began, or ended the life before the one that fails. If the failure names no server, a fault must be on and in its causal past.
 func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]bool, all int) {
-	t, failure := c.Tape, c.Result.Failure
-	named, moments, healed := c.named(), c.moments(matter), time.Duration(plan.MaxChaos)
+	t := c.Tape
+	failure := c.Result.Failure
+	named := c.named()
+	moments := c.moments(matter)
+	healed := time.Duration(plan.MaxChaos)
 	if i := slices.IndexFunc(t.Facts, func(f tape.Fact) bool { return f.Kind == tape.FactHealed }); i >= 0 {
 		healed = t.Steps[t.Facts[i].Step].At
 	}
 	aboutServers := slices.ContainsFunc(named, func(w tape.Who) bool { return w.Kind == 'n' })
-	aboutState, founding := c.aboutState(), c.founding()
+	aboutState := c.aboutState()
+	founding := c.founding()
 	steps = map[int]bool{}
 	for i := range t.Facts {
 		f := &t.Facts[i]
@@ -42,7 +46,7 @@ func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]
 		until := min(at+time.Duration(f.M), healed) + aftermath
 		wasOn := slices.ContainsFunc(moments, func(m time.Duration) bool { return at <= m && m <= until })
 		direct := slices.Contains(named, f.To)
-		struckThem := direct || f.To.Kind == 0 && aboutServers
+		struckThem := direct || (f.To.Kind == 0 && aboutServers)
 		switch kind := plan.FaultKind(f.Text); {
 		case f.Step < founding:
 		case c.Was != nil:
@@ -70,7 +74,7 @@ func (c *Case) founding() int {
 // aboutState says that the failure lies in what committed entries come to. How they came to be committed does not matter then.
 func (c *Case) aboutState() bool {
 	f := c.Result.Failure
-	return strings.Contains(f.Text, "the first row that differs") || f.Checker != "history" && len(f.Entries) > 0 && len(c.named()) == 0
+	return strings.Contains(f.Text, "the first row that differs") || (f.Checker != "history" && len(f.Entries) > 0 && len(c.named()) == 0)
 }
 
 // endedLastLife says that a fault has crashed a server that the failure names, and that this has been started only once since.
@@ -137,12 +141,14 @@ func (c *Case) repeats() (lines []string) {
 		kind, remark string
 	}
 	var order []said
-	times, to, last := map[said]int{}, map[said][]string{}, map[said]*tape.Fact{}
+	times := map[said]int{}
+	to := map[said][]string{}
+	last := map[said]*tape.Fact{}
 	t := c.Tape
 	for i := range t.Facts {
 		f := &t.Facts[i]
 		routine := slices.Contains([]string{"heartbeat", "presence", "append", "append-reply", "read-index", "read-index-reply"}, f.Say.Kind) ||
-			f.Say.Kind == "files" && f.Text == ""
+			(f.Say.Kind == "files" && f.Text == "")
 		if f.Kind != tape.FactSent || routine || t.Steps[f.Step].At < c.Result.Failure.At-loopWindow {
 			continue
 		}

@@ -19,7 +19,8 @@ type attempt struct {
 }
 
 func attemptsOf(c *tape.Call) (all []*attempt) {
-	byStep, lastAt := map[int]*attempt{}, map[tape.Who]*attempt{}
+	byStep := map[int]*attempt{}
+	lastAt := map[tape.Who]*attempt{}
 	for i, h := range c.Hops {
 		switch a := byStep[h.Attempt]; {
 		case h.Kind == tape.HopAttempt:
@@ -29,22 +30,26 @@ func attemptsOf(c *tape.Call) (all []*attempt) {
 			lastAt[h.On].written = true
 		case a == nil:
 		case h.Kind == tape.HopArrival:
-			a.places, a.arrived, lastAt[h.On] = append(a.places, i), true, a
+			a.places = append(a.places, i)
+			a.arrived = true
+			lastAt[h.On] = a
 		case h.Kind == tape.HopAnswer:
-			a.places, a.answer = append(a.places, i), h
+			a.places = append(a.places, i)
+			a.answer = h
 		}
 	}
 	return all
 }
 
 func (a *attempt) foundNoLeader() bool {
-	return !a.arrived || !a.written && a.answer.Code == string(replica.NotLeader)
+	return !a.arrived || (!a.written && a.answer.Code == string(replica.NotLeader))
 }
 
 // foldRetries puts one hop in the place of each series of retries that found no leader. It stands where they end.
 func foldRetries(hops []pageHop, attempts []*attempt) []pageHop {
 	for from := 1; from < len(attempts); from++ {
-		to, places := from, []int{}
+		to := from
+		places := []int{}
 		for ; to < len(attempts) && attempts[to].foundNoLeader(); to++ {
 			places = append(places, attempts[to].places...)
 		}

@@ -19,7 +19,8 @@ import (
 
 // crux are the steps at which a failure shows: the last is where it was seen.
 func (c *Case) crux() []int {
-	t, r := c.Tape, &c.Result
+	t := c.Tape
+	r := &c.Result
 	if core := r.Report.Core; core != nil && r.Failure.Checker == "history" {
 		var steps []int
 		for _, o := range core.Ops {
@@ -56,9 +57,11 @@ func (c *Case) Story() []Line {
 	if c.Tape == nil { // a run that panicked has none
 		return nil
 	}
-	t, crux := c.Tape, c.crux()
+	t := c.Tape
+	crux := c.crux()
 	in := t.CausalPast(crux)
-	matter, listed := numbersOf(c.Result.Failure.Text), map[plan.Deviation]bool{}
+	matter := numbersOf(c.Result.Failure.Text)
+	listed := map[plan.Deviation]bool{}
 	for _, d := range c.Result.Plan.Deviations {
 		listed[plan.Deviation{Do: d.Do, Saying: d.Saying, Nth: d.Nth}] = true
 	}
@@ -101,7 +104,8 @@ func (c *Case) Story() []Line {
 	}
 	slices.SortFunc(all, func(a, b candidate) int { return cmp.Compare(b.score, a.score) })
 	var lines []Line
-	told, toldFaults := map[string]int{}, 0
+	told := map[string]int{}
+	toldFaults := 0
 	for _, a := range all {
 		line := Line{Step: a.step, Text: sentence(t, a.step, matter), Here: a.step == crux[len(crux)-1]}
 		if line.Here && (line.Text == "" || t.Steps[a.step].Name == "heal" || c.stuck()) {
@@ -126,7 +130,7 @@ func (c *Case) Story() []Line {
 
 // changesState says that a fact is a fault, a note, the answer to an entry that matters, or how the one who fails got its state.
 func changesState(f *tape.Fact, m matters, hero tape.Who) bool {
-	return f.Kind == tape.FactFault || f.Kind == tape.FactNote || f.Kind == tape.FactReply && m.entry(f.N, f.N) || f.On == hero && f.Kind == tape.FactBorn
+	return f.Kind == tape.FactFault || f.Kind == tape.FactNote || (f.Kind == tape.FactReply && m.entry(f.N, f.N)) || (f.On == hero && f.Kind == tape.FactBorn)
 }
 
 // matters are the numbers that a failure names, by the word before them.
@@ -277,7 +281,8 @@ func sentence(t *tape.Tape, step int, m matters) string {
 		place int
 	}
 	var parts []part
-	facts, who := toldFacts(t, step), t.WhoOf(step)
+	facts := toldFacts(t, step)
+	who := t.WhoOf(step)
 	if len(facts) > 0 && facts[0].On.Kind != 0 {
 		who = facts[0].On
 	}
@@ -329,9 +334,10 @@ func acknowledges(f *tape.Fact, m matters) bool {
 // that another of them implies.
 func toldFacts(t *tape.Tape, step int) []tape.Fact {
 	var out []tape.Fact
-	leads, asks := false, false
+	leads := false
+	asks := false
 	for _, f := range t.FactsOf(step) {
-		leads = leads || f.Kind == tape.FactRole && raft.RoleKind(f.M) == raft.Leader
+		leads = leads || (f.Kind == tape.FactRole && raft.RoleKind(f.M) == raft.Leader)
 		asks = asks || f.Kind == tape.FactCall
 	}
 	for _, f := range t.FactsOf(step) {

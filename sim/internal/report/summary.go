@@ -77,7 +77,8 @@ func faultsByFamily(counts result.FaultCounts) string {
 	all := 0
 	for _, f := range slices.Concat(faultFamilies, []faultFamily{{name: ""}}) {
 		if n := byFamily[f.name]; n > 0 && f.name != scenarios {
-			parts, all = append(parts, fmt.Sprintf("%s %d", cmp.Or(f.name, "your own"), n)), all+n
+			parts = append(parts, fmt.Sprintf("%s %d", cmp.Or(f.name, "your own"), n))
+			all = all + n
 		}
 	}
 	if all == 0 {

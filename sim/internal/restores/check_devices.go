@@ -142,12 +142,14 @@ func (d *device) checkNote(st *step, n session.ClientNote) {
 
 // checkCrossing looks at the step in which a device goes on with another history.
 func (d *device) checkCrossing(st *step) {
-	s, from, to := d.s, d.knows.history, st.from
+	s := d.s
+	from := d.knows.history
+	to := st.from
 	s.say(d, "%v crosses to %v", d, to)
 	switch {
 	case !d.follows && !d.resumed:
 		s.fail(d, "%v crosses to %v, and was not told to follow", d, to)
-	case from != nil && (to.number < from.number || to == from && !d.knows.strayed):
+	case from != nil && (to.number < from.number || (to == from && !d.knows.strayed)):
 		s.fail(d, "%v crosses from %v to %v, which is not newer", d, from, to)
 	case to.numbers[d.id] == 0 && !slices.ContainsFunc(st.pending, func(l session.Line) bool { return l.First }):
 		s.fail(d, "%v crosses to %v, which does not know it and may be unrelated", d, to)
@@ -177,13 +179,17 @@ func (d *device) checkCrossing(st *step) {
 	if to.epoch != st.epoch {
 		d.knows.left = st.epoch
 	}
-	d.unsaved, d.wentBack, d.parted = true, false, false
+	d.unsaved = true
+	d.wentBack = false
+	d.parted = false
 }
 
 // crossedWithLostPosition says that the cluster went back in time during the crossing. The device keeps the highest position that it
 // was told meanwhile, so it may learn of that rollback later, and cross again.
 func (d *device) crossedWithLostPosition(st *step) bool {
-	p, to, answer := d.shown, st.from, st.in.(session.Answered).Reply.Pos
+	p := d.shown
+	to := st.from
+	answer := st.in.(session.Answered).Reply.Pos
 	return p.in != nil && p.in.epoch == to.epoch && p.in.number < to.number && d.machine.Pos().Index == uint64(p.index) && uint64(p.index) > answer.Index
 }
 
@@ -204,7 +210,7 @@ func (d *device) checkHeldBack() {
 func (d *device) checkOrder() {
 	k := &d.knows
 	knownFalse := func(h *history) bool {
-		return h.falseEpoch && (h.epoch > uint64(d.s.date()) || h.epoch == k.history.epoch || h.epoch == k.left && h.epoch > k.history.epoch)
+		return h.falseEpoch && (h.epoch > uint64(d.s.date()) || h.epoch == k.history.epoch || (h.epoch == k.left && h.epoch > k.history.epoch))
 	}
 	for _, a := range d.s.histories {
 		for _, b := range d.s.histories {
@@ -230,7 +236,8 @@ func (d *device) checkAttempt(a *session.ClientSend) {
 		if !d.parted {
 			d.partings++
 		}
-		d.probing, d.parted = true, true
+		d.probing = true
+		d.parted = true
 	case d.probing:
 		d.s.fail(d, "%v sends number %d while it asks which number is free", d, a.DSeq)
 	case a.Anchor.Index == 0 && a.MinPos.Index != 0:
@@ -270,7 +277,8 @@ func countCommands(lines []session.Line) (n int) {
 
 // checkAnswer looks at what a device does about a server of another history.
 func (d *device) checkAnswer(st *step, in session.Answered) {
-	s, r := d.s, &in.Reply
+	s := d.s
+	r := &in.Reply
 	d.probing = d.probing && r.DSeq != probeNumber
 	if d.knows.history == nil && d.machine.Pos().Epoch != 0 {
 		d.knows.history = st.from
@@ -353,7 +361,9 @@ func (d *device) checkOutcome(st *step, o *session.Outcome) {
 
 // checkServed looks at an answer that the device has taken for true.
 func (d *device) checkServed(h *history, r *session.Reply) {
-	k, seen, index := &d.knows, d.sent.seen, raft.Index(r.Pos.Index)
+	k := &d.knows
+	seen := d.sent.seen
+	index := raft.Index(r.Pos.Index)
 	switch {
 	case k.crossings > 0 && h.number < k.history.number:
 		d.s.fail(d, "%v has crossed to %v, and takes an answer of %v", d, k.history, h)

@@ -82,7 +82,9 @@ func (v *server) probe(d *device, what shown) {
 	case 1:
 		c.Stale = true
 	case 2, 3:
-		c.Query, c.Command, c.DSeq = nil, chat.Void{}, probeNumber
+		c.Query = nil
+		c.Command = chat.Void{}
+		c.DSeq = probeNumber
 	case 4, 5, 6:
 		v.asked[callID{c.Conn, 1}] = asked{shown: what, by: d, committed: len(v.log), role: v.machine.Raft().Status().Role}
 		v.take(replica.Attach{Conn: c.Conn, Sub: 1, Device: d.id, Token: d.token, Pos: what.pos, Anchor: what.anchor, FromCursor: true})
@@ -94,7 +96,8 @@ func (v *server) probe(d *device, what shown) {
 
 // checkOutput looks at all that a step tells clients and the operator.
 func (v *server) checkOutput() {
-	s, reports := v.s, 0
+	s := v.s
+	reports := 0
 	answered := func(conn replica.Conn, id uint64) (a asked, ok bool) {
 		a, ok = v.asked[callID{conn, id}]
 		delete(v.asked, callID{conn, id})
@@ -147,7 +150,8 @@ func (v *server) canCheck(pos replica.Pos) bool {
 }
 
 func (v *server) giveAnchor(pos replica.Pos, check uint64) {
-	s, a := v.s, anchorAt(v.epoch, session.Anchor{Index: uint64(pos.Index), Check: check})
+	s := v.s
+	a := anchorAt(v.epoch, session.Anchor{Index: uint64(pos.Index), Check: check})
 	switch _, known := s.anchors.points[a]; {
 	case pos.Epoch != v.epoch || int(pos.Index) > len(v.log):
 		s.fail(nil, "%v answers at %s, which is no position of its history", v, describe.Value(pos))
@@ -155,7 +159,8 @@ func (v *server) giveAnchor(pos replica.Pos, check uint64) {
 	case check == 0:
 		s.fail(nil, "%v serves entry %d without a check, so nobody could notice its loss", v, pos.Index)
 	case !known:
-		s.anchors.points[a], s.anchors.list = point{v.history, pos.Index}, append(s.anchors.list, a)
+		s.anchors.points[a] = point{v.history, pos.Index}
+		s.anchors.list = append(s.anchors.list, a)
 	}
 }
 
@@ -194,7 +199,8 @@ func (v *server) checkRefused(a asked) (reports int) {
 
 // checkDeclined is checkRefused for a feed. A server that knows its leader must not just send a lost one elsewhere.
 func (v *server) checkDeclined(a asked, c replica.Closing) (reports int) {
-	sameEpoch, p := a.pos.Epoch == v.epoch, v.anchored(a)
+	sameEpoch := a.pos.Epoch == v.epoch
+	p := v.anchored(a)
 	switch {
 	case c.WentBack != (sameEpoch && c.Why == replica.OtherHistory), !sameEpoch && c.Why != replica.OtherHistory:
 		v.s.fail(a.by, "%v, of epoch %d, declines a feed of epoch %d for reason %d, and went back in time: %t", v, v.epoch, a.pos.Epoch, c.Why, c.WentBack)

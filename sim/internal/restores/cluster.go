@@ -60,8 +60,10 @@ func (v *server) String() string { return fmt.Sprintf("n%d of %v", v.id, v.histo
 
 // found begins the first cluster, and waits for its feature level.
 func (s *scenario) found() {
-	h, settings := newHistory(0), chat.DefaultSettings()
-	settings.OpenAuth, settings.SendPerSec = true, 0
+	h := newHistory(0)
+	settings := chat.DefaultSettings()
+	settings.OpenAuth = true
+	settings.SendPerSec = 0
 	var disks []*disk.Disk
 	for range s.voters {
 		disks = append(disks, disk.New(h.chain, replica.Genesis(settings)))
@@ -102,7 +104,8 @@ func (c *cluster) image(withMemory bool) image {
 // begin starts the servers of a history, which becomes the newest. One follower of three may lag.
 func (s *scenario) begin(h *history, site int, disks []*disk.Disk, old *memory) {
 	c := &cluster{history: h, s: s, site: site, withMemory: old != nil}
-	s.clusters[site], s.newest = c, c
+	s.clusters[site] = c
+	s.newest = c
 	var voters []raft.ID
 	for i, d := range disks {
 		voters = append(voters, raft.ID(i+1))
@@ -135,7 +138,8 @@ func (v *server) wake(m memory) {
 	var err error
 	v.machine, err = replica.New(m.config, cloned(m.recovered), 0)
 	v.s.must(err)
-	v.memory, v.behind = m, v.s.now
+	v.memory = m
+	v.behind = v.s.now
 	for _, step := range m.inputs {
 		v.out.Reset()
 		v.machine.Step(step.at, step.in, &v.out)
@@ -156,7 +160,8 @@ func (s *scenario) stop(c *cluster) {
 		return
 	}
 	s.say(nil, "%v stops", c)
-	c.stopped, s.clusters[c.site] = true, nil
+	c.stopped = true
+	s.clusters[c.site] = nil
 	for _, d := range s.devices {
 		for _, conn := range d.conns {
 			if conn != nil && conn.server != nil && conn.server.cluster == c {

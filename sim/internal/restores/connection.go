@@ -36,7 +36,7 @@ func (d *device) connect(address int) *connection {
 		conn := &connection{device: d, address: address, id: s.conns, attempts: map[uint64]attempt{}}
 		d.conns[address] = conn
 		c := s.clusters[address/s.voters]
-		if c == nil || s.now < d.cutUntil || c.onlyLeavers && (d.saved.left != c.epoch || d.saved.history.epoch != s.newest.epoch) {
+		if c == nil || s.now < d.cutUntil || (c.onlyLeavers && (d.saved.left != c.epoch || d.saved.history.epoch != s.newest.epoch)) {
 			conn.close()
 			return conn
 		}
@@ -48,7 +48,8 @@ func (d *device) connect(address int) *connection {
 
 func (c *connection) send(call replica.Call) {
 	s := c.device.s
-	call.Conn, c.attempts[call.ID] = c.id, attempt{call.DSeq, call.Pos.Epoch, c.device.knows.seen, c.device.partings}
+	call.Conn = c.id
+	c.attempts[call.ID] = attempt{call.DSeq, call.Pos.Epoch, c.device.knows.seen, c.device.partings}
 	if c.server == nil {
 		c.unsent = append(c.unsent, call.ID)
 		return
@@ -70,7 +71,8 @@ func (c *connection) send(call replica.Call) {
 }
 
 func (c *connection) reply(r replica.Reply) {
-	d, s := c.device, c.device.s
+	d := c.device
+	s := c.device.s
 	if c.deaf = c.deaf || s.now < d.deafUntil; c.deaf {
 		return
 	}

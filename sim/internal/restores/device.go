@@ -69,7 +69,11 @@ func (s *scenario) newDevice() *device {
 func (d *device) begin() {
 	s := d.s
 	d.life++
-	d.conns, d.saving, d.login, d.final, d.tickAt = make([]*connection, sites*s.voters), nil, 0, nil, -1
+	d.conns = make([]*connection, sites*s.voters)
+	d.saving = nil
+	d.login = 0
+	d.final = nil
+	d.tickAt = -1
 	d.recovered()
 	box := d.box
 	box.Current = s.oneIn(2)
@@ -119,7 +123,8 @@ func (d *device) disturb() {
 		d.deafUntil = until
 		s.after(until-s.now, d.dropConnections)
 	case 6, 7, 8, 9:
-		d.slowUntil, d.slowAddress = until, d.machine.Server()
+		d.slowUntil = until
+		d.slowAddress = d.machine.Server()
 	}
 	d.later(s.roll.Between(0, 60*time.Millisecond), func() {
 		if d.machine.Stopped() == string(chat.Fenced) && !d.unknown {
@@ -157,7 +162,8 @@ func (d *device) actLater() {
 
 // act is what the person does next.
 func (d *device) act() {
-	s, pending := d.s, d.machine.Outbox()
+	s := d.s
+	pending := d.machine.Outbox()
 	switch stopped := d.machine.Stopped(); {
 	case stopped == string(chat.Fenced) && !d.unknown:
 		d.logIn()
@@ -237,7 +243,8 @@ func (d *device) submit(in session.Submit, with func(text string) chat.Command) 
 		c.deadline = d.s.now + in.Timeout
 	}
 	in.ID, in.Persist, in.Command = d.lastID, true, chat.EncodeCommand(with(c.text))
-	d.s.commands[c.text], d.commands = c, append(d.commands, c)
+	d.s.commands[c.text] = c
+	d.commands = append(d.commands, c)
 	d.s.say(d, "%v gives %s, with a time limit of %v", d, c.text, in.Timeout)
 	d.take(in, nil)
 	return c
@@ -247,7 +254,8 @@ func (d *device) void(l session.Line) {
 	if c := d.commandOf(l.Command); c != nil && !c.voided && !l.First && !l.Alone {
 		d.lastID++
 		d.s.say(d, "%v voids %s", d, c.text)
-		c.voided, c.voidID = true, d.lastID
+		c.voided = true
+		c.voidID = d.lastID
 		d.take(session.Void{ID: d.lastID, DSeq: l.DSeq}, nil)
 	}
 }
@@ -259,7 +267,8 @@ func (d *device) retryAll() {
 			d.lastID++
 			timeout := d.s.roll.Between(time.Millisecond, silence/2)
 			d.s.say(d, "%v asks after %s, with a time limit of %v", d, c.text, timeout)
-			c.waiting, c.deadline = true, d.s.now+timeout
+			c.waiting = true
+			c.deadline = d.s.now + timeout
 			d.take(session.Retry{ID: d.lastID, DSeq: l.DSeq, Timeout: timeout}, nil)
 		}
 	}
@@ -285,7 +294,8 @@ func (d *device) commandOf(encoded []byte) *command {
 }
 
 func (d *device) answered(c *connection, r *replica.Reply) {
-	sent, leader := c.attempts[r.ID], -1
+	sent := c.attempts[r.ID]
+	leader := -1
 	d.sent = sent
 	if r.Leader != 0 {
 		leader = c.server.site*d.s.voters + int(r.Leader) - 1
@@ -338,7 +348,8 @@ func (d *device) take(in session.ClientInput, from *history) {
 	for _, o := range step.out.Done {
 		d.member = d.member || o.Reply.Class == session.Applied
 		if o.ID == d.login && o.ID != 0 {
-			d.login, d.unknown = 0, o.Reply.Code == string(session.NoSession)
+			d.login = 0
+			d.unknown = o.Reply.Code == string(session.NoSession)
 			d.later(0, func() {
 				if o.Reply.Class == session.Applied && d.login == 0 && d.machine.Stopped() == string(chat.Fenced) {
 					d.take(session.Resume{}, nil)
@@ -383,7 +394,11 @@ func (d *device) save(v *session.Save) {
 	})
 	box.Lines = append(box.Lines, v.Add...)
 	slices.SortFunc(box.Lines, func(a, b session.Line) int { return cmp.Compare(a.DSeq, b.DSeq) })
-	box.NextDSeq, box.Through, box.Pos, box.History, box.Server = v.Next, v.Through, v.Pos, v.History, d.machine.Server()
+	box.NextDSeq = v.Next
+	box.Through = v.Through
+	box.Pos = v.Pos
+	box.History = v.History
+	box.Server = d.machine.Server()
 	d.checkSave(&box)
 	d.saving = &save{box, d.knows}
 	d.later(d.s.roll.Between(0, 15*time.Millisecond), func() {
@@ -392,4 +407,8 @@ func (d *device) save(v *session.Save) {
 	})
 }
 
-func (d *device) store() { d.box, d.saved, d.saving = d.saving.box, d.saving.knows, nil }
+func (d *device) store() {
+	d.box = d.saving.box
+	d.saved = d.saving.knows
+	d.saving = nil
+}

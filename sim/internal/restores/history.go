@@ -35,7 +35,10 @@ func (h *history) String() string { return "cluster " + string(rune('A'+h.number
 
 func (h *history) fork(at raft.Index, number int) *history {
 	next := newHistory(number)
-	next.epoch, next.chain, next.falseEpoch, next.rolledBack = h.epoch, h.chain, h.falseEpoch, h.rolledBack
+	next.epoch = h.epoch
+	next.chain = h.chain
+	next.falseEpoch = h.falseEpoch
+	next.rolledBack = h.rolledBack
 	for _, e := range h.log[:at] {
 		next.add(e)
 	}
@@ -51,7 +54,8 @@ func (h *history) add(e entry) (text string, before raft.Index) {
 	}
 	h.numbers[r.Device]++
 	if text = textOf(r.Command); text != "" {
-		before, h.ran[text] = h.ran[text], raft.Index(len(h.log))
+		before = h.ran[text]
+		h.ran[text] = raft.Index(len(h.log))
 	}
 	return text, before
 }
@@ -77,7 +81,7 @@ type point struct {
 
 // has says that a point is also one of this history.
 func (h *history) has(p point) bool {
-	return p.index == 0 || int(p.index) <= len(h.log) && h.log[p.index-1].chain == p.in.log[p.index-1].chain
+	return p.index == 0 || (int(p.index) <= len(h.log) && h.log[p.index-1].chain == p.in.log[p.index-1].chain)
 }
 
 // lacks says that this history has lost a client's command up to a point, which a server must notice. Between has and lacks lie
@@ -87,7 +91,8 @@ func (h *history) lacks(p point) bool {
 		return false
 	}
 	if int(p.index) <= len(h.log) {
-		a, b := h.log[p.index-1].chain, p.in.log[p.index-1].chain
+		a := h.log[p.index-1].chain
+		b := p.in.log[p.index-1].chain
 		if a[5]&0xf == b[5]&0xf && a[6] == b[6] && a[7] == b[7] {
 			return false
 		}

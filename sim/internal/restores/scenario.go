@@ -95,11 +95,13 @@ func play(seed uint64, narrate bool) (r Result) {
 		}
 		r = s.Result
 	}()
-	s.voters, s.keep = []int{1, 1, 3}[s.roll.UpTo(3)], []int{1, 4, 1000}[s.roll.UpTo(3)]
+	s.voters = []int{1, 1, 3}[s.roll.UpTo(3)]
+	s.keep = []int{1, 4, 1000}[s.roll.UpTo(3)]
 	s.blind = s.oneIn(8)
 	s.level = chat.NewestLevel
 	if s.oneIn(6) { // only the log tells of a rollback then, so it is not compacted
-		s.level, s.keep = chat.Teams-1, 1000
+		s.level = chat.Teams - 1
+		s.keep = 1000
 	}
 	s.found()
 	for range devices {
@@ -117,7 +119,8 @@ func play(seed uint64, narrate bool) (r Result) {
 
 // after makes something happen. Events of one instant keep their order.
 func (s *scenario) after(d time.Duration, do func()) {
-	at, i := s.now+d, len(s.queue)
+	at := s.now + d
+	i := len(s.queue)
 	for i > 0 && s.queue[i-1].at <= at {
 		i--
 	}
@@ -138,7 +141,8 @@ func (s *scenario) runUntil(limit time.Duration, done func() bool) bool {
 			break
 		}
 		e := s.queue[last]
-		s.queue, s.now = s.queue[:last], e.at
+		s.queue = s.queue[:last]
+		s.now = e.at
 		if s.Events++; s.Events > maxEvents {
 			s.fail(nil, "there is no end after %d events", maxEvents)
 		}
@@ -183,7 +187,8 @@ func (s *scenario) runToLoss() {
 	s.run(s.roll.Between(0, 250*time.Millisecond))
 	for _, d := range s.devices {
 		if s.oneIn(3) {
-			d.slowUntil, d.slowAddress = s.now+silence, d.machine.Server()
+			d.slowUntil = s.now + silence
+			d.slowAddress = d.machine.Server()
 			d.read()
 		}
 	}
@@ -192,14 +197,17 @@ func (s *scenario) runToLoss() {
 
 // restore makes a new cluster of a backup, at the old addresses or at others.
 func (s *scenario) restore(backup *replica.Held) {
-	old, site := s.newest, s.roll.UpTo(sites)
+	old := s.newest
+	site := s.roll.UpTo(sites)
 	h := s.fork(backup.Of.Mark.Index)
 	h.chain[0]++
-	h.epoch, h.falseEpoch = max(s.trueEpoch+1, uint64(s.date())), false
+	h.epoch = max(s.trueEpoch+1, uint64(s.date()))
+	h.falseEpoch = false
 	hadFalse := slices.ContainsFunc(s.histories, func(h *history) bool { return h.falseEpoch })
 	switch {
 	case !hadFalse && s.oneIn(3):
-		h.epoch, h.falseEpoch = h.epoch+uint64(time.Hour.Milliseconds()), true
+		h.epoch = h.epoch + uint64(time.Hour.Milliseconds())
+		h.falseEpoch = true
 	case s.oneIn(4): // a clock that is ahead by less than devices allow
 		h.epoch = max(h.epoch, uint64(s.date()+(5*time.Minute).Milliseconds()))
 		fallthrough
@@ -211,7 +219,7 @@ func (s *scenario) restore(backup *replica.Held) {
 	// A device cannot tell the order of a false epoch and another one, unless it has left one for the other.
 	confusing := h.falseEpoch || old.falseEpoch
 	for _, c := range s.clusters {
-		if c != nil && (c.onlyLeavers || confusing && c != old || s.oneIn(5)) {
+		if c != nil && (c.onlyLeavers || (confusing && c != old) || s.oneIn(5)) {
 			s.stop(c)
 		}
 	}
@@ -310,7 +318,7 @@ func (s *scenario) fail(who *device, format string, args ...any) {
 		if l.who == who {
 			own++
 		}
-		if l.who == nil || l.who == who && own <= storyLength {
+		if l.who == nil || (l.who == who && own <= storyLength) {
 			s.Story = append(s.Story, l.text)
 		}
 	}

@@ -38,7 +38,8 @@ func letter(i int) byte { return 'a' + byte(i) }
 func (s *step) startClient(current bool) {
 	var journal session.Journal
 	journal.Apply(s.outbox)
-	recovered, bound := journal.Recovered(), s.scope.bound
+	recovered := journal.Recovered()
+	bound := s.scope.bound
 	recovered.Current = current
 	s.saving = nil
 	s.client = session.NewClient(session.ClientConfig{
@@ -57,9 +58,11 @@ func (s *step) input(wait time.Duration, in session.ClientInput) {
 		c.Step(c.Now()+wait, in, &s.out)
 		s.carryOut()
 		if s.saving != nil && s.scope.fastDisk {
-			wait, in = 0, s.store()
+			wait = 0
+			in = s.store()
 		} else if at := c.Deadline(); at > c.Now() && at < c.Now()+time.Second {
-			wait, in = at-c.Now(), session.Tick{}
+			wait = at - c.Now()
+			in = session.Tick{}
 		} else {
 			break
 		}
@@ -108,6 +111,7 @@ func (d *device) store() session.ClientInput {
 	journal.Apply(d.outbox)
 	journal.Apply(d.saving)
 	in := session.StoredOutbox{Seq: d.saving.Seq}
-	d.outbox, d.saving = journal.Whole(), nil
+	d.outbox = journal.Whole()
+	d.saving = nil
 	return in
 }

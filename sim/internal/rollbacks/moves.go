@@ -71,7 +71,8 @@ func (s *state) moves(list []move) []move {
 		add(cutLink, 0, s.left[reconnect]+s.left[crash] > 0)
 		return list
 	}
-	running, busy := s.client.Stopped() == "", !s.client.Idle()
+	running := s.client.Stopped() == ""
+	busy := !s.client.Idle()
 	add(finishSave, 0, s.saving != nil)
 	add(submit, 0, running)
 	add(query, 0, true)
@@ -128,7 +129,8 @@ func (s *step) do(m move) {
 		s.input(0, s.store())
 	case cutLink:
 		s.say("the network loses all further requests")
-		s.requests, s.cut = nil, true
+		s.requests = nil
+		s.cut = true
 	case reconnect, hangUp:
 		s.say("the connection to s%d ends", m.arg)
 		s.endConnection(int(m.arg))
@@ -208,11 +210,14 @@ func (s *step) movePacket(m move) {
 	var p packet
 	switch {
 	case m.kind == deliverLate:
-		p, s.late = s.late[m.arg], slices.Concat(s.late[:m.arg], s.late[m.arg+1:])
+		p = s.late[m.arg]
+		s.late = slices.Concat(s.late[:m.arg], s.late[m.arg+1:])
 	case len(s.requests) > 0:
-		p, s.requests = s.requests[0], s.requests[1:]
+		p = s.requests[0]
+		s.requests = s.requests[1:]
 	default:
-		p, s.replies = s.replies[0], s.replies[1:]
+		p = s.replies[0]
+		s.replies = s.replies[1:]
 	}
 	switch {
 	case m.kind == delay:
@@ -221,7 +226,8 @@ func (s *step) movePacket(m move) {
 	case p.answer != nil:
 		s.say("the client gets %v", p)
 		reply := p.reply
-		reply.ID, s.sender = p.id, p.from
+		reply.ID = p.id
+		s.sender = p.from
 		s.input(0, session.Answered{Server: p.link, Reply: reply})
 	case m.kind != deliverLate:
 		p.answer = s.serve(p, m.kind)
@@ -238,13 +244,15 @@ func (s *step) serve(p packet, how kind) *answer {
 	if p.id != 0 {
 		s.links[p.link] = 1 + s.cluster.losses
 	}
-	v, story := &s.cluster, "the cluster gets %v: %s"
+	v := &s.cluster
+	story := "the cluster gets %v: %s"
 	switch how {
 	case refuseBusy:
 		s.say("the cluster is too busy for %v", p)
 		return &answer{session.Reply{DSeq: p.dseq, Class: session.NotApplied, Code: string(replica.Busy), Pos: s.cluster.pos()}, s.cluster}
 	case reachOld:
-		v, story = &s.old, "the old cluster gets %v: %s"
+		v = &s.old
+		story = "the old cluster gets %v: %s"
 	case deliverLate:
 		story = "the cluster gets %v, late: %s"
 	}

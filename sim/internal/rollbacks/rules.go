@@ -39,7 +39,9 @@ func (p *past) hash() hash {
 
 // forgetAtCrash releases the client from the commands that never reached its outbox.
 func (p *past) forgetAtCrash() {
-	p.follows, p.crossings, p.stops = 0, 0, 0
+	p.follows = 0
+	p.crossings = 0
+	p.stops = 0
 	for i, f := range p.facts {
 		if f&stored == 0 {
 			p.facts[i] &^= owed
@@ -49,7 +51,7 @@ func (p *past) forgetAtCrash() {
 
 // checkReply looks at what a server, as it was before, has done with a request.
 func (s *step) checkReply(v *server, q *request, r *session.Reply) {
-	foreign := q.pos.Epoch != 0 && q.pos.Epoch != v.epoch || !s.servers.has(v, q.anchor)
+	foreign := (q.pos.Epoch != 0 && q.pos.Epoch != v.epoch) || !s.servers.has(v, q.anchor)
 	recorded := r.Replayed || r.Code == string(session.Window) // such an answer changes nothing
 	switch refused := r.Code == string(replica.WrongEpoch); {
 	case foreign && !refused && !recorded:
@@ -112,8 +114,11 @@ func (s *step) checkOutcome(o *session.Outcome) {
 	if len(o.Command) == 0 || o.Command[0] == void {
 		return
 	}
-	r, name, i := &o.Reply, o.Command[0], o.Command[0]-'a'
-	class, f := r.Class, &s.facts[i]
+	r := &o.Reply
+	name := o.Command[0]
+	i := o.Command[0] - 'a'
+	class := r.Class
+	f := &s.facts[i]
 	switch {
 	case *f&voided != 0 && r.Code == string(session.SeqReused): // the command came before its Void
 		class = session.Applied
@@ -187,7 +192,8 @@ func (s *step) checkAtRest() {
 // checkFeed demands that a feed which the cluster grants now could go on after a crash. Otherwise its reader would take the
 // refusal for another rollback, and get its events again.
 func (s *step) checkFeed() {
-	pos, saved := s.client.FeedPos(), s.outbox.Pos
+	pos := s.client.FeedPos()
+	saved := s.outbox.Pos
 	if s.cluster.rollbacks == 0 || pos == saved || pos.Epoch != saved.Epoch {
 		return
 	}

@@ -64,9 +64,12 @@ type arrival struct {
 func Run(scope Scope, maxStates int) (r Result) {
 	x := &search{scope: &scope, servers: newServers(&scope)}
 	first := x.begin()
-	seen, arrivals := map[hash]struct{}{first.hash(): {}}, []arrival{{}}
+	seen := map[hash]struct{}{first.hash(): {}}
+	arrivals := []arrival{{}}
 	defer func() {
-		r.States, r.Servers, r.Requests = len(seen), len(x.servers.byKey), len(x.servers.answers)
+		r.States = len(seen)
+		r.Servers = len(x.servers.byKey)
+		r.Requests = len(x.servers.answers)
 		r.ServerSteps = r.Requests + len(x.servers.changed)
 	}()
 	var moves []move
@@ -76,10 +79,13 @@ func Run(scope Scope, maxStates int) (r Result) {
 			return r
 		}
 		if number == layerEnd {
-			r.Depth, r.Widest, layerEnd = r.Depth+1, max(r.Widest, len(queue)), len(arrivals)
+			r.Depth = r.Depth + 1
+			r.Widest = max(r.Widest, len(queue))
+			layerEnd = len(arrivals)
 		}
 		from := queue[0]
-		queue[0], queue = nil, queue[1:]
+		queue[0] = nil
+		queue = queue[1:]
 		moves = from.moves(moves[:0])
 		for _, m := range moves {
 			r.Transitions++
@@ -94,7 +100,8 @@ func Run(scope Scope, maxStates int) (r Result) {
 			}
 			seen[s.state.hash()] = struct{}{}
 			if len(seen) > len(arrivals) {
-				queue, arrivals = append(queue, new(s.state)), append(arrivals, arrival{uint32(number), m})
+				queue = append(queue, new(s.state))
+				arrivals = append(arrivals, arrival{uint32(number), m})
 			}
 		}
 	}
@@ -107,7 +114,8 @@ func (x *search) begin() *state {
 	s := step{search: x, state: state{cluster: x.servers.found(), left: x.scope.bounds, device: device{outbox: &session.Save{}}}}
 	if !x.scope.newDevice {
 		a := x.servers.ask(s.cluster, request{what: signUp, dseq: 1})
-		s.cluster, a.from.earlier = a.from, nil
+		s.cluster = a.from
+		a.from.earlier = nil
 		s.outbox = &session.Save{Next: 2, Through: 1, Pos: a.reply.Pos}
 		s.outbox.History.Anchor = session.Anchor{Index: a.reply.Pos.Index, Check: a.reply.Check}
 	}
@@ -129,7 +137,8 @@ func (x *search) tell(from *state, path []move) (lines []string) {
 	for _, m := range path {
 		s := step{search: x, state: *from}
 		s.take(m)
-		from, lines = &s.state, append(lines, strings.Join(s.story, "; "))
+		from = &s.state
+		lines = append(lines, strings.Join(s.story, "; "))
 	}
 	return lines
 }

@@ -96,7 +96,8 @@ func newServers(scope *Scope) *servers {
 // found returns a new cluster without accounts.
 func (all *servers) found() *server {
 	settings := chat.DefaultSettings()
-	settings.OpenAuth, settings.SendPerSec = true, 0
+	settings.OpenAuth = true
+	settings.SendPerSec = 0
 	v := &server{origin: origin{epoch: 1}, disk: disk.New(foundingChain(1), replica.Genesis(settings))}
 	v.start(all.scope.compact)
 	return all.findOrAdd(v)
@@ -210,7 +211,8 @@ func (v *server) start(compact bool) {
 	must(err)
 	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: []raft.ID{1}, Chain: foundingChain(v.epoch)}, Epoch: v.epoch, Level: chat.NewestLevel, EffectDelay: rowDelay}
 	if compact {
-		cfg.KeepEntries, cfg.LogGrowth = 1, 1
+		cfg.KeepEntries = 1
+		cfg.LogGrowth = 1
 	}
 	v.machine, err = replica.New(cfg, recovered, v.now)
 	must(err)
@@ -245,7 +247,8 @@ func (v *server) serve(r request, command chat.Command) replica.Reply {
 }
 
 func (v *server) call(c replica.Call) replica.Reply {
-	c.Conn, c.ID = 1, uint64(len(v.log))
+	c.Conn = 1
+	c.ID = uint64(len(v.log))
 	c.Date = firstDate + (v.now + time.Duration(v.losses)*time.Hour).Milliseconds()
 	replies := v.step(replica.Calls{List: []replica.Call{c}}).Replies
 	if len(replies) != 1 {
@@ -260,7 +263,8 @@ func (v *server) step(in replica.Input) *replica.Output {
 	for v.machine.Step(v.now, in, out); out.Save != nil; v.machine.Step(v.now, in, out) {
 		saved, err := v.disk.Save(*out.Save)
 		must(err)
-		in, out.Save = replica.Stored{Saved: saved}, nil
+		in = replica.Stored{Saved: saved}
+		out.Save = nil
 		for i := raft.Index(len(v.log) + 1); i <= v.disk.Last(); i++ {
 			v.log = append(v.log, v.disk.MarkAt(i).Chain)
 		}

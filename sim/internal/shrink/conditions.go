@@ -18,7 +18,10 @@ import (
 // resetKnobs returns each condition to what is plain, all at once if that does, else one by one.
 func (s *shrinker) resetKnobs() {
 	if n := len(s.plan().Again); n > 0 { // what fails in a second phase may need none before it
-		s.reset(func(p *plan.Plan) { p.Liveness, p.Again = p.Again[n-1], nil })
+		s.reset(func(p *plan.Plan) {
+			p.Liveness = p.Again[n-1]
+			p.Again = nil
+		})
 		s.reset(func(p *plan.Plan) { p.Again = nil })
 	}
 	s.reset(func(p *plan.Plan) { p.Failovers = false })
@@ -29,7 +32,11 @@ func (s *shrinker) resetKnobs() {
 		s.reset(func(p *plan.Plan) { p.Spares = n })
 	}
 	all := *s.plan()
-	all.Knobs, all.Network, all.Multi, all.Password, all.Search = plan.PlainKnobs(), plan.PlainNetwork(), false, false, false
+	all.Knobs = plan.PlainKnobs()
+	all.Network = plan.PlainNetwork()
+	all.Multi = false
+	all.Password = false
+	all.Search = false
 	if all.Still || s.adopt([]plan.Plan{all}) < 0 {
 		s.reset(func(p *plan.Plan) { p.Search = false })
 		s.reset(func(p *plan.Plan) { p.Multi = false })
@@ -98,7 +105,8 @@ func (s *shrinker) stopDice() {
 	}
 	before := s.out.Now
 	recorded := s.o.Record(before.Plan)
-	named, all := accidents(&before.Plan, recorded, false), accidents(&before.Plan, recorded, true)
+	named := accidents(&before.Plan, recorded, false)
+	all := accidents(&before.Plan, recorded, true)
 	var plans []plan.Plan
 	for _, list := range [][]plan.Deviation{nil, named} {
 		for _, delay := range []plan.Span{0, 1} {
@@ -125,7 +133,8 @@ func (s *shrinker) stopDice() {
 // likewise.
 func stilled(p *plan.Plan, delay, save plan.Span, list []plan.Deviation) plan.Plan {
 	q := *p
-	q.Still, q.Deviations = true, slices.Clone(list)
+	q.Still = true
+	q.Deviations = slices.Clone(list)
 	least := p.Network.DelayMin + delay*(p.Network.DelayMax-p.Network.DelayMin)/2
 	q.Network = plan.Network{DelayMin: least, DelayMax: least}
 	q.Knobs.SaveMin += save * (p.Knobs.SaveMax - p.Knobs.SaveMin) / 2
@@ -198,9 +207,11 @@ func accidents(p *plan.Plan, t *tape.Tape, all bool) []plan.Deviation {
 	add := func(do plan.Accident, f *tape.Fact, by time.Duration) {
 		list = append(list, plan.Deviation{Do: do, Saying: f.Say, Nth: f.Nth, By: plan.Span(by)})
 	}
-	usual, save := time.Duration(p.Network.DelayMax), time.Duration(p.Knobs.SaveMax)
+	usual := time.Duration(p.Network.DelayMax)
+	save := time.Duration(p.Knobs.SaveMax)
 	if all {
-		usual, save = time.Duration(p.Network.DelayMin), time.Duration(p.Knobs.SaveMin)
+		usual = time.Duration(p.Network.DelayMin)
+		save = time.Duration(p.Knobs.SaveMin)
 	}
 	for i := range t.Facts {
 		f := &t.Facts[i]

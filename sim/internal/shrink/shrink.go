@@ -33,12 +33,14 @@ type Candidate struct {
 func (o Search) Run() Shrunk {
 	s := shrinker{o: o}
 	if s.o.Most == 0 {
-		s.o.Most, s.left = 4000, mostEvents
+		s.o.Most = 4000
+		s.left = mostEvents
 	}
 	if first := s.o.Try([]Candidate{{Plan: o.Plan}}, func(result.Result) bool { return true }); len(first) > 0 {
 		s.out.Was = first[0]
 	}
-	s.out.Now, s.out.Signature = s.out.Was, s.out.Was.Signature()
+	s.out.Signature = s.out.Was.Signature()
+	s.out.Now = s.out.Was
 	if s.out.Signature == "" {
 		return s.out
 	}
@@ -58,7 +60,8 @@ type Shrunk struct {
 
 // Keep is the small plan as a regression: a name for its file, and the plan with a note on what it showed.
 func (s *Shrunk) Keep() (string, plan.Plan) {
-	p, f := s.Now.Plan, s.Now.Failure
+	p := s.Now.Plan
+	f := s.Now.Failure
 	text, _, _ := strings.Cut(f.Text, "\n")
 	p.Note = fmt.Sprintf("%s: %s. From seed %d %s: %s, %s.", f.Checker, describe.OneLine(text), s.Was.Plan.Seed, s.Was.Plan.Profile,
 		describe.Count(len(s.Was.Plan.Faults), "fault"), describe.Count(len(s.Was.Plan.Ops), "op"))
@@ -129,7 +132,8 @@ func (s *shrinker) pass(name string, run func()) {
 	}
 	p := Pass{Name: name, Before: s.plan().Items(), Tried: s.out.Tried}
 	run()
-	p.After, p.Tried = s.plan().Items(), s.out.Tried-p.Tried
+	p.After = s.plan().Items()
+	p.Tried = s.out.Tried - p.Tried
 	if p.Tried > 0 {
 		s.out.Passes = append(s.out.Passes, p)
 	}
@@ -203,7 +207,8 @@ func (s *shrinker) thin(n int, keep func(p plan.Plan, kept []bool) plan.Plan) {
 	kept := make([]bool, n)
 	left := make([]int, n) // the parts that are still there
 	for i := range left {
-		kept[i], left[i] = true, i
+		kept[i] = true
+		left[i] = i
 	}
 	without := func(from, to int) []bool {
 		k := slices.Clone(kept)
@@ -218,7 +223,8 @@ func (s *shrinker) thin(n int, keep func(p plan.Plan, kept []bool) plan.Plan) {
 			var cuts [][2]int
 			for to := end; to > 0; to -= size {
 				cut := [2]int{max(0, to-size), to}
-				plans, cuts = append(plans, keep(base, without(cut[0], cut[1]))), append(cuts, cut)
+				plans = append(plans, keep(base, without(cut[0], cut[1])))
+				cuts = append(cuts, cut)
 			}
 			i := s.adopt(plans)
 			if i < 0 {

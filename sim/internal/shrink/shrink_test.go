@@ -158,7 +158,9 @@ func TestAKeptPlanIsAPlan(t *testing.T) {
 // The accidents of a run with dice, listed, are those that it had.
 func TestTheAccidentsOfARunAreFound(t *testing.T) {
 	p := simtest.Calm(9)
-	p.Network.LossPpm, p.Network.DupPpm, p.Network.LatePpm = 20_000, 20_000, 5_000
+	p.Network.LossPpm = 20_000
+	p.Network.DupPpm = 20_000
+	p.Network.LatePpm = 5_000
 	recorded := &tape.Tape{}
 	r := simtest.RunPlanted(p, world.Config{Tape: recorded})
 	count := map[plan.Accident]uint64{}

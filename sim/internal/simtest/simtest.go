@@ -16,10 +16,19 @@ func Catalog() plan.Catalog { return world.CatalogOf(workload.Features()) }
 // Calm is a plan in which nothing goes wrong by itself.
 func Calm(seed uint64) plan.Plan {
 	p := Catalog().Generate(seed, plan.Lite)
-	p.Voters, p.Older, p.Faults, p.Password, p.Multi = 3, nil, nil, false, false
+	p.Voters = 3
+	p.Older = nil
+	p.Faults = nil
+	p.Password = false
+	p.Multi = false
 	p.Network = plan.PlainNetwork()
-	p.Knobs.KeepEntries, p.Knobs.MaxQueue, p.Knobs.DriftPpm = 1<<20, 10_000, 0
-	p.Knobs.MaxDevices, p.Knobs.Outbox, p.Knobs.Scrub, p.Failovers = 0, 0, 0, false
+	p.Knobs.KeepEntries = 1 << 20
+	p.Knobs.MaxQueue = 10_000
+	p.Knobs.DriftPpm = 0
+	p.Knobs.MaxDevices = 0
+	p.Knobs.Outbox = 0
+	p.Knobs.Scrub = 0
+	p.Failovers = false
 	return p
 }
 

@@ -91,7 +91,7 @@ func administer(c *world.Client, r *plan.Roll, op plan.Op) {
 		inviteAsThief(c, r, op)
 		return
 	}
-	if op.To == c.Account && r.UpTo(10) > 0 || r.UpTo(3) == 0 {
+	if (op.To == c.Account && r.UpTo(10) > 0) || r.UpTo(3) == 0 {
 		c.Send(inviteOrRevoke(c.World, r))
 		return
 	}

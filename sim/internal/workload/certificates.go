@@ -26,7 +26,8 @@ func addCertificates(p *plan.Plan, r *plan.Roll) {
 
 // certify has some server take a step every 10 ms, until the faults end.
 func certify(c *world.Client, r *plan.Roll, _ plan.Op) {
-	w, life := c.World, []time.Duration{300 * time.Millisecond, 3 * time.Second, 90 * 24 * time.Hour}[r.UpTo(3)]
+	w := c.World
+	life := []time.Duration{300 * time.Millisecond, 3 * time.Second, 90 * 24 * time.Hour}[r.UpTo(3)]
 	var step func()
 	step = func() {
 		if w.Healed() {
@@ -53,7 +54,8 @@ func certify(c *world.Client, r *plan.Roll, _ plan.Op) {
 
 // nextOfOrder tries to begin orders also when none is due, as a server does whose state or clock is off.
 func nextOfOrder(w *world.World, s *world.Server, r *plan.Roll, life time.Duration) chat.Command {
-	d, self := s.Machine.Chat().Domain(), uint64(s.ID)
+	d := s.Machine.Chat().Domain()
+	self := uint64(s.ID)
 	switch n := r.UpTo(100); {
 	case d == nil || n < 2:
 		return chat.SetDomain{Name: []string{"a.test", "a.test", "b.test", ""}[r.UpTo(4)], Directory: []string{"", "one", "two"}[r.UpTo(3)], AccountKey: "key"}
@@ -61,7 +63,8 @@ func nextOfOrder(w *world.World, s *world.Server, r *plan.Roll, life time.Durati
 		return chat.RenewCertificates{}
 	}
 	name := []string{d.Name, d.Name, d.Name, d.ServerName(self), d.ServerName(1)}[r.UpTo(5)]
-	cert, dateMs := d.Certificate(name), int64(w.Checks.Log[len(w.Checks.Log)-1].Time)/1e6
+	cert := d.Certificate(name)
+	dateMs := int64(w.Checks.Log[len(w.Checks.Log)-1].Time) / 1e6
 	update := chat.UpdateOrder{Name: name, Order: cert.Order}
 	switch n := r.UpTo(8); {
 	case !cert.Open || n == 0:
@@ -70,9 +73,14 @@ func nextOfOrder(w *world.World, s *world.Server, r *plan.Roll, life time.Durati
 	case cert.Token == "" && n > 1:
 		update.Token = fmt.Sprint("token ", cert.Order)
 	case n > 4:
-		update.Chain, update.Key, update.NotBeforeMs, update.NotAfterMs = fmt.Sprint("chain ", cert.Order), "key", dateMs, dateMs+life.Milliseconds()
+		update.Chain = fmt.Sprint("chain ", cert.Order)
+		update.Key = "key"
+		update.NotBeforeMs = dateMs
+		update.NotAfterMs = dateMs + life.Milliseconds()
 	default:
-		update.Error, update.Away, update.HoldNs = "no", r.UpTo(4) == 0, int64(r.UpTo(8)/7)*int64(time.Second)
+		update.Error = "no"
+		update.Away = r.UpTo(4) == 0
+		update.HoldNs = int64(r.UpTo(8)/7) * int64(time.Second)
 	}
 	return update
 }

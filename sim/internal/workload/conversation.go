@@ -76,13 +76,14 @@ func burst(c *world.Client, r *plan.Roll) int { return 1 + r.UpTo(min(4, c.World
 
 // meetingPlace is mostly the person's conversation with the most members, or a private room. It also gives a number there.
 func meetingPlace(c *world.Client, r *plan.Roll) (*chatmodel.Conversation, uint64) {
-	v, kind := someConversation(c, r, r.UpTo(4) == 0), r.UpTo(5)
+	v := someConversation(c, r, r.UpTo(4) == 0)
+	kind := r.UpTo(5)
 	if c.World.Focused(crowd.OneMessage, r) {
 		return v, theMessage(v)
 	}
 	for _, other := range conversations(c) {
 		if member(c, other) != nil && other.Active(chatmodel.Now) && other.Last() > 0 &&
-			(kind < 2 && len(other.Members) > len(v.Members) || kind == 2 && other.Private) {
+			((kind < 2 && len(other.Members) > len(v.Members)) || (kind == 2 && other.Private)) {
 			v = other
 		}
 	}
@@ -94,13 +95,14 @@ func busyMessage(r *plan.Roll, v *chatmodel.Conversation) uint64 {
 	if r.UpTo(12) == 0 {
 		return r.Next() % (v.Last() + 2)
 	}
-	fresh, newest := r.UpTo(6) == 0, uint64(0)
+	fresh := r.UpTo(6) == 0
+	newest := uint64(0)
 	for _, msg := range slices.Backward(v.Messages) {
 		if msg.Placement != chat.InConversation {
 			continue
 		}
 		newest = max(newest, msg.Seq)
-		if fresh || msg.HasActivity() && r.UpTo(5) > 0 {
+		if fresh || (msg.HasActivity() && r.UpTo(5) > 0) {
 			return msg.Seq
 		}
 	}
@@ -173,7 +175,8 @@ func readThread(c *world.Client, r *plan.Roll, _ plan.Op) {
 
 // threadQuery is a page of a thread, a page with or without replies, or a list.
 func threadQuery(c *world.Client, r *plan.Roll, v *chatmodel.Conversation, root uint64) replica.Query {
-	in, kind := whereOrOld(c, r, v), r.UpTo(10)
+	in := whereOrOld(c, r, v)
+	kind := r.UpTo(10)
 	if kind < 3 {
 		q := replica.ListMessages{Kind: replica.ListKind(1 + kind), In: in, Limit: pick(r, 0, 1, 2)}
 		if v.Last() > 0 && r.UpTo(3) == 0 {
@@ -214,7 +217,8 @@ func configure(c *world.Client, r *plan.Roll, op plan.Op) {
 	cmd := chat.ConfigureRoom{Room: whereOrOld(c, r, v)}
 	switch kind := r.UpTo(10); {
 	case v.ID != 0 && !v.Active(chatmodel.Now):
-		cmd.Op, cmd.Room = chat.UnarchiveRoom, chat.Where{ID: v.ID}
+		cmd.Op = chat.UnarchiveRoom
+		cmd.Room = chat.Where{ID: v.ID}
 	case kind < 3:
 		bringNewcomer(c, r, op, v)
 		return
@@ -222,9 +226,11 @@ func configure(c *world.Client, r *plan.Roll, op plan.Op) {
 		c.Send(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: cmd.Room})
 		return
 	case kind == 4:
-		cmd.Op, cmd.Name = chat.FreeRoomName, address(c, r, v)
+		cmd.Op = chat.FreeRoomName
+		cmd.Name = address(c, r, v)
 	case kind < 7:
-		cmd.Op, cmd.Name = chat.RenameRoom, drawNewName(r)
+		cmd.Op = chat.RenameRoom
+		cmd.Name = drawNewName(r)
 	default:
 		cmd.Op = pick(r, chat.ShareHistory, chat.ShareHistory, chat.HideHistory)
 	}
@@ -240,7 +246,8 @@ func drawNewName(r *plan.Roll) string {
 
 // bringNewcomer pins a message, invites somebody, and replies to that message, all without waiting.
 func bringNewcomer(c *world.Client, r *plan.Roll, op plan.Op, v *chatmodel.Conversation) {
-	in, root := whereOrOld(c, r, v), busyMessage(r, v)
+	in := whereOrOld(c, r, v)
+	root := busyMessage(r, v)
 	steps := []chat.Command{
 		chat.Pin{In: in, Seq: root},
 		chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: world.AccountName(r.UpTo(c.World.Plan.Clients))},

@@ -112,7 +112,8 @@ func useReset(c *world.Client, r *plan.Roll, op plan.Op) {
 	if c.Account != c.Number {
 		return
 	}
-	k, code := c.World.Checks, drawCode(r)
+	k := c.World.Checks
+	code := drawCode(r)
 	for i := range c.World.Plan.Clients {
 		if k.Ledger.Chat.HasReset(world.AccountName(i), code, int64(k.Log[len(k.Log)-1].Time)) {
 			c.UseReset(i, code)

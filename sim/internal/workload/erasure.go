@@ -78,11 +78,13 @@ func becomesAdmin(c *world.Client, r *plan.Roll) bool {
 
 func moderate(c *world.Client, r *plan.Roll, _ plan.Op) {
 	v, seq := meetingPlace(c, r)
-	in, reported := whereOrOld(c, r, v), model(c).Reported()
+	in := whereOrOld(c, r, v)
+	reported := model(c).Reported()
 	switch kind := r.UpTo(6); {
 	case kind < 3 && len(reported) > 0 && !becomesAdmin(c, r):
 		msg := pick(r, reported...)
-		in, seq = chat.Where{ID: msg.Conversation}, msg.Seq
+		in = chat.Where{ID: msg.Conversation}
+		seq = msg.Seq
 		c.AskAside(r, replica.ListReports{})
 		c.Send(pick[chat.Command](c.Roll("verdict", msg.Index), chat.RemoveMessage{In: in, Seq: seq}, chat.DismissReport{In: in, Seq: seq}))
 	case kind < 5:
@@ -90,7 +92,7 @@ func moderate(c *world.Client, r *plan.Roll, _ plan.Op) {
 			seq--
 		}
 		c.Send(chat.ReportMessage{In: in, Seq: seq, Reason: pick(r, "", "spam")})
-	case member(c, v) != nil && member(c, v).Owner() || !becomesAdmin(c, r):
+	case (member(c, v) != nil && member(c, v).Owner()) || !becomesAdmin(c, r):
 		c.Send(chat.RemoveMessage{In: in, Seq: seq})
 	}
 	c.AskAside(r, threadQuery(c, r, v, seq))
@@ -136,7 +138,8 @@ func setRetention(c *world.Client, r *plan.Roll, _ plan.Op) {
 	case kind < 4 || v.ID == 0:
 		previewAndGive(c, r, q, chat.SetRetention{Cluster: true, Seconds: q.Seconds})
 	default:
-		q.Name, q.Seconds = v.Name, pick(r, q.Seconds, q.Seconds, q.Seconds, chat.KeepForever)
+		q.Name = v.Name
+		q.Seconds = pick(r, q.Seconds, q.Seconds, q.Seconds, chat.KeepForever)
 		previewAndGive(c, r, q, chat.SetRetention{Room: v.ID, Seconds: q.Seconds})
 	}
 }

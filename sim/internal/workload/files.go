@@ -42,7 +42,8 @@ func drawUpload(c *world.Client, r *plan.Roll, op plan.Op, i int) world.Upload {
 	name := fmt.Sprintf("f%d.%d.%d", c.Number, op.ID, i)
 	u := world.Upload{Name: pick(r, "", "", "../", "@u0 `") + name, Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(13)], Type: "text/plain"}
 	if w := c.World; w.Collides() {
-		u.Name, u.Bytes = fmt.Sprint("f", byte(w.Identifier(r.Next()))), fmt.Sprintf("%08x", uint32(w.Identifier(r.Next())))+pick(r, "", "", "", " and more")
+		u.Name = fmt.Sprint("f", byte(w.Identifier(r.Next())))
+		u.Bytes = fmt.Sprintf("%08x", uint32(w.Identifier(r.Next()))) + pick(r, "", "", "", " and more")
 	}
 	switch r.UpTo(24) {
 	case 0:
@@ -51,7 +52,8 @@ func drawUpload(c *world.Client, r *plan.Roll, op plan.Op, i int) world.Upload {
 		u.Bytes = "the same"
 	}
 	if r.UpTo(4) > 0 {
-		u.Type, u.Width = "image/png", 64
+		u.Type = "image/png"
+		u.Width = 64
 	}
 	return u
 }
@@ -88,7 +90,8 @@ func sendOf(c *world.Client, r *plan.Roll, op plan.Op, files []chat.File) chat.S
 	var ids []chat.FileID
 	var names []string
 	for _, f := range files {
-		ids, names = append(ids, f.ID), append(names, f.Name)
+		ids = append(ids, f.ID)
+		names = append(names, f.Name)
 	}
 	v, root := meetingPlace(c, r)
 	cmd := chat.Send{To: address(c, r, v), Body: chat.WithFiles(pick(r, "", text(c, r, op, 0)), names...), Files: chat.FileIDsOf(ids...)}
@@ -97,7 +100,8 @@ func sendOf(c *world.Client, r *plan.Roll, op plan.Op, files []chat.File) chat.S
 	}
 	switch kind := r.UpTo(8); {
 	case kind < 2 && root != 0:
-		cmd.ReplyTo, cmd.Placement = root, pick(r, chat.InThread, chat.InBoth)
+		cmd.ReplyTo = root
+		cmd.Placement = pick(r, chat.InThread, chat.InBoth)
 	case kind == 2:
 		cmd.To = drawGroup(c, r, op)
 	case kind < 5:

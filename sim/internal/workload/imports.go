@@ -58,7 +58,7 @@ const firstImported, importedNames = 2000, 4
 
 func beginImport(c *world.Client, r *plan.Roll, op plan.Op) {
 	const most = 2
-	if n, running := c.World.Imports(); n == most || n > 0 && (running || r.UpTo(2) == 0) {
+	if n, running := c.World.Imports(); n == most || (n > 0 && (running || r.UpTo(2) == 0)) {
 		meetImport(c, r, op)
 	} else {
 		c.World.Import(drawWorkspace(c.World, r, n))
@@ -128,16 +128,22 @@ func (d *workspaceDraft) some(n int) (places []chat.UID) {
 }
 
 func (d *workspaceDraft) addChannel() {
-	r, ch := d.r, &chatmodel.Channel{}
+	r := d.r
+	ch := &chatmodel.Channel{}
 	ch.Begin = chat.BeginImport{Source: d.source(d.nth*mostChannels + len(d.Channels)), Name: pick(r, drawRoomName(r), drawNewName(r), chat.General), Private: r.UpTo(3) == 0}
-	authors, messages := append(d.some(d.talkers), chat.UID(len(d.People)), 0), r.UpTo(10)
+	authors := append(d.some(d.talkers), chat.UID(len(d.People)), 0)
+	messages := r.UpTo(10)
 	switch kind := r.UpTo(6); kind {
 	case 0, 1:
 		authors = d.some(pick(r, 1, 2, 2, 2, 2))
-		ch.Begin.Private, ch.Begin.Pair, messages = true, [2]chat.UID{authors[0], authors[len(authors)-1]}, messages+1
+		ch.Begin.Private = true
+		ch.Begin.Pair = [2]chat.UID{authors[0], authors[len(authors)-1]}
+		messages = messages + 1
 	case 2:
 		authors = d.some(3)
-		ch.Begin.Private, ch.Finish.Members, messages = true, authors, messages+1
+		ch.Begin.Private = true
+		ch.Finish.Members = authors
+		messages = messages + 1
 	default:
 		ch.Finish = chat.FinishImport{Name: ch.Begin.Name, Topic: pick(r, "", "a topic"), Archived: r.UpTo(6) == 0, Members: d.some(r.UpTo(6))}
 		ch.Finish.Owners = ch.Finish.Members[:r.UpTo(1+min(2, len(ch.Finish.Members)))]
@@ -156,11 +162,14 @@ func (d *workspaceDraft) addLater(ch *chatmodel.Channel, authors []chat.UID) {
 		d.addMessage(whole, authors)
 	}
 	for i, x := range whole.Messages {
-		x.FileName, x.Notice, x.Note = "", false, "a note"
+		x.FileName = ""
+		x.Notice = false
+		x.Note = "a note"
 		if i >= len(ch.Messages) {
 			ch.Later = append(ch.Later, x)
 		} else if d.r.UpTo(4) == 0 {
-			x.Late.Amends, x.Body = true, pick(d.r, "", "amended "+d.unique()+";")
+			x.Late.Amends = true
+			x.Body = pick(d.r, "", "amended "+d.unique()+";")
 			x.Reactions = []chat.ImportedReaction{{Emoji: chatmodel.Emoji()[4], By: authors[:1]}}
 			ch.Later = append(ch.Later, x)
 		}
@@ -168,10 +177,12 @@ func (d *workspaceDraft) addLater(ch *chatmodel.Channel, authors []chat.UID) {
 }
 
 func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
-	r, seq := d.r, uint64(len(ch.Messages)+1)
+	r := d.r
+	seq := uint64(len(ch.Messages) + 1)
 	people := slices.DeleteFunc(slices.Clone(authors), func(place chat.UID) bool { return place == 0 })
 	x := chatmodel.Exported{ImportMessage: chat.ImportMessage{Seq: seq, Mark: d.unique(), Author: pick(r, authors...), Date: int64(1000 * d.serial)}}
-	x.Body, x.Edited = "imported "+x.Mark+";"+pick(r, "", "", " @u0", " @u1", " @channel"), r.UpTo(5) == 0
+	x.Body = "imported " + x.Mark + ";" + pick(r, "", "", " @u0", " @u1", " @channel")
+	x.Edited = r.UpTo(5) == 0
 	switch kind := r.UpTo(12); {
 	case kind < 5 && seq > 1:
 		root := &ch.Messages[r.LogUpTo(len(ch.Messages))-1]
@@ -181,16 +192,21 @@ func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
 		for i := range ch.Messages {
 			ch.Messages[i].EndsThread = ch.Messages[i].EndsThread && ch.Messages[i].Root != root.Seq
 		}
-		root.OpensThread, x.EndsThread, x.Root, x.Placement = true, true, root.Seq, pick(r, chat.InThread, chat.InThread, chat.InBoth)
+		root.OpensThread = true
+		x.EndsThread = true
+		x.Root = root.Seq
+		x.Placement = pick(r, chat.InThread, chat.InThread, chat.InBoth)
 	case kind == 5 && seq > 1:
 		x.Quote = 1 + r.Next()%(seq-1)
 	case kind == 6 && ch.Begin.Pair[0] == 0:
-		x.Notice, x.Edited = true, false
+		x.Notice = true
+		x.Edited = false
 	case kind == 7:
-		x.Body, x.Edited = "", false
+		x.Body = ""
+		x.Edited = false
 	}
 	for _, emoji := range []string{chatmodel.Emoji()[0], chatmodel.Emoji()[2], chatmodel.CustomEmoji} {
-		if x.Body != "" && (r.UpTo(6) == 0 || d.collides && seq < 3) { // most threads begin there
+		if x.Body != "" && (r.UpTo(6) == 0 || (d.collides && seq < 3)) { // most threads begin there
 			x.Reactions = append(x.Reactions, chat.ImportedReaction{Emoji: emoji, By: people[r.UpTo(len(people)):]})
 		}
 	}
@@ -198,7 +214,8 @@ func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
 		x.PinnedBy = pick(r, people...)
 	}
 	if x.Body != "" && !x.Notice && r.UpTo(8) == 0 {
-		x.FileName, x.FileBytes = "f"+x.Mark, fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(13)]
+		x.FileName = "f" + x.Mark
+		x.FileBytes = fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(13)]
 	}
 	if d.collides {
 		x.Mark = d.source(int(seq))
@@ -213,7 +230,8 @@ func meetImport(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	}
 	v := list[len(list)-r.LogUpTo(len(list))]
-	in, seq := chat.Where{ID: v.ID}, busyMessage(r, v)
+	in := chat.Where{ID: v.ID}
+	seq := busyMessage(r, v)
 	c.AskAside(r, replica.History{Conversation: v.ID})
 	c.AskAside(r, pick[replica.Query](r, threadQuery(c, r, v, seq), threadQuery(c, r, v, seq), replica.ListConversations{Groups: true}, replica.ListRooms{},
 		replica.ListConversations{Only: in}, replica.ListMembers{Room: in}, replica.ListAllRooms{}, replica.ListAccounts{}, replica.ListPeople{},

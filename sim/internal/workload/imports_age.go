@@ -13,7 +13,8 @@ import (
 // ageImports makes some messages of an imported conversation an hour old by their dates, and sets that retention. Half of the time the
 // operator takes it back, while the leader may be looking for them.
 func ageImports(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) {
-	w, today := c.World, pick(r, v.Messages...).Date+time.Hour.Milliseconds()
+	w := c.World
+	today := pick(r, v.Messages...).Date + time.Hour.Milliseconds()
 	previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 3600, DateMs: today}, chat.SetRetention{Cluster: true, Seconds: 3600})
 	w.AskServer(r, chat.AgeImports{DateMs: today})
 	if r.UpTo(2) == 0 {

@@ -26,9 +26,11 @@ func jobsFeature() world.Feature {
 // addJobs gives some jobs to most of the larger plans with three machines, and one to few of the lite ones. The first kind needs a new
 // cluster, so it comes first.
 func addJobs(p *plan.Plan, r *plan.Roll) {
-	chance, n := uint32(600_000), 4
+	chance := uint32(600_000)
+	n := 4
 	if p.Profile == plan.Lite {
-		chance, n = 100_000, 1
+		chance = 100_000
+		n = 1
 	}
 	if p.Machines() < 3 || !r.Ppm(chance) {
 		return
@@ -69,7 +71,7 @@ func (c jobCluster) Upload(by chat.DeviceID) {
 func (c jobCluster) Import(sameAgain bool) {
 	const most = 6
 	switch n, running := c.w.Imports(); {
-	case n == most || running && n%2 == 0:
+	case n == most || (running && n%2 == 0):
 	case n > 0 && sameAgain:
 		c.w.Import(c.w.LastWorkspace())
 	default:

@@ -31,7 +31,7 @@ func addLimits(p *plan.Plan, r *plan.Roll) {
 	}
 	early := r.UpTo(4) > 0 // so that the level is in force before there are rooms
 	for i := range p.Ops {
-		if r.Ppm(333_000) || early && (i == 0 || p.Ops[i-1].Client != p.Ops[i].Client) {
+		if r.Ppm(333_000) || (early && (i == 0 || p.Ops[i-1].Client != p.Ops[i].Client)) {
 			p.Ops[i].Kind = plan.DoLimit
 		}
 	}

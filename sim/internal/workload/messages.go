@@ -59,7 +59,8 @@ func readHistory(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	}
 	conv := c.Conversations[r.UpTo(len(c.Conversations))]
-	after, limit := uint64(r.UpTo(4)*op.To), 1+r.UpTo(c.World.Plan.Knobs.Page)
+	after := uint64(r.UpTo(4) * op.To)
+	limit := 1 + r.UpTo(c.World.Plan.Knobs.Page)
 	c.Read(replica.History{Members: conv, After: after, Limit: limit})
 }
 
@@ -68,7 +69,8 @@ func readHistory(c *world.Client, r *plan.Roll, op plan.Op) {
 func browse(c *world.Client, r *plan.Roll, op plan.Op) {
 	q := replica.History{With: world.AccountName(op.To), Limit: 1 + r.UpTo(c.World.Plan.Knobs.Page)}
 	if len(c.Conversations) > 0 && r.UpTo(2) == 0 {
-		q.With, q.Members = "", c.Conversations[r.UpTo(len(c.Conversations))]
+		q.With = ""
+		q.Members = c.Conversations[r.UpTo(len(c.Conversations))]
 	}
 	if q.Latest = r.UpTo(2) == 0; !q.Latest {
 		q.Before = 1 + r.Next()%8

@@ -51,10 +51,11 @@ func addNotifications(p *plan.Plan, r *plan.Roll) {
 			continue
 		}
 		if p.Clients == 1 {
-			op.Client, op.To = i%2, r.UpTo(2)
+			op.Client = i % 2
+			op.To = r.UpTo(2)
 		}
 		op.Rest += op.Rest / 2
-		if r.UpTo(2) == 0 || slices.Contains(ending, op.Kind) && r.UpTo(3) > 0 {
+		if r.UpTo(2) == 0 || (slices.Contains(ending, op.Kind) && r.UpTo(3) > 0) {
 			op.Kind = pick(r, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoRoom,
 				plan.DoSubscribe, doDismiss, doDismiss, doRetract, doRetract, doNotifySetting, doNotifySetting, doPushSetting)
 		}
@@ -147,7 +148,8 @@ func alert(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind == 3 && c.World.Plan.Clients >= 3:
 		cmd.To = drawGroup(c, r, op)
 	case kind < 6 && root != 0:
-		cmd.ReplyTo, cmd.Placement = root, pick(r, chat.InThread, chat.InThread, chat.InBoth, chat.InConversation)
+		cmd.ReplyTo = root
+		cmd.Placement = pick(r, chat.InThread, chat.InThread, chat.InBoth, chat.InConversation)
 	}
 	c.Send(cmd)
 }
@@ -187,7 +189,8 @@ func retract(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	}
 	a := pick(r, own...)
-	in, reader := chat.Where{ID: a.Conversation}, a.Member.Account
+	in := chat.Where{ID: a.Conversation}
+	reader := a.Member.Account
 	switch kind := r.UpTo(24); {
 	case kind == 0:
 		c.World.AskServer(r, chat.DeleteUser{Name: reader.Name, UID: reader.UID, Date: c.World.Date()})
@@ -235,9 +238,11 @@ func drawNotifySettings(w *world.World, r *plan.Roll) chat.NotifySettings {
 		offset = n.OffsetMin
 	}
 	minute := func(from int) int { return int((w.Date()/60_000 + int64(offset+from)) % (24 * 60)) }
-	n.QuietFrom, n.QuietTo = minute(-30), minute(1)
+	n.QuietFrom = minute(-30)
+	n.QuietTo = minute(1)
 	if r.UpTo(3) == 0 {
-		n.QuietFrom, n.QuietTo = minute(1), minute(30)
+		n.QuietFrom = minute(1)
+		n.QuietTo = minute(30)
 	}
 	return n
 }

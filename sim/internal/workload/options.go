@@ -37,7 +37,8 @@ func setOption(c *world.Client, r *plan.Roll, _ plan.Op) {
 		c.AskAside(r, replica.ListChoices{})
 	case kind == 1:
 		n := drawNotifySettings(c.World, r)
-		n.QuietTo, n.QuietDays = n.QuietFrom, uint8(r.UpTo(128))
+		n.QuietTo = n.QuietFrom
+		n.QuietDays = uint8(r.UpTo(128))
 		c.Send(chat.SetNotify{Parts: chat.NotifyQuiet, Settings: n})
 	case kind == 2:
 		c.World.AskServer(r, chat.Set{Name: "edit", Value: pick(r, "always", "always", "day")})
@@ -48,13 +49,14 @@ func setOption(c *world.Client, r *plan.Roll, _ plan.Op) {
 
 // setRoomOption mostly takes a room in which the person may set the option.
 func setRoomOption(c *world.Client, r *plan.Roll) {
-	v, option := someConversation(c, r, false), chat.OwnersOnly
+	v := someConversation(c, r, false)
+	option := chat.OwnersOnly
 	if isAdmin(c) != (r.UpTo(5) == 0) {
 		option = chat.AutoJoin
 	}
 	for _, other := range conversations(c) {
 		m := member(c, other)
-		fits := option == chat.OwnersOnly && m != nil && m.Owner() || option == chat.AutoJoin && !other.Private
+		fits := (option == chat.OwnersOnly && m != nil && m.Owner()) || (option == chat.AutoJoin && !other.Private)
 		if fits && other.Active(chatmodel.Now) && r.UpTo(4) > 0 {
 			v = other
 		}

@@ -79,7 +79,9 @@ func beGuest(c *world.Client, r *plan.Roll, op plan.Op) {
 		joinAsGuest(c, r, op)
 	default:
 		invite := drawInvite(c.World, r)
-		invite.Admin, invite.Guest, invite.LifeNs = false, true, int64(time.Minute)
+		invite.Admin = false
+		invite.Guest = true
+		invite.LifeNs = int64(time.Minute)
 		c.World.AskServer(r, invite)
 	}
 }
@@ -103,7 +105,8 @@ func hostGuest(c *world.Client, r *plan.Roll) bool {
 
 // probeAsGuest asks about any conversation and anybody. Then the guest leaves #general, tries what it may not do, or is made a member again.
 func probeAsGuest(c *world.Client, r *plan.Roll, op plan.Op) {
-	v, other := pick(r, conversations(c)...), world.AccountName(op.To)
+	v := pick(r, conversations(c)...)
+	other := world.AccountName(op.To)
 	in := chat.Where{Name: address(c, r, v)}
 	for range 3 {
 		c.AskAside(r, pick[replica.Query](r, threadQuery(c, r, v, busyMessage(r, v)), replica.ListRooms{}, replica.ListPeople{}, replica.List{},

@@ -154,7 +154,8 @@ func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
 			c.Post(r, replica.Post{Hash: token, Command: chat.ChangeRoom{Op: chat.JoinRoom, Room: in}}, true)
 		}
 		for i := range 3 {
-			body, recent := fmt.Sprintf("p%d.%d.%d.%d;", c.Number, op.ID, bot.UID, i), v.Last()+uint64(r.UpTo(2))
+			body := fmt.Sprintf("p%d.%d.%d.%d;", c.Number, op.ID, bot.UID, i)
+			recent := v.Last() + uint64(r.UpTo(2))
 			c.Post(r, replica.Post{Hash: token, AttachmentsLine: uint64(i), Command: pick[chat.Command](r,
 				chat.Send{To: v.Name, Body: body}, chat.Send{To: v.Name, Body: body, ReplyTo: seq, Placement: chat.InThread},
 				chat.React{In: in, Seq: seq, Emoji: pick(r, chatmodel.Emoji()[:5]...), Remove: r.UpTo(3) == 0},
@@ -166,7 +167,8 @@ func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // manageByToken has a bot pin a message or change a room, and ask where the attachments of a message begin.
 func manageByToken(c *world.Client, r *plan.Roll, token chat.InviteHash, v *chatmodel.Conversation, seq uint64) {
-	in, own := chat.Where{ID: v.ID}, chat.Where{Name: drawRoomName(r)}
+	in := chat.Where{ID: v.ID}
+	own := chat.Where{Name: drawRoomName(r)}
 	c.Post(r, replica.Post{Hash: token, Command: pick[chat.Command](r,
 		chat.Pin{In: in, Seq: seq, Remove: r.UpTo(3) == 0},
 		chat.ChangeRoom{Op: chat.CreateRoom, Room: own, Private: r.UpTo(2) == 0},

@@ -74,7 +74,7 @@ func someConversation(c *world.Client, r *plan.Roll, direct bool) *chatmodel.Con
 	}
 	anyRoom := r.UpTo(6) == 0
 	list := slices.DeleteFunc(slices.Clone(conversations(c)), func(v *chatmodel.Conversation) bool {
-		return v.IsDirect() != direct || !anyRoom && (!direct && !v.Active(chatmodel.Now) || member(c, v) == nil)
+		return v.IsDirect() != direct || (!anyRoom && ((!direct && !v.Active(chatmodel.Now)) || member(c, v) == nil))
 	})
 	if len(list) == 0 {
 		return &chatmodel.Conversation{Name: drawRoomName(r)}
@@ -104,7 +104,8 @@ func sendToRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 		case 0, 1:
 			cmd.Body += " @" + world.AccountName(op.To)
 		case 2:
-			cmd.ToUID, cmd.ReplyTo = chat.UID(v.ID), v.Last()
+			cmd.ToUID = chat.UID(v.ID)
+			cmd.ReplyTo = v.Last()
 		}
 		c.Send(cmd)
 	}
@@ -120,13 +121,15 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 	case guided && v.Name == chat.General:
 		cmd.Op = chat.CreateRoom
 	case guided && len(v.Members) == 1:
-		cmd.Op, op.To = chat.InviteMember, r.UpTo(c.World.Plan.Clients)
+		cmd.Op = chat.InviteMember
+		op.To = r.UpTo(c.World.Plan.Clients)
 	case guided && member(c, v) != nil && member(c, v).Owner():
 		cmd.Op = chat.RemoveMember
 	}
 	switch cmd.Op {
 	case chat.CreateRoom:
-		cmd.Room, cmd.Private = chat.Where{Name: drawRoomName(r)}, r.UpTo(3) > 0
+		cmd.Room = chat.Where{Name: drawRoomName(r)}
+		cmd.Private = r.UpTo(3) > 0
 	case chat.JoinRoom:
 		cmd.Room = chat.Where{Name: drawRoomName(r)}
 		if c.World.Focused(crowd.OneRoom, r) && theRoom(c) != nil {
@@ -135,7 +138,8 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 	case chat.SetTopic:
 		cmd.Topic = fmt.Sprint("t", op.ID)
 	case chat.InviteMember, chat.RemoveMember, chat.SetMemberRole:
-		cmd.User, cmd.Owner = world.AccountName(op.To), cmd.Op == chat.SetMemberRole && r.UpTo(3) > 0
+		cmd.User = world.AccountName(op.To)
+		cmd.Owner = cmd.Op == chat.SetMemberRole && r.UpTo(3) > 0
 		if cmd.Op != chat.InviteMember && len(v.Members) > 0 {
 			cmd.User = v.Members[len(v.Members)-r.LogUpTo(len(v.Members))].Account.Name
 		}
@@ -236,7 +240,7 @@ func aroundLeave(c *world.Client, r *plan.Roll, op plan.Op) bool {
 		return false
 	}
 	for _, v := range slices.Backward(conversations(c)) {
-		if !v.IsDirect() && !v.Private || !v.WasMember(me) {
+		if (!v.IsDirect() && !v.Private) || !v.WasMember(me) {
 			continue
 		}
 		for _, said := range v.Messages[max(0, len(v.Messages)-8):] {
@@ -264,7 +268,7 @@ func hasLost(reader, author *chatmodel.Account, v *chatmodel.Conversation, said 
 	if v.Member(reader, said.Index) == nil || !reader.Lives() {
 		return false
 	}
-	return said.Seq < v.FirstFor(reader, chatmodel.Now) || v.IsDirect() && reader.Blocks(author, chatmodel.Now)
+	return said.Seq < v.FirstFor(reader, chatmodel.Now) || (v.IsDirect() && reader.Blocks(author, chatmodel.Now))
 }
 
 func hasLostReader(c *world.Client, v *chatmodel.Conversation, said *chatmodel.Message) bool {

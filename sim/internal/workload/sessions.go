@@ -58,7 +58,8 @@ func squat(c *world.Client, _ *plan.Roll, op plan.Op) {
 }
 
 func mistype(c *world.Client, r *plan.Roll, op plan.Op) {
-	c.Mistypes, op.Kind = true, []plan.OpKind{plan.DoPasswd, plan.DoDelete, plan.DoTakeover}[r.UpTo(3)]
+	c.Mistypes = true
+	op.Kind = []plan.OpKind{plan.DoPasswd, plan.DoDelete, plan.DoTakeover}[r.UpTo(3)]
 	if c.World.Plan.Password {
 		c.Do(op)
 	}

@@ -34,21 +34,24 @@ func addSignIns(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(6) != 0 || len(p.Older) > 0 || slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.DaysPass }) {
 		return
 	}
-	p.Newest, p.Password = true, true
+	p.Newest = true
+	p.Password = true
 	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == world.MeetJob })
 	for i := range p.Ops {
 		if r.UpTo(3) == 0 && !isScarce(p.Ops[i]) {
 			p.Ops[i].Kind = doSecure
 		}
 	}
-	for i := uint64(0); i == 0 || i < 3 && p.Profile != plan.Lite; i++ {
+	for i := uint64(0); i == 0 || (i < 3 && p.Profile != plan.Lite); i++ {
 		p.Ops = append(p.Ops, plan.Op{ID: 1<<29 + 1<<20 + i, Kind: doSignInCrowd})
 	}
 	world.AimAtSignIns(p, r)
 }
 
 func secure(c *world.Client, r *plan.Roll, op plan.Op) {
-	w, m, a := c.World, model(c), account(c)
+	w := c.World
+	m := model(c)
+	a := account(c)
 	signInAgain := func() { c.Visit(c.Account, false, true) }
 	switch kind := r.UpTo(12); {
 	case m.Level() < chat.Upkeep:

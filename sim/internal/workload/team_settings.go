@@ -25,7 +25,8 @@ func addTeamSettings(p *plan.Plan, r *plan.Roll) {
 	founded := r.UpTo(2) == 0 && len(p.Older) == 0
 	for i := range p.Ops {
 		if p.Ops[i].Kind == plan.DoSet && r.UpTo(2) == 0 {
-			p.Ops[i].Kind, p.Team = doTeamSetting, founded
+			p.Ops[i].Kind = doTeamSetting
+			p.Team = founded
 		}
 	}
 }

@@ -122,7 +122,8 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			w.epilogue()
 		}},
 		{"disks never finish again", "liveness", "stuck after all healed", func(w *World) {
-			w.Plan.Knobs.SaveMin, w.Plan.Knobs.SaveMax = plan.Span(time.Hour), plan.Span(2*time.Hour)
+			w.Plan.Knobs.SaveMin = plan.Span(time.Hour)
+			w.Plan.Knobs.SaveMax = plan.Span(2 * time.Hour)
 		}},
 		{"an acknowledged message is not in the history that was read", "history", "", func(w *World) {
 			spoil(w, func(e *lin.Event) bool { return e.E == lin.OK && e.Seq == 2 }, func(e *lin.Event) { e.Seq = 1 })

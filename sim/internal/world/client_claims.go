@@ -54,7 +54,8 @@ func (c *Client) overacknowledge(by uint64) {
 	if c.feed.sub == 0 {
 		return
 	}
-	t, dev := c.feed.stream, chat.DeviceID(c.dev.id)
+	t := c.feed.stream
+	dev := chat.DeviceID(c.dev.id)
 	in := replica.Ack{Conn: t.id, Sub: c.feed.asked.Sub, N: c.cursor, Marks: slices.Clone(c.feed.marks), Now: true}
 	t.toServer(func() replica.Input {
 		if a, code := c.World.Checks.Ledger.Chat.Attach(dev); code == chat.OK && a.Length == in.N && !t.server.Paused {

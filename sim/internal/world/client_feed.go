@@ -41,13 +41,14 @@ type feedState struct {
 
 // newWatcher makes the machine for a new life.
 func (c *Client) newWatcher() {
-	follows := c.follows() || c.mayFollow() && c.World.Plan.Has(clientStall)
+	follows := c.follows() || (c.mayFollow() && c.World.Plan.Has(clientStall))
 	cfg := watch.Config{Servers: len(c.World.Servers), FollowRestore: follows, Session: func() *session.Client { return c.machine }}
 	cfg.Backwards = c.Number%2 == 1 && c.World.Plan.Knobs.DrainEvery != 0 // plans from before drains keep their order
 	if c.seen.Epoch == c.box.Pos.Epoch {
 		cfg.LastFed = c.feedAnchor
 	}
-	c.watcher, c.feed = watch.New(cfg), feedState{over: c.feed.over}
+	c.watcher = watch.New(cfg)
+	c.feed = feedState{over: c.feed.over}
 }
 
 func (c *Client) feedRoll() *plan.Roll {
@@ -72,7 +73,8 @@ func (c *Client) startFeed() {
 			from.Anchor = c.feedAnchor
 		}
 		if c.knowsThreads() {
-			from.Level, from.Live = chat.NewestLevel, true
+			from.Level = chat.NewestLevel
+			from.Live = true
 		}
 		f.starts++
 		c.stepFeed(watch.Start{Feed: mainFeed, From: from, Server: r.UpTo(len(c.streams))})
@@ -81,7 +83,8 @@ func (c *Client) startFeed() {
 
 // stepFeed steps the machine and does what it asks for. A world has no server of an older epoch, so none is passed over.
 func (c *Client) stepFeed(in watch.Input) {
-	f, life := &c.feed, c.life
+	f := &c.feed
+	life := c.life
 	var out watch.Output
 	c.watcher.Step(c.clock.local(c.World.now), in, &out)
 	for _, d := range out.Detaches {
@@ -119,9 +122,11 @@ func (t *stream) detach(sub uint64) {
 
 // sendAttach also stands in for the probes of the Go client, which mostly find a silent server before the machine's time is up.
 func (c *Client) sendAttach(in replica.Attach) {
-	f, t := &c.feed, c.stream(int(in.Conn))
+	f := &c.feed
+	t := c.stream(int(in.Conn))
 	in.Conn, in.Device, in.Token = t.id, c.dev.id, c.dev.token
-	f.asked, f.stream = in, t
+	f.asked = in
+	f.stream = t
 	c.World.say(tape.Client(c.Number), "attaches to n%d after %d", t.server.ID, in.After)
 	t.toServer(func() replica.Input { return in })
 	c.Later(3*time.Second, "probe", func() {
@@ -215,7 +220,9 @@ func (c *Client) feedNote(n *watch.Note) {
 }
 
 func (c *Client) feedGranted(n *watch.Note) {
-	w, a, s := c.World, n.Attached, c.World.Servers[n.Server]
+	w := c.World
+	a := n.Attached
+	s := c.World.Servers[n.Server]
 	w.MarkIf(c.fedBy >= 0 && c.fedBy != n.Server, coverage.FeedElsewhere, c.Name)
 	c.fedBy = n.Server
 	if c.Placed && a.Pos.Epoch != c.seen.Epoch {
@@ -223,7 +230,9 @@ func (c *Client) feedGranted(n *watch.Note) {
 	}
 	c.judgeGrant(s, a)
 	if !c.Placed {
-		c.Placed, c.cursor, c.seen = true, a.After, session.Pos{Epoch: a.Pos.Epoch}
+		c.Placed = true
+		c.cursor = a.After
+		c.seen = session.Pos{Epoch: a.Pos.Epoch}
 	}
 	if a.After != c.cursor {
 		w.fail("feed", "c%d asked for events after %d and was attached after %d", c.Number, c.cursor, a.After)
@@ -242,7 +251,8 @@ func (c *Client) storeEvent(p *replica.Push, anchor session.Anchor) {
 	c.World.Checks.OwnerTold(c.dev.id, p.Event.Account, "event")
 	c.World.Checks.EventDelivered(c.dev.id, p)
 	c.World.Checks.EntryHeard(raftIndex(p.Event.Index))
-	c.cursor, c.feedAnchor = p.Event.N, anchor
+	c.cursor = p.Event.N
+	c.feedAnchor = anchor
 	c.seen = session.Pos{Epoch: p.Pos.Epoch, Index: uint64(p.Pos.Index)}
 	c.World.stats.Pushed++
 	c.steps++
@@ -269,7 +279,8 @@ func (c *Client) storeEvent(p *replica.Push, anchor session.Anchor) {
 	}
 	c.Later(c.Roll("ack", c.draws.ack).Between(0, 400*time.Millisecond)+c.stalled(), "ack", func() {
 		c.stepFeed(watch.Ack{Feed: mainFeed, N: c.cursor, Marks: f.marks, Now: c.draws.ack%8 == 0})
-		f.acking, f.marks = false, nil
+		f.acking = false
+		f.marks = nil
 	})
 }
 
@@ -290,7 +301,9 @@ func (c *Client) feedHasGap(gap *feed.Gap) {
 	case c.relogin: // the answer to its login is on the way, and starts the feed again
 	case c.again:
 		c.World.Mark(coverage.FeedSkipped, c.Name)
-		c.feed.over, c.member, c.takeover = true, false, true
+		c.feed.over = true
+		c.member = false
+		c.takeover = true
 		c.next()
 	default:
 		c.World.fail("feed", "c%d: %v", c.Number, gap)
@@ -315,12 +328,17 @@ func (c *Client) feedEnded(e *replica.Closing) {
 // forgetCursor has the reader take the cluster's cursor with the next grant.
 func (c *Client) forgetCursor() {
 	c.stall.marks = nil
-	c.seen, c.cursor, c.Placed, c.feedAnchor, c.ofLostHistory.feed = session.Pos{}, 0, false, session.Anchor{}, false
+	c.seen = session.Pos{}
+	c.cursor = 0
+	c.Placed = false
+	c.feedAnchor = session.Anchor{}
+	c.ofLostHistory.feed = false
 }
 
 func (c *Client) endFeed(why string) {
 	c.endSubscription(why)
-	c.feed.watching, c.feed.marks = false, nil
+	c.feed.watching = false
+	c.feed.marks = nil
 }
 
 func (c *Client) endSubscription(why string) {
@@ -328,7 +346,8 @@ func (c *Client) endSubscription(why string) {
 	if f.sub != 0 {
 		c.World.history.close(f.sub, why)
 	}
-	f.sub, f.stream = 0, nil
+	f.sub = 0
+	f.stream = nil
 }
 
 // secondFeed is another reader of a device's feed, on any server and from any cursor that the device
@@ -385,7 +404,8 @@ func (c *Client) secondAttached(t *stream, a replica.Attached) {
 	if a.After < c.cursor {
 		c.World.Mark(coverage.FeedRewound, c.Name)
 	}
-	s.on, s.reader.Cursor = true, a.After
+	s.on = true
+	s.reader.Cursor = a.After
 }
 
 func (c *Client) secondPushed(t *stream, p replica.Push) {

@@ -84,7 +84,8 @@ func (w *World) AskServer(r *plan.Roll, cmd chat.Command) {
 
 // showsOldValues now and then makes an old call in the place of an operation, and says whether it has.
 func (c *Client) showsOldValues(op plan.Op) bool {
-	p, r := &c.World.people, c.Roll("recall", op.ID)
+	p := &c.World.people
+	r := c.Roll("recall", op.ID)
 	switch n := r.UpTo(24); {
 	case !c.recalls():
 	case n < 2 && len(p.commands) > 0:
@@ -101,7 +102,8 @@ func (c *Client) showsOldValues(op plan.Op) bool {
 
 // giveAgain mostly takes a command of the client's own, or of an operator.
 func (c *Client) giveAgain(r *plan.Roll, text string) bool {
-	w, p := c.World, &c.World.people
+	w := c.World
+	p := &c.World.people
 	old := recall.Pick(p.commands, r.UpTo)
 	for tries := w.Plan.Clients; tries > 0 && old.by != nil && old.by != c; tries-- {
 		old = recall.Pick(p.commands, r.UpTo)

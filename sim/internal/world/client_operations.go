@@ -51,7 +51,7 @@ func (c *Client) lineOf(l session.Line) *pending {
 		if string(e.bytes) != string(l.Command) || e.dseq > l.DSeq {
 			continue
 		}
-		if best == nil || e.dseq == 0 || best.dseq != 0 && e.dseq > best.dseq {
+		if best == nil || e.dseq == 0 || (best.dseq != 0 && e.dseq > best.dseq) {
 			best = e
 		}
 	}
@@ -183,7 +183,8 @@ func (c *Client) settle(e *pending, o *session.Outcome, reply *replica.Reply) {
 	}
 	overtaken := false // by the Void of an earlier life
 	if reply != nil && reply.Code == string(session.SeqReused) {
-		reply, overtaken = decided(reply), !c.voids[o.Reply.ID]
+		reply = decided(reply)
+		overtaken = !c.voids[o.Reply.ID]
 	}
 	switch {
 	case o.Reply.Code == string(session.Voided), overtaken:
@@ -242,7 +243,8 @@ func (c *Client) note(n session.ClientNote) {
 	c.retried = append(c.retried, n.DSeq)
 	wait := time.Duration(0)
 	if last := len(c.replies) - 1; last >= 0 && c.replies[last].Code == string(replica.Guesses) {
-		wait, c.World.lastHeldUp = guessAgain, c.World.now
+		wait = guessAgain
+		c.World.lastHeldUp = c.World.now
 	}
 	c.Later(wait+c.stalled(), "retry", func() { c.retry(n.DSeq) })
 }
@@ -257,7 +259,11 @@ func (c *Client) hasNoPassword() bool {
 // giveUpVisit has a person return to their own account, on a new device.
 func (c *Client) giveUpVisit() {
 	if !c.member && c.Account != c.Number {
-		c.Account, c.member, c.relogin, c.signup, c.takeover = c.Number, false, false, false, true
+		c.Account = c.Number
+		c.member = false
+		c.relogin = false
+		c.signup = false
+		c.takeover = true
 		c.enter()
 	}
 }
@@ -283,7 +289,8 @@ func (c *Client) retrySecrets() {
 
 // Hurry sends a message, with little patience.
 func (c *Client) Hurry(r *plan.Roll, op plan.Op) {
-	patience, burn := time.Duration(r.LogUpTo(1500))*time.Millisecond, r.UpTo(3) > 0
+	patience := time.Duration(r.LogUpTo(1500)) * time.Millisecond
+	burn := r.UpTo(3) > 0
 	var e *pending
 	e = c.submitWithin(patience, chat.Send{To: AccountName(op.To), Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID)}, false,
 		func(reply *replica.Reply, code string) {
@@ -387,7 +394,8 @@ func (c *Client) Repeat(r *plan.Roll) {
 	}
 	in := replica.Call{Device: want.dev.id, Token: want.dev.token, DSeq: want.dseq, Command: want.cmd,
 		Secret: c.World.Plan.Password && check.NeedsSecret(want.cmd)}
-	place, wait := r.UpTo(len(c.World.Servers)), time.Duration(0)
+	place := r.UpTo(len(c.World.Servers))
+	wait := time.Duration(0)
 	if r.UpTo(2) == 0 {
 		wait = time.Duration(r.LogUpTo(20_000)) * time.Millisecond
 	}
@@ -431,7 +439,9 @@ func (c *Client) AskAside(r *plan.Roll, q replica.Query) {
 func (c *Client) aside(place int, in replica.Call) {
 	c.repeats++
 	t := c.stream(place)
-	in.Conn, in.ID, in.Origin = t.id, repeatsFrom+c.repeats, "sim"
+	in.Conn = t.id
+	in.ID = repeatsFrom + c.repeats
+	in.Origin = "sim"
 	c.World.stats.Repeats++
 	t.toServer(func() replica.Input {
 		if in.Secret {

@@ -49,7 +49,7 @@ func (c *Client) next() {
 	c.awake()
 	held := !c.member && c.machine != nil && c.machine.Stopped() != "" // what is left waits for a login
 	switch {
-	case !c.up || c.finished || c.asking || c.resting || c.entering || len(c.ops) > 0 && !held:
+	case !c.up || c.finished || c.asking || c.resting || c.entering || (len(c.ops) > 0 && !held):
 	case !c.member:
 		c.enter()
 	case c.Account != c.Number && c.visit == 0:
@@ -78,11 +78,15 @@ func (c *Client) awake() {
 	}
 	switch c.machine.Stopped() {
 	case string(chat.Fenced):
-		c.member, c.relogin, c.takeover = false, true, true
+		c.member = false
+		c.relogin = true
+		c.takeover = true
 	case string(replica.WrongEpoch):
 		c.startOver()
 	case string(session.NoSession):
-		c.member, c.relogin, c.signup = false, false, false
+		c.member = false
+		c.relogin = false
+		c.signup = false
 	}
 }
 
@@ -122,14 +126,20 @@ func (c *Client) Send(cmd chat.Command) {
 
 // Visit has the client use another account for its next three operations: it signs up under that name, or else logs in.
 func (c *Client) Visit(account int, signup, takeover bool) {
-	c.Account, c.visit, c.member, c.relogin, c.signup, c.takeover = account, 3, false, false, signup, takeover
+	c.Account = account
+	c.visit = 3
+	c.member = false
+	c.relogin = false
+	c.signup = signup
+	c.takeover = takeover
 	c.Invite = c.someCode(c.Invite)
 }
 
 // UseReset is a Visit with a reset link. If that does not work, the client logs in.
 func (c *Client) UseReset(account int, code chat.InviteHash) {
 	c.Visit(account, false, true)
-	c.resetCode, c.resets = c.someCode(code), true
+	c.resetCode = c.someCode(code)
+	c.resets = true
 }
 
 // IsIdle says that the person is signed in, and has not gone on to something else.
@@ -180,7 +190,8 @@ func (c *Client) everything() (list []replica.Query) {
 
 // readAll asks one query after the other, and is then finished.
 func (c *Client) readAll(list []replica.Query) {
-	c.asking, c.finished = len(list) > 0, len(list) == 0
+	c.asking = len(list) > 0
+	c.finished = len(list) == 0
 	if c.asking {
 		c.ask(list[0], func(*replica.Reply, string) { c.readAll(list[1:]) })
 	}
@@ -190,11 +201,15 @@ func (c *Client) readAll(list []replica.Query) {
 func (c *Client) Answered(r *replica.Reply, code string) {
 	switch code {
 	case string(chat.Fenced):
-		c.member, c.relogin, c.takeover = false, true, true
+		c.member = false
+		c.relogin = true
+		c.takeover = true
 	case string(replica.WrongEpoch):
 		c.startOver()
 	case string(session.NoSession):
-		c.member, c.relogin, c.signup = false, false, false
+		c.member = false
+		c.relogin = false
+		c.signup = false
 	case string(chat.QueueFull):
 		c.pause(2 * time.Second)
 	}
@@ -230,7 +245,8 @@ func (c *Client) enter() {
 		cmd = chat.Signup{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label}
 	}
 	if c.resets && !c.relogin {
-		cmd, c.resets = chat.UseReset{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label}, false
+		cmd = chat.UseReset{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label}
+		c.resets = false
 	}
 	c.entering = true
 	c.entrance++
@@ -250,10 +266,13 @@ const guessAgain = time.Second
 
 func (c *Client) entered(code string) {
 	was := c.relogin
-	c.relogin, c.entering = false, false
+	c.relogin = false
+	c.entering = false
 	switch code {
 	case "":
-		c.member, c.takeover, c.outOfGuesses = true, false, false
+		c.member = true
+		c.takeover = false
+		c.outOfGuesses = false
 		c.feed.over = false
 		c.again = c.again || was
 		if was {
@@ -276,12 +295,14 @@ func (c *Client) entered(code string) {
 	case string(chat.Suspended), string(chat.NoSuchInvite), string(chat.RegistrationClosed), string(chat.InviteNeeded):
 		c.shutOut()
 	case string(chat.TooManyDevices):
-		c.finished, c.Account = c.Account == c.Number, c.Number
+		c.finished = c.Account == c.Number
+		c.Account = c.Number
 	case string(replica.Guesses):
 		c.outOfGuesses = c.outOfGuesses || c.Account == c.Number
 		c.pause(guessAgain)
 	case string(chat.Fenced): // what the machine held back while it was stopped
-		c.relogin, c.takeover = was, true
+		c.relogin = was
+		c.takeover = true
 	case string(chat.Retry), string(session.NoSession), string(replica.BadPassword), string(chat.DeviceInUse), string(chat.NoSuchReset):
 	case string(chat.BadProof), string(chat.ProofSpent), string(chat.ProviderAway), string(chat.NotAdmitted), string(chat.CompanySignIn),
 		string(chat.CodeNeeded), string(chat.BadCode), string(chat.CodeUsed): // the next try has a new proof
@@ -295,7 +316,10 @@ func (c *Client) entered(code string) {
 // leave ends a visit.
 func (c *Client) leave() {
 	c.Submit(chat.Logout{}, false, func(r *replica.Reply, code string) {
-		c.Account, c.member, c.relogin, c.takeover = c.Number, false, false, true
+		c.Account = c.Number
+		c.member = false
+		c.relogin = false
+		c.takeover = true
 		c.next()
 	})
 }
@@ -308,9 +332,12 @@ func (c *Client) concluded(cmd chat.Command) {
 	case chat.ResetPassword:
 		c.World.Mark(coverage.PasswordReset, c.Name)
 	case chat.Logout:
-		c.member, c.relogin = false, false
+		c.member = false
+		c.relogin = false
 	case chat.DeleteAccount:
-		c.member, c.relogin, c.signup = false, false, true
+		c.member = false
+		c.relogin = false
+		c.signup = true
 	}
 }
 
@@ -333,7 +360,9 @@ func (c *Client) shutOut() {
 		}
 		c.finished = c.item == len(c.script)
 	}
-	c.Account, c.signup, c.takeover = c.Number, false, true
+	c.Account = c.Number
+	c.signup = false
+	c.takeover = true
 	c.pause(300 * time.Millisecond)
 }
 

@@ -89,7 +89,9 @@ func (c *Client) endStall() {
 // acknowledgeAfter has the reader acknowledge later what it has stored by now. Half of the readers do not say of which
 // epoch that is.
 func (c *Client) acknowledgeAfter(d time.Duration) {
-	ack, epoch, starts := watch.Ack{Feed: mainFeed, N: c.cursor, Marks: slices.Clone(c.stall.marks)}, c.seen.Epoch, c.feed.starts
+	ack := watch.Ack{Feed: mainFeed, N: c.cursor, Marks: slices.Clone(c.stall.marks)}
+	epoch := c.seen.Epoch
+	starts := c.feed.starts
 	knowsEpoch := c.feedRoll().UpTo(2) == 0 && epoch != 0
 	if knowsEpoch {
 		ack.Epoch = epoch
@@ -127,9 +129,11 @@ func (c *Client) keepsFeed() bool {
 
 // beginWithFeed is begin for such a client. It takes a while to notice that the feed's connection is dead.
 func (c *Client) beginWithFeed(away time.Duration) {
-	watcher, r := c.watcher, c.feedRoll()
+	watcher := c.watcher
+	r := c.feedRoll()
 	c.begin()
-	c.watcher, c.feed.watching = watcher, true
+	c.watcher = watcher
+	c.feed.watching = true
 	c.World.Mark(feedOutlives, c.Name)
 	at := watcher.Subscription(mainFeed)
 	c.Later(away+r.Between(0, 700*time.Millisecond), "back", func() {

@@ -22,7 +22,9 @@ func (c clock) local(t time.Duration) time.Duration {
 
 // run sets another rate; the clock goes on from what it shows.
 func (c *clock) run(now time.Duration, ppm int64) {
-	c.start, c.since, c.ppm = c.local(now), now, ppm
+	c.start = c.local(now)
+	c.since = now
+	c.ppm = ppm
 }
 
 // when is the world's time at which the clock will show at least local.

@@ -24,7 +24,8 @@ func TestRemainsAreWhatTheyAreCalled(t *testing.T) {
 			before := s.Disk.Seq
 			w.run(time.Duration(at.At))
 			d := s.Disk
-			there, want := d.Seq > before, r == plan.AllThere || r == plan.OnlyVisible
+			there := d.Seq > before
+			want := r == plan.AllThere || r == plan.OnlyVisible
 			if s.Up || d.InFlight != nil || there != want || d.Torn != (r == plan.HalfThere) || (d.Unsynced != nil) != (r == plan.OnlyVisible) {
 				t.Fatalf("%+v, %v: up %t, save there %t, torn %t, not synced %t", at, r, s.Up, there, d.Torn, d.Unsynced != nil)
 			}

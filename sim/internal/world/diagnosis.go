@@ -113,13 +113,14 @@ func (w *World) leading(s *Server) string {
 // chances says whether a voter could win an election, by the logs of those who can vote.
 func (w *World) chances(s *Server) string {
 	var newer []raft.ID
-	c, last := s.InForce(), s.Status.Raft.Last
+	c := s.InForce()
+	last := s.Status.Raft.Last
 	backers := w.those(func(o *Server) bool {
-		if !c.Votes(o.ID) || w.silenced(o) != "" || o != s && (!w.open(s.ID, o.ID) || !w.open(o.ID, s.ID)) {
+		if !c.Votes(o.ID) || w.silenced(o) != "" || (o != s && (!w.open(s.ID, o.ID) || !w.open(o.ID, s.ID))) {
 			return false
 		}
 		its := o.Status.Raft.Last
-		if its.Term > last.Term || its.Term == last.Term && its.Index > last.Index {
+		if its.Term > last.Term || (its.Term == last.Term && its.Index > last.Index) {
 			newer = append(newer, o.ID)
 			return false
 		}

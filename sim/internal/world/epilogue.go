@@ -18,7 +18,7 @@ func (w *World) epilogue() {
 		}
 	}
 	rollback := w.stats.Faults[plan.ClusterRollback] > 0
-	if w.failure != nil || w.Plan.Beyond || w.atlas.excused() || w.backup == nil && !rollback && len(due) == 0 {
+	if w.failure != nil || w.Plan.Beyond || w.atlas.excused() || (w.backup == nil && !rollback && len(due) == 0) {
 		return
 	}
 	w.dismiss()
@@ -64,16 +64,23 @@ func (w *World) succeeded(old *Server) bool {
 // plainReplicas are plain knobs, but for those that are fixed at the cluster's birth.
 func plainReplicas(k *plan.Knobs) plan.Knobs {
 	plain := plan.PlainKnobs()
-	plain.MaxQueue, plain.Lease, plain.MaxDevices, plain.DigestEvery = k.MaxQueue, k.Lease, k.MaxDevices, k.DigestEvery
-	plain.PurgeAfter, plain.Sizes = k.PurgeAfter, k.Sizes
-	plain.TrackLost, plain.CountQueued = k.TrackLost, k.CountQueued
+	plain.MaxQueue = k.MaxQueue
+	plain.Lease = k.Lease
+	plain.MaxDevices = k.MaxDevices
+	plain.DigestEvery = k.DigestEvery
+	plain.PurgeAfter = k.PurgeAfter
+	plain.Sizes = k.Sizes
+	plain.TrackLost = k.TrackLost
+	plain.CountQueued = k.CountQueued
 	return plain
 }
 
 // dismiss ends all clients without a word in the history.
 func (w *World) dismiss() {
 	for _, c := range w.Clients {
-		c.up, c.ops, c.feed = false, nil, feedState{}
+		c.up = false
+		c.ops = nil
+		c.feed = feedState{}
 		c.HangUp()
 	}
 }

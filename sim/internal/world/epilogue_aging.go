@@ -39,7 +39,8 @@ func Aging() Feature {
 func (s *Server) leap(by time.Duration) {
 	if open := s.w.Checks.Ledger.Open(0); s.Up && !s.Paused && len(open) > 0 && by > 0 {
 		s.w.say(tape.Node(s.ID), "sees %d hours pass", by/time.Hour)
-		s.clock.start, s.tickAt = s.clock.start+by, noTick
+		s.clock.start = s.clock.start + by
+		s.tickAt = noTick
 		s.w.leapt += by
 		s.trouble(0)
 		s.void(open[0], farAhead+s.w.calls)
@@ -49,7 +50,8 @@ func (s *Server) leap(by time.Duration) {
 // growOld lets days and weeks pass. Each time a replica restarts, every device asks for its last answer again, and every other
 // one that is open gives a new command.
 func (w *World) growOld() {
-	k, r := w.Checks, w.dice.Roll(clockPurpose, plan.HashText("old"))
+	k := w.Checks
+	r := w.dice.Roll(clockPurpose, plan.HashText("old"))
 	w.restartAll() // no feed is reported any more
 	deserted := raft.Index(len(k.Log))
 	for _, by := range []time.Duration{check.AnswersKept - w.aged - time.Hour, r.Between(2*time.Hour, check.AnswersKept), 10 * check.AnswersKept, 3 * check.AnswersKept} {

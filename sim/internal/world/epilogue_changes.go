@@ -54,9 +54,14 @@ func (w *World) timeChanges() {
 		return
 	}
 	before := w.Plan
-	defer func() { w.Plan, w.operators.timed = before, false }()
-	w.Plan.Network, w.Plan.Knobs = plan.PlainNetwork(), plainReplicas(&before.Knobs)
-	w.Plan.Network.Streams, w.operators.timed = true, true
+	defer func() {
+		w.Plan = before
+		w.operators.timed = false
+	}()
+	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Knobs = plainReplicas(&before.Knobs)
+	w.Plan.Network.Streams = true
+	w.operators.timed = true
 	w.restartAll() // nobody remembers who was slow
 	r := w.dice.Roll(lifePurpose, plan.HashText("timed changes"))
 	w.openDevice()
@@ -75,7 +80,8 @@ func (w *World) openDevice() {
 	}
 	n := len(w.Clients)
 	c := &Client{World: w, Number: n, Name: plan.Target(fmt.Sprintf("c%d", n)), user: user{Account: n, signup: true}}
-	c.script, c.up = []plan.Op{{ID: uint64(n)<<32 + 1, Client: n, Kind: plan.DoList}}, true
+	c.script = []plan.Op{{ID: uint64(n)<<32 + 1, Client: n, Kind: plan.DoList}}
+	c.up = true
 	c.dev.count = 1 << 16 // before a rollback, a probe may have had the same number and the same device ids
 	w.Clients = append(w.Clients, c)
 	c.next()
@@ -86,13 +92,16 @@ func (w *World) openDevice() {
 }
 
 func (w *World) timeSomeChange(r *plan.Roll, f plan.Fault) {
-	c, lead, voters := w.Checks.Members(), w.leader(), w.voting(w.members())
+	c := w.Checks.Members()
+	lead := w.leader()
+	voters := w.voting(w.members())
 	s := voters[r.UpTo(len(voters))]
 	if r.UpTo(3) == 0 {
 		s = lead
 	}
 	room := min(raft.MaxServers-len(c.Servers), len(w.Servers)+1-int(c.Next))
-	spared, elections := s != lead && len(voters) >= 3, int(bit(s == lead))
+	spared := s != lead && len(voters) >= 3
+	elections := int(bit(s == lead))
 	switch kind := r.UpTo(7); {
 	case kind == 0 && room >= 2 && len(voters) < plan.MaxVoters:
 		w.timeChange("two servers join", 0, func() { w.invite(f, 0, 2) })
@@ -104,7 +113,8 @@ func (w *World) timeSomeChange(r *plan.Roll, f plan.Fault) {
 	case kind <= 3 && room >= 1:
 		w.timeChange(fmt.Sprintf("n%d is replaced", s.ID), elections, func() { w.invite(f, s.ID, 1) })
 	case kind == 4 && spared:
-		f.On, f.For = s.Name, plan.Span(2*timing.ElectionBase)
+		f.On = s.Name
+		f.For = plan.Span(2 * timing.ElectionBase)
 		w.timeChange(fmt.Sprintf("n%d moves", s.ID), 0, func() { w.moveServer(f) })
 	case kind == 5 && s != lead:
 		w.timeChange(fmt.Sprintf("n%d is to lead", s.ID), 1, func() { w.request(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}, nil) })
@@ -121,8 +131,12 @@ func (w *World) timeSomeChange(r *plan.Roll, f plan.Fault) {
 
 // timeChange lets a change happen that may take so many elections.
 func (w *World) timeChange(what string, elections int, begin func()) {
-	k, lead, began := w.Checks, w.leader(), w.now
-	term, configs, pause := lead.Leads(), len(k.Configs), changePause+time.Duration(elections)*handOverPause
+	k := w.Checks
+	lead := w.leader()
+	began := w.now
+	term := lead.Leads()
+	configs := len(k.Configs)
+	pause := changePause + time.Duration(elections)*handOverPause
 	w.announce("a change is timed while n%d leads: %s", lead.ID, what)
 	w.Mark(coverage.ChangeTimed, lead.Name)
 	k.Looked("liveness")
@@ -157,7 +171,9 @@ func (w *World) timeChange(what string, elections int, begin func()) {
 // timeWrite gives the leader a command of one of the devices, again whenever it is refused, and says how long it took until one
 // was committed. It gives up after a limit.
 func (w *World) timeWrite(writers []*check.Device, limit time.Duration) time.Duration {
-	k, began, before := w.Checks, w.now, len(w.Checks.Log)
+	k := w.Checks
+	began := w.now
+	before := len(w.Checks.Log)
 	var asked *Server
 	for w.failure == nil && w.now-began <= limit {
 		if i := slices.IndexFunc(k.Log[before:], isVoid); i >= 0 {

@@ -49,9 +49,15 @@ func (w *World) withCrowd(deed string, run func()) {
 	}
 	w.announce("%s", deed)
 	knobs := w.Plan.Knobs
-	defer func() { w.Plan.Knobs, w.crowd = knobs, nil }()
-	w.Plan.Knobs, w.crowd = plainReplicas(&knobs), &crowdCluster{w: w, r: w.Roll("crowd", 0)}
-	w.Plan.Knobs.KeepEntries, w.Plan.Knobs.KeepAway, w.Plan.Knobs.Effects = knobs.KeepEntries, knobs.KeepAway, knobs.Effects
+	defer func() {
+		w.Plan.Knobs = knobs
+		w.crowd = nil
+	}()
+	w.Plan.Knobs = plainReplicas(&knobs)
+	w.crowd = &crowdCluster{w: w, r: w.Roll("crowd", 0)}
+	w.Plan.Knobs.KeepEntries = knobs.KeepEntries
+	w.Plan.Knobs.KeepAway = knobs.KeepAway
+	w.Plan.Knobs.Effects = knobs.Effects
 	if w.Plan.HasErasure() { // a snapshot then takes longer than a round of purges
 		w.Plan.Knobs.SnapshotChunk = knobs.SnapshotChunk
 	}
@@ -87,7 +93,10 @@ func (c *crowdCluster) leader() *Server {
 // give makes calls of orders. Devices go on with the number that the log expects, and type the password in force.
 func (c *crowdCluster) give(s *Server, orders []crowd.Order) ([]replica.Call, []passwords) {
 	orders = c.allowed(orders)
-	w, calls, typed, given := c.w, make([]replica.Call, len(orders)), make([]passwords, len(orders)), map[chat.DeviceID]uint64{}
+	w := c.w
+	calls := make([]replica.Call, len(orders))
+	typed := make([]passwords, len(orders))
+	given := map[chat.DeviceID]uint64{}
 	if len(orders) == 0 || !s.Up || c.Over() {
 		return nil, nil
 	}
@@ -97,7 +106,9 @@ func (c *crowdCluster) give(s *Server, orders []crowd.Order) ([]replica.Call, []
 		*in = replica.Call{Conn: crowdConn, ID: w.calls, Date: s.date(), Device: session.DeviceID(o.Device), Token: c.token(o.Device),
 			Query: o.Query, Stale: o.Query != nil && o.Device != chat.DeviceID{}, Invite: o.Invite}
 		if o.Bot != (chat.InviteHash{}) {
-			in.Bot, in.Token, in.Stale = true, session.Token(o.Bot), true
+			in.Bot = true
+			in.Token = session.Token(o.Bot)
+			in.Stale = true
 		}
 		if o.Command == nil {
 			continue
@@ -106,9 +117,13 @@ func (c *crowdCluster) give(s *Server, orders []crowd.Order) ([]replica.Call, []
 			in.Through = uint64(len(known.Decisions))
 		}
 		given[o.Device]++
-		in.Command, in.DSeq, in.Origin = o.Command, in.Through+given[o.Device], describe.Device(in.Device)
+		in.Command = o.Command
+		in.DSeq = in.Through + given[o.Device]
+		in.Origin = describe.Device(in.Device)
 		if o.Token != (chat.Token{}) {
-			in.Token, in.DSeq, in.Through = session.Token(o.Token), 1, 0
+			in.Token = session.Token(o.Token)
+			in.DSeq = 1
+			in.Through = 0
 		}
 		in.Secret = w.Plan.Password && check.NeedsSecret(in.Command)
 		typed[i] = (&Client{World: w}).typed(in, o.Proof)
@@ -148,7 +163,7 @@ func (c *crowdCluster) await(lead *Server) {
 	if c.r.UpTo(4) == 0 { // it hashes the whole state
 		w.Checks.AllFlushed()
 	}
-	if (w.Plan.AllRules || c.comparesState && w.model().Level() >= chat.Rooms) && !c.Over() {
+	if (w.Plan.AllRules || (c.comparesState && w.model().Level() >= chat.Rooms)) && !c.Over() {
 		w.model().CompareState(w.Checks.Ledger.Chat)
 	}
 }
@@ -176,7 +191,8 @@ func (c *crowdCluster) Attach(server int, in replica.Attach) func(replica.Input)
 			s.take(input)
 		}
 	}
-	in.Conn, in.Token = crowdConn, c.token(chat.DeviceID(in.Device))
+	in.Conn = crowdConn
+	in.Token = c.token(chat.DeviceID(in.Device))
 	in.Pos = replica.Pos{Epoch: c.w.epoch, Index: raft.Index(len(c.w.Checks.Log))}
 	send(in)
 	return send
@@ -230,7 +246,8 @@ func (c *crowdCluster) CatchUp(erase func()) {
 	if len(away) == 0 || !c.may("catch up") {
 		return
 	}
-	s, end := away[0], w.now+time.Minute
+	s := away[0]
+	end := w.now + time.Minute
 	s.start()
 	for goal, first := raft.Index(len(w.Checks.Log)), s.Status.Applied; !c.Over() && s.Up && s.Status.Applied < goal; {
 		goal = raft.Index(len(w.Checks.Log))

@@ -44,11 +44,13 @@ func (w *World) depose() {
 	if !w.calm() {
 		return
 	}
-	old, d := w.leader(), w.Checks.Ledger.Open(0)[0]
+	old := w.leader()
+	d := w.Checks.Ledger.Open(0)[0]
 	w.announce("n%d is cut off from its peers, with commands under way", old.ID)
 	for i := range uint64(6) {
 		for _, s := range w.Servers {
-			w.exiles.cut[s.ID][old.ID], w.exiles.cut[old.ID][s.ID] = true, i > 0
+			w.exiles.cut[s.ID][old.ID] = true
+			w.exiles.cut[old.ID][s.ID] = i > 0
 		}
 		next := uint64(len(d.Decisions)) + 1
 		old.ask(replica.Call{Device: d.ID, Token: d.Token, DSeq: next + i, Through: next - 1, Command: chat.Void{}})

@@ -32,7 +32,8 @@ func (w *World) timeFailovers() {
 	}
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
-	w.Plan.Network, w.Plan.Knobs = plan.PlainNetwork(), plainReplicas(&saved.Knobs)
+	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Knobs = plainReplicas(&saved.Knobs)
 	w.Plan.Network.Streams = true
 	w.restartAll() // nobody remembers who was slow
 
@@ -64,7 +65,8 @@ func (w *World) takeOver() {
 	if !w.calm() {
 		return
 	}
-	old, voters := w.leader(), w.voting(w.Servers)
+	old := w.leader()
+	voters := w.voting(w.Servers)
 	w.announce("n%d dies while it writes", old.ID)
 	w.exiles.cut[old.ID][voters[r.UpTo(len(voters))].ID] = true
 	w.load(old, func() bool { return true })
@@ -82,7 +84,8 @@ func (w *World) lowestLeads() {
 		w.fail("liveness", "a minute without faults, and no leader stays")
 		return
 	}
-	lead, lowest := w.leader(), w.best(func(s *Server) uint64 { return bit(w.Checks.Members().Votes(s.ID)) })
+	lead := w.leader()
+	lowest := w.best(func(s *Server) uint64 { return bit(w.Checks.Members().Votes(s.ID)) })
 	switch {
 	case lead == lowest:
 		w.Mark(coverage.LowestLeads, lead.Name)
@@ -97,7 +100,8 @@ func (w *World) timeFailover(cause string, usual time.Duration, strike func(*Ser
 	if !w.calm() {
 		return
 	}
-	old, began := w.leader(), w.now
+	old := w.leader()
+	began := w.now
 	w.announce("a failover is timed: %s of n%d", cause, old.ID)
 	strike(old)
 	if !w.runUntil(time.Minute, func() bool { return w.succeeded(old) }) {

@@ -57,7 +57,11 @@ func (w *World) JobsDue() []plan.Fault {
 // RunJobs founds a new cluster, lets a function work on it, and demands that nothing is left over.
 func (w *World) RunJobs(work func(*JobCluster)) {
 	before := w.Plan
-	defer func() { w.Plan, w.crowd, w.jobs = before, nil, nil }()
+	defer func() {
+		w.Plan = before
+		w.crowd = nil
+		w.jobs = nil
+	}()
 	w.shutDown()
 	w.announce(tape.Founded)
 	w.crowd = &crowdCluster{w: w, r: w.Roll("jobs", 0)}
@@ -75,9 +79,13 @@ func (w *World) RunJobs(work func(*JobCluster)) {
 func planOfJobs(old *plan.Plan, r *plan.Roll) plan.Plan {
 	p := plan.Plan{Seed: old.Seed, Voters: min(3, old.Machines()), Clients: 4, Multi: true, Password: true,
 		Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []plan.Op{{Kind: DoUpload}, {Kind: plan.DoAlert}}, Faults: []plan.Fault{{Kind: plan.ReplaceServer}}}
-	p.Spares, p.Network.Streams = min(1, old.Machines()-p.Voters), true
-	p.Knobs.KeepEntries, p.Knobs.SnapshotChunk, p.Knobs.PurgeAfter = []int{1, 1, 1, 64}[r.UpTo(4)], 3000, plan.Span(300*time.Millisecond)
-	p.Knobs.Effects, p.Knobs.CutWithRows = plan.Span(time.Duration(1+19*r.UpTo(2))*time.Millisecond), old.Knobs.CutWithRows
+	p.Spares = min(1, old.Machines()-p.Voters)
+	p.Network.Streams = true
+	p.Knobs.KeepEntries = []int{1, 1, 1, 64}[r.UpTo(4)]
+	p.Knobs.SnapshotChunk = 3000
+	p.Knobs.PurgeAfter = plan.Span(300 * time.Millisecond)
+	p.Knobs.Effects = plan.Span(time.Duration(1+19*r.UpTo(2)) * time.Millisecond)
+	p.Knobs.CutWithRows = old.Knobs.CutWithRows
 	p.Knobs.Sizes = old.Knobs.Sizes
 	p.Knobs.Sizes.SweptMessages, p.Knobs.Sizes.SweptRows = 0, 0 // jobs sweep rooms that are long enough for many steps
 	return p
@@ -86,9 +94,19 @@ func planOfJobs(old *plan.Plan, r *plan.Roll) plan.Plan {
 // found starts the servers of another plan on empty disks.
 func (w *World) found(p plan.Plan) {
 	w.stats.Committed += uint64(len(w.Checks.Log))
-	w.Plan, w.Servers, w.operators = p, w.Servers[:p.Machines()], operators{active: true, timed: true}
-	w.epoch, w.mixed, w.wentBack, w.astray, w.digests, w.pool = 1, false, false, nil, digests{}, 2
-	w.push, w.importers, w.posts, w.watcher = pushServices{}, nil, nil, coverage.NewWatcher(w.Mark)
+	w.Servers = w.Servers[:p.Machines()]
+	w.Plan = p
+	w.operators = operators{active: true, timed: true}
+	w.epoch = 1
+	w.mixed = false
+	w.wentBack = false
+	w.astray = nil
+	w.digests = digests{}
+	w.pool = 2
+	w.watcher = coverage.NewWatcher(w.Mark)
+	w.push = pushServices{}
+	w.importers = nil
+	w.posts = nil
 	w.install(w.features)
 	w.replaceLog(w.Checks.Founded)
 	w.push.forgotten = []string{w.Subscription(PushHosts()[0], "s1").Endpoint} // one of the pool
@@ -105,7 +123,9 @@ func (w *World) found(p plan.Plan) {
 // Begin gives each job random values of its own, so that shrinking can leave out the others.
 func (c *JobCluster) Begin(name string) func(int) int {
 	c.w.announce("commands meet %s", name)
-	c.r, c.left, c.times = c.w.Roll("job", c.left[0].ID), c.left[1:], map[string]int{}
+	c.r = c.w.Roll("job", c.left[0].ID)
+	c.left = c.left[1:]
+	c.times = map[string]int{}
 	return c.r.UpTo
 }
 
@@ -120,7 +140,8 @@ func (c *JobCluster) Caller(id chat.DeviceID) *Client {
 // Propose waits until the leader has appended an entry, or has answered.
 func (c *JobCluster) Propose(orders []crowd.Order, server int, queries []crowd.Order) {
 	if lead := c.leader(); lead != nil {
-		last, calls := lead.Status.Raft.Last.Index, c.w.calls
+		last := lead.Status.Raft.Last.Index
+		calls := c.w.calls
 		c.give(c.running(server), queries)
 		c.give(lead, orders)
 		c.w.runUntil(timing.Heartbeat, func() bool { return lead.Status.Raft.Last.Index > last || !c.owes(lead, calls) })
@@ -129,7 +150,8 @@ func (c *JobCluster) Propose(orders []crowd.Order, server int, queries []crowd.O
 
 // Commit also waits until the server of a stage has applied the commands. It soon gives up, because they may wait for that stage.
 func (c *JobCluster) Commit(orders []crowd.Order, server int, queries []crowd.Order) {
-	w, calls := c.w, c.w.calls
+	w := c.w
+	calls := c.w.calls
 	c.Propose(orders, server, queries)
 	w.runUntil(2*timing.Heartbeat, func() bool {
 		return !slices.ContainsFunc(w.Servers, func(s *Server) bool { return c.owes(s, calls) }) &&
@@ -182,7 +204,8 @@ func (c *JobCluster) LeaveBehind(meanwhile func()) {
 	s.crash()
 	meanwhile()
 	w.run(w.now + timing.Heartbeat)
-	c.behind, c.installed = s, len(s.installed)
+	c.behind = s
+	c.installed = len(s.installed)
 	s.start()
 }
 
@@ -207,7 +230,9 @@ const (
 
 // Finish demands only what the entries up to now have begun, so it can end while the load goes on.
 func (c *JobCluster) Finish(load func()) {
-	w, goal, how := c.w, uint64(len(c.w.Checks.Log)), "without load"
+	w := c.w
+	goal := uint64(len(c.w.Checks.Log))
+	how := "without load"
 	giveUp := w.repeating(w.giveUpFiles)
 	for round := 0; w.failure == nil; round++ {
 		c.countSnapshots()

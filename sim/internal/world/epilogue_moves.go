@@ -65,7 +65,7 @@ func (c *crowdCluster) Story(drawn int) (int, bool) { return c.move("story", dra
 // that request a world could fail in the same way, and have no bug.
 func (c *crowdCluster) allowed(orders []crowd.Order) []crowd.Order {
 	isDrill := c.r == nil // it only borrows give: its orders are fixed, and are no moves
-	if isDrill || len(c.w.moves.listed) == 0 && c.w.tape.Tape == nil {
+	if isDrill || (len(c.w.moves.listed) == 0 && c.w.tape.Tape == nil) {
 		return orders
 	}
 	return slices.DeleteFunc(slices.Clone(orders), func(o crowd.Order) bool {

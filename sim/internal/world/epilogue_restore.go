@@ -42,7 +42,10 @@ func (w *World) restore() {
 	chain := w.chain
 	chain[len(chain)-1]++
 	w.replaceLog(func() { w.Checks.Rewind(w.backup.Of.Mark.Index, chain) })
-	w.chain, w.epoch, w.astray, w.digests = chain, w.epoch+1, nil, digests{}
+	w.chain = chain
+	w.epoch = w.epoch + 1
+	w.astray = nil
+	w.digests = digests{}
 	w.watcher = coverage.NewWatcher(w.Mark)
 	for i := range w.own {
 		w.own[i].Watch = w.own[i].Begin()
@@ -79,8 +82,11 @@ func (w *World) restore() {
 
 // restoredDisk is that of a founder.
 func (w *World) restoredDisk() *disk.Disk {
-	d, begin := disk.New(w.chain, nil), replica.Restored(w.backup.Of, w.chain)
-	d.Hard, d.Compact, d.Applied = begin.Hard, begin.Compact, begin.Applied
+	d := disk.New(w.chain, nil)
+	begin := replica.Restored(w.backup.Of, w.chain)
+	d.Hard = begin.Hard
+	d.Compact = begin.Compact
+	d.Applied = begin.Applied
 	if err := replica.ReadSnapshot(w.backup.Of, w.backup.Load, d.Tables, func(r row.Row) error { d.Put(r, nil); return nil }); err != nil {
 		w.fail("restore", "the backup cannot be read: %v", err)
 	}
@@ -121,7 +127,8 @@ func (c *Client) startOver() {
 		c.World.fail("restore", "c%d has to log in again after the restore", c.Number)
 	}
 	c.World.Mark(coverage.ToldOfRestore, c.Name)
-	c.member, c.relogin = false, false
+	c.member = false
+	c.relogin = false
 }
 
 // Most devices go on after a restore, as core/session/epoch.go says. The others stop, as older programs do, and log in anew.
@@ -137,7 +144,8 @@ func (c *Client) unsettle() {
 	d := c.World.Checks.Ledger.Devices[c.dev.id]
 	for _, s := range c.settled {
 		if _, send := s.cmd.(chat.Send); send && s.dev == c.dev && d.Decided(s.dseq) != nil && d.Decided(s.dseq+1) == nil && d.Closed == 0 {
-			c.box.Lines, c.box.Through = []session.Line{{DSeq: s.dseq, Command: chat.EncodeCommand(s.cmd)}}, s.dseq-1
+			c.box.Lines = []session.Line{{DSeq: s.dseq, Command: chat.EncodeCommand(s.cmd)}}
+			c.box.Through = s.dseq - 1
 		}
 	}
 }
@@ -164,7 +172,7 @@ func (c *Client) feedCrossed() {
 
 // crossOutbox looks at the Save that takes an outbox into the new epoch: its numbers must go on where the backup ends.
 func (c *Client) crossOutbox(s *session.Save) {
-	if c.box.Pos.Epoch == 0 || s.Pos.Epoch == c.box.Pos.Epoch && s.History.Crossings == c.box.History.Crossings {
+	if c.box.Pos.Epoch == 0 || (s.Pos.Epoch == c.box.Pos.Epoch && s.History.Crossings == c.box.History.Crossings) {
 		return
 	}
 	c.ofLostHistory.outbox = false
@@ -174,7 +182,7 @@ func (c *Client) crossOutbox(s *session.Save) {
 	if len(s.Add) > 0 {
 		first = s.Add[0].DSeq
 	}
-	if d := k.Ledger.Devices[c.dev.id]; d.Decided(first) != nil || first > 1 && d.Decided(first-1) == nil {
+	if d := k.Ledger.Devices[c.dev.id]; d.Decided(first) != nil || (first > 1 && d.Decided(first-1) == nil) {
 		c.World.fail("restore", "c%d goes on with number %d, which is not the first free one of device %s", c.Number, first, describe.Device(c.dev.id))
 	}
 	for _, l := range c.box.Lines {

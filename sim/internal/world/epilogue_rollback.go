@@ -41,8 +41,13 @@ func (s *Server) snapshot() machineImage {
 
 func (s *Server) putBack(m machineImage) {
 	d := s.Disk
-	d.Image, d.Boot, d.Lives, d.Unsynced, d.Staged = m.disk, m.boot, m.lives, nil, replica.Held{}
-	s.known, s.Files = m.known, m.files
+	d.Image = m.disk
+	d.Boot = m.boot
+	d.Lives = m.lives
+	d.Unsynced = nil
+	d.Staged = replica.Held{}
+	s.known = m.known
+	s.Files = m.files
 }
 
 // rollBackAll makes the copies, lets the future happen that will be lost, and puts the copies back.
@@ -79,7 +84,9 @@ func (w *World) rollBackAll() {
 	w.announce("all servers are put back to their copies: entries %d to %d are lost", at+1, len(w.Checks.Log))
 	w.replaceLog(func() { w.Checks.RolledBack(at) })
 	w.files.forgetHistory()
-	w.astray, w.digests, w.wentBack = nil, digests{}, true
+	w.astray = nil
+	w.digests = digests{}
+	w.wentBack = true
 	for i := range w.own {
 		w.own[i].Watch = w.own[i].Begin()
 	}

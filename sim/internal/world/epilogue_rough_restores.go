@@ -45,6 +45,8 @@ func (w *World) playRoughRestores(seed uint64) {
 	w.announce("devices live through restores and rollbacks, with small clusters of their own")
 	w.fail("restore", "%s", r.Failure)
 	if f := w.failure; f != nil { // the world's own servers have no part in it
-		f.Entries, f.Past, f.State = nil, nil, r.Story
+		f.Entries = nil
+		f.Past = nil
+		f.State = r.Story
 	}
 }

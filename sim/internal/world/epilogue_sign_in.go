@@ -45,9 +45,10 @@ func (c signInCluster) Interrupt(orders []crowd.Order, meanwhile func()) {
 	}
 	checked := w.signIns.checked
 	calls, typed := c.give(lead, orders)
-	stage, last := c.r.UpTo(3), lead.Status.Raft.Last.Index
+	stage := c.r.UpTo(3)
+	last := lead.Status.Raft.Last.Index
 	w.runUntil(time.Second, func() bool {
-		return w.signIns.checked > checked || len(calls) > 0 && (lead.Status.Raft.Last.Index > last || len(w.Checks.Calls[lead.ID]) == 0)
+		return w.signIns.checked > checked || (len(calls) > 0 && (lead.Status.Raft.Last.Index > last || len(w.Checks.Calls[lead.ID]) == 0))
 	})
 	if meanwhile != nil {
 		meanwhile()
@@ -63,7 +64,8 @@ func (c signInCluster) Interrupt(orders []crowd.Order, meanwhile func()) {
 	calls = slices.Clone(calls)
 	for i := range calls {
 		w.calls++
-		calls[i].ID, lead.passwords[call{crowdConn, w.calls}] = w.calls, typed[i]
+		calls[i].ID = w.calls
+		lead.passwords[call{crowdConn, w.calls}] = typed[i]
 	}
 	lead.take(replica.Calls{List: calls})
 	c.await(lead)

@@ -44,7 +44,9 @@ func (c *JobCluster) reach(s *Server, st stage) {
 		return
 	}
 	c.times[st.kind]++
-	st.server, st.life, c.held = s, s.Life, &st
+	c.held = &st
+	st.server = s
+	st.life = s.Life
 	c.w.Mark(stageHeld, s.Name)
 	c.w.say(tape.Node(s.ID), "%s %s", tape.Delayed, st.text)
 }
@@ -87,24 +89,33 @@ func (c *JobCluster) stageOf(s *Server, input replica.Input) (st stage) {
 	case replica.ClockRead:
 		st.work = crowd.Pushes
 	case replica.NotificationDone:
-		in.Outcome, in.Why = replica.Failed, "500"
+		in.Outcome = replica.Failed
+		in.Why = "500"
 		if in.ID%2 == 0 {
-			in.Outcome, in.Why = replica.Gone, "410"
+			in.Outcome = replica.Gone
+			in.Why = "410"
 		}
-		st.work, st.fail = crowd.Pushes, func() { s.step(in) }
+		st.work = crowd.Pushes
+		st.fail = func() { s.step(in) }
 	case replica.Purged:
 		in.Why = "the database is busy"
-		st.work, st.fail = crowd.Purges, func() { s.step(in) }
+		st.work = crowd.Purges
+		st.fail = func() { s.step(in) }
 	case replica.Calls:
 		if q, ok := in.List[0].Query.(replica.ImportMessages); ok {
-			st.work, st.kind = crowd.Forwards, fmt.Sprint(q.List[0].Seq)
+			st.work = crowd.Forwards
+			st.kind = fmt.Sprint(q.List[0].Seq)
 		}
 	case replica.Peer:
 		switch m := in.Message; {
 		case m.Files != nil && len(m.Files.Holds)+len(m.Files.Put)+len(m.Files.Lacks) > 0 && s.Leads() != 0:
-			st.work, st.kind, st.text = crowd.Copies, fmt.Sprint(len(m.Files.Put) > 0), "a report of files"+describe.Remark(m)
+			st.work = crowd.Copies
+			st.kind = fmt.Sprint(len(m.Files.Put) > 0)
+			st.text = "a report of files" + describe.Remark(m)
 		case m.Reserve != nil, m.Relay != nil, m.Operator != nil:
-			st.work, st.kind, st.text = crowd.Forwards, fmt.Sprint(m.Reserve != nil, m.Relay != nil), "what a follower passes on"
+			st.work = crowd.Forwards
+			st.kind = fmt.Sprint(m.Reserve != nil, m.Relay != nil)
+			st.text = "what a follower passes on"
 		}
 	}
 	return st
@@ -120,14 +131,17 @@ func (c *JobCluster) take(s *Server, in replica.Input) {
 		s.step(in)
 		return
 	}
-	st.kind, st.text, st.resume = fmt.Sprintf("%T %s", in, st.kind), st.text+describe.Input(in), func() { s.step(in) }
+	st.kind = fmt.Sprintf("%T %s", in, st.kind)
+	st.text = st.text + describe.Input(in)
+	st.resume = func() { s.step(in) }
 	c.reach(s, st)
 }
 
 // Watch ends the stage that is held back, unless its server has died.
 func (c *JobCluster) Watch(work crowd.Work) {
 	st := c.held
-	c.watched, c.held = work, nil
+	c.watched = work
+	c.held = nil
 	if st != nil && st.server.Life == st.life {
 		st.server.later(0, "stage-ends", func() {
 			c.w.say(tape.Node(st.server.ID), "%s %s", tape.Resumed, st.text)
@@ -162,7 +176,8 @@ func (c *JobCluster) Disrupt(meanwhile func()) {
 	case st == nil || c.behind != nil:
 	case st.fail != nil && c.r.UpTo(2) == 0:
 		c.w.Mark(stageFailed, st.server.Name)
-		st.resume, st.text = st.fail, st.text+", which fails instead"
+		st.resume = st.fail
+		st.text = st.text + ", which fails instead"
 	case c.w.unfinishedChange() != "" || st.work == crowd.Snapshots: // the others may be no majority
 	case c.r.UpTo(3) == 0:
 		c.ReplaceLeader()
@@ -173,7 +188,9 @@ func (c *JobCluster) Disrupt(meanwhile func()) {
 
 // cutOff has a server miss so much that it needs a snapshot. If it has led, it mostly gets the lead back.
 func (c *JobCluster) cutOff(s *Server, meanwhile func()) {
-	w, led, installed := c.w, s.Leads() != 0, len(s.installed)
+	w := c.w
+	led := s.Leads() != 0
+	installed := len(s.installed)
 	cut := func(off bool) {
 		w.everyLink(func(l *link) {
 			if l.from == s.ID || l.to == s.ID {

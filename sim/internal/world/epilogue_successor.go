@@ -72,7 +72,8 @@ func (w *World) meetSuccessors(first uint64) {
 	}
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
-	w.Plan.Network, w.Plan.Knobs = plan.PlainNetwork(), plainReplicas(&saved.Knobs)
+	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Knobs = plainReplicas(&saved.Knobs)
 	w.Plan.Network.Streams = true
 	for i := uint64(0); i < scenesPerWorld && w.failure == nil; i++ {
 		next := scenes[(first+i)%uint64(len(scenes))]
@@ -107,7 +108,8 @@ func (w *World) newSuccessorScene(story string, r *plan.Roll) *successorScene {
 func (sc *successorScene) recoveryBesideCluster() {
 	sc.wait(0, time.Second)
 	sc.lose(sc.signer)
-	sc.proof.InPlace, sc.replaced = new(sc.signer.server.kept), true
+	sc.proof.InPlace = new(sc.signer.server.kept)
+	sc.replaced = true
 	for _, o := range sc.servers[2:] {
 		o.apart = sc.coin()
 	}

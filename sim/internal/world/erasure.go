@@ -44,7 +44,8 @@ func erasureFaultTypes() []FaultType {
 func ErasureFaults() Feature {
 	faults := erasureFaultTypes()
 	for i := range faults {
-		faults[i].Spec.ByHand, faults[i].Spec.Mixed = true, true
+		faults[i].Spec.ByHand = true
+		faults[i].Spec.Mixed = true
 	}
 	return Feature{Name: "erasure faults", Mix: addErasureFaults, Faults: faults, Marks: []plan.Mark{purgeBegun, purgeFailed, caughtUpWhileErasing}}
 }

@@ -42,7 +42,8 @@ func (w *World) addPast(f *result.Failure) {
 		named = w.entriesNamed(f.Text)
 	}
 	for _, n := range named {
-		e, level := w.Checks.Log[n-1], ""
+		e := w.Checks.Log[n-1]
+		level := ""
 		if e.Kind == raft.Command && len(e.Data) > 0 {
 			level = fmt.Sprint(", level ", e.Data[0])
 		}
@@ -114,7 +115,8 @@ func (w *World) snapshotsInstalled(text string) (list []pastLine) {
 
 func (w *World) wholeLog(starred []uint64) (list []pastLine) {
 	for i, at := range w.Checks.CommittedAt[:min(len(w.Checks.CommittedAt), len(w.Checks.Log))] {
-		n, star := uint64(i+1), " "
+		n := uint64(i + 1)
+		star := " "
 		if slices.Contains(starred, n) {
 			star = "*"
 		}

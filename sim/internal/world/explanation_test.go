@@ -62,7 +62,8 @@ func TestStuckWorldSaysWhyAndEndsEarly(t *testing.T) {
 	w.heal()
 	w.Servers[2].Halted = "its machine is dead"
 	w.Servers[2].crash()
-	w.exiles.cut[1][2], w.exiles.cut[2][1] = true, true
+	w.exiles.cut[1][2] = true
+	w.exiles.cut[2][1] = true
 	began := w.now
 	w.recover()
 	wantInFailure(t, w, "liveness", "stuck after all healed: nobody leads", "n1 can vote, but cannot win: only [n1] could vote for it",

@@ -26,14 +26,17 @@ func (w *World) schedule() {
 // strike lets a fault happen to whom it is aimed at, and notes who that was.
 func (w *World) strike(f plan.Fault) {
 	on, ok := w.resolve(f.On)
-	if kind, n := on.Place(); !ok || kind == 'n' && (n > len(w.Servers) || w.Servers[n-1].Halted == notJoined) {
+	if kind, n := on.Place(); !ok || (kind == 'n' && (n > len(w.Servers) || w.Servers[n-1].Halted == notJoined)) {
 		w.say(tape.Who{}, "%v: nobody fits", f)
 		return
 	}
 	if kind, _ := on.Place(); kind != w.strikes[f.Kind].victim {
 		return // the mark was about somebody of another kind
 	}
-	f.On, f.At, f.When, f.Nth = on, plan.Span(w.now), "", 0
+	f.On = on
+	f.At = plan.Span(w.now)
+	f.When = ""
+	f.Nth = 0
 	w.pinned = append(w.pinned, f)
 	w.hit(f)
 }
@@ -42,7 +45,9 @@ func (w *World) strike(f plan.Fault) {
 func (w *World) hit(f plan.Fault) {
 	w.stats.Faults[f.Kind]++
 	w.history.fault(f)
-	told, refused, scars := w.tape.fault(f), w.stats.Marks[coverage.DamageForbidden], w.scars()
+	told := w.tape.fault(f)
+	refused := w.stats.Marks[coverage.DamageForbidden]
+	scars := w.scars()
 	w.strikes[f.Kind].do(w, f)
 	if told >= 0 && w.stats.Marks[coverage.DamageForbidden] == refused {
 		w.tape.Facts[told].Lasting = w.strikes[f.Kind].lasting || w.scars() > scars

@@ -17,7 +17,9 @@ func ClientCrashes() Feature {
 		{plan.FaultSpec{Kind: plan.ClientCrashWhen, Times: 4, Longest: 300 * time.Millisecond, Client: true,
 			Aim: func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 				m := clientMoments()[r.UpTo(len(clientMoments()))]
-				f.On, f.When, f.Nth = plan.ThatOne, m.mark, r.LogUpTo(m.nth)
+				f.On = plan.ThatOne
+				f.When = m.mark
+				f.Nth = r.LogUpTo(m.nth)
 			}},
 			func(w *World, f plan.Fault) { w.killClient(w.clientOf(f), time.Duration(f.For)) }},
 		{plan.FaultSpec{Kind: plan.ClientDie, Aim: aClient, ByHand: true}, func(w *World, f plan.Fault) {

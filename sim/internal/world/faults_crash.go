@@ -54,7 +54,8 @@ func (w *World) won(s *Server) {
 		if w.healed || w.now >= h.until {
 			continue
 		}
-		wait, down := h.roll.Between(0, 40*time.Millisecond), h.roll.Between(50*time.Millisecond, 800*time.Millisecond)
+		wait := h.roll.Between(0, 40*time.Millisecond)
+		down := h.roll.Between(50*time.Millisecond, 800*time.Millisecond)
 		s.later(wait, "hunted", func() {
 			if !w.healed {
 				w.Mark(coverage.WinnerKilled, s.Name)
@@ -65,7 +66,8 @@ func (w *World) won(s *Server) {
 }
 
 func (w *World) crashLoop(f plan.Fault) {
-	s, end := w.serverOf(f), w.now+time.Duration(f.For)
+	s := w.serverOf(f)
+	end := w.now + time.Duration(f.For)
 	r := w.dice.Roll(lifePurpose, 1<<59|f.ID)
 	var again func()
 	again = func() {
@@ -126,7 +128,8 @@ func (w *World) pause(s *Server, d time.Duration) {
 	if !s.Up || s.Paused {
 		return
 	}
-	s.Paused, s.led = true, s.Leads()
+	s.Paused = true
+	s.led = s.Leads()
 	w.tape.Tell(tape.Fact{Kind: tape.FactPaused, On: tape.Node(s.ID), M: uint64(d)})
 	s.later(d, "resume", s.resume)
 }
@@ -137,7 +140,9 @@ func (w *World) stop(s *Server, down time.Duration) {
 	if !s.Up || s.Paused || s.leaving {
 		return
 	}
-	s.leaving, s.away, s.led = true, down, s.Leads()
+	s.leaving = true
+	s.away = down
+	s.led = s.Leads()
 	s.later(5*time.Second, "stop", func() { w.kill(s, down) })
 	if w.Plan.Knobs.DrainEvery != 0 && !s.Older {
 		s.take(replica.Drain{})

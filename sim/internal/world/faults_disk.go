@@ -72,7 +72,8 @@ func DiskFaults() Feature {
 // failReads lets reads fail for a while. Arg says what a store is told meanwhile.
 func (w *World) failReads(s *Server, f plan.Fault) {
 	t := &s.Disk.Trouble
-	t.Failing, t.Answers = t.Failing+1, uint8(f.Arg)
+	t.Failing = t.Failing + 1
+	t.Answers = uint8(f.Arg)
 	w.After(time.Duration(f.For), "relief", f.ID, func() { t.Failing = max(0, t.Failing-1) })
 }
 
@@ -105,7 +106,8 @@ func aServerWith(n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 // rot lets something on a disk go bad: Arg says what, and whether while the replica runs (even) or
 // while it is down.
 func (w *World) rot(f plan.Fault) {
-	s, kinds := w.serverOf(f), disk.Rots()
+	s := w.serverOf(f)
+	kinds := disk.Rots()
 	kind := kinds[f.Arg/2%uint64(len(kinds))]
 	if !w.mayDamage(s) {
 		return
@@ -138,7 +140,8 @@ func (w *World) mayDamage(s *Server) bool {
 // be survived.
 func (w *World) goBack(f plan.Fault, boot bool) {
 	s := w.serverOf(f)
-	then, files := s.Disk.Copy(), s.Files.Durable
+	then := s.Disk.Copy()
+	files := s.Files.Durable
 	was := s.Disk.Boot
 	for i := range f.Arg {
 		w.After(time.Duration(i)*time.Duration(f.For)/4, "lives on", f.ID, func() {
@@ -156,11 +159,13 @@ func (w *World) goBack(f plan.Fault, boot bool) {
 			had := *s.Disk.Durable()
 			s.had = append(s.had, &had)
 		}
-		s.Disk.Image, s.Disk.Unsynced = then, nil
+		s.Disk.Image = then
+		s.Disk.Unsynced = nil
 		s.Files.PutBack(files)
 		s.RolledBack = true
 		if boot {
-			s.Disk.Boot, s.Disk.Lives = was, s.Disk.Lives[:was+1]
+			s.Disk.Boot = was
+			s.Disk.Lives = s.Disk.Lives[:was+1]
 		}
 		w.Checks.DiskPutBack(&s.Server)
 	})

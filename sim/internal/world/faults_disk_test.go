@@ -36,7 +36,8 @@ func TestTroublesOfADisk(t *testing.T) {
 	} {
 		w := underWay(t, 7, nil)
 		s := c.on(w)
-		c.fault.ID, c.fault.On = 1, s.Name
+		c.fault.ID = 1
+		c.fault.On = s.Name
 		life := s.Life
 		w.strike(c.fault)
 		w.run(w.now + time.Duration(c.fault.For) + 2*time.Second)
@@ -91,7 +92,7 @@ func TestADiskThatDoesNotAnswerIsNotDamaged(t *testing.T) {
 		w.strike(plan.Fault{ID: 1, Kind: plan.BadStart, For: plan.Span(5 * time.Second), Arg: c.answers})
 		w.run(w.now + 4*time.Second)
 		marks := w.stats.Marks
-		if marks[c.mark] < len(w.Servers) || len(w.Checks.Log) != had && c.mark == coverage.RefusedUnreadable {
+		if marks[c.mark] < len(w.Servers) || (len(w.Checks.Log) != had && c.mark == coverage.RefusedUnreadable) {
 			t.Errorf("%x: refused %d times; %d entries are committed, before %d", c.answers, marks[c.mark], len(w.Checks.Log), had)
 		}
 		w.recover()
@@ -156,7 +157,7 @@ func TestRotIsFound(t *testing.T) {
 			w := underWay(t, seed, nil)
 			s := follower(w)
 			w.strike(plan.Fault{ID: 40 + seed, Kind: plan.Rot, On: s.Name, Arg: uint64(2*i + 1), For: plan.Span(100 * time.Millisecond)})
-			if n := len(s.Disk.Scars); n != 1 && kind.Outcome != disk.Restored || n == 0 {
+			if n := len(s.Disk.Scars); (n != 1 && kind.Outcome != disk.Restored) || n == 0 {
 				t.Fatalf("%s, seed %d: %d scars", kind.Name, seed, n)
 			}
 			w.recover()
@@ -250,7 +251,7 @@ func TestAnOldImageOfASeedIsAlwaysNoticed(t *testing.T) {
 		}
 		w.run(w.now + 3*time.Second)
 		w.recover()
-		if w.failure != nil || unseen != (s.Halted == "") || !unseen && !strings.Contains(s.Halted, "seen it opened") {
+		if w.failure != nil || unseen != (s.Halted == "") || (!unseen && !strings.Contains(s.Halted, "seen it opened")) {
 			t.Errorf("somebody has not seen it: %t: %v, halted: %q", unseen, w.failure, s.Halted)
 		}
 	}
@@ -295,7 +296,8 @@ func TestALostRowIsMissedAtStart(t *testing.T) {
 // lost: the checkers say so.
 func TestALostSuffixIsNotSurvived(t *testing.T) {
 	w := underWay(t, 7, nil)
-	lead, forgetful := w.leader(), follower(w)
+	lead := w.leader()
+	forgetful := follower(w)
 	other := w.Servers[6-int(lead.ID)-int(forgetful.ID)-1]
 	cut := func(a, b *Server, by int) {
 		w.shutLink(a.ID, b.ID, by)
@@ -339,7 +341,8 @@ func TestAnOldImageIsNoticed(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := underWay(t, 7, nil)
-			s, back := follower(w), w.now+2*time.Second
+			s := follower(w)
+			back := w.now + 2*time.Second
 			w.strike(plan.Fault{ID: 1, Kind: plan.OldImage, On: s.Name, For: plan.Span(2 * time.Second)})
 			for range c.lives {
 				w.kill(s, 50*time.Millisecond)
@@ -385,7 +388,7 @@ func TestTheAtlasKeepsAMajorityIntact(t *testing.T) {
 		}
 		w.run(w.now + 100*time.Millisecond)
 		w.recover()
-		if left := len(w.standing()); w.failure != nil || beyond != (left == 0) || !beyond && left != 2 {
+		if left := len(w.standing()); w.failure != nil || beyond != (left == 0) || (!beyond && left != 2) {
 			t.Errorf("beyond: %t: %d are left, %v", beyond, left, w.failure)
 		}
 		if beyond != (w.stats.Marks[coverage.BeyondExcused] > 0) || beyond == (w.stats.Marks[coverage.DamageForbidden] > 0) {

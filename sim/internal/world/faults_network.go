@@ -26,8 +26,9 @@ func NetworkFaults() Feature {
 			w.sever(f, func(_, to raft.ID) bool { return to == w.serverOf(f).ID })
 		}},
 		{plan.FaultSpec{Kind: plan.CutLink, Aim: aLink, Lasting: 1}, func(w *World, f plan.Fault) {
-			a, b := w.serverOf(f).ID, w.otherEnd(f)
-			w.sever(f, func(from, to raft.ID) bool { return from == a && to == b || f.Arg&1 == 1 && from == b && to == a })
+			a := w.serverOf(f).ID
+			b := w.otherEnd(f)
+			w.sever(f, func(from, to raft.ID) bool { return (from == a && to == b) || (f.Arg&1 == 1 && from == b && to == a) })
 		}},
 		{plan.FaultSpec{Kind: plan.Flap, Aim: aLink, Shortest: 200 * time.Millisecond}, (*World).flap},
 		{plan.FaultSpec{Kind: plan.Isolate, Aim: theLeader}, func(w *World, f plan.Fault) { w.isolate(w.serverOf(f), f) }},
@@ -144,7 +145,8 @@ func (w *World) groups(f plan.Fault) {
 // bridge: of the others each half sees only itself and the one that the fault is on.
 func (w *World) bridge(f plan.Fault) {
 	middle := w.serverOf(f).ID
-	side, n := map[raft.ID]int{}, 0
+	side := map[raft.ID]int{}
+	n := 0
 	for _, s := range w.shuffled(f) {
 		if s.ID != middle {
 			n++
@@ -179,7 +181,8 @@ func (w *World) afterFault(f plan.Fault, m plan.Mark, s *Server) {
 }
 
 func (w *World) flap(f plan.Fault) {
-	a, b := w.serverOf(f).ID, w.otherEnd(f)
+	a := w.serverOf(f).ID
+	b := w.otherEnd(f)
 	r := w.dice.Roll(linkPurpose, 1<<58|f.ID)
 	period := r.Between(20*time.Millisecond, 300*time.Millisecond)
 	end := w.now + time.Duration(f.For)
@@ -243,7 +246,10 @@ func (w *World) lateAcks(f plan.Fault) {
 	slow := f
 	slow.For = plan.Span(3 * lag)
 	w.during(slow, func(l *link) bool { return l.to == s.ID },
-		func(l *link) { l.weather.lag, l.weather.lagging = max(l.weather.lag, lag), w.now },
+		func(l *link) {
+			l.weather.lag = max(l.weather.lag, lag)
+			l.weather.lagging = w.now
+		},
 		func(l *link) { l.weather.lag = 0 })
 	w.After(lag, "cut", f.ID, func() {
 		if w.healed || !s.Up {

@@ -22,7 +22,10 @@ func Repairs() Feature {
 		}
 	}
 	inQuarantine := func(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) {
-		f.On, f.When, f.Nth, f.At = plan.ThatOne, coverage.QuarantineBegins, 1, 0
+		f.On = plan.ThatOne
+		f.When = coverage.QuarantineBegins
+		f.Nth = 1
+		f.At = 0
 	}
 	return Feature{Name: "repairs", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.RotLog, Chance: 250_000, Aim: aLog}, (*World).rotLog},
@@ -37,7 +40,9 @@ func Repairs() Feature {
 }
 
 func (w *World) rotLog(f plan.Fault) {
-	s, r, wait := w.serverOf(f), w.dice.Roll(diskPurpose, 1<<63|f.ID), time.Duration(0)
+	s := w.serverOf(f)
+	r := w.dice.Roll(diskPurpose, 1<<63|f.ID)
+	wait := time.Duration(0)
 	if f.Arg&1 != 0 {
 		w.isolate(s, f)
 		wait = timing.Heartbeat

@@ -48,7 +48,9 @@ func TimedDamage() Feature {
 
 // rotAndRead damages a row that a client's conversation or feed needs, and has the client read just there.
 func (w *World) rotAndRead(f plan.Fault) {
-	s, r, l := w.serverOf(f), w.dice.Roll(diskPurpose, 1<<63|f.ID), &w.Checks.Ledger
+	s := w.serverOf(f)
+	r := w.dice.Roll(diskPurpose, 1<<63|f.ID)
+	l := &w.Checks.Ledger
 	readers := slices.DeleteFunc(slices.Clone(w.Clients), func(c *Client) bool {
 		_, code := l.Chat.Access(chat.DeviceID(c.dev.id))
 		return !c.up || !c.member || c.cursor == 0 || code != chat.OK
@@ -56,8 +58,10 @@ func (w *World) rotAndRead(f plan.Fault) {
 	if !s.Up || len(readers) == 0 || !w.mayDamage(s) {
 		return
 	}
-	c, there := readers[r.UpTo(len(readers))], int(s.ID)-1
-	uid, n := l.Devices[c.dev.id].UID, 1+r.Next()%c.cursor
+	c := readers[r.UpTo(len(readers))]
+	there := int(s.ID) - 1
+	uid := l.Devices[c.dev.id].UID
+	n := 1 + r.Next()%c.cursor
 	if !c.finished && l.Model.Level() >= chat.Teams && w.Roll("rot root", f.ID).UpTo(3) == 0 {
 		w.rotEditedRoot(c, f)
 		return
@@ -65,7 +69,8 @@ func (w *World) rotAndRead(f plan.Fault) {
 	if w.rotActivity(s, c, w.Roll("rot activity", f.ID)) {
 		return
 	}
-	event, byFeed := w.Checks.FeedEvent(uid, n), r.UpTo(2) == 0
+	event := w.Checks.FeedEvent(uid, n)
+	byFeed := r.UpTo(2) == 0
 	if w.rotRevision(s, c, event.Conversation, w.Roll("rot revision", f.ID)) {
 		return
 	}
@@ -144,12 +149,14 @@ func (w *World) rotEditedRoot(c *Client, f plan.Fault) {
 // rotActivity is rotAndRead for the rows of an activity, a thread or a list. It says false if it has damaged none.
 func (w *World) rotActivity(s *Server, c *Client, r *plan.Roll) bool {
 	l := &w.Checks.Ledger
-	active, uid := l.Model.Active(), l.Devices[c.dev.id].UID
+	active := l.Model.Active()
+	uid := l.Devices[c.dev.id].UID
 	if len(active) == 0 || r.UpTo(4) == 0 {
 		return false
 	}
 	root := active[r.UpTo(len(active))]
-	id, last := root.Conversation, l.Model.Conversation(root.Conversation).Last()
+	id := root.Conversation
+	last := l.Model.Conversation(root.Conversation).Last()
 	thread := replica.History{Conversation: id, Root: root.Seq, Latest: r.UpTo(2) == 0, Limit: w.Plan.Knobs.Page}
 	choices := []struct {
 		rows  row.Range

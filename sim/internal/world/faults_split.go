@@ -26,7 +26,8 @@ func (w *World) splitAndRead(f plan.Fault) {
 	if !s.Up || s.Leads() == 0 {
 		return
 	}
-	c, side := s.InForce(), check.GroupOf(s.ID)
+	c := s.InForce()
+	side := check.GroupOf(s.ID)
 	first := ^check.GroupOf(c.Voters...)
 	if f.Arg == 1 && c.Joint() {
 		first = ^check.GroupOf(c.Old...)

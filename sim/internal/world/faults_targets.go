@@ -73,7 +73,8 @@ func (w *World) best(score func(*Server) uint64) *Server {
 	for _, s := range w.Servers {
 		if s.Up {
 			if n := score(s); n > most {
-				best, most = s, n
+				best = s
+				most = n
 			}
 		}
 	}
@@ -100,7 +101,7 @@ func (w *World) held(s *Server) int {
 	for i := s.Disk.Last(); i > s.Disk.Compact.Index; i-- {
 		e, _ := s.Disk.Entry(i)
 		for _, o := range w.Servers {
-			if other, ok := o.Disk.Entry(i); o != s && (ok && other.Chain == e.Chain || o.Disk.Compact.Index >= i) {
+			if other, ok := o.Disk.Entry(i); o != s && ((ok && other.Chain == e.Chain) || o.Disk.Compact.Index >= i) {
 				return n
 			}
 		}

@@ -23,19 +23,26 @@ func moments() []moment {
 
 func aMoment(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 	m := moments()[r.UpTo(len(moments()))]
-	f.On, f.When, f.Nth = plan.ThatOne, m.mark, r.LogUpTo(m.nth)
+	f.On = plan.ThatOne
+	f.When = m.mark
+	f.Nth = r.LogUpTo(m.nth)
 	f.At /= 4 // it may have to wait
 }
 
 func anInstall(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
-	f.On, f.When, f.Nth = plan.ThatOne, coverage.SnapshotInstalling, r.LogUpTo(4)
+	f.On = plan.ThatOne
+	f.When = coverage.SnapshotInstalling
+	f.Nth = r.LogUpTo(4)
 	f.At /= 4
 }
 
 // at aims at whom a mark is about, one of the first n times that it is made.
 func at(m plan.Mark, n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 	return func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
-		f.On, f.When, f.Nth, f.At = plan.ThatOne, m, r.LogUpTo(n), f.At/2
+		f.On = plan.ThatOne
+		f.When = m
+		f.Nth = r.LogUpTo(n)
+		f.At = f.At / 2
 	}
 }
 
@@ -62,8 +69,9 @@ func TriggeredFaults() Feature {
 // dieMidway cuts an output short at a drawn place. What is left may be done in any order, so every
 // subset could have been.
 func (s *Server) dieMidway() bool {
-	f, out := s.midway, &s.Out
-	if f == nil || s.w.healed || out.Save == nil && len(out.Replies) == 0 {
+	f := s.midway
+	out := &s.Out
+	if f == nil || s.w.healed || (out.Save == nil && len(out.Replies) == 0) {
 		return false
 	}
 	s.midway = nil
@@ -73,7 +81,9 @@ func (s *Server) dieMidway() bool {
 		out.Save = nil
 	}
 	if r.UpTo(2) == 0 {
-		out.Attached, out.Pushes, out.Closings = nil, nil, nil
+		out.Attached = nil
+		out.Pushes = nil
+		out.Closings = nil
 		out.Replies = nil
 	}
 	s.w.Mark(coverage.DiedMidway, s.Name)

@@ -109,7 +109,8 @@ func (w *World) lost() string {
 // way. That happens where a wrong row was handed on in snapshots: those who have it from others have no voice, and the fewer who
 // made their rows themselves refill them.
 func (w *World) outnumbered() bool {
-	intact, committed := w.those(func(s *Server) bool { return !w.atlas.damaged(s) }), w.Checks.Members()
+	intact := w.those(func(s *Server) bool { return !w.atlas.damaged(s) })
+	committed := w.Checks.Members()
 	pending := slices.ContainsFunc(w.members(), func(s *Server) bool {
 		return s.Up && s.Machine.Raft() != nil && s.InForce().Index > committed.Index && !intact.Decides(s.InForce())
 	})

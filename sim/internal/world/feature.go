@@ -69,8 +69,11 @@ type strike struct {
 
 // install looks up what each kind of operation and of fault does.
 func (w *World) install(features []Feature) {
-	w.features, w.ops, w.strikes = features, map[plan.OpKind]func(*Client, *plan.Roll, plan.Op){}, map[plan.FaultKind]strike{}
-	w.hasRooms, w.files = w.Plan.HasRooms(), worldFiles{on: hasFiles(&w.Plan), uploaded: map[[32]byte]string{}}
+	w.features = features
+	w.ops = map[plan.OpKind]func(*Client, *plan.Roll, plan.Op){}
+	w.strikes = map[plan.FaultKind]strike{}
+	w.hasRooms = w.Plan.HasRooms()
+	w.files = worldFiles{on: hasFiles(&w.Plan), uploaded: map[[32]byte]string{}}
 	w.push.on = w.Plan.HasNotifications()
 	for _, f := range features {
 		for _, op := range f.Ops {

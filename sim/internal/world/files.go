@@ -71,7 +71,8 @@ type bucket struct {
 func (f *worldFiles) bucket(place string) *bucket {
 	i := slices.IndexFunc(f.buckets, func(b *bucket) bool { return b.place == place })
 	if i < 0 {
-		i, f.buckets = len(f.buckets), append(f.buckets, &bucket{place: place})
+		i = len(f.buckets)
+		f.buckets = append(f.buckets, &bucket{place: place})
 	}
 	return f.buckets[i]
 }
@@ -114,7 +115,9 @@ func (s *Server) scanFiles() {
 	if !s.w.files.on {
 		return
 	}
-	s.transfers.temps, s.transfers.jobs, s.transfers.away = map[uint64]string{}, 0, false
+	s.transfers.temps = map[uint64]string{}
+	s.transfers.jobs = 0
+	s.transfers.away = false
 	r := s.w.fileRoll()
 	if s.Joined != nil && s.Life == 1 && !s.w.operators.timed { // it has much to fetch
 		s.fetchesFrom = s.w.now + r.Between(0, 3*time.Second)
@@ -123,7 +126,7 @@ func (s *Server) scanFiles() {
 }
 
 func (s *Server) listFiles() {
-	if t := &s.transfers; s.w.now < s.mountedFrom && !s.w.healed || t.away && t.jobs > 0 {
+	if t := &s.transfers; (s.w.now < s.mountedFrom && !s.w.healed) || (t.away && t.jobs > 0) {
 		s.later(50*time.Millisecond, "scan", s.listFiles)
 		if !t.away {
 			t.away = true
@@ -297,8 +300,10 @@ func (j *fileJob) timeOut(why string) {
 
 // askPeer fetches a copy on a connection of its own, which meets the faults of the links both ways.
 func (j *fileJob) askPeer(peer *Server) {
-	s, w := j.s, j.s.w
-	there, back := w.link(s.ID, peer.ID), w.link(peer.ID, s.ID)
+	s := j.s
+	w := j.s.w
+	there := w.link(s.ID, peer.ID)
+	back := w.link(peer.ID, s.ID)
 	s.later(max(s.fetchesFrom-w.now, 0)+w.delay(there, j.r), "file-request", func() {
 		lost := !w.healed && j.r.Ppm(w.Plan.Network.LossPpm+there.weather.loss)
 		removed := w.operators.active && peer.Up && peer.view.Removed(s.ID)
@@ -320,7 +325,9 @@ func (s *Server) complain(key chat.FileKey) {
 
 // askBucket sends a request, which the bucket does even if the server has died meanwhile. do returns what follows from the answer.
 func (j *fileJob) askBucket(do func(*bucket) func()) {
-	s, w, life := j.s, j.s.w, j.s.Life
+	s := j.s
+	w := j.s.w
+	life := j.s.Life
 	w.Mark(bucketAsked, s.Name)
 	w.After(w.fileDelay(j.r), "bucket", uint64(s.ID), func() {
 		then := func() { j.timeOut("the bucket does not answer") }

@@ -48,7 +48,9 @@ type transfer struct {
 // askAboutFiles gives the server a call on a connection of its own.
 func (s *Server) askAboutFiles(call replica.Call, then func(*replica.Reply)) replica.Conn {
 	s.w.calls++
-	call.Conn, call.ID, call.Date = replica.Conn(filesConn+s.w.calls), s.w.Identifier(s.w.calls), s.date()
+	call.Conn = replica.Conn(filesConn + s.w.calls)
+	call.ID = s.w.Identifier(s.w.calls)
+	call.Date = s.date()
 	if s.transfers.waiting == nil {
 		s.transfers.waiting = map[replica.Conn]func(*replica.Reply){}
 	}
@@ -68,18 +70,21 @@ func (c *Client) Upload(r *plan.Roll, list []Upload, then func([]chat.File)) {
 	}
 	var stored []chat.File
 	left := len(list)
-	c.asking, c.uploading = true, true
+	c.asking = true
+	c.uploading = true
 	for _, u := range list {
 		c.World.files.uploaded[disk.SumOf(u.Bytes)] = u.Bytes
 		t := c.newTransfer(r)
 		q := replica.Upload{Key: c.World.Identifier(r.Next()), Size: int64(len(u.Bytes)), Sum: disk.SumOf(u.Bytes), Name: u.Name, Type: u.Type, Width: u.Width, Height: u.Width}
-		t.persists, t.begin = true, func() { t.upload(q, u.Bytes) }
+		t.persists = true
+		t.begin = func() { t.upload(q, u.Bytes) }
 		t.end = func(f *chat.File) {
 			if f != nil {
 				stored = append(stored, *f)
 			}
 			if left--; left == 0 {
-				c.asking, c.uploading = false, false
+				c.asking = false
+				c.uploading = false
 				then(stored)
 				c.next()
 			}
@@ -89,7 +94,9 @@ func (c *Client) Upload(r *plan.Roll, list []Upload, then func([]chat.File)) {
 }
 
 func (t *transfer) upload(q replica.Upload, bytes string) {
-	s, life, try := t.s, t.s.Life, t.tries
+	s := t.s
+	life := t.s.Life
+	try := t.tries
 	t.ask(replica.MayUpload{Key: q.Key, Size: q.Size, ByOperator: q.ByOperator}, func(*replica.Reply) {
 		t.c.Later(s.w.fileDelay(t.r)+t.c.stalled(), "upload", func() {
 			if !s.Up || s.Life != life {
@@ -97,7 +104,8 @@ func (t *transfer) upload(q replica.Upload, bytes string) {
 				return
 			}
 			s.w.calls++
-			q.Temp, s.transfers.temps[s.w.calls] = s.w.calls, bytes
+			q.Temp = s.w.calls
+			s.transfers.temps[s.w.calls] = bytes
 			temps := s.transfers.temps
 			t.leave = func() { delete(temps, q.Temp) }
 			t.ask(q, func(r *replica.Reply) {
@@ -150,7 +158,8 @@ func (t *transfer) finish(f *chat.File) {
 
 // move begins anew at some server that the client reaches.
 func (t *transfer) move() {
-	c, w := t.c, t.c.World
+	c := t.c
+	w := t.c.World
 	t.goAway()
 	if t.tries >= transferTries && !(t.persists && w.healed) {
 		t.end(nil)
@@ -160,7 +169,7 @@ func (t *transfer) move() {
 	t.tries++
 	c.Later(pause+c.stalled()+t.r.Between(0, time.Millisecond), "transfer", func() {
 		reached := slices.DeleteFunc(slices.Clone(w.Servers), func(s *Server) bool {
-			return !s.Up || s.Paused || s.Older || !w.healed && c.cut[s.ID-1] > 0
+			return !s.Up || s.Paused || s.Older || (!w.healed && c.cut[s.ID-1] > 0)
 		})
 		if len(reached) == 0 {
 			t.move()
@@ -173,8 +182,13 @@ func (t *transfer) move() {
 
 // ask goes on with a function if the answer is Applied. Some people are impatient, and leave while the server still works for them.
 func (t *transfer) ask(q replica.Query, applied func(*replica.Reply)) {
-	c, s, w := t.c, t.s, t.c.World
-	call, life, serverLife, over := t.call, c.life, s.Life, false
+	c := t.c
+	s := t.s
+	w := t.c.World
+	call := t.call
+	life := c.life
+	serverLife := s.Life
+	over := false
 	patience := transferWaits
 	if !w.healed && t.r.UpTo(4) == 0 {
 		patience = time.Duration(t.r.LogUpTo(500)) * time.Millisecond

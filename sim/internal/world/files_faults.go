@@ -41,12 +41,15 @@ func fileFaultTypes() []FaultType {
 			aim(r, p, f)
 			f.Arg = uint64(r.UpTo(12))
 			if r.UpTo(3) > 0 {
-				f.When, f.Nth, f.At = m, r.LogUpTo(8), f.At/2
+				f.When = m
+				f.Nth = r.LogUpTo(8)
+				f.At = f.At / 2
 			}
 		}
 	}
 	early := func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
-		f.At, f.Arg = f.At/plan.Span(1+r.UpTo(3)), uint64(r.UpTo(4))
+		f.At = f.At / plan.Span(1+r.UpTo(3))
+		f.Arg = uint64(r.UpTo(4))
 	}
 	return []FaultType{
 		{plan.FaultSpec{Kind: badCopies, Aim: after(coverage.FileSent, aServer), Times: 2}, (*World).ruinCopies},
@@ -80,7 +83,8 @@ func fileFaultTypes() []FaultType {
 func FileFaults() Feature {
 	faults := fileFaultTypes()
 	for i := range faults {
-		faults[i].Spec.ByHand, faults[i].Spec.Mixed = true, true
+		faults[i].Spec.ByHand = true
+		faults[i].Spec.Mixed = true
 	}
 	return Feature{Name: "file faults", Mix: addFileFaults, Faults: faults, Marks: []plan.Mark{copyUnsynced, unsyncedCopyLost, badCopyFound,
 		badCopyReplaced, noRoomForCopy, bucketAsked, bucketAnswerLost, uploadMoved, fileGivenUp, bucketConfirmed}}
@@ -155,7 +159,8 @@ func (s *Server) ruin(key chat.FileKey, vanish bool) {
 
 // ruinCopies takes all copies of a server, half of them, or a third.
 func (w *World) ruinCopies(f plan.Fault) {
-	s, r := w.serverOf(f), w.Roll("bad copies", f.ID)
+	s := w.serverOf(f)
+	r := w.Roll("bad copies", f.ID)
 	for _, c := range s.Files.Seen {
 		if r.UpTo(1+int(f.Arg%3)) == 0 {
 			s.ruin(c.Key, f.Arg%2 == 0)
@@ -188,7 +193,7 @@ func (s *Server) verifyFiles() {
 func (w *World) unmountFiles(f plan.Fault) {
 	target := w.serverOf(f)
 	for _, s := range w.Servers {
-		if !w.files.on || s != target && f.Arg%2 == 0 {
+		if !w.files.on || (s != target && f.Arg%2 == 0) {
 			continue
 		}
 		s.mountedFrom = max(s.mountedFrom, w.now+time.Duration(f.For))
@@ -249,7 +254,8 @@ func (w *World) backUpFiles(f plan.Fault) {
 // the new cluster uses again.
 func (w *World) restoredFolder(old *Server) (f disk.Folder) {
 	if old.ID == 1 {
-		f.Seen, f.Ruined = old.Files.Seen, slices.Clone(old.Files.Ruined)
+		f.Seen = old.Files.Seen
+		f.Ruined = slices.Clone(old.Files.Ruined)
 	}
 	for _, file := range w.model().Files() {
 		if c, there := w.files.backup.Find(file.Key()); there {
@@ -265,7 +271,8 @@ func (w *World) restoredFolder(old *Server) (f disk.Folder) {
 // forgetHistory is for a restore or a rollback. Buckets do not go back, so what the lost history has deleted there is destroyed.
 func (f *worldFiles) forgetHistory() {
 	for _, b := range f.buckets {
-		b.Ruined, b.deleted = append(b.Ruined, b.deleted...), nil
+		b.Ruined = append(b.Ruined, b.deleted...)
+		b.deleted = nil
 	}
 }
 

@@ -93,7 +93,8 @@ func (w *World) filesWork() {
 	if !w.files.on || w.Checks.Level() < chat.Teams || w.atlas.excused() {
 		return
 	}
-	m, r := w.model(), w.fileRoll()
+	m := w.model()
+	r := w.fileRoll()
 	open := w.Checks.Ledger.Open(0)
 	if len(open) == 0 {
 		return
@@ -103,13 +104,13 @@ func (w *World) filesWork() {
 		return !w.reachable(f) || !m.MayReadFile(m.Account(d.UID), f, chatmodel.Now)
 	})
 	refused := func(a *replica.Reply) bool { // the model judges whether that is right
-		return a.Class == session.Rejected && a.Code != string(chat.LostFile) || a.Code == string(session.NoSession)
+		return (a.Class == session.Rejected && a.Code != string(chat.LostFile)) || a.Code == string(session.NoSession)
 	}
 	for range min(2, len(readable)) {
 		f := readable[r.UpTo(len(readable))]
 		w.mustAnswer(r, replica.Call{Device: d.ID, Token: d.Token, Query: replica.OpenFile{ID: f.Key().ID}}, func(s *Server, a *replica.Reply) bool {
 			inCacheOnly := m.InBucket(f, chatmodel.Now, w.epoch) && !w.files.at(m.Bucket(chatmodel.Now).Place()).Seen.HasGood(f.Key())
-			return a.Class == session.Applied && s.serves(f.Key()) || refused(a) || inCacheOnly || !w.reachable(f)
+			return (a.Class == session.Applied && s.serves(f.Key())) || refused(a) || inCacheOnly || !w.reachable(f)
 		})
 	}
 	const bytes = "a probe"
@@ -125,13 +126,17 @@ const leastGain = 100
 // catches up does not count: it cannot answer yet, and some worlds send one entry at a time.
 func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, *replica.Reply) bool) {
 	s := w.working()[r.UpTo(len(w.working()))]
-	over, last := false, "none"
+	over := false
+	last := "none"
 	ask := w.repeating(func() {
 		s.later(0, "transfer", func() {
 			if q, ok := call.Query.(replica.Upload); ok {
 				s.transfers.temps[q.Temp] = w.files.uploaded[q.Sum]
 			}
-			s.askAboutFiles(call, func(a *replica.Reply) { over, last = over || final(s, a), a.Code+" "+a.Why })
+			s.askAboutFiles(call, func(a *replica.Reply) {
+				over = over || final(s, a)
+				last = a.Code + " " + a.Why
+			})
 		})
 	})
 	ended := func() bool { ask(); return over || s.Halted != "" || w.atlas.excused() }
@@ -147,7 +152,9 @@ func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, 
 
 // misplacedFile names a file up to an id that is not where it belongs, or nothing.
 func (w *World) misplacedFile(upTo uint64) string {
-	m, working, b := w.model(), w.working(), w.model().Bucket(chatmodel.Now)
+	m := w.model()
+	working := w.working()
+	b := w.model().Bucket(chatmodel.Now)
 	usesBucket := b.URL != "" && b.Epoch == w.epoch
 	for _, f := range m.Files() {
 		key := f.Key()

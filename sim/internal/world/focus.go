@@ -24,7 +24,8 @@ func Focuses() Feature {
 	for focus := crowd.OneAccount; focus <= crowd.OneMessage; focus++ {
 		spec := plan.FaultSpec{Kind: focusFaults()[focus], Aim: nobody, ByHand: true, Mixed: true}
 		feature.Faults = append(feature.Faults, FaultType{spec, func(w *World, f plan.Fault) {
-			w.people.focus, w.people.focusCommands = focus, int(min(f.Arg, 100_000))
+			w.people.focus = focus
+			w.people.focusCommands = int(min(f.Arg, 100_000))
 		}})
 	}
 	return feature
@@ -58,5 +59,5 @@ func addFocus(p *plan.Plan, r *plan.Roll) {
 
 // Focused says whether a command is to be aimed at the one thing of this kind. The one message is in the one room.
 func (w *World) Focused(on crowd.Focus, r *plan.Roll) bool {
-	return (w.people.focus == on || on == crowd.OneRoom && w.people.focus == crowd.OneMessage) && r.UpTo(5) > 0
+	return (w.people.focus == on || (on == crowd.OneRoom && w.people.focus == crowd.OneMessage)) && r.UpTo(5) > 0
 }

@@ -118,10 +118,11 @@ func (r *epilogueRecorder) stepped(s *Server, in replica.Input) {
 
 // commandAnswered records the first answer that claims to come from the log. Other refusals leave no trace.
 func (r *epilogueRecorder) commandAnswered(k *check.Checks, c openCall, reply *replica.Reply) {
-	n, was := commandNumber{c.Device, c.DSeq}, k.Ledger.Devices[c.Device].Decided(c.DSeq)
-	decided := reply.Class == session.Applied && reply.Code == "" ||
-		was != nil && was.At == reply.Pos.Index && reply.Code == string(reply.Result.Code)
-	if !decided || r.answered[n] != 0 || was != nil && was.At <= r.base {
+	n := commandNumber{c.Device, c.DSeq}
+	was := k.Ledger.Devices[c.Device].Decided(c.DSeq)
+	decided := (reply.Class == session.Applied && reply.Code == "") ||
+		(was != nil && was.At == reply.Pos.Index && reply.Code == string(reply.Result.Code))
+	if !decided || r.answered[n] != 0 || (was != nil && was.At <= r.base) {
 		return
 	}
 	r.answered[n] = reply.Pos.Index
@@ -131,7 +132,7 @@ func (r *epilogueRecorder) commandAnswered(k *check.Checks, c openCall, reply *r
 
 // readAnswered leaves out a stale read that has missed an entry, which it may.
 func (r *epilogueRecorder) readAnswered(k *check.Checks, c openCall, reply *replica.Reply) {
-	if reply.Code != "" || c.Stale && reply.Pos.Index < c.committed {
+	if reply.Code != "" || (c.Stale && reply.Pos.Index < c.committed) {
 		return
 	}
 	if call := transcribe.Query(c.Query); call.Op != "" && !inWarningRoom(k, &call) {
@@ -142,14 +143,19 @@ func (r *epilogueRecorder) readAnswered(k *check.Checks, c openCall, reply *repl
 
 func (r *epilogueRecorder) add(call, answer lin.Event, from, to uint64) {
 	id := uint64(len(r.calls) + 1)
-	call.E, call.ID, call.P, call.T = lin.Inv, id, id, from
-	answer.ID, answer.T = id, to
+	call.E = lin.Inv
+	call.ID = id
+	call.P = id
+	call.T = from
+	answer.ID = id
+	answer.T = to
 	r.calls = append(r.calls, timedCall{&call, &answer})
 }
 
 // endRecording keeps the present history, if any device was answered in it.
 func (w *World) endRecording() {
-	r, k := w.recording, w.Checks
+	r := w.recording
+	k := w.Checks
 	w.recording = nil
 	if r == nil || w.failure != nil || len(r.calls) == 0 {
 		return
@@ -189,7 +195,8 @@ func (r *epilogueRecorder) addFromLog(k *check.Checks) {
 	}
 	if slices.ContainsFunc(k.Ledger.Model.Conversations(), isWarningRoom) { // without feeds, nothing else may show it
 		call := otherCommand(chat.WarningRoom)
-		call.Dev, call.Dseq = lin.Operator, 1<<50
+		call.Dev = lin.Operator
+		call.Dseq = 1 << 50
 		r.add(call, lin.Event{E: lin.OK, Pos: 1}, 0, 1) // the first entry of a log is no command
 	}
 }
@@ -262,7 +269,8 @@ func (w *World) certify(h *lin.History) {
 	if i < 0 {
 		return
 	}
-	f, core := report.Findings[i], cmp.Or(report.Core, &lin.Core{})
+	f := report.Findings[i]
+	core := cmp.Or(report.Core, &lin.Core{})
 	w.fail("history", "%s: %s (entry %d)\n%s", f.Rule, f.Text, f.Pos, strings.Join(core.Text, "\n"))
 	w.failure.Rule = f.Rule
 }

@@ -44,7 +44,8 @@ func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 		}
 		send.Seq += 100
 		for checker, other := range map[string]string{"history": check.Porcupine, check.Porcupine: "history"} {
-			w.failure, w.without = nil, []string{other}
+			w.failure = nil
+			w.without = []string{other}
 			if w.judgeEpilogue() != h.whole {
 				t.Fatalf("%s misses a wrong number in history %d", checker, n)
 			}
@@ -57,9 +58,11 @@ func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 // A failure's past has the last command that changed an account, a device, a room or a message, however each of them names it.
 func TestPastHasTheLastChangeOfEachThing(t *testing.T) {
 	t.Parallel()
-	w, lastChange := withCrowd(t), map[string]uint64{}
+	w := withCrowd(t)
+	lastChange := map[string]uint64{}
 	for _, e := range w.Checks.Ledger.Executed {
-		r, at := e.Result, uint64(e.At)
+		r := e.Result
+		at := uint64(e.At)
 		if r.Code != chat.OK {
 			continue
 		}

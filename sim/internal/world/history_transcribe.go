@@ -29,13 +29,15 @@ func transcribeCommand(k *check.Checks, n commandNumber, cmd chat.Command, reply
 	case signIn && a != nil:
 		call.Name = a.Name
 	}
-	call.Dev, call.Dseq = describe.Device(n.device), n.dseq
+	call.Dev = describe.Device(n.device)
+	call.Dseq = n.dseq
 	answer = transcribe.Answer(call.Op, reply)
 	if call.Op != lin.OpLogin || reply.Code != "" {
 		return call, answer
 	}
 	if e := k.Ledger.ExecutedAt(reply.Pos.Index); e != nil && e.Replaces && !call.CloseOthers { // also a device that is long unused
-		call.Takeover, call.To = true, describe.Device(session.DeviceID(e.Closed[0]))
+		call.Takeover = true
+		call.To = describe.Device(session.DeviceID(e.Closed[0]))
 	}
 	if made := k.Ledger.ExecutedAt(raft.Index(answer.UID)); made != nil && made.Result.Epoch > 1 {
 		answer.Epoch-- // a sign-in has made the account. The judge takes that for a signup, and misses its login

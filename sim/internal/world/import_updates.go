@@ -35,7 +35,9 @@ func (im *importer) stepsFor(ch *importedChannel) (steps []chat.ImportMessage) {
 		case x.Seq > uint64(len(there)):
 			step.Late.Basis = v.Basis(x.Root)
 			if isErased(x.Root) {
-				step.Root, step.Placement, step.Late.Basis = 0, chat.InConversation, chat.ImportBasis{}
+				step.Root = 0
+				step.Placement = chat.InConversation
+				step.Late.Basis = chat.ImportBasis{}
 			}
 			steps = append(steps, step)
 		}
@@ -50,7 +52,9 @@ func (im *importer) update() {
 			steps = append(steps, im.stepsFor(ch)...)
 		}
 		for i := range steps {
-			steps[i].Late.Update, steps[i].Late.Step, steps[i].Late.Shows = r.Result.Seq, uint64(i+1), im.r.UpTo(2) == 0
+			steps[i].Late.Update = r.Result.Seq
+			steps[i].Late.Step = uint64(i + 1)
+			steps[i].Late.Shows = im.r.UpTo(2) == 0
 		}
 		im.sendSteps(r.Result.Seq, steps)
 	}, nil)

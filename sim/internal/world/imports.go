@@ -114,7 +114,8 @@ func (im *importer) ask(q replica.Query, applied func(*transfer, *replica.Reply)
 }
 
 func (im *importer) newTransfer(refused func(chat.Result) bool) *transfer {
-	c, w := im.c, im.c.World
+	c := im.c
+	w := im.c.World
 	if im.kills < importerKills && im.r.UpTo(8) == 0 {
 		im.kills++
 		c.Later(time.Duration(im.r.LogUpTo(30))*time.Millisecond, "kill-importer", func() {
@@ -157,10 +158,13 @@ func (im *importer) readSite() {
 }
 
 func (im *importer) plan() {
-	im.recorded, im.uids, im.channels = false, make([]chat.UID, 1+len(im.ws.People)), nil
+	im.recorded = false
+	im.uids = make([]chat.UID, 1+len(im.ws.People))
+	im.channels = nil
 	for _, known := range im.site.Accounts {
 		if i := slices.IndexFunc(im.ws.People, func(p chat.ImportAccount) bool { return p.Source == known.Source }); i >= 0 {
-			im.uids[i+1], im.recorded = known.UID, true
+			im.uids[i+1] = known.UID
+			im.recorded = true
 		}
 	}
 	for _, ch := range im.ws.Channels {
@@ -240,7 +244,8 @@ func (im *importer) sendBatch() {
 				im.upload(ch, x)
 				return
 			}
-			q.List, counts[i] = append(q.List, im.message(ch, x)), counts[i]+1
+			q.List = append(q.List, im.message(ch, x))
+			counts[i] = counts[i] + 1
 		}
 	}
 	im.ask(q, func(*transfer, *replica.Reply) {
@@ -253,12 +258,16 @@ func (im *importer) sendBatch() {
 
 func (im *importer) message(ch *importedChannel, x chatmodel.Exported) chat.ImportMessage {
 	msg := x.ImportMessage
-	msg.Conversation, msg.Author, msg.PinnedBy, msg.Reactions = ch.ID, im.uids[x.Author], im.uids[x.PinnedBy], nil
+	msg.Conversation = ch.ID
+	msg.Author = im.uids[x.Author]
+	msg.PinnedBy = im.uids[x.PinnedBy]
+	msg.Reactions = nil
 	for _, r := range x.Reactions {
 		msg.Reactions = append(msg.Reactions, chat.ImportedReaction{Emoji: r.Emoji, By: im.translate(r.By...)})
 	}
 	if id := ch.files[x.Seq]; id != 0 && !x.Late.Amends {
-		msg.Body, msg.Files = chat.WithFiles(msg.Body, x.FileName), chat.FileIDsOf(id)
+		msg.Body = chat.WithFiles(msg.Body, x.FileName)
+		msg.Files = chat.FileIDsOf(id)
 	} else if x.FileName != "" {
 		msg.Body += chatmodel.WithoutFile
 	}
@@ -287,7 +296,9 @@ func (im *importer) upload(ch *importedChannel, x chatmodel.Exported) {
 // cluster stays hidden.
 func (im *importer) finish(ch *importedChannel) {
 	cmd := ch.Finish
-	cmd.Conversation, cmd.Members, cmd.Owners = ch.ID, im.translate(cmd.Members...), im.translate(cmd.Owners...)
+	cmd.Conversation = ch.ID
+	cmd.Members = im.translate(cmd.Members...)
+	cmd.Owners = im.translate(cmd.Owners...)
 	if ch.renamed > 0 {
 		cmd.Name = fmt.Sprintf("#%s-%d", ch.Begin.Source, ch.renamed)
 	}
@@ -319,9 +330,11 @@ func (im *importer) perhapsAsRestore(cmd chat.FinishImport, ch *importedChannel)
 // awaitsCredential keeps a client from logging in to an account that no password opens. It asks an operator for a personal invite, and
 // uses that when the log has it. It says false if the client can try now.
 func (c *Client) awaitsCredential() bool {
-	w, name := c.World, AccountName(c.Account)
+	w := c.World
+	name := AccountName(c.Account)
 	m := w.Checks.Ledger.Model
-	a, code := m.Named(name, chatmodel.Now), chat.InviteHash{3}
+	a := m.Named(name, chatmodel.Now)
+	code := chat.InviteHash{3}
 	switch {
 	case a == nil || m.HasCredential(a) || c.signup:
 		return false
@@ -329,10 +342,13 @@ func (c *Client) awaitsCredential() bool {
 		c.relogin = false
 		c.shutOut()
 	case w.Checks.Ledger.Chat.HasReset(name, code, int64(w.Checks.Log[len(w.Checks.Log)-1].Time)):
-		c.relogin, c.resetCode, c.resets = false, code, true
+		c.relogin = false
+		c.resetCode = code
+		c.resets = true
 		return false
 	default:
-		r, life := c.Roll("personal invite", uint64(w.now)), check.Day
+		r := c.Roll("personal invite", uint64(w.now))
+		life := check.Day
 		if m.Unclaimed(a, chatmodel.Now) { // and not just unlinked
 			life *= 30
 		}

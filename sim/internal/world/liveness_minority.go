@@ -33,7 +33,8 @@ func (x *exiles) lag(from, to raft.ID) time.Duration { return max(x.lags[from], 
 func (w *World) banish(exiles []plan.Exile) {
 	x := &w.exiles
 	var pinned []plan.Exile
-	out, voters := 0, w.atlas.fewestVoters(nil, nil)
+	out := 0
+	voters := w.atlas.fewestVoters(nil, nil)
 	for _, s := range w.Servers {
 		if w.atlas.damaged(s) {
 			x.how[s.ID] = plan.Damaged
@@ -44,7 +45,7 @@ func (w *World) banish(exiles []plan.Exile) {
 	for _, e := range exiles {
 		on, ok := w.resolve(e.On)
 		_, id := on.Place()
-		if !ok || x.how[id] != "" || out >= (voters-1)/2 || e.How.HasPartner() && voters <= 3 || !w.Checks.Members().Votes(raft.ID(id)) {
+		if !ok || x.how[id] != "" || out >= (voters-1)/2 || (e.How.HasPartner() && voters <= 3) || !w.Checks.Members().Votes(raft.ID(id)) {
 			continue
 		}
 		e.On = on
@@ -52,7 +53,8 @@ func (w *World) banish(exiles []plan.Exile) {
 		x.how[id] = e.How
 		out++
 	}
-	w.exiled, w.banished = pinned, append(w.banished, pinned)
+	w.exiled = pinned
+	w.banished = append(w.banished, pinned)
 	for _, e := range pinned {
 		w.afflict(e)
 	}
@@ -60,7 +62,8 @@ func (w *World) banish(exiles []plan.Exile) {
 
 // pinExiles names who was outside the core. Second phases that the run did not come to are left out.
 func pinExiles(p *plan.Plan, banished [][]plan.Exile) {
-	p.Liveness.Exiles, p.Again = nil, slices.Clone(p.Again[:min(len(p.Again), max(0, len(banished)-1))])
+	p.Again = slices.Clone(p.Again[:min(len(p.Again), max(0, len(banished)-1))])
+	p.Liveness.Exiles = nil
 	for i, exiles := range banished {
 		if i == 0 {
 			p.Liveness.Exiles = exiles
@@ -86,11 +89,12 @@ func (w *World) afflict(e plan.Exile) {
 	_, n := e.On.Place()
 	s := w.Servers[n-1]
 	partner := core[e.Arg%uint64(len(core))].ID
-	hears, heard := e.How != plan.CutOff && e.How != plan.HardOfHearing, e.How != plan.CutOff && e.How != plan.Mute
+	hears := e.How != plan.CutOff && e.How != plan.HardOfHearing
+	heard := e.How != plan.CutOff && e.How != plan.Mute
 	for _, o := range w.Servers {
-		apart := x.holds(o.ID) || e.How == plan.Bridged && o.ID != partner
+		apart := x.holds(o.ID) || (e.How == plan.Bridged && o.ID != partner)
 		x.cut[o.ID][s.ID] = x.cut[o.ID][s.ID] || apart || !hears
-		x.cut[s.ID][o.ID] = x.cut[s.ID][o.ID] || apart || !heard || e.How == plan.Whispers && o.ID != partner
+		x.cut[s.ID][o.ID] = x.cut[s.ID][o.ID] || apart || !heard || (e.How == plan.Whispers && o.ID != partner)
 	}
 	switch e.How {
 	case plan.Down:

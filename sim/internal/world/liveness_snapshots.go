@@ -17,7 +17,8 @@ type exportPause struct {
 
 // followExports updates the server's pause after a step. Only failures up to shortly after the healing extend the limits.
 func (s *Server) followExports(in replica.Input) {
-	w, pause := s.w, &s.exports
+	w := s.w
+	pause := &s.exports
 	if slices.ContainsFunc(s.Out.Notes, func(n replica.Note) bool { return n.Kind == replica.SnapshotSent }) {
 		pause.failures = 0
 	}

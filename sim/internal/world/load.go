@@ -26,10 +26,13 @@ func (w *World) newLoad() *load.Cluster {
 // loadResult has an empty history: the pages' calls are too many for the judge.
 func (w *World) loadResult() result.Result {
 	r := result.Result{Plan: w.Plan, Pinned: w.Plan, Trace: uint64(w.trace), Stats: w.statistics(), Failure: w.failure}
-	r.Pinned.Faults, r.Stats.Elections, r.History = w.pinned, w.stats.Elections, &lin.History{Meta: w.meta()}
+	r.Pinned.Faults = w.pinned
+	r.Stats.Elections = w.stats.Elections
+	r.History = &lin.History{Meta: w.meta()}
 	r.Story = append(w.underLoad.Story(), w.underLoad.State()...)
 	if f := r.Failure; f != nil && f.Checker == stopped {
-		r.Failure, r.Stopped = nil, strings.Join(w.underLoad.State(), "\n")+"\n"
+		r.Failure = nil
+		r.Stopped = strings.Join(w.underLoad.State(), "\n") + "\n"
 	}
 	return r
 }

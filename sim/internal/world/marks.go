@@ -87,7 +87,7 @@ func (w *World) arrived(s *Server, l *link, p *packet) {
 		w.Mark(coverage.Overtaken, s.Name)
 	}
 	l.latest = max(l.latest, p.nth)
-	if c := p.msg.Chunk; p.which == tape.Late || c != nil && c.Offset > 0 {
+	if c := p.msg.Chunk; p.which == tape.Late || (c != nil && c.Offset > 0) {
 		w.lastHeldUp = w.now
 	}
 	if p.from != w.server(l.from).Life {
@@ -128,9 +128,11 @@ func (w *World) markStep(s *Server, step view.Step) {
 	if save := s.Out.Save; save != nil && save.Install != nil {
 		w.MarkIf(slices.ContainsFunc(w.Checks.Calls[s.ID], func(c *check.OpenCall) bool { return c.Command != nil }), coverage.CallersAtInstall, s.Name)
 	}
-	now, was := &s.Status.Raft, step.Was
+	now := &s.Status.Raft
+	was := step.Was
 	on := s.Name
-	leads, led := now.Role.Kind == raft.Leader, was.Role.Kind == raft.Leader && was.Role.Term == now.Role.Term
+	leads := now.Role.Kind == raft.Leader
+	led := was.Role.Kind == raft.Leader && was.Role.Term == now.Role.Term
 	switch {
 	case leads && !led:
 		w.Mark(coverage.ElectionWon, on)

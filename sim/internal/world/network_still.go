@@ -20,7 +20,8 @@ type accident struct {
 }
 
 func (s *stillness) list(all []plan.Deviation) {
-	s.said, s.by = map[plan.Saying]int{}, map[accident]plan.Span{}
+	s.said = map[plan.Saying]int{}
+	s.by = map[accident]plan.Span{}
 	for _, d := range all {
 		s.by[accident{d.Do, tape.PacketID{Saying: d.Saying, Nth: d.Nth}}] = d.By
 	}

@@ -14,14 +14,18 @@ import (
 // still is a calm plan without dice.
 func still(list ...plan.Deviation) plan.Plan {
 	p := calm(5)
-	p.Still, p.Deviations = true, list
+	p.Still = true
+	p.Deviations = list
 	return p
 }
 
 // In a still world nothing is lost, doubled or late, and every packet takes the same time.
 func TestAStillWorldHasNoAccidents(t *testing.T) {
 	p := still()
-	p.Network.LossPpm, p.Network.DupPpm, p.Network.LatePpm, p.Network.SlowPpm = 500_000, 500_000, 500_000, 500_000
+	p.Network.LossPpm = 500_000
+	p.Network.DupPpm = 500_000
+	p.Network.LatePpm = 500_000
+	p.Network.SlowPpm = 500_000
 	c := runTaped(p)
 	s := &c.Result.Stats
 	if c.Result.Failure != nil || s.Lost+s.Doubled+s.Late != 0 || s.Packets == 0 {
@@ -123,7 +127,8 @@ func TestBadDeviationsAreRefused(t *testing.T) {
 		func(p *plan.Plan, d *plan.Deviation) { d.Do = plan.Keep },
 		func(p *plan.Plan, d *plan.Deviation) { d.Kind = plan.SaveKind },
 	} {
-		p, d := still(), good
+		p := still()
+		d := good
 		spoil(&p, &d)
 		p.Deviations = []plan.Deviation{d}
 		if err := p.Check(); err == nil {

@@ -69,7 +69,8 @@ type outage struct {
 func NotificationFaults() Feature {
 	faults := notificationFaultTypes()
 	for i := range faults {
-		faults[i].Spec.ByHand, faults[i].Spec.Mixed = true, true
+		faults[i].Spec.ByHand = true
+		faults[i].Spec.Mixed = true
 	}
 	return Feature{Name: "notification faults", Mix: addNotificationFaults, Faults: faults,
 		Epilogue: &Epilogue{Due: func(w *World) bool { return w.push.on && !w.Plan.AllRules }, Run: (*World).drillNotifications}}
@@ -79,7 +80,9 @@ func notificationFaultTypes() []FaultType {
 	anOutage := func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 		f.Arg = uint64(r.UpTo(1000))
 		if r.UpTo(2) == 0 { // under the other faults a world may get few messages
-			f.When, f.Nth, f.At = coverage.AlertRaised, r.LogUpTo(32), 0
+			f.When = coverage.AlertRaised
+			f.Nth = r.LogUpTo(32)
+			f.At = 0
 		}
 	}
 	return []FaultType{
@@ -136,11 +139,13 @@ func addNotificationFaults(p *plan.Plan, r *plan.Roll) {
 
 // oversleep pauses a server. It then takes an input before its timers tell it that its peers are silent, as a real one may.
 func (s *Server) oversleep(d time.Duration) {
-	w, healed := s.w, s.w.healed
+	w := s.w
+	healed := s.w.healed
 	w.pause(s, d)
 	s.later(d-1, "oversleep", func() {
 		if s.Paused && s.frozen == 0 && w.healed == healed {
-			s.Paused, s.WokeAt = false, w.now
+			s.Paused = false
+			s.WokeAt = w.now
 			s.trouble(0)
 			s.giveSpareKey()
 			s.Paused = s.Up

@@ -69,8 +69,12 @@ func (w *World) drillNotifications() {
 		return
 	}
 	saved := w.Plan
-	defer func() { w.Plan, w.push.outages = saved, nil }()
-	w.Plan.Network, w.Plan.Knobs = plan.PlainNetwork(), plainReplicas(&saved.Knobs)
+	defer func() {
+		w.Plan = saved
+		w.push.outages = nil
+	}()
+	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Knobs = plainReplicas(&saved.Knobs)
 	w.Plan.Network.Streams = true
 	w.restartAll() // nobody remembers failures
 	devices := w.subscribeForDrill()

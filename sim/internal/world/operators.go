@@ -26,14 +26,19 @@ func MemberChanges() Feature {
 				f.On = plan.TheLeader
 			}
 			if len(p.Older) > 0 && r.UpTo(2) == 0 { // before it is upgraded
-				f.On, f.At = plan.Target(fmt.Sprintf("n%d", p.Older[r.UpTo(len(p.Older))])), f.At/8
+				f.On = plan.Target(fmt.Sprintf("n%d", p.Older[r.UpTo(len(p.Older))]))
+				f.At = f.At / 8
 			}
-			f.At, f.Arg = f.At/plan.Span(1+r.UpTo(3)), args[r.UpTo(len(args))]
+			f.At = f.At / plan.Span(1+r.UpTo(3))
+			f.Arg = args[r.UpTo(len(args))]
 		}
 	}
 	return Feature{Name: "member changes", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.AddServer, Changes: true, Chance: 600_000,
-			Aim: func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.At, f.Arg = f.At/2, uint64(r.UpTo(3)) }}, func(w *World, f plan.Fault) { w.invite(f, 0, 2-int(f.Arg%2)) }},
+			Aim: func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
+				f.At = f.At / 2
+				f.Arg = uint64(r.UpTo(3))
+			}}, func(w *World, f plan.Fault) { w.invite(f, 0, 2-int(f.Arg%2)) }},
 		{plan.FaultSpec{Kind: plan.ReplaceServer, Changes: true, Chance: 700_000, Aim: early(0, 0, 1, 2)}, (*World).replaceServer},
 		{plan.FaultSpec{Kind: plan.RemoveServer, Changes: true, Few: true, Aim: early(0, 0, 1, 1, 2, 2, 3)}, (*World).removeServer},
 		{plan.FaultSpec{Kind: plan.MoveServer, Changes: true, Aim: someServer}, (*World).moveServer},
@@ -47,7 +52,9 @@ func MemberChanges() Feature {
 
 // betweenSteps aims at a leader that has just appended a configuration.
 func betweenSteps(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
-	f.On, f.At, f.Nth = plan.ThatOne, 0, r.LogUpTo(3)
+	f.On = plan.ThatOne
+	f.At = 0
+	f.Nth = r.LogUpTo(3)
 	f.When = []plan.Mark{coverage.ConfigAppended, coverage.JointAppended, coverage.JointAppended, coverage.FinalAppended}[r.UpTo(4)]
 }
 
@@ -78,13 +85,16 @@ type changeRequest struct {
 const askChangeEvery = 100 * time.Millisecond
 
 func (w *World) request(f plan.Fault, c replica.Change, then func(*raft.Members)) *changeRequest {
-	o, q := &w.operators, &changeRequest{change: c, then: then}
-	o.open, o.count = append(o.open, q), o.count+1
-	r, until := w.dice.Roll(lifePurpose, plan.HashText("change")^f.ID<<16^o.count), w.now+time.Duration(f.For)
+	o := &w.operators
+	q := &changeRequest{change: c, then: then}
+	o.open = append(o.open, q)
+	o.count = o.count + 1
+	r := w.dice.Roll(lifePurpose, plan.HashText("change")^f.ID<<16^o.count)
+	until := w.now + time.Duration(f.For)
 	var again func()
 	again = func() {
 		expired := c.Kind == replica.Invite && timing.WallClockStart+w.now.Milliseconds() >= c.Ticket.UntilMs
-		if expired || c.Kind == replica.Lead && (w.healed && !o.timed || w.now > until) {
+		if expired || (c.Kind == replica.Lead && ((w.healed && !o.timed) || w.now > until)) {
 			o.end(q)
 		}
 		if !slices.Contains(o.open, q) {
@@ -92,7 +102,7 @@ func (w *World) request(f plan.Fault, c replica.Change, then func(*raft.Members)
 		}
 		w.After(askChangeEvery, "change", f.ID, again)
 		running := w.those(func(s *Server) bool {
-			return s.Up && !s.Older && !s.Paused && (!o.timed || s.member() && s.Status.Raft.Role.Leader != 0)
+			return s.Up && !s.Older && !s.Paused && (!o.timed || (s.member() && s.Status.Raft.Role.Leader != 0))
 		})
 		if running != 0 && w.living == nil {
 			q.calls = append(q.calls, w.calls+1)
@@ -195,7 +205,8 @@ func (w *World) replaceServer(f plan.Fault) {
 }
 
 func (w *World) removeServer(f plan.Fault) {
-	ids, members := []raft.ID{w.serverOf(f).ID}, w.Checks.Members().IDs()
+	ids := []raft.ID{w.serverOf(f).ID}
+	members := w.Checks.Members().IDs()
 	if next := members[(slices.Index(members, ids[0])+1)%len(members)]; f.Arg == 1 && next != ids[0] {
 		ids = append(ids, next)
 	}
@@ -227,7 +238,8 @@ func (w *World) remove(f plan.Fault, ids ...raft.ID) {
 func (w *World) moveServer(f plan.Fault) {
 	if s := w.serverOf(f); s.Halted == "" && !s.Older {
 		w.kill(s, time.Duration(f.For))
-		s.Self.Address, s.Moved = fmt.Sprintf("host%d-%d:2056", s.ID, f.ID), true
+		s.Self.Address = fmt.Sprintf("host%d-%d:2056", s.ID, f.ID)
+		s.Moved = true
 	}
 }
 
@@ -240,7 +252,8 @@ func (w *World) finishChanges() {
 		return
 	}
 	w.Checks.Looked("liveness")
-	before, giveUp := w.Checks.Members(), w.repeating(w.giveUpFiles)
+	before := w.Checks.Members()
+	giveUp := w.repeating(w.giveUpFiles)
 	if !w.runUntil(changeLimit, func() bool { giveUp(); return w.atlas.excused() || w.unfinishedChange() == "" }) {
 		w.fail("liveness", "a change of members does not end in %v, with %s: %s", changeLimit, w.wrong(), w.unfinishedChange())
 	}
@@ -273,11 +286,11 @@ func (w *World) unfinishedChange() string {
 		switch known := c.Server(s.ID); {
 		case !s.Up || s.Machine.Raft() == nil || s.Machine.Raft().Members().Index != c.Index || s.Joining():
 			return fmt.Sprintf("n%d has not caught up with the configuration of entry %d", s.ID, c.Index)
-		case known.Address != s.Self.Address && (c.Index > 0 || s.Moved && !mayWait):
+		case known.Address != s.Self.Address && (c.Index > 0 || (s.Moved && !mayWait)):
 			return fmt.Sprintf("n%d is at %s, and the configuration says %q", s.ID, s.Self.Address, known.Address)
 		case !c.Votes(s.ID):
 			learners++
-			if voters := len(c.Voters) + learners; c.Votes(known.InsteadOf) || voters%2 == 1 && voters <= plan.MaxVoters {
+			if voters := len(c.Voters) + learners; c.Votes(known.InsteadOf) || (voters%2 == 1 && voters <= plan.MaxVoters) {
 				return fmt.Sprintf("n%d gets no vote among %v", s.ID, c)
 			}
 		}
@@ -294,7 +307,7 @@ func (w *World) followConfigs(configs []*raft.Members) {
 			w.admit(to, from.Next)
 		}
 		for _, s := range w.Servers {
-			if s.Joined != nil && from.Has(s.ID) && (!from.Votes(s.ID) && to.Votes(s.ID) || !to.Has(s.ID)) {
+			if s.Joined != nil && from.Has(s.ID) && ((!from.Votes(s.ID) && to.Votes(s.ID)) || !to.Has(s.ID)) {
 				w.join(plan.Fault{}, *s.Joined)
 			}
 		}

@@ -37,18 +37,27 @@ const (
 // WrongJoins is the feature of joins that go wrong, and of other mistakes of operators.
 func WrongJoins() Feature {
 	withArg := func(n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
-		return func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.At, f.Arg = f.At/2, uint64(r.UpTo(n)) }
+		return func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
+			f.At = f.At / 2
+			f.Arg = uint64(r.UpTo(n))
+		}
 	}
 	aMistake := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 		someServer(r, p, f)
 		if r.UpTo(3) > 0 {
 			moments := []plan.Mark{coverage.NewcomerStarts, coverage.NewcomerStarts, coverage.TransferBegun, coverage.JointAppended}
-			f.On, f.When, f.Nth, f.At = plan.ThatOne, moments[r.UpTo(len(moments))], r.LogUpTo(3), 0
+			f.On = plan.ThatOne
+			f.When = moments[r.UpTo(len(moments))]
+			f.Nth = r.LogUpTo(3)
+			f.At = 0
 		}
 		f.Arg = uint64(r.UpTo(2*mistakes-1) % mistakes) // the last one is slow, and half as frequent
 	}
 	aNewcomer := func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
-		f.On, f.When, f.Nth, f.At = plan.ThatOne, coverage.NewcomerStarts, r.LogUpTo(3), 0
+		f.On = plan.ThatOne
+		f.When = coverage.NewcomerStarts
+		f.Nth = r.LogUpTo(3)
+		f.At = 0
 	}
 	return Feature{Name: "wrong joins", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.LateJoin, Changes: true, Few: true, Shortest: 300 * time.Millisecond, Aim: withArg(5)}, (*World).joinLate},
@@ -88,8 +97,12 @@ func (w *World) startNewcomer(c *raft.Members, join *replica.Change) {
 	if s.Halted != notJoined {
 		return
 	}
-	s.Self, s.view, s.Halted, s.Joined = c.Server(s.ID), c, "", join
-	s.Self.ID, s.Self.InsteadOf = 0, 0
+	s.Self = c.Server(s.ID)
+	s.view = c
+	s.Halted = ""
+	s.Joined = join
+	s.Self.ID = 0
+	s.Self.InsteadOf = 0
 	if join.Level < chat.NewestLevel && !w.healed {
 		w.installOlder(s, chat.NewestLevel-join.Level)
 	}
@@ -141,9 +154,11 @@ func (w *World) beforeHealing(d time.Duration, f plan.Fault, do func()) {
 }
 
 func (w *World) joinLate(f plan.Fault) {
-	life, wait := time.Hour, 4*time.Duration(f.For)
+	life := time.Hour
+	wait := 4 * time.Duration(f.For)
 	if f.Arg == 0 {
-		life, wait = time.Duration(f.For), time.Duration(f.For)
+		life = time.Duration(f.For)
+		wait = time.Duration(f.For)
 	}
 	token := w.token(life, 0, 1)
 	if f.Arg >= 2 {
@@ -174,7 +189,8 @@ func (w *World) joinOlder(f plan.Fault) {
 }
 
 func (w *World) askWrongly(f plan.Fault) {
-	s, r := w.serverOf(f), w.dice.Roll(lifePurpose, plan.HashText("wrong change")^f.ID)
+	s := w.serverOf(f)
+	r := w.dice.Roll(lifePurpose, plan.HashText("wrong change")^f.ID)
 	earlier := replica.Change{}
 	if joins := w.operators.joins; s.Joined != nil {
 		earlier = *s.Joined

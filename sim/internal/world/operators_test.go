@@ -60,7 +60,9 @@ func TestChangesAreTimed(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3) {
 		p := calm(seed)
-		p.Chaos, p.Liveness, p.Spares = plan.Span(time.Second), plan.Liveness{}, 2
+		p.Chaos = plan.Span(time.Second)
+		p.Liveness = plan.Liveness{}
+		p.Spares = 2
 		p.Faults = []plan.Fault{{ID: 1, Kind: plan.TimedChanges}}
 		if r := run(p); r.Failure != nil || r.Stats.Marks[coverage.ChangeTimed] == 0 || r.Stats.ChangeHeat < 5 {
 			t.Errorf("seed %d: %d changes were timed, and came to %d %% of a limit; failure: %v", seed, r.Stats.Marks[coverage.ChangeTimed], r.Stats.ChangeHeat, r.Failure)
@@ -71,7 +73,8 @@ func TestChangesAreTimed(t *testing.T) {
 // A change is timed with real writes, also in a cluster that has no device left.
 func TestChangesAreTimedWithoutOpenDevices(t *testing.T) {
 	p := calm(1)
-	p.Spares, p.Faults = 2, []plan.Fault{{ID: 1, Kind: plan.TimedChanges}}
+	p.Spares = 2
+	p.Faults = []plan.Fault{{ID: 1, Kind: plan.TimedChanges}}
 	w := start(p)
 	w.dismiss()
 	w.timeChanges()

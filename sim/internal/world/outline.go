@@ -64,7 +64,8 @@ func (o *outliner) endStep() {
 		was := &o.states[s.ID]
 		differs := now.State != was.State || now.Term != was.Term || now.LogTerm != was.LogTerm
 		if hasStarted := s.Up || was.State != ""; hasStarted && differs {
-			*was, o.States = now, append(o.States, now)
+			o.States = append(o.States, now)
+			*was = now
 		}
 	}
 	o.w.everyLink(func(l *link) {
@@ -132,7 +133,8 @@ func (o *outliner) clientStepped(c *Client, in session.ClientInput) {
 	case session.Ask:
 		o.beginCall(c, c.open[in.ID], describe.Query(c.queries[in.ID]))
 	case session.Answered:
-		r, from := in.Reply, tape.Node(raft.ID(in.Server+1))
+		r := in.Reply
+		from := tape.Node(raft.ID(in.Server + 1))
 		a := o.attempts[attemptKey{commandNumber{c.dev.id, r.DSeq}, r.ID}]
 		o.add(a.call, tape.Hop{Kind: tape.HopAnswer, On: tape.Client(c.Number), Peer: from, Sent: o.sentBy(from),
 			Attempt: a.sent, Code: r.Code, Replay: r.Replayed, Leader: tape.Node(raft.ID(r.Leader + 1))})
@@ -142,7 +144,8 @@ func (o *outliner) clientStepped(c *Client, in session.ClientInput) {
 	}
 	for _, done := range c.out.Done {
 		if call := o.callOf(c, done.ID, done.DSeq, done.Command); call != nil {
-			call.Ended, call.Outcome = o.w.tape.Here(), outcomeOf(&done.Reply)
+			call.Ended = o.w.tape.Here()
+			call.Outcome = outcomeOf(&done.Reply)
 		}
 	}
 }
@@ -166,19 +169,21 @@ func (o *outliner) beginCall(c *Client, e *pending, text string) {
 	if send, ok := e.cmd.(chat.Send); ok {
 		call.Body = send.Body
 	}
-	o.byPending[e], o.Calls = call, append(o.Calls, call)
+	o.byPending[e] = call
+	o.Calls = append(o.Calls, call)
 }
 
 // callOf finds a call by the id of its request. A client that has crashed since knows only the command and its number.
 func (o *outliner) callOf(c *Client, id, dseq uint64, command []byte) *tape.Call {
-	if e := c.open[id]; o.byPending[e] != nil || e != nil && e.burns {
+	if e := c.open[id]; o.byPending[e] != nil || (e != nil && e.burns) {
 		return o.byPending[e]
 	}
 	return o.byPending[c.errand(dseq, command)]
 }
 
 func (o *outliner) attempt(c *Client, s *session.ClientSend) {
-	call, key := o.callOf(c, s.For, s.DSeq, s.Command), commandNumber{c.dev.id, s.DSeq}
+	call := o.callOf(c, s.For, s.DSeq, s.Command)
+	key := commandNumber{c.dev.id, s.DSeq}
 	if string(s.Command) == string(chat.EncodeCommand(chat.Void{})) {
 		call = nil // it cancels the call
 	}
@@ -186,7 +191,8 @@ func (o *outliner) attempt(c *Client, s *session.ClientSend) {
 	if call == nil {
 		return
 	}
-	o.byNumber[key], call.Ended = call, o.w.tape.Here()
+	o.byNumber[key] = call
+	call.Ended = o.w.tape.Here()
 	o.add(call, tape.Hop{Kind: tape.HopAttempt, On: call.By, Peer: tape.Node(raft.ID(s.Server + 1)), Number: s.DSeq})
 }
 

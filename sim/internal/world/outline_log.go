@@ -15,7 +15,8 @@ func positionOf(e *raft.Entry) tape.Position { return tape.Position{Index: e.Ind
 // entriesArrived notes only the first arrival of each entry at a server.
 func (o *outliner) entriesArrived(on, from tape.Who, entries []raft.Entry) {
 	for i := range entries {
-		call, entry := o.callIn(&entries[i]), positionOf(&entries[i])
+		call := o.callIn(&entries[i])
+		entry := positionOf(&entries[i])
 		if call != nil && !hasArrived(call, on, entry) {
 			o.add(call, tape.Hop{Kind: tape.HopArrival, On: on, Peer: from, Sent: o.sentBy(from), Entry: entry})
 		}
@@ -64,7 +65,8 @@ func (o *outliner) noteCommits() {
 	log := o.w.Checks.Log
 	for i := o.committed; i < len(log); i++ {
 		e := &log[i]
-		call, on := o.callIn(e), o.w.tape.WhoOf(o.w.tape.Here())
+		call := o.callIn(e)
+		on := o.w.tape.WhoOf(o.w.tape.Here())
 		o.byEntry[uint64(e.Index)] = call
 		o.add(call, tape.Hop{Kind: tape.HopCommit, On: on, Entry: positionOf(e), Disks: o.disksWith(e)})
 	}
@@ -119,7 +121,7 @@ func (s *Server) entryOf(call *tape.Call) (entry tape.Position, known bool) {
 // voteAsked notes that a server has refused a candidate whose log is behind its own. It leaves out repeats.
 func (o *outliner) voteAsked(s *Server, from raft.ID, ask *raft.Message) {
 	last := s.Status.Raft.Last
-	isBehind := ask.LogTerm < last.Term || ask.LogTerm == last.Term && ask.Index < last.Index
+	isBehind := ask.LogTerm < last.Term || (ask.LogTerm == last.Term && ask.Index < last.Index)
 	refuses := slices.ContainsFunc(s.Out.Sends, func(m replica.PeerMessage) bool {
 		return m.To == from && m.Raft != nil && m.Raft.Reject
 	})

@@ -71,7 +71,8 @@ func (w *World) strikeOwn(own *OwnFault, f plan.Fault) {
 		part.ID = cmp.Or(part.ID, f.ID<<16|uint64(i+1))
 		w.After(time.Duration(part.At), "fault", part.ID, func() {
 			if on, ok := w.resolve(part.On); ok && !w.healed {
-				part.On, part.At = on, plan.Span(w.now)
+				part.On = on
+				part.At = plan.Span(w.now)
 				w.hit(part)
 			}
 		})

@@ -46,7 +46,8 @@ func aimAtLeader(p *plan.Plan, r *plan.Roll, marks ...plan.Mark) {
 // newShellTransfer is one without a device.
 func (c *Client) newShellTransfer(r *plan.Roll) *transfer {
 	t := c.newTransfer(r)
-	t.call, t.end = replica.Call{Origin: string(c.Name)}, func(*chat.File) {}
+	t.call = replica.Call{Origin: string(c.Name)}
+	t.end = func(*chat.File) {}
 	return t
 }
 

@@ -73,9 +73,14 @@ func (w *World) Try() (r result.Result) {
 
 // statistics are those of the run so far.
 func (w *World) statistics() result.Stats {
-	s, c := w.stats, w.Checks.Counts
-	s.Virtual, s.Committed = w.now, s.Committed+uint64(len(w.Checks.Log))
-	s.Checks, s.Elections, s.LatencyHeat, s.HungHeat = check.Evaluations(c.Looks), c.Elections, c.LatencyHeat, c.HungHeat
+	s := w.stats
+	c := w.Checks.Counts
+	s.Virtual = w.now
+	s.Committed = s.Committed + uint64(len(w.Checks.Log))
+	s.Checks = check.Evaluations(c.Looks)
+	s.Elections = c.Elections
+	s.LatencyHeat = c.LatencyHeat
+	s.HungHeat = c.HungHeat
 	return s
 }
 
@@ -94,11 +99,14 @@ func (w *World) Result() result.Result {
 	r.History = w.judge(&r)
 	w.stats.Porcupine = w.askPorcupine(r.History)
 	if failed := w.judgeEpilogue(); failed != nil {
-		r.History, r.Report = failed, lin.Report{}
+		r.History = failed
+		r.Report = lin.Report{}
 	}
-	r.Stats, r.Failure = w.statistics(), w.failure
+	r.Stats = w.statistics()
+	r.Failure = w.failure
 	if f := r.Failure; f != nil && f.Checker == stopped {
-		r.Failure, r.Stopped = nil, w.dump()
+		r.Stopped = w.dump()
+		r.Failure = nil
 	}
 	return r
 }
@@ -154,20 +162,25 @@ const (
 // awaitClients lets the world go on until all clients are finished. It says false if they are stuck.
 func (w *World) awaitClients() bool {
 	healed := raft.Index(len(w.Checks.Log))
-	done, applied := w.done(), w.appliedUpTo(healed)
-	doneAt, movedAt, next := w.now, w.now, w.now
+	done := w.done()
+	applied := w.appliedUpTo(healed)
+	doneAt := w.now
+	movedAt := w.now
+	next := w.now
 	stuck := func() bool {
 		if w.now < next {
 			return false
 		}
 		next = w.now + time.Second
 		if now := w.done(); now != done {
-			done, doneAt = now, w.now
+			done = now
+			doneAt = w.now
 		}
 		resting := slices.ContainsFunc(w.Clients, func(c *Client) bool { return c.resting })
 		saving := slices.ContainsFunc(w.Servers, (*Server).savesSlowly)
 		if now := w.appliedUpTo(healed); now > applied || resting || saving {
-			applied, movedAt = max(applied, now), w.now
+			applied = max(applied, now)
+			movedAt = w.now
 		}
 		limit := stuckLimit
 		if resting { // a plan that was written by hand may have a long rest
@@ -379,6 +392,7 @@ func (w *World) askFurther(h *lin.History) {
 	w.Checks.Looked("history")
 	if report := lin.Check(h, lin.Options{Certificate: true}); report.Verdict > lin.Unknown {
 		f.Text = report.String() + "\n" + f.Checker + ": " + f.Text
-		f.Checker, f.Rule = "history", report.Findings[0].Rule
+		f.Checker = "history"
+		f.Rule = report.Findings[0].Rule
 	}
 }

@@ -101,7 +101,8 @@ func (s *Server) start() {
 	r := w.dice.Roll(clockPurpose, uint64(s.ID)<<16|uint64(s.Life))
 	s.clock = clock{start: r.Between(time.Second, time.Hour), since: w.now, ppm: int64(r.UpTo(2*w.Plan.Knobs.DriftPpm+1) - w.Plan.Knobs.DriftPpm)}
 	cfg := w.config(s)
-	cfg.StaleFor, cfg.CutOff = s.staleFor(), s.recallContact()
+	cfg.StaleFor = s.staleFor()
+	cfg.CutOff = s.recallContact()
 	machine, err := replica.New(cfg, rec, s.clock.local(w.now))
 	if err != nil && s.upgradeIfTooOld() {
 		return
@@ -115,10 +116,20 @@ func (s *Server) start() {
 	w.MarkIf(rec.Verdict == replica.EntryDamaged, coverage.StartedWithHoles, s.Name)
 	w.MarkIf(machine.Status().Mending != "", coverage.EntriesMissed, s.Name)
 	s.Machine = machine
-	s.Up, s.Paused, s.frozen, s.leaving, s.inbox, s.conns = true, false, 0, false, nil, nil
-	s.passwords, s.spools, s.exports = map[call]passwords{}, map[uint64]*replica.Held{}, exportPause{}
-	s.born, s.untold, s.midway = w.now, false, nil
-	s.Status, s.FirstCommit = replica.Status{}, 0
+	s.Up = true
+	s.Paused = false
+	s.frozen = 0
+	s.leaving = false
+	s.inbox = nil
+	s.conns = nil
+	s.passwords = map[call]passwords{}
+	s.spools = map[uint64]*replica.Held{}
+	s.exports = exportPause{}
+	s.born = w.now
+	s.untold = false
+	s.midway = nil
+	s.Status = replica.Status{}
+	s.FirstCommit = 0
 	s.tickAt = noTick
 	w.Checks.Born(&s.Server)
 	w.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Node(s.ID), N: uint64(s.Life), M: uint64(s.Disk.Last())})
@@ -157,18 +168,25 @@ func (w *World) config(s *Server) replica.Config {
 		FileGrace: fileGrace, FileWait: w.fileWait(), FileCache: w.fileCache(), PurgeAfter: time.Duration(w.Plan.Knobs.PurgeAfter),
 	}
 	if !s.Older {
-		cfg.BusyDelay, cfg.Raft.SlowSave = time.Duration(w.Plan.Knobs.BusyDelay), time.Duration(w.Plan.Knobs.SlowSave)
-		cfg.Raft.EagerReads, cfg.Raft.GiveWay = w.Plan.Knobs.Distant, w.Plan.Knobs.Distant
+		cfg.BusyDelay = time.Duration(w.Plan.Knobs.BusyDelay)
+		cfg.Raft.SlowSave = time.Duration(w.Plan.Knobs.SlowSave)
+		cfg.Raft.EagerReads = w.Plan.Knobs.Distant
+		cfg.Raft.GiveWay = w.Plan.Knobs.Distant
 		cfg.UseReserve = true
 		cfg.CheckResetLinks = true
 		cfg.CompareRenewals = true
-		cfg.BroadcastBytes, cfg.TakeBursts = w.Plan.Knobs.BroadcastBytes, w.Plan.Knobs.TakeBursts
-		cfg.TrackLost, cfg.CountQueued = w.Plan.Knobs.TrackLost, w.Plan.Knobs.CountQueued
+		cfg.BroadcastBytes = w.Plan.Knobs.BroadcastBytes
+		cfg.TakeBursts = w.Plan.Knobs.TakeBursts
+		cfg.TrackLost = w.Plan.Knobs.TrackLost
+		cfg.CountQueued = w.Plan.Knobs.CountQueued
 		cfg.ShortDelay = time.Duration(w.Plan.Knobs.ShortDelay)
-		cfg.DrainAbove, cfg.DrainEvery = 1, time.Duration(w.Plan.Knobs.DrainEvery)
+		cfg.DrainAbove = 1
+		cfg.DrainEvery = time.Duration(w.Plan.Knobs.DrainEvery)
 	}
 	if w.crowd != nil { // it asks much at once, so it gets the limits of production
-		cfg.OpenCalls, cfg.AnswerBytes, cfg.Share = 0, 0, 0
+		cfg.OpenCalls = 0
+		cfg.AnswerBytes = 0
+		cfg.Share = 0
 	}
 	return cfg
 }
@@ -195,7 +213,10 @@ func (s *Server) crash() {
 	for _, c := range s.conns {
 		c.breakOff()
 	}
-	s.Machine, s.conns, s.inbox, s.unscrubbed = nil, nil, nil, nil
+	s.Machine = nil
+	s.conns = nil
+	s.inbox = nil
+	s.unscrubbed = nil
 	for _, p := range w.Servers {
 		if p == s {
 			continue
@@ -281,7 +302,8 @@ func (s *Server) step(in replica.Input) {
 
 // observe has checkers and marks look at a step, and does what follows from the entries that it has committed.
 func (s *Server) observe(step view.Step) {
-	w, known := s.w, len(s.w.Checks.Configs)
+	w := s.w
+	known := len(s.w.Checks.Configs)
 	w.Checks.Stepped(step)
 	w.history.operated(w.Checks.TakeOperatorCommands())
 	w.history.replaced(w.Checks.Ledger.TakeReplacements())
@@ -297,7 +319,8 @@ func (s *Server) resume() {
 	if s.w.exiles.holds(s.ID) { // who sleeps for good sleeps on
 		return
 	}
-	s.Paused, s.WokeAt = false, s.w.now
+	s.Paused = false
+	s.WokeAt = s.w.now
 	s.trouble(0)
 	if s.frozen != 0 {
 		s.clock.start -= s.clock.local(s.w.now) - s.clock.local(s.frozen)
@@ -360,7 +383,8 @@ func (s *Server) schedule() {
 	}
 	s.tickAt = d
 	s.ticks++
-	life, gen := s.Life, s.ticks
+	life := s.Life
+	gen := s.ticks
 	s.w.After(s.clock.when(d, s.w.now), "tick", uint64(s.ID), func() {
 		if s.Up && s.Life == life && s.ticks == gen {
 			s.tickAt = noTick
@@ -381,7 +405,8 @@ func (s *Server) later(d time.Duration, name string, do func()) {
 
 // perform carries out an Output, as every shell must.
 func (s *Server) perform() {
-	w, out := s.w, &s.Out
+	w := s.w
+	out := &s.Out
 	for i := range out.Sends {
 		if int(out.Sends[i].To) <= len(w.Servers) { // else a checker has just failed for that member
 			w.send(&out.Sends[i])
@@ -454,7 +479,8 @@ func (s *Server) staleFor() time.Duration {
 // keepContact is what a shell writes down at the end of a life.
 func (s *Server) keepContact() {
 	c := &s.contact
-	c.diedAt, c.downSince = s.clock.local(s.w.now), s.w.now
+	c.diedAt = s.clock.local(s.w.now)
+	c.downSince = s.w.now
 	c.kept = s.Machine.CutOff(c.diedAt)
 }
 
@@ -464,7 +490,9 @@ func (s *Server) trouble(d time.Duration) { s.Troubled = max(s.Troubled, s.w.now
 // ask gives a server a call at once. Only the checkers hear the answer.
 func (s *Server) ask(c replica.Call) {
 	s.w.calls++
-	c.Conn, c.ID, c.Date = farAhead, s.w.calls, s.date()
+	c.Conn = farAhead
+	c.ID = s.w.calls
+	c.Date = s.date()
 	s.take(replica.Calls{List: []replica.Call{c}})
 }
 
@@ -489,9 +517,12 @@ type keptContact struct {
 
 // recallContact adds the time that the server was down.
 func (s *Server) recallContact() (cutOff time.Duration) {
-	c, down := &s.contact, s.w.now-s.contact.downSince
+	c := &s.contact
+	down := s.w.now - s.contact.downSince
 	s.w.Checks.ClockShifted(&s.Server, s.clock.local(s.w.now)-down-c.diedAt)
-	c.kept, c.diedAt, c.downSince = c.kept+down, s.clock.local(s.w.now), s.w.now
+	c.kept = c.kept + down
+	c.diedAt = s.clock.local(s.w.now)
+	c.downSince = s.w.now
 	return c.kept
 }
 

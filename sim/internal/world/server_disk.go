@@ -32,7 +32,7 @@ func (s *Server) save(save *replica.Save) {
 	w.stats.Saves++
 	r := w.dice.Roll(diskPurpose, uint64(s.ID)<<48|s.saves)
 	d := r.Between(time.Duration(w.Plan.Knobs.SaveMin), time.Duration(w.Plan.Knobs.SaveMax))
-	if s.slow > 0 && !w.healed || w.exiles.how[s.ID] == plan.WornDisk {
+	if (s.slow > 0 && !w.healed) || w.exiles.how[s.ID] == plan.WornDisk {
 		d += r.Between(50*time.Millisecond, 700*time.Millisecond)
 	}
 	if w.exiles.how[s.ID] == plan.WornDisk { // slow enough for a leader to hand over
@@ -233,8 +233,11 @@ func (s *Server) die(stop *replica.Stop) {
 
 // open opens the store, or says why this is no moment for it.
 func (s *Server) open() (replica.Recovered, bool) {
-	w, d := s.w, s.Disk
-	torn, hidden, damaged := d.Torn, d.Unsynced != nil, d.Condemned || len(d.Scars) > 0
+	w := s.w
+	d := s.Disk
+	torn := d.Torn
+	hidden := d.Unsynced != nil
+	damaged := d.Condemned || len(d.Scars) > 0
 	err := d.Reopen()
 	var rec replica.Recovered
 	if err == nil {
@@ -277,7 +280,8 @@ func (s *Server) pause(err error, took time.Duration) time.Duration {
 	pause, again := s.restarts.Next(err, took)
 	if !again {
 		s.w.Mark(coverage.PersonCame, s.Name)
-		pause, s.restarts = personComes, replica.Restarts{}
+		pause = personComes
+		s.restarts = replica.Restarts{}
 	}
 	return pause
 }
@@ -318,7 +322,10 @@ func (s *Server) halt(why string) {
 // mendDisk ends the troubles of a disk. Damage stays.
 func (s *Server) mendDisk() {
 	s.scrubbed()
-	s.Disk.Trouble, s.dangers, s.slow, s.restarts = disk.Troubles{}, dangers{}, 0, replica.Restarts{}
+	s.Disk.Trouble = disk.Troubles{}
+	s.dangers = dangers{}
+	s.slow = 0
+	s.restarts = replica.Restarts{}
 	if s.Stalled > 0 {
 		s.Stalled = 1
 		s.flow()
@@ -350,10 +357,12 @@ func (s *Server) releaseBallast() {
 func (w *World) fill(f plan.Fault) {
 	s := w.serverOf(f)
 	t := &s.Disk.Trouble
-	t.Full, t.Room = t.Full+1, int(min(f.Arg, 1<<30))
+	t.Full = t.Full + 1
+	t.Room = int(min(f.Arg, 1<<30))
 	w.After(time.Duration(f.For), "relief", f.ID, func() { t.Full = max(0, t.Full-1) })
 	if !s.looking {
-		s.looking, s.released = true, 0
+		s.looking = true
+		s.released = 0
 		s.lookLater()
 	}
 }

@@ -60,8 +60,8 @@ func (s *Server) retire() {
 // finds says that s knows where to dial another.
 func (s *Server) finds(o *Server) bool {
 	// When all heals, a server that has moved is told where its peers are, as by parleyd serve --peer.
-	return s.Moved && s.w.healed || s.knows(o.ID).address == o.Self.Address ||
-		s.view.Has(o.ID) && cmp.Or(s.view.Server(o.ID).Address, machineNumber(int(o.ID)).Address) == o.Self.Address
+	return (s.Moved && s.w.healed) || s.knows(o.ID).address == o.Self.Address ||
+		(s.view.Has(o.ID) && cmp.Or(s.view.Server(o.ID).Address, machineNumber(int(o.ID)).Address) == o.Self.Address)
 }
 
 // admitted says whether two servers have a link, as far as members, addresses and versions decide that.
@@ -69,14 +69,17 @@ func (w *World) admitted(a, b *Server) bool {
 	if !w.operators.active {
 		return true
 	}
-	if !a.finds(b) && !b.finds(a) || a.Older && b.view.Level > a.knowsLevel() || b.Older && a.view.Level > b.knowsLevel() {
+	if (!a.finds(b) && !b.finds(a)) || (a.Older && b.view.Level > a.knowsLevel()) || (b.Older && a.view.Level > b.knowsLevel()) {
 		return false
 	}
 	apart := func() bool { return a.view.Removed(b.ID) || b.view.Removed(a.ID) }
-	ab, ba := a.knows(b.ID), b.knows(a.ID)
+	ab := a.knows(b.ID)
+	ba := b.knows(a.ID)
 	if (ab.linked != said{a.Life, b.Life} || apart()) && a.Up && !a.Paused && !b.Paused && w.open(a.ID, b.ID) && w.open(b.ID, a.ID) {
-		ab.linked, ab.address = said{a.Life, b.Life}, b.Self.Address
-		ba.linked, ba.address = said{b.Life, a.Life}, a.Self.Address
+		ab.linked = said{a.Life, b.Life}
+		ab.address = b.Self.Address
+		ba.linked = said{b.Life, a.Life}
+		ba.address = a.Self.Address
 		a.learn(b.view)
 		b.learn(a.view)
 	}
@@ -85,10 +88,11 @@ func (w *World) admitted(a, b *Server) bool {
 
 // takes says that a message gets as far as the replica.
 func (s *Server) takes(p *packet) bool {
-	m, w := p.msg, s.w
+	m := p.msg
+	w := s.w
 	if r := m.Change; r != nil && r.Change.Kind != replica.Announce {
 		// A late copy would begin a change while the second phase counts elections. Streams, which production has, carry none.
-		return !w.healed || w.operators.timed || w.living == nil && p.which != tape.Late && r.Change.Kind != replica.Lead
+		return !w.healed || w.operators.timed || (w.living == nil && p.which != tape.Late && r.Change.Kind != replica.Lead)
 	}
 	if m.Chunk != nil && w.Checks.LevelAt(m.Chunk.Mark.Index) > s.knowsLevel() {
 		return false // a server with that level in force refuses the link
@@ -104,4 +108,7 @@ func (s *Server) takes(p *packet) bool {
 const beforeMembers = chat.NewestLevel - chat.Members + 1
 
 // keepFounders leaves the machines that a restored cluster begins with. Its members stay.
-func (w *World) keepFounders() { w.Servers, w.operators = w.Servers[:w.Plan.Voters], operators{} }
+func (w *World) keepFounders() {
+	w.Servers = w.Servers[:w.Plan.Voters]
+	w.operators = operators{}
+}

@@ -120,7 +120,8 @@ func (o *oldServer) answerDelay() time.Duration {
 
 func (o *oldServer) proof(atMember bool) successor.Proof {
 	p := o.scene.proof
-	p.Seen, p.AtMember = o.server.knows(p.Signer).Seen, atMember
+	p.Seen = o.server.knows(p.Signer).Seen
+	p.AtMember = atMember
 	return p
 }
 

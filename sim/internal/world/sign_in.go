@@ -69,21 +69,26 @@ func AimAtSignIns(p *plan.Plan, r *plan.Roll) {
 func (w *World) Provider() *proofs.Provider { return &w.signIns.provider }
 
 func (w *World) cutOffProvider(d time.Duration, loses bool) {
-	w.signIns.awayUntil, w.signIns.loses = w.now+d, loses
+	w.signIns.awayUntil = w.now + d
+	w.signIns.loses = loses
 }
 
 func (w *World) refuseAllTokens(d time.Duration, with chat.TokenFailure) {
-	w.signIns.refusesUntil, w.signIns.refusal = w.now+d, with
+	w.signIns.refusesUntil = w.now + d
+	w.signIns.refusal = with
 }
 
 // askProvider makes a request, and gives the replica the answer, or else the news of a time-out. A request outlives its server.
 func (s *Server) askProvider(timedOut replica.Input, request func() replica.Input) {
-	w, life := s.w, s.Life
+	w := s.w
+	life := s.Life
 	w.After(s.shellDelay(), "provider", uint64(s.ID), func() {
-		answer, delay := timedOut, timing.ProviderTimeout
+		answer := timedOut
+		delay := timing.ProviderTimeout
 		w.signIns.checked++
 		if w.now >= w.signIns.awayUntil {
-			answer, delay = request(), time.Duration(w.Roll("provider", w.signIns.checked).LogUpTo(300))*time.Millisecond
+			answer = request()
+			delay = time.Duration(w.Roll("provider", w.signIns.checked).LogUpTo(300)) * time.Millisecond
 		} else {
 			w.Mark(providerSilent, s.Name)
 			if w.signIns.loses {
@@ -120,7 +125,8 @@ func (s *Server) checkProofs(out *replica.Output) {
 				w.Mark(wronglyRefused, s.Name)
 			}
 			done := w.Provider().Refresh(ask.Token, outage)
-			done.ID, done.Date = ask.ID, s.date()
+			done.ID = ask.ID
+			done.Date = s.date()
 			w.MarkIf(done.Claims.RefreshToken != "", tokenRotated, s.Name)
 			return done
 		})
@@ -133,10 +139,13 @@ func (w *World) show(in *replica.Call, p *proofs.Proof, typed *passwords) {
 		return
 	}
 	w.Checks.Show(in, p)
-	in.Secret, in.Way, typed.proof = true, p.Way, p
+	in.Secret = true
+	in.Way = p.Way
+	typed.proof = p
 	switch p.Way {
 	case chat.BySinglePassword:
-		in.Way, typed.old = chat.ByPassword, check.TokenText(p.Secret)
+		in.Way = chat.ByPassword
+		typed.old = check.TokenText(p.Secret)
 	case chat.ByRescue:
 		in.Invite = p.Secret
 	case chat.ByPasskey:
@@ -146,9 +155,11 @@ func (w *World) show(in *replica.Call, p *proofs.Proof, typed *passwords) {
 
 // usualProof is what a client shows with a command, or nil. A repeat has the same proof, unless the account has lost that way.
 func (w *World) usualProof(in *replica.Call) *proofs.Proof {
-	m, unique := w.model(), plan.HashText(string(in.Device[:]))>>40<<16+in.DSeq
+	m := w.model()
+	unique := plan.HashText(string(in.Device[:]))>>40<<16 + in.DSeq
 	a := m.AccountFor(chat.DeviceID(in.Device), in.Command)
-	way, pos := m.UsualWay(a, in.Command, unique>>16%3 == 0), uint64(len(w.Checks.Log))
+	way := m.UsualWay(a, in.Command, unique>>16%3 == 0)
+	pos := uint64(len(w.Checks.Log))
 	if way == chat.ByPassword {
 		return nil
 	}
@@ -169,7 +180,8 @@ func (w *World) usualProof(in *replica.Call) *proofs.Proof {
 // for an entry that ends only some devices.
 func (w *World) PersonOf(a *chatmodel.Account) *proofs.Person {
 	who := w.Provider().Person(fmt.Sprint("p", a.UID))
-	who.OneSession, who.Refusal = true, chat.TokenRefused+chat.TokenFailure(a.UID%2)
+	who.OneSession = true
+	who.Refusal = chat.TokenRefused + chat.TokenFailure(a.UID%2)
 	return who
 }
 

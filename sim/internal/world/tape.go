@@ -37,7 +37,8 @@ func (t taper) packet(kind tape.FactKind, m *replica.PeerMessage, id tape.Packet
 func (t taper) sent(m *replica.PeerMessage, id tape.PacketID, which tape.Copy, d time.Duration) {
 	if t.Tape != nil {
 		f := t.packet(tape.FactSent, m, id, which)
-		f.M, f.Text = uint64(d), describe.Remark(m)
+		f.M = uint64(d)
+		f.Text = describe.Remark(m)
 		t.Tell(f)
 	}
 }

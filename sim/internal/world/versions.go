@@ -47,7 +47,8 @@ func retireOlder(p *plan.Plan, r *plan.Roll) {
 	if len(p.Older) == 0 || p.Spares > 0 || p.Voters < 3 || r.UpTo(5) > 0 {
 		return
 	}
-	p.Spares, p.Older = 1, p.Older[:1]
+	p.Spares = 1
+	p.Older = p.Older[:1]
 	p.Faults = append(p.Faults, plan.Fault{ID: uint64(len(p.Faults) + 1), At: plan.Span(500 * time.Millisecond),
 		Kind: []plan.FaultKind{plan.ReplaceServer, plan.ReplaceServer, plan.RemoveServer}[r.UpTo(3)], On: plan.Target(fmt.Sprintf("n%d", p.Older[0]))})
 }
@@ -92,8 +93,9 @@ func (s *Server) upgradeIfTooOld() bool {
 
 // installs decides which version a life is.
 func (s *Server) installs() {
-	if s.w.healed || s.Life > s.downgrade.after && s.w.dice.Draw(lifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0 {
-		s.Older, s.downgrade = false, downgrade{}
+	if s.w.healed || (s.Life > s.downgrade.after && s.w.dice.Draw(lifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0) {
+		s.Older = false
+		s.downgrade = downgrade{}
 	}
 }
 
@@ -114,8 +116,9 @@ type said struct{ listener, other int }
 
 // hearsLevel has a link tell what the replica on its other end knows, once for each life on either side.
 func (s *Server) hearsLevel(from *Server, life int) {
-	k, now := s.knows(from.ID), said{s.Life, life}
-	if !s.w.upgrades() && k.Level != 0 || s.Older || from.Life != life || k.said == now {
+	k := s.knows(from.ID)
+	now := said{s.Life, life}
+	if (!s.w.upgrades() && k.Level != 0) || s.Older || from.Life != life || k.said == now {
 		return
 	}
 	k.said = now

@@ -13,7 +13,8 @@ import (
 
 // TestMain gives the tests inside the package what they cannot import. It also lets garbage gather longer: a world is soon gone.
 func TestMain(m *testing.M) {
-	world.Features, world.Calm = workload.Features(), simtest.Calm
+	world.Features = workload.Features()
+	world.Calm = simtest.Calm
 	debug.SetGCPercent(800)
 	m.Run()
 }

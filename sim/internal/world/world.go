@@ -148,7 +148,8 @@ func New(p plan.Plan, o Config) *World {
 	w := &World{Plan: p, dice: plan.Dice(p.Seed), tape: taper{o.Tape}, until: o.Until, without: o.Without, chain: raft.Chain{'s', 'i', 'm'}, codec: o.Codec, epoch: 1}
 	w.install(o.Features)
 	w.watch(o.Checks)
-	w.stats.Faults, w.stats.Marks = result.FaultCounts{}, map[plan.Mark]int{}
+	w.stats.Faults = result.FaultCounts{}
+	w.stats.Marks = map[plan.Mark]int{}
 	w.streams.count = map[[2]int]uint64{}
 	w.operators.active = p.ChangesMembers()
 	for a := range raft.ID(p.Machines() + 1) {
@@ -191,7 +192,8 @@ func (w *World) birth() {
 	for n := 1; n <= w.Plan.Machines(); n++ {
 		s := &Server{w: w, Server: view.Server{ID: raft.ID(n), Name: plan.Target(fmt.Sprintf("n%d", n)), Older: slices.Contains(w.Plan.Older, n)}}
 		s.equip()
-		w.Servers, w.views = append(w.Servers, s), append(w.views, &s.Server)
+		w.Servers = append(w.Servers, s)
+		w.views = append(w.views, &s.Server)
 	}
 	for n := range w.Plan.Clients {
 		w.Clients = append(w.Clients, &Client{World: w, Number: n, Name: plan.Target(fmt.Sprintf("c%d", n)), script: w.Plan.Script(n), user: user{Account: n, signup: true}})
@@ -217,9 +219,12 @@ func (w *World) birth() {
 // equip gives a machine the disk of a founder or a spare.
 func (s *Server) equip() {
 	if w := s.w; int(s.ID) <= w.Plan.Voters {
-		s.Disk, s.Self, s.view = disk.New(w.chain, replica.Genesis(w.Plan.Settings())), machineNumber(int(s.ID)), w.Checks.Members()
+		s.Disk = disk.New(w.chain, replica.Genesis(w.Plan.Settings()))
+		s.Self = machineNumber(int(s.ID))
+		s.view = w.Checks.Members()
 	} else {
-		s.Disk, s.Halted = disk.New(w.chain, nil), notJoined
+		s.Disk = disk.New(w.chain, nil)
+		s.Halted = notJoined
 	}
 }
 
@@ -234,7 +239,8 @@ func (w *World) leader() *Server {
 			continue
 		}
 		if r := s.Machine.Role(); r.Kind == raft.Leader && r.Term > term {
-			best, term = s, r.Term
+			best = s
+			term = r.Term
 		}
 	}
 	return best

@@ -51,7 +51,8 @@ func TestTheLowestLiveIDUsuallyLeads(t *testing.T) {
 	const runs = 40
 	for seed := range uint64(runs) {
 		p := calm(seed)
-		p.Voters, p.Knobs.SaveMax = 5, plan.Span(time.Millisecond)
+		p.Voters = 5
+		p.Knobs.SaveMax = plan.Span(time.Millisecond)
 		w := start(p)
 		w.run(2 * time.Second)
 		dead := w.leader()
@@ -77,11 +78,13 @@ func TestTheLowestLiveIDUsuallyLeads(t *testing.T) {
 // of the cluster; a takeover works at once.
 func TestT8ALeaseOutlivesItsClientByHalfAMinute(t *testing.T) {
 	p := calm(1)
-	p.Clients, p.Knobs.Lease = 2, plan.Span(30*time.Second)
+	p.Clients = 2
+	p.Knobs.Lease = plan.Span(30 * time.Second)
 	p.Ops = []plan.Op{{ID: 1, Kind: plan.DoRest, Rest: plan.Span(time.Second)}}
 	w := start(p)
 	w.run(3 * time.Second)
-	dead, other := w.Clients[0], w.Clients[1]
+	dead := w.Clients[0]
+	other := w.Clients[1]
 	if !dead.member || !other.finished {
 		t.Fatalf("not under way: %s; %s", dead.state(), other.state())
 	}
@@ -89,9 +92,13 @@ func TestT8ALeaseOutlivesItsClientByHalfAMinute(t *testing.T) {
 	died := w.now
 	login := func(takeover bool) string {
 		other.newDevice()
-		code, answered := "", false
+		code := ""
+		answered := false
 		other.Submit(chat.Login{Name: AccountName(0), Token: chat.Token(other.dev.token), Takeover: takeover}, false,
-			func(_ *replica.Reply, c string) { code, answered = c, true })
+			func(_ *replica.Reply, c string) {
+				code = c
+				answered = true
+			})
 		if !w.runUntil(10*time.Second, func() bool { return answered }) {
 			t.Fatalf("no answer to a login: %s", other.state())
 		}
@@ -160,7 +167,8 @@ func struck(t *testing.T, voters int, f plan.Fault) *World {
 	t.Helper()
 	p := calm(3)
 	p.Voters = voters
-	f.ID, f.At = 1, plan.Span(2*time.Second)
+	f.ID = 1
+	f.At = plan.Span(2 * time.Second)
 	p.Faults = []plan.Fault{f}
 	if err := p.Check(); err != nil {
 		t.Fatal(err)

@@ -89,7 +89,8 @@ func (a *App) end(ctx context.Context, err error) int {
 	}
 	p = problem.From(err)
 	if limit := a.noFeed.Load(); limit != nil && errors.Is(err, context.DeadlineExceeded) {
-		p.Text, p.Hint = limit.Error(), fewerFeeds
+		p.Text = limit.Error()
+		p.Hint = fewerFeeds
 	}
 	if strings.HasPrefix(p.Hint, "parley status") {
 		p.Hint += a.whoseServers()

@@ -53,7 +53,8 @@ func (a *App) recallServers() error {
 			a.Settings.Servers = append(a.Settings.Servers, m)
 		}
 	}
-	a.Settings.ServersFrom, a.Settings.Insecure = FromLastLogin, a.Settings.Insecure || k.Insecure
+	a.Settings.ServersFrom = FromLastLogin
+	a.Settings.Insecure = a.Settings.Insecure || k.Insecure
 	return nil
 }
 

@@ -35,7 +35,10 @@ func stopped(by signalled, err error) *problem.Error {
 	}
 	var kept *Unsettled
 	if errors.As(err, &kept) {
-		p.Quiet, p.Class, p.Text, p.Hint = false, "unknown", kept.Error(), kept.hint()
+		p.Quiet = false
+		p.Class = "unknown"
+		p.Text = kept.Error()
+		p.Hint = kept.hint()
 		if by.Signal != os.Interrupt {
 			p.Exit = exit.Unknown
 		}

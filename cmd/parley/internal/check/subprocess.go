@@ -39,7 +39,10 @@ func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) 
 	cmd := exec.CommandContext(ctx, self, os.Args[1:]...)
 	cmd.Args[0] = os.Args[0]
 	cmd.Env = append(os.Environ(), apart+"=1")
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = os.Stdin, os.Stdout, &crash, []*os.File{real}
+	cmd.Stdin = os.Stdin
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = &crash
+	cmd.ExtraFiles = []*os.File{real}
 	var exit *exec.ExitError
 	switch err := cmd.Run(); {
 	case ctx.Err() != nil:
@@ -48,7 +51,7 @@ func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) 
 		return err == nil, nil // if it did not even start, this process has to do
 	}
 	status, _ := exit.Sys().(syscall.WaitStatus)
-	if status.Signaled() && status.Signal() == syscall.SIGKILL || outOfMemory.Match(crash.Bytes()) {
+	if (status.Signaled() && status.Signal() == syscall.SIGKILL) || outOfMemory.Match(crash.Bytes()) {
 		return true, &problem.Error{Exit: lin.Unknown.ExitCode(), Text: "there is not enough memory to judge " + safe.Text(strings.Join(files, ", ")),
 			Hint: "it needs about the size of the file; close other programs, raise the limit (ulimit -v), or take another machine"}
 	}

@@ -40,7 +40,8 @@ func (s *Session) conversationsWithDeleted(ctx context.Context, meant chat.Where
 // CheckAddress is CheckConversation, but takes "lea (deleted)" or lea:57 only if there is such a conversation.
 // Otherwise these are bad names, whose exit code scripts rely on.
 func (s *Session) CheckAddress(ctx context.Context, typed string) error {
-	refusal, meant := CheckRecipient(typed), parsePartner(typed)
+	refusal := CheckRecipient(typed)
+	meant := parsePartner(typed)
 	if refusal == nil || !format.ValidName(meant.Name) {
 		return refusal
 	}

@@ -65,7 +65,8 @@ func (c *displayNames) due(events []event.Event, now time.Time) (names []string)
 	for i := range events {
 		e := &events[i]
 		if old := c.known[chat.UID(e.From)]; e.HasText() && format.ValidName(e.Author()) && now.Sub(old.asked) > displayNameLasts {
-			c.known[chat.UID(e.From)], names = displayName{old.text, now}, append(names, e.Author())
+			c.known[chat.UID(e.From)] = displayName{old.text, now}
+			names = append(names, e.Author())
 		}
 	}
 	return names

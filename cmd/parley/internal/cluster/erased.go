@@ -67,7 +67,8 @@ func (s *Session) dropCopies(link app.Link, uid chat.UID, news erasedNews, inbox
 	if x.IsEmpty() {
 		return nil
 	}
-	mark, pos := s.Profile.ErasedMark(uid), uint64(news.pos.Index)
+	mark := s.Profile.ErasedMark(uid)
+	pos := uint64(news.pos.Index)
 	if mark.Epoch != news.pos.Epoch {
 		mark = profile.ErasedMark{UID: uid, Epoch: news.pos.Epoch}
 	}

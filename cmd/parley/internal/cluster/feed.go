@@ -107,12 +107,14 @@ type Grant struct {
 
 // Open asks for the feed.
 func (r *Reader) Open(ctx context.Context) (g Grant, err error) {
-	link, uid := r.session.Link, r.session.Profile.Device.UID
+	link := r.session.Link
+	uid := r.session.Profile.Device.UID
 	g.from = r.Inbox.Start(r.session.Profile.Device, link.Pos().Epoch)
 	g.from.Reads = r.Reads
 	g.from.Level, g.from.Live = chat.NewestLevel, true // a live change tells of erasures
 	if g.Feed, err = link.Watch(ctx, g.from); wentBack(err) {
-		g.from, g.wentBack = client.WatchFrom{Cursor: true, Level: chat.NewestLevel, Live: true, Reads: r.Reads}, true
+		g.from = client.WatchFrom{Cursor: true, Level: chat.NewestLevel, Live: true, Reads: r.Reads}
+		g.wentBack = true
 		g.Feed, err = link.Watch(ctx, g.from)
 	}
 	if err == nil {
@@ -132,7 +134,8 @@ func wentBack(err error) bool {
 
 // Begin takes the feed that was granted.
 func (r *Reader) Begin(ctx context.Context, g Grant) error {
-	after, epoch := g.from.After, g.Attached().Pos.Epoch
+	after := g.from.After
+	epoch := g.Attached().Pos.Epoch
 	if g.from.Cursor || epoch != g.from.Epoch {
 		after = g.Attached().After
 	}
@@ -144,7 +147,9 @@ func (r *Reader) Begin(ctx context.Context, g Grant) error {
 		g.Close()
 		return err
 	}
-	r.Feed, r.Pushes, r.notifyCurrent = g.Feed, make(chan Push, batchSize), false
+	r.Feed = g.Feed
+	r.Pushes = make(chan Push, batchSize)
+	r.notifyCurrent = false
 	r.erasedDue = g.unheard
 	r.dropErased(g.erased)
 	go pump(ctx, g.Feed, r.Pushes)
@@ -198,7 +203,8 @@ func pump(ctx context.Context, f app.Feed, pushes chan<- Push) {
 func (r *Reader) Detach() {
 	if r.Feed != nil {
 		r.Feed.Close()
-		r.Feed, r.Pushes = nil, nil
+		r.Feed = nil
+		r.Pushes = nil
 	}
 }
 
@@ -208,8 +214,11 @@ const SettleWithin = 3 * time.Second
 // Release takes nothing more from the feed. What it returns leaves it, as soon as the cluster has decided that what came
 // is received: until then others find the queue full, and may be told that their messages were not delivered.
 func (r *Reader) Release() (leave func()) {
-	f, epoch, n := r.Feed, r.Inbox.CurrentEpoch(), r.Inbox.Cursor
-	r.Feed, r.Pushes = nil, nil
+	f := r.Feed
+	epoch := r.Inbox.CurrentEpoch()
+	n := r.Inbox.Cursor
+	r.Feed = nil
+	r.Pushes = nil
 	if f == nil {
 		return func() {}
 	}
@@ -325,9 +334,12 @@ func (r *Reader) convert(ctx context.Context, p *replica.Push) ([]event.Event, e
 		return nil, nil
 	case p.Message != nil && (kind == chat.MessageEvent || kind == chat.EditEvent):
 		e := r.session.Profile.Device.Event(p.Members, names, p.Pos, p.Message)
-		e.N, e.Recreated = p.Event.N, p.Recreated
+		e.N = p.Event.N
+		e.Recreated = p.Recreated
 		if kind == chat.EditEvent {
-			e.Kind, e.Pos, e.Recreated = event.KindEdit, p.Event.Index, 0
+			e.Kind = event.KindEdit
+			e.Pos = p.Event.Index
+			e.Recreated = 0
 		}
 		return []event.Event{e}, nil
 	case kind == chat.ErasedEvent:
@@ -363,7 +375,8 @@ func (r *Reader) erasedEvent(p *replica.Push, to uint64) event.Event {
 // catchUpRoom fetches what a room did not write into a long queue. Who has left a private room since gets none of it.
 func (r *Reader) catchUpRoom(ctx context.Context, p *replica.Push) ([]event.Event, error) {
 	r.caughtUp = true
-	after, to := p.Event.From-1, p.Event.To
+	after := p.Event.From - 1
+	to := p.Event.To
 	if r.MaxCatchUp > 0 && to-after > r.MaxCatchUp {
 		after = to - r.MaxCatchUp
 	}
@@ -380,7 +393,8 @@ func (r *Reader) catchUpRoom(ctx context.Context, p *replica.Push) ([]event.Even
 		events = slices.Insert(events, 0, skipped)
 	}
 	for i := range events {
-		events[i].N, events[i].More = p.Event.N, i < len(events)-1
+		events[i].N = p.Event.N
+		events[i].More = i < len(events)-1
 	}
 	return events, err
 }
@@ -390,7 +404,8 @@ func (r *Reader) catchUp(ctx context.Context, p *replica.Push) ([]event.Event, e
 	var events []event.Event
 	err := r.messages(ctx, p, func(m *chat.Message) {
 		e := r.session.Profile.Device.Event(p.Members, p.Names, p.Pos, m)
-		e.N, e.More = p.Event.N, m.Seq < p.Event.To
+		e.N = p.Event.N
+		e.More = m.Seq < p.Event.To
 		events = append(events, e)
 	})
 	if erased := p.Event.To - uint64(len(events)); err == nil && erased >= p.Event.From {
@@ -463,7 +478,7 @@ func (r *Reader) Receive(ctx context.Context) error {
 		if err := r.receiveQueued(ctx); err != nil {
 			return err
 		}
-		if !first && !r.caughtUp || r.decided >= r.Inbox.Cursor {
+		if (!first && !r.caughtUp) || r.decided >= r.Inbox.Cursor {
 			return nil
 		}
 		inTime, cancel := context.WithTimeout(ctx, r.session.Settings.Timeout)

@@ -36,7 +36,8 @@ func (r *Reader) Changed(ctx context.Context, c *replica.ActivityChange) (_ even
 	}
 	a := c.Activity
 	if e.Unsent() { // the push does not know
-		a.Reactions, a.PinnedBy = nil, ""
+		a.Reactions = nil
+		a.PinnedBy = ""
 	}
 	e.Activity = &a
 	return e, true

@@ -142,7 +142,7 @@ func (s *Session) tellWhomToAsk(ctx context.Context, err error) {
 func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Reply, done bool, err error) {
 	d := s.Profile.Device
 	switch {
-	case d == nil, d.Known() && d.Over && (c.Reset || c.Name != "" && !format.SameName(d.Account, c.Name)):
+	case d == nil, d.Known() && d.Over && (c.Reset || (c.Name != "" && !format.SameName(d.Account, c.Name))):
 		return reply, false, s.newDevice(c)
 	case d.Known() && !c.IsFor(d.Account):
 		return reply, false, AlreadyLoggedIn(d)
@@ -167,7 +167,9 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 			return reply, false, &problem.Error{Exit: exit.Refused, Text: fmt.Sprintf("an earlier command logged in as %q", me.Identity.Name),
 				Hint: "parley logout first, or use another --profile"}
 		}
-		me.Result.UID, me.Result.Cursor, me.Result.Queued = me.Identity.UID, me.Identity.Cursor, me.Identity.Queued
+		me.Result.UID = me.Identity.UID
+		me.Result.Cursor = me.Identity.Cursor
+		me.Result.Queued = me.Identity.Queued
 		me.Result.Label = me.Identity.Name
 		return me, true, nil
 	}
@@ -212,7 +214,10 @@ func (s *Session) entered(c Login, reply replica.Reply, err error) (again bool, 
 		if c.Browser || c.Rescue {
 			c.Name = reply.Result.Label
 		}
-		d.UID, d.Account, d.Cursor, d.Over = reply.Result.UID, render.NameIn(c.Name, &reply), reply.Result.Cursor, false
+		d.UID = reply.Result.UID
+		d.Account = render.NameIn(c.Name, &reply)
+		d.Cursor = reply.Result.Cursor
+		d.Over = false
 		d.Epoch = reply.Pos.Epoch
 		s.served.Store(true)
 		if s.outbox != nil {
@@ -271,7 +276,8 @@ func (s *Session) ForgetClosed() {
 func (s *Session) DeleteAccount(ctx context.Context, erase bool, password string, browser bool) (reply replica.Reply, gone bool, err error) {
 	request := client.Request{Command: chat.DeleteAccount{Erase: erase}, Password: password}
 	if browser {
-		request.Way, err = chat.ByFreshProof, s.Prove(ctx, "", Proof{Browser: true})
+		request.Way = chat.ByFreshProof
+		err = s.Prove(ctx, "", Proof{Browser: true})
 		if err != nil {
 			return reply, false, err
 		}

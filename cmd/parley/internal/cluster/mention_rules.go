@@ -30,7 +30,8 @@ type mentionRules struct {
 func (s *Session) dropNewerMentions(ctx context.Context, events []event.Event) {
 	for i := range events {
 		if e := &events[i]; e.Mention && !chat.Mentions(e.Body, s.Profile.Device.Account) && s.belowTeams(ctx) {
-			e.Mention, e.QuotesMe = false, false
+			e.Mention = false
+			e.QuotesMe = false
 		}
 	}
 }

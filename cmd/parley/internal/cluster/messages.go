@@ -46,7 +46,8 @@ func (s *Session) pages(ctx context.Context, q replica.History, limit int) (_ []
 		if err != nil || room.ID == 0 { // a group that has said nothing yet
 			return nil, last, err
 		}
-		q.With, q.Conversation = "", room.ID
+		q.With = ""
+		q.Conversation = room.ID
 		if room.Group && room.Archived {
 			closed = room.FullName()
 		}
@@ -65,7 +66,8 @@ func (s *Session) pages(ctx context.Context, q replica.History, limit int) (_ []
 		}
 		id, err := s.deletedPartner(ctx, q.With, err)
 		if id != 0 {
-			q.With, q.Conversation = "", id
+			q.With = ""
+			q.Conversation = id
 			continue
 		}
 		if err != nil {
@@ -77,10 +79,12 @@ func (s *Session) pages(ctx context.Context, q replica.History, limit int) (_ []
 		}
 		page := s.PageEvents(reply)
 		if len(page) > 0 && page[0].Seq == q.Root {
-			root, page = page[:1], page[1:]
+			root = page[:1]
+			page = page[1:]
 		}
-		pages, n = append(pages, page), n+len(page)
-		if len(page) == 0 || !turn(&q, page) || (q.Root != 0 || q.WithoutReplies) && !reply.Thread.More {
+		pages = append(pages, page)
+		n = n + len(page)
+		if len(page) == 0 || !turn(&q, page) || ((q.Root != 0 || q.WithoutReplies) && !reply.Thread.More) {
 			break
 		}
 	}
@@ -95,7 +99,8 @@ func (s *Session) pages(ctx context.Context, q replica.History, limit int) (_ []
 // turn makes q ask for the page after this one, if there can be one.
 func turn(q *replica.History, page []event.Event) bool {
 	if q.Before != 0 || q.Latest {
-		q.Before, q.Latest = page[0].Seq, false
+		q.Before = page[0].Seq
+		q.Latest = false
 		return q.Before > 1
 	}
 	q.After = page[len(page)-1].Seq
@@ -137,7 +142,8 @@ func (s *Session) lookUp(ctx context.Context, wanted wantedMessages) (map[event.
 	for q, seqs := range wanted {
 		for slices.Sort(seqs); len(seqs) > 0; {
 			near, _ := slices.BinarySearch(seqs, seqs[0]+HistoryPage)
-			q.After, q.Limit = seqs[0]-1, int(seqs[near-1]-seqs[0])+1
+			q.After = seqs[0] - 1
+			q.Limit = int(seqs[near-1]-seqs[0]) + 1
 			reply, err := s.askQuietly(ctx, q)
 			if err != nil {
 				return found, err

@@ -102,7 +102,8 @@ func (r *Reader) PrepareAlerts(ctx context.Context, events []event.Event) Notify
 			r.notify.HideText = true
 		}
 	}
-	blocks, now := blockList{session: r.session}, time.Now()
+	blocks := blockList{session: r.session}
+	now := time.Now()
 	for i := range events {
 		if e := &events[i]; e.InRoom() && r.notify.Notifies(e, now) { // the feed brings no direct message of somebody who is blocked
 			e.Blocked = blocks.has(ctx, e.Author())

@@ -70,7 +70,8 @@ func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err 
 
 // ShowSent keeps the receipt of an acknowledged message, and prints it. files are the message's, if they are known.
 func (s *Session) ShowSent(sent chat.Send, r replica.Reply, files ...event.File) {
-	to, p := sent.To, s.Painter()
+	to := sent.To
+	p := s.Painter()
 	s.Warn("the message was sent, but its receipt is not kept", s.Profile.KeepReceipt(sent, r))
 	if news := p.Recreated(to, r.Result.Recreated); news != "" && !s.Settings.JSON {
 		s.Note("%s", news)

@@ -89,9 +89,11 @@ func (s *Session) AwaitWith(ctx context.Context, r client.Request, d problem.Det
 	case p.Browser:
 		return s.awaitApproval(ctx, r, d)
 	case p.Enrolment != nil:
-		r.Way, r.Proof = chat.ByNewFactor, p.Enrolment.Proof(p.Code)
+		r.Way = chat.ByNewFactor
+		r.Proof = p.Enrolment.Proof(p.Code)
 	case p.Code != "":
-		r.Way, r.Proof = onetime.WayOf(p.Code), p.Code
+		r.Way = onetime.WayOf(p.Code)
+		r.Proof = p.Code
 	}
 	return s.Await(ctx, r, d, nil)
 }
@@ -99,7 +101,9 @@ func (s *Session) AwaitWith(ctx context.Context, r client.Request, d problem.Det
 // awaitApproval waits until a browser approves the request. If the person gives up on a device that is logged in, it voids the
 // request, which would otherwise hold up all later commands.
 func (s *Session) awaitApproval(ctx context.Context, r client.Request, d problem.Details) (replica.Reply, error) {
-	r.Way, r.Password, r.Timeout = chat.ByApproval, "", approveWithin
+	r.Way = chat.ByApproval
+	r.Password = ""
+	r.Timeout = approveWithin
 	s.showApproval(ctx)
 	reply, err := s.Await(ctx, r, d, nil)
 	if !errors.Is(err, context.Canceled) {
@@ -146,7 +150,8 @@ func (s *Session) page(ctx context.Context) (page string) {
 
 // Prove gives this device a fresh proof.
 func (s *Session) Prove(ctx context.Context, password string, p Proof) error {
-	d, r := s.Profile.Device, client.Request{Command: chat.Prove{}}
+	d := s.Profile.Device
+	r := client.Request{Command: chat.Prove{}}
 	if p.Browser { // an approval makes a device fresh if it is logged in already. The browser may have taken over meanwhile
 		r.Command = chat.SignIn{Name: d.Account, Token: d.Token(), Label: d.Label, Takeover: true}
 	}

@@ -18,12 +18,13 @@ func (s *Session) AddQuotes(ctx context.Context, events []event.Event) {
 // addQuotes is AddQuotes, but quotes no message of the history that is hidden.
 func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden func(*event.Event) bool) {
 	s.addDisplayNames(ctx, events)
-	known, direct := map[event.Place]*event.Event{}, s.Painter().People
+	known := map[event.Place]*event.Event{}
+	direct := s.Painter().People
 	var wanted wantedMessages
 	var open []*event.Event
 	for i := range events {
 		e := &events[i]
-		if !e.HasText() || !e.InRoom() && !direct {
+		if !e.HasText() || (!e.InRoom() && !direct) {
 			continue
 		}
 		switch quoted := known[event.Place{Members: e.Members, Seq: e.ReplyTo}]; {

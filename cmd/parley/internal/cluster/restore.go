@@ -57,8 +57,10 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 	if err != nil {
 		return f, fmt.Errorf("read the receipts: %w", err)
 	}
-	f.Epoch, f.unchecked = me.Pos.Epoch, torn
-	pages, stands := auditPages{}, inHistory(link, f.Epoch)
+	f.Epoch = me.Pos.Epoch
+	f.unchecked = torn
+	pages := auditPages{}
+	stands := inHistory(link, f.Epoch)
 	var edited []event.Event
 	for _, r := range list {
 		t, err := pages.of(ctx, link, r)
@@ -72,7 +74,7 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 				edited = append(edited, event.Event{Conversation: m.Conversation, Seq: m.Seq, Date: m.Date, Body: m.Body})
 			}
 			f.standing++
-		case (r.InRoom() && t.Room == "" || r.Seq < t.First) && stands(r.Epoch, r.Pos):
+		case ((r.InRoom() && t.Room == "") || r.Seq < t.First) && stands(r.Epoch, r.Pos):
 			f.unchecked++
 		default:
 			if i := slices.Index(t.Members[:], me.Identity.UID); i >= 0 {
@@ -98,7 +100,8 @@ func (pages auditPages) of(ctx context.Context, link app.Link, r profile.Receipt
 		return t, nil
 	}
 	q := conv
-	q.After, q.Limit = r.Seq-1, HistoryPage
+	q.After = r.Seq - 1
+	q.Limit = HistoryPage
 	reply, err := askFresh(ctx, link, q)
 	if err != nil && !strings.HasPrefix(reply.Code, "E_NO_SUCH_") && reply.Code != string(chat.NotMember) && reply.Code != string(replica.OlderServer) {
 		return nil, err
@@ -155,8 +158,9 @@ func (s *Session) TellOutdated(n client.Note) (told bool) {
 func (s *Session) RestoreNews(link app.Link) (lines []string) {
 	s.auditing.Lock()
 	defer s.auditing.Unlock()
-	epoch, audited := link.Pos().Epoch, s.Profile.Audited()
-	if audited != profile.AuditIsDue && (epoch <= 1 || epoch == audited) || s.ComparesReceipts.Load() {
+	epoch := link.Pos().Epoch
+	audited := s.Profile.Audited()
+	if (audited != profile.AuditIsDue && (epoch <= 1 || epoch == audited)) || s.ComparesReceipts.Load() {
 		return nil
 	}
 	f, err := s.CompareReceipts(context.Background(), link)

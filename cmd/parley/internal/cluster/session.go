@@ -93,7 +93,9 @@ func OpenLoggedIn(a *app.App, news func(client.Note)) (*Session, error) {
 				Hint: "parley outbox retry asks for it, parley outbox void gives it up"}
 		}
 	}
-	s.earlier, s.leaving, s.heard = s.Link.Pending(), make(chan struct{}), make(chan struct{})
+	s.earlier = s.Link.Pending()
+	s.leaving = make(chan struct{})
+	s.heard = make(chan struct{})
 	go s.hear(s.Link.Events(), news)
 	return s, nil
 }
@@ -117,9 +119,11 @@ func (s *Session) late(cmd chat.Command, r *replica.Reply) {
 		s.Note("an earlier message was acknowledged: number %d in %s", r.Result.Seq, safe.Text(format.Address(render.NameIn(send.To, r))))
 		s.Warn("the message was sent, but its receipt is not kept", s.Profile.KeepReceipt(send, *r))
 	case r.Code != "" && i >= 0 && !s.earlier[i].Void:
-		what, p := "an earlier command has no effect:", problem.OfOutcome(client.Outcome{Reply: *r}, render.DetailsOf(s.earlier[i].Command))
+		what := "an earlier command has no effect:"
+		p := problem.OfOutcome(client.Outcome{Reply: *r}, render.DetailsOf(s.earlier[i].Command))
 		if r.Code == string(session.Window) || r.Code == string(session.SeqReused) {
-			what, p = "an earlier command:", problem.Refusal(session.Unknown, string(session.SeqReused), problem.Details{})
+			what = "an earlier command:"
+			p = problem.Refusal(session.Unknown, string(session.SeqReused), problem.Details{})
 		}
 		s.Warn(what+strings.TrimPrefix(render.PendingLine(s.earlier[i]), fmt.Sprintf("%4d ", s.earlier[i].DSeq)), p)
 	}
@@ -172,15 +176,19 @@ func (s *Session) Connect() error {
 		s.Note("the outbox was damaged: what could be read of it goes on, and the damaged file is kept as %s", aside)
 	}
 	cfg := s.ClientConfig()
-	cfg.Device, cfg.Secret, cfg.Store = s.Profile.Device.ID, s.Profile.Device.Secret, box
-	cfg.Hold, cfg.FollowRestore = s.HoldOutbox, true
+	cfg.Device = s.Profile.Device.ID
+	cfg.Secret = s.Profile.Device.Secret
+	cfg.Store = box
+	cfg.Hold = s.HoldOutbox
+	cfg.FollowRestore = true
 	cfg.MembersChanged = func(members []string) { _ = s.KeepServers(false, members) } // close tries again, and warns
 	link, err := s.Dial(cfg)
 	if err != nil {
 		box.Close()
 		return err
 	}
-	s.Link, s.outbox = link, box
+	s.Link = link
+	s.outbox = box
 	return nil
 }
 
@@ -210,7 +218,8 @@ func (s *Session) Close() {
 			}
 		}
 		s.outbox.Close()
-		s.Link, s.outbox = nil, nil
+		s.Link = nil
+		s.outbox = nil
 	}
 }
 

@@ -69,7 +69,7 @@ func (s *Session) ListMessages(ctx context.Context, q replica.ListMessages, limi
 				list = append(list, e)
 			}
 		}
-		if q.Before = reply.Found.Next; q.Before == 0 || limit > 0 && len(list) == limit {
+		if q.Before = reply.Found.Next; q.Before == 0 || (limit > 0 && len(list) == limit) {
 			s.AddQuotes(ctx, list)
 			return list, nil
 		}

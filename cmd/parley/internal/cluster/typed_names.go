@@ -34,7 +34,8 @@ func (s *Session) Directory(ctx context.Context) (d markup.Directory, ok bool) {
 			return d, false
 		}
 		for _, p := range reply.People.List {
-			people, q.After = append(people, markup.Person{Name: p.Name, DisplayName: p.DisplayName}), p.Name
+			people = append(people, markup.Person{Name: p.Name, DisplayName: p.DisplayName})
+			q.After = p.Name
 		}
 		if !reply.People.More || len(reply.People.List) == 0 {
 			return markup.NewDirectory(people), true

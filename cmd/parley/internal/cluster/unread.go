@@ -84,21 +84,24 @@ func (r *Reader) followEdit(ctx context.Context, e *event.Event, now event.Event
 	if !now.Edited {
 		return
 	}
-	now.Epoch, now.Former = e.Epoch, e.Former
+	now.Epoch = e.Epoch
+	now.Former = e.Former
 	if blocks.hideEdit(ctx, &now) {
 		trial := *e
 		outdated := trial.Follow(&now)
 		if !outdated || blocks.err != nil || r.session.belowTeams(ctx) {
 			return
 		}
-		now.Body, now.Files = chat.ReplacedBody, nil
+		now.Body = chat.ReplacedBody
+		now.Files = nil
 	}
 	e.Follow(&now)
 }
 
 // complete prepares events that have just come for the inbox and the screen.
 func (r *Reader) complete(ctx context.Context, events []event.Event) {
-	s, blocks := r.session, blockList{session: r.session}
+	s := r.session
+	blocks := blockList{session: r.session}
 	s.addQuotes(ctx, events, func(quoted *event.Event) bool { return blocks.hideEdit(ctx, quoted) })
 	event.DropUnsent(events)
 	var edited []event.Event // perhaps on another device
@@ -145,6 +148,7 @@ func (b *blockList) hideEdit(ctx context.Context, m *event.Event) bool {
 // dropMention keeps a blocked account from calling for attention.
 func (b *blockList) dropMention(ctx context.Context, e *event.Event) {
 	if e.Mention && b.has(ctx, e.Author()) {
-		e.Mention, e.QuotesMe = false, false
+		e.Mention = false
+		e.QuotesMe = false
 	}
 }

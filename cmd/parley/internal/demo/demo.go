@@ -80,7 +80,8 @@ const whatNext = `what to try next:
 In the source folder, "go run ./cmd/parleyd" runs the server without installing it.`
 
 func (d *demo) say(l render.DemoJSON) error {
-	l.V, l.T = 1, "demo"
+	l.V = 1
+	l.T = "demo"
 	return d.Show(l, fmt.Sprintf("%-10s %s", l.Line, l.Text))
 }
 

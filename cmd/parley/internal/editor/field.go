@@ -34,7 +34,8 @@ func (f *Field) MoveTo(pos int) { f.edit(otherChange, func() { f.line.moveTo(pos
 // Set replaces the text, and puts the cursor at its end. That cannot be undone.
 func (f *Field) Set(text string) {
 	f.line.set(text)
-	f.earlier, f.last = nil, otherChange
+	f.earlier = nil
+	f.last = otherChange
 }
 
 // Clear empties the field. Ctrl+Y brings the text back.
@@ -82,7 +83,8 @@ func (f *Field) Press(name string) {
 }
 
 func (f *Field) edit(kind change, do func()) {
-	before, continues := f.line, kind != otherChange && kind == f.last
+	before := f.line
+	continues := kind != otherChange && kind == f.last
 	do()
 	if f.line.text == before.text {
 		f.last = otherChange
@@ -96,14 +98,17 @@ func (f *Field) edit(kind change, do func()) {
 
 func (f *Field) undo() {
 	if n := len(f.earlier); n > 0 {
-		f.line.text, f.line.pos = f.earlier[n-1].text, f.earlier[n-1].pos
-		f.earlier, f.last = f.earlier[:n-1], otherChange
+		f.line.text = f.earlier[n-1].text
+		f.line.pos = f.earlier[n-1].pos
+		f.earlier = f.earlier[:n-1]
+		f.last = otherChange
 	}
 }
 
 // cutTo cuts what is between the cursor and pos.
 func (f *Field) cutTo(pos int) {
-	l, run := &f.line, ""
+	l := &f.line
+	run := ""
 	if f.last == cutting {
 		run = l.cut
 	}
@@ -128,7 +133,7 @@ func (f *Field) wordEnd() int {
 
 // betweenWords counts only the symbols of ASCII, so no emoji is split.
 func betweenWords(r rune) bool {
-	return unicode.IsSpace(r) || unicode.IsPunct(r) || r <= unicode.MaxASCII && unicode.IsSymbol(r)
+	return unicode.IsSpace(r) || unicode.IsPunct(r) || (r <= unicode.MaxASCII && unicode.IsSymbol(r))
 }
 
 func inWord(r rune) bool { return !betweenWords(r) }

@@ -28,7 +28,8 @@ func keepTerminal(enter, leave, resized func()) (stop func()) {
 	stayStoppable()
 	c := make(chan os.Signal, 16)
 	signal.Notify(c, slices.Concat(deadly, polite, []os.Signal{syscall.SIGTSTP, syscall.SIGCONT, syscall.SIGWINCH})...)
-	done, ended := make(chan struct{}), make(chan struct{})
+	done := make(chan struct{})
+	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		var awake <-chan time.Time

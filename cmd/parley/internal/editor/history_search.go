@@ -23,7 +23,10 @@ func (r *historySearch) begin() { *r = historySearch{history: r.history} }
 func (r *historySearch) press(does action, line *lineBuffer) {
 	switch {
 	case does == keySearch:
-		r.searching, r.wanted, r.missing, r.before = true, "", false, *line
+		r.searching = true
+		r.wanted = ""
+		r.missing = false
+		r.before = *line
 	case does == keyUp && r.at < r.history.Len():
 		if r.at == 0 {
 			r.typed = line.text
@@ -54,7 +57,8 @@ func (r *historySearch) search(k key, line *lineBuffer) bool {
 	case keySearch:
 		r.find(line, r.at+1)
 	case keyCancel, keyInterrupt:
-		r.searching, r.at = false, 0
+		r.searching = false
+		r.at = 0
 		*line = r.before
 	default:
 		r.searching = false
@@ -67,8 +71,10 @@ func (r *historySearch) search(k key, line *lineBuffer) bool {
 func (r *historySearch) find(line *lineBuffer, from int) {
 	for at := from; at <= r.history.Len() && r.wanted != ""; at++ {
 		if text := r.history.At(at - 1); strings.Contains(text, r.wanted) && text != line.text {
-			r.at, r.missing = at, false
-			line.text, line.pos = text, strings.Index(text, r.wanted)
+			r.at = at
+			r.missing = false
+			line.text = text
+			line.pos = strings.Index(text, r.wanted)
 			return
 		}
 	}

@@ -14,7 +14,10 @@ type lineBuffer struct {
 }
 
 // set replaces the text, and puts the cursor at its end.
-func (e *lineBuffer) set(text string) { e.text, e.pos = text, len(text) }
+func (e *lineBuffer) set(text string) {
+	e.text = text
+	e.pos = len(text)
+}
 
 func (e *lineBuffer) insert(text string) {
 	e.text = e.text[:e.pos] + text + e.text[e.pos:]

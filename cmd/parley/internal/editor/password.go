@@ -48,7 +48,8 @@ func ReadPassword(ctx context.Context, in *os.File, out io.Writer, prompt string
 // readSecret reads a line from a terminal in raw mode. It reads no further than that: what was typed
 // ahead is for whoever reads next.
 func readSecret(in io.Reader, c *charset) (string, error) {
-	keys, line := keyReader{charset: &charset{}}, lineBuffer{}
+	keys := keyReader{charset: &charset{}}
+	line := lineBuffer{}
 	for b := make([]byte, 1); ; {
 		if _, err := in.Read(b); err != nil {
 			return "", err

@@ -41,7 +41,8 @@ func wrapLine(line string, width int, turn string) string {
 	var b strings.Builder
 	body := strings.TrimLeft(line, " ")
 	b.WriteString(line[:len(line)-len(body)])
-	column, blank := b.Len(), ""
+	column := b.Len()
+	blank := ""
 	for word := range strings.SplitSeq(body, " ") {
 		n := printed(word)
 		switch {
@@ -82,7 +83,8 @@ func breakWord(b *strings.Builder, word string, column, width int, turn string) 
 			column = turned(turn)
 		}
 		b.WriteString(word[:end])
-		column, word = column+n, word[end:]
+		column = column + n
+		word = word[end:]
 	}
 	return column
 }

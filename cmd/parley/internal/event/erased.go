@@ -20,7 +20,8 @@ type Erased struct {
 // Add takes in what a server has listed.
 func (x *Erased) Add(list chat.Erasures) {
 	if x.through == nil {
-		x.through, x.accounts = map[chat.ConversationID]uint64{}, map[chat.UID]bool{}
+		x.through = map[chat.ConversationID]uint64{}
+		x.accounts = map[chat.UID]bool{}
 	}
 	for _, c := range list.Conversations {
 		x.through[c.Conversation] = max(x.through[c.Conversation], c.Through)
@@ -53,7 +54,11 @@ func (x *Erased) Blank(e *Event) (changed bool) {
 		*e = e.AsErased(e.Seq, e.Seq)
 		return true
 	case has && !e.AuthorErased:
-		e.Body, e.Files, e.Edited, e.AuthorErased, changed = "", nil, true, true, true
+		e.Body = ""
+		e.Files = nil
+		e.Edited = true
+		e.AuthorErased = true
+		changed = true
 	}
 	switch {
 	case e.Quote == nil, !x.covers(e):

@@ -12,7 +12,8 @@ func (e *Event) Root() uint64 {
 
 // Answers notes the message that a reply quotes, or that its thread begins with.
 func (e *Event) Answers(quoted *Event) {
-	e.Quote, e.QuotedUID = quoted.AsQuote(), quoted.From
+	e.Quote = quoted.AsQuote()
+	e.QuotedUID = quoted.From
 	switch {
 	case e.Own():
 	case e.Root() == 0:

@@ -18,7 +18,8 @@ func ValidName(name string) bool {
 
 // SameName reports whether two spellings are one name: ASCII case does not count, and nor does the form of a room's name.
 func SameName(a, b string) bool {
-	a, b = NormalRoom(a), NormalRoom(b)
+	a = NormalRoom(a)
+	b = NormalRoom(b)
 	return strings.EqualFold(a, b) && len(a) == len(b)
 }
 
@@ -70,10 +71,12 @@ func Count[N int | uint64](n N, noun string) string {
 
 // Size is a number of bytes for people: 12 B, 1.5 KiB, 100 MiB.
 func Size(bytes int64) string {
-	n, unit := float64(bytes), "B"
+	n := float64(bytes)
+	unit := "B"
 	for _, next := range []string{"KiB", "MiB", "GiB", "TiB"} {
 		if n >= 1024 {
-			n, unit = n/1024, next
+			n = n / 1024
+			unit = next
 		}
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%.1f", n), ".0") + " " + unit

@@ -38,7 +38,8 @@ func (f *zoneFile) localize(now time.Time) time.Time {
 				f.moved = zone
 			}
 		}
-		f.readAt, f.data = now, data
+		f.readAt = now
+		f.data = data
 	}
 	if f.moved == nil {
 		return now

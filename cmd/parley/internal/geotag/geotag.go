@@ -26,7 +26,8 @@ func Remove(file *io.SectionReader) (_ *io.SectionReader, found bool, _ error) {
 	if err != nil {
 		return nil, false, err
 	}
-	spans, erase := []span{{0, file.Size()}}, eraseMetadata
+	spans := []span{{0, file.Size()}}
+	erase := eraseMetadata
 	switch {
 	case has(head, 0, "\x89PNG\r\n"):
 		erase = eraseInPNG
@@ -45,7 +46,8 @@ func Remove(file *io.SectionReader) (_ *io.SectionReader, found bool, _ error) {
 			return nil, false, err
 		}
 		if erase(b) {
-			file, found = io.NewSectionReader(overlay{file, s.at, b}, 0, file.Size()), true
+			file = io.NewSectionReader(overlay{file, s.at, b}, 0, file.Size())
+			found = true
 		}
 	}
 	return file, found, nil

@@ -25,7 +25,8 @@ func without(t *testing.T, file []byte) ([]byte, bool) {
 
 // Each format loses its location, and keeps its pixels and its camera. An archive of it stays as it is.
 func TestRemoveLocation(t *testing.T) {
-	place, harmless := []byte(geotagtest.Place), []byte(geotagtest.Harmless)
+	place := []byte(geotagtest.Place)
+	harmless := []byte(geotagtest.Harmless)
 	for _, f := range geotagtest.Files() {
 		got, found := without(t, f.Bytes)
 		if !found || bytes.Contains(got, place) || bytes.Count(got, harmless) != bytes.Count(f.Bytes, harmless) {

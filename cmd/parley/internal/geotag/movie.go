@@ -23,7 +23,8 @@ func boxesIn(b []byte) (list []box) {
 		if size < 8 || size > int64(len(b)) {
 			break
 		}
-		list, b = append(list, b[:size]), b[size:]
+		list = append(list, b[:size])
+		b = b[size:]
 	}
 	return list
 }
@@ -35,7 +36,8 @@ func metadataOfMovie(file *io.SectionReader) (spans []span, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		size, left := int64(bigEndian.Uint32(head)), file.Size()-at
+		size := int64(bigEndian.Uint32(head))
+		left := file.Size() - at
 		switch size {
 		case 0:
 			size = left

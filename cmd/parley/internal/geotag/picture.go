@@ -28,7 +28,8 @@ func directory(tiff []byte, order binary.ByteOrder, start int64) (list []entry) 
 	}
 	n := int(order.Uint16(tiff[start:]))
 	for b := tiff[start+2:]; len(list) < n && len(b) >= entryBytes; b = b[entryBytes:] {
-		count, value := int64(order.Uint32(b[4:])), int64(order.Uint32(b[8:]))
+		count := int64(order.Uint32(b[4:]))
+		value := int64(order.Uint32(b[8:]))
 		list = append(list, entry{order.Uint16(b), order.Uint16(b[2:]), count, value})
 	}
 	return list

@@ -32,7 +32,8 @@ func (d *Dialogue) Logout(Call) []Action { return d.work(logout{}) }
 
 // Delete is \delete. It asks first.
 func (d *Dialogue) Delete(Call) []Action {
-	d.mode, d.erases = atConfirm, false
+	d.mode = atConfirm
+	d.erases = false
 	return nil
 }
 
@@ -89,7 +90,8 @@ func (d *Dialogue) History(c Call) []Action {
 			return d.failure(&problem.Error{Exit: exit.Usage, Text: strconv.Quote(word) + " is not a number of messages",
 				Hint: `\history ` + ask.with + " 50 shows the last 50"}, "")
 		}
-		ask.with, named = d.whole(word), true
+		ask.with = d.whole(word)
+		named = true
 	}
 	if ask.with == "" {
 		return d.Invalid(c.Line, `with whom? \history NAME`)

@@ -17,7 +17,8 @@ type codeWanted struct {
 func (codeWanted) isInput() {}
 
 func (d *Dialogue) askCode(in codeWanted) (acts []Action) {
-	d.mode, d.wanted = atCode, &in
+	d.mode = atCode
+	d.wanted = &in
 	for _, line := range in.question.QR {
 		acts = append(acts, say{text: line})
 	}
@@ -30,7 +31,9 @@ func (d *Dialogue) askCode(in codeWanted) (acts []Action) {
 func (d *Dialogue) atCode(line string) []Action {
 	c := d.wanted.login
 	proof, goOn := d.wanted.question.Answer(line)
-	d.mode, d.wanted, c.Proof = atDoor, nil, proof
+	d.mode = atDoor
+	d.wanted = nil
+	c.Proof = proof
 	if !goOn {
 		return []Action{note{"not logged in"}}
 	}

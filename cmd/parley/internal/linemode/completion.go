@@ -58,7 +58,8 @@ func (d Dialogue) completions(line string, pos int, names func(prefix string) []
 	inMessage := d.fullScreen && d.verbBefore(line[:pos]).Do == nil // in line mode, a leading @NAME changes the recipient
 	switch {
 	case mark == "" && inMessage && word != "" && !chat.IsRoom(word):
-		mark, fit = "@", names(word)
+		mark = "@"
+		fit = names(word)
 	case mark == "":
 		var completes bool
 		if fit, completes = d.bareCompletions(line[:pos], front, word, names); !completes {
@@ -102,7 +103,8 @@ func splitWord(whole string) (front, mark, word string) {
 // bareCompletions completes a word without a mark, whose kind only the line before it shows.
 // It reports false where Tab completes nothing.
 func (d Dialogue) bareCompletions(line, front, word string, names func(prefix string) []string) ([]string, bool) {
-	verb, isRoom := d.verbBefore(line), chat.IsRoom(word)
+	verb := d.verbBefore(line)
+	isRoom := chat.IsRoom(word)
 	wantsRoom := d.mode == atWork && (d.roomFollows(line) || strings.EqualFold(front, "in:"))
 	wantsPerson := strings.EqualFold(front, "from:") || strings.HasSuffix(front, ",")
 	switch {
@@ -125,10 +127,11 @@ func withPrefix(choices []string, prefix string) []string {
 // vanishes says whether a line comes back as a message, and so must not stay where it was typed: the
 // dialogue is tried on it.
 func (d Dialogue) vanishes(line string) bool {
-	if d.mode == atPaste || d.mode == atWork && line == "" {
+	if d.mode == atPaste || (d.mode == atWork && line == "") {
 		return true
 	}
-	d.sent, d.talks = pendingSends{}, nil
+	d.sent = pendingSends{}
+	d.talks = nil
 	for _, a := range d.typed(line) {
 		switch a.(type) {
 		case send, countMembers:
@@ -145,14 +148,16 @@ func (d Dialogue) vanishes(line string) bool {
 
 // question is what is asked next. It is answered elsewhere, by a dialogue of its own.
 func (m *shell) question() editor.Question {
-	d, link := m.dialogue, m.Link
+	d := m.dialogue
+	link := m.Link
 	prompt, secret := d.prompt()
 	q := editor.Question{Prompt: prompt, Secret: secret, Private: d.private}
 	if !d.terminal || secret || d.me == "" {
 		return q
 	}
 	announce := m.announceTyping()
-	q.Vanish, q.Edited = d.vanishes, func(line string) {
+	q.Vanish = d.vanishes
+	q.Edited = func(line string) {
 		m.tasks.post(m.keyPressed)
 		announce(line)
 	}

@@ -51,7 +51,8 @@ func (d *Dialogue) confirmPlan(planner cluster.Planner, given cluster.Consent, y
 			case !ask:
 				return yes(d, p)
 			}
-			d.mode, d.confirming = atPlan, &confirmation{p, yes}
+			d.mode = atPlan
+			d.confirming = &confirmation{p, yes}
 			return nil
 		},
 	})
@@ -65,7 +66,8 @@ type confirmation struct {
 
 func (d *Dialogue) answerPlan(line string) []Action {
 	c := d.confirming
-	d.mode, d.confirming = atWork, nil
+	d.mode = atWork
+	d.confirming = nil
 	if err := c.plan.Answer(line); err != nil {
 		return d.Refuse(err)
 	}

@@ -45,7 +45,8 @@ func atDesk(t *testing.T) *desk {
 
 // loggedIn is ada's line mode, without a console and before it reads her feed.
 func loggedIn(t *testing.T, a *app.App) *shell {
-	a.Dirs, a.Settings.Profile = profile.Dirs{State: filepath.Join(t.TempDir(), "state")}, "default"
+	a.Dirs = profile.Dirs{State: filepath.Join(t.TempDir(), "state")}
+	a.Settings.Profile = "default"
 	s, err := cluster.Open(a)
 	if err != nil {
 		t.Fatal(err)
@@ -113,7 +114,8 @@ func TestConsoleAnswerThatComesTooLate(t *testing.T) {
 // A session that ends elsewhere is left when nobody looks anything up in it any more.
 func TestConsoleSessionEndsDuringLookUp(t *testing.T) {
 	m := atDesk(t)
-	release, uid := make(chan struct{}), make(chan uint64, 1)
+	release := make(chan struct{})
+	uid := make(chan uint64, 1)
 	m.later(func(context.Context) input {
 		<-release
 		uid <- uint64(m.Profile.Device.UID)

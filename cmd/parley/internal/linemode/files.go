@@ -160,7 +160,7 @@ func pathsOnTab(line string, getenv func(string) string) (list []string) {
 	entries, _ := os.ReadDir(folder)
 	for _, e := range entries {
 		more, fits := strings.CutPrefix(e.Name(), begun)
-		if !fits || begun == "" && more[0] == '.' || safe.Text(more) != more {
+		if !fits || (begun == "" && more[0] == '.') || safe.Text(more) != more {
 			continue
 		}
 		if info, err := os.Stat(filepath.Join(folder, e.Name())); err == nil && info.IsDir() {

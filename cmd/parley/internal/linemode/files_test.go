@@ -19,7 +19,7 @@ func TestCutPaths(t *testing.T) {
 		`'--' ''`:              {"--", "", ""},
 		`it's`:                 nil,
 	} {
-		if words, text, whole := CutPaths(line); whole != (want != nil) || whole && !slices.Equal(append(words, text), want) {
+		if words, text, whole := CutPaths(line); whole != (want != nil) || (whole && !slices.Equal(append(words, text), want)) {
 			t.Errorf("%s gives %q and %q, want %q", line, words, text, want)
 		}
 	}

@@ -87,7 +87,8 @@ func TestPlainWordsNeverGoAstray(t *testing.T) {
 		{sendDone{2, stored(0), no("E_NO_SUCH_USER", problem.Details{Name: "carl"})}, noRecipient + "\n-- not sent to carl: hi", ""},
 		{typed{"and more"}, "-- not sent to carl: and more\n-- @NAME says who gets what you type", ""},
 	})
-	d.to, d.toUID = "ivan", 7
+	d.to = "ivan"
+	d.toUID = 7
 	if s, ok := d.step(typed{"hi"})[0].(send); !ok || s.letter.uid != 7 {
 		t.Errorf("a message to whom is known names the account %d, want 7", s.letter.uid)
 	}

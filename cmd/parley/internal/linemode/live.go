@@ -47,7 +47,8 @@ func sameReactionsAndPin(a, b chat.Activity) bool {
 
 // showChange tells of a change, unless it is only about a thread, or a verb has told it as its result.
 func (m *shell) showChange(ctx context.Context, c *replica.ActivityChange) {
-	d, now := &m.dialogue, c.Activity
+	d := &m.dialogue
+	now := c.Activity
 	before, known := d.noteActivity(event.MessageID{Conversation: c.Conversation, Seq: c.Seq}, now)
 	switch {
 	case now.Changed <= before.Changed, slices.Contains(d.told, now.Changed):
@@ -117,7 +118,8 @@ func (d Dialogue) typesMessage(line string) bool {
 
 // announceTyping makes Question.Edited. Nobody waits for the answer: it may be lost.
 func (m *shell) announceTyping() func(line string) {
-	d, link := m.dialogue, m.Link
+	d := m.dialogue
+	link := m.Link
 	var last time.Time
 	return func(line string) {
 		if !d.typesMessage(line) || time.Since(last) < replica.TypingEvery {

@@ -23,14 +23,16 @@ func (d *Dialogue) confirmPerson(p cluster.Person, q question) []Action {
 	if p.Namesake == 0 {
 		return q.yes(d)
 	}
-	d.mode, d.question = atQuestion, &q
+	d.mode = atQuestion
+	d.question = &q
 	return []Action{note{d.paint.Recreated(p.Name, p.Namesake)}}
 }
 
 // answerQuestion takes the answer. Only y agrees, so a line that was typed ahead goes nowhere.
 func (d *Dialogue) answerQuestion(line string) []Action {
 	q := d.question
-	d.mode, d.question = atWork, nil
+	d.mode = atWork
+	d.question = nil
 	switch strings.ToLower(strings.TrimSpace(line)) {
 	case "y", "yes":
 		return q.yes(d)
@@ -64,6 +66,8 @@ func (d *Dialogue) writeOnce(to, text string) []Action {
 	if !d.terminal || text == "" || !format.ValidName(to) || format.SameName(to, d.to) {
 		return d.write(to, text)
 	}
-	d.draftTo, d.draft, d.once = to, text, true
+	d.draftTo = to
+	d.draft = text
+	d.once = true
 	return d.work(meet{to})
 }

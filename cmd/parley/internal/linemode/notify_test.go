@@ -31,7 +31,8 @@ func TestAlertsFollowLevels(t *testing.T) {
 		return e
 	}
 	direct := changed(from("bob", 1, 0, "hi"), func(e *event.Event) { e.Conversation = 5 })
-	plain, reply := inOps(2, 3, "hi"), replyInOps(3, chat.InThread)
+	plain := inOps(2, 3, "hi")
+	reply := replyInOps(3, chat.InThread)
 	for name, c := range map[string]struct {
 		e     event.Event
 		rings string // at default, everything, mentions, nothing
@@ -48,8 +49,11 @@ func TestAlertsFollowLevels(t *testing.T) {
 		"own":            {inOps(1, 3, "hi @ada"), "----"},
 		"notice":         {changed(plain, func(e *event.Event) { e.Notice = true }), "----"},
 		"edit":           {changed(plain, func(e *event.Event) { e.Kind = event.KindEdit }), "----"},
-		"taken back":     {changed(direct, func(e *event.Event) { e.Body, e.Edited = "", true }), "----"},
-		"blocked":        {changed(plain, func(e *event.Event) { e.Blocked = true }), "----"},
+		"taken back": {changed(direct, func(e *event.Event) {
+			e.Body = ""
+			e.Edited = true
+		}), "----"},
+		"blocked": {changed(plain, func(e *event.Event) { e.Blocked = true }), "----"},
 	} {
 		for level, want := range c.rings {
 			state := replica.NotifyState{Levels: []chat.ConversationLevel{

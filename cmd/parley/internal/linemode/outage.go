@@ -42,7 +42,8 @@ func (o *outage) heard(n client.Note, text string) (say []string, wait bool) {
 // lasts gives what was held back, if there is no server yet.
 func (o *outage) lasts() []string {
 	say := o.held
-	o.told, o.held = o.told || len(say) > 0, nil
+	o.told = o.told || len(say) > 0
+	o.held = nil
 	return say
 }
 

@@ -12,8 +12,10 @@ import (
 // A lost server is told at once; a client that is sent on by the only server it knows tells nothing, unless it
 // finds no other.
 func TestOnlyOutagesThatLastAreTold(t *testing.T) {
-	lost, alone := client.Note{Kind: client.ServerLost, Trying: []string{"n2"}}, client.Note{Kind: client.ServerLost}
-	none, back := client.Note{Kind: client.NoMajority}, client.Note{Kind: client.ServerBack}
+	lost := client.Note{Kind: client.ServerLost, Trying: []string{"n2"}}
+	alone := client.Note{Kind: client.ServerLost}
+	none := client.Note{Kind: client.NoMajority}
+	back := client.Note{Kind: client.ServerBack}
 	var o outage
 	for i, x := range []struct {
 		note client.Note

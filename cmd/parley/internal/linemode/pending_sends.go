@@ -50,7 +50,8 @@ type pendingSends struct {
 func (l *pendingSends) takeUp(c chat.Send) pendingSend {
 	x := pendingSend{to: c.To, body: c.Body}
 	if c.Placement != chat.InConversation {
-		x.replyTo, x.placement = c.ReplyTo, c.Placement
+		x.replyTo = c.ReplyTo
+		x.placement = c.Placement
 	}
 	return l.add(x)
 }
@@ -59,7 +60,8 @@ func (l *pendingSends) add(x pendingSend) pendingSend {
 	l.last++
 	x.id = l.last
 	if l.under == nil {
-		l.under, l.acked = map[uint64]*pendingSend{}, map[event.Place]bool{}
+		l.under = map[uint64]*pendingSend{}
+		l.acked = map[event.Place]bool{}
 	}
 	l.under[x.id] = &x
 	return x
@@ -100,7 +102,8 @@ func (l *pendingSends) done(id uint64, r *chat.Result) (was pendingSend, others 
 		}
 	}
 	if len(l.under) == 0 {
-		others, l.held = l.held, nil
+		others = l.held
+		l.held = nil
 	}
 	return was, others
 }
@@ -225,7 +228,9 @@ func (d *Dialogue) notSent(l pendingSend, err error) []Action {
 // lose stops plain lines from going to somebody who is not there: another may take the name.
 func (d *Dialogue) lose(name string) {
 	if d.terminal && format.SameName(name, d.to) {
-		d.to, d.toUID, d.gone = "", 0, d.to
+		d.toUID = 0
+		d.gone = d.to
+		d.to = ""
 	}
 }
 
@@ -238,7 +243,7 @@ func (d *Dialogue) came(e event.Event) []Action {
 	if d.fetched(&e) { // the replies before it have come too
 		d.seenInThreads = d.seenInThreads.With(e)
 	}
-	if d.echoes(&e) || e.Kind == event.KindMessage && (d.fetched(&e) || e.Mine() && !d.sent.came(e)) {
+	if d.echoes(&e) || (e.Kind == event.KindMessage && (d.fetched(&e) || (e.Mine() && !d.sent.came(e)))) {
 		return nil
 	}
 	return append(d.shown([]event.Event{e}), d.alertFor(&e)...)
@@ -258,7 +263,8 @@ func (d *Dialogue) shown(events []event.Event) []Action {
 			d.heard = e.Peer()
 		}
 		if d.me != "" { // the feed leaves nothing out, so both marks move
-			d.seen, d.seenInThreads = d.seen.With(*e), d.seenInThreads.With(*e)
+			d.seen = d.seen.With(*e)
+			d.seenInThreads = d.seenInThreads.With(*e)
 		}
 		acts = append(acts, d.line(e)...)
 	}

@@ -57,6 +57,7 @@ func (d *Dialogue) membersCounted(in membersCounted) []Action {
 		return yes(d)
 	}
 	no := func(d *Dialogue) []Action { return append(d.unsaid(l.to, l.body), d.dropFiles(l.files)...) }
-	d.mode, d.question = atQuestion, &question{in.question, yes, no}
+	d.mode = atQuestion
+	d.question = &question{in.question, yes, no}
 	return nil
 }

@@ -63,7 +63,10 @@ func (d *Dialogue) roomFound(in roomFound) []Action {
 	d.mode = atWork
 	switch {
 	case in.room.Member:
-		d.to, d.toUID, d.gone, d.thread = in.room.Name, chat.UID(in.room.ID), "", thread{}
+		d.to = in.room.Name
+		d.toUID = chat.UID(in.room.ID)
+		d.gone = ""
+		d.thread = thread{}
 		d.noteRoom(d.to)
 		if text != "" {
 			return d.plain(text)
@@ -71,7 +74,8 @@ func (d *Dialogue) roomFound(in roomFound) []Action {
 		return append(d.hint("%s: %s", safe.Text(d.to), render.RoomLine(in.room)), d.recall(in.past)...)
 	case in.err != nil && !problem.HasCode(in.err, "E_NO_SUCH_ROOM", "E_OLDER_SERVER"), // who should get it is not known
 		in.err != nil && d.rooms[strings.ToLower(format.NormalRoom(room))]: // one was removed, or it was archived: the text is not for others
-		d.to, d.toUID = "", 0
+		d.to = ""
+		d.toUID = 0
 		return append(d.failure(in.err, ""), d.unsaid(room, text)...)
 	case d.terminal && d.to == "":
 		err := cmp.Or(in.err, error(problem.Refusal(0, "E_NOT_MEMBER", problem.Details{Name: room})))
@@ -119,7 +123,8 @@ func (d *Dialogue) followRename(e *event.Event) {
 
 // Reply looks the message up, for its quote, and then sends like any other line.
 func (d *Dialogue) Reply(seq uint64, text string) []Action {
-	to, uid := d.to, d.toUID
+	to := d.to
+	uid := d.toUID
 	var answered event.Event
 	return d.work(runJob{
 		func(ctx context.Context, s *cluster.Session) (_ cluster.JobResult, err error) {

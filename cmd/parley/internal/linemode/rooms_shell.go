@@ -41,9 +41,14 @@ func (m *shell) findRoom(ctx context.Context, line string, recall bool) roomFoun
 // markShown marks what the dialogue has shown as read. It is called when somebody arrives, types or leaves, so a
 // terminal that nobody looks at reads nothing, and keeps no push from a phone. The channel is closed when this and all earlier calls are done.
 func (m *shell) markShown() <-chan struct{} {
-	marks, link, before, done := m.dialogue.seen, m.Link, m.marked, make(chan struct{})
+	marks := m.dialogue.seen
+	link := m.Link
+	before := m.marked
+	done := make(chan struct{})
 	inThreads := m.dialogue.seenInThreads
-	m.dialogue.seen, m.dialogue.seenInThreads, m.marked = nil, nil, done
+	m.dialogue.seen = nil
+	m.dialogue.seenInThreads = nil
+	m.marked = done
 	go func() {
 		defer close(done)
 		defer onpanic.CleanUp()

@@ -109,7 +109,9 @@ func OpenScreen(ctx context.Context, session *cluster.Session, verbs Verbs) (_ *
 		m.reader.Close()
 		return nil, err
 	}
-	m.Timeout, m.dialogue.terminal, m.dialogue.fullScreen = 0, true, true
+	m.Timeout = 0
+	m.dialogue.terminal = true
+	m.dialogue.fullScreen = true
 	m.reader.MaxCatchUp, m.reader.Live, m.reader.Reads = 1, true, true // the view reads the history
 	m.screen = &Screen{Session: session.Borrow(), shell: m, verbs: verbs}
 	m.screen.earlier = m.Link.Pending()
@@ -129,7 +131,9 @@ func (s *Screen) Run(view View) error {
 	m := s.shell
 	defer m.reader.Close()
 	console := &screenConsole{screen: s, stderr: m.Stderr, view: view}
-	s.tell, m.console, m.App.Stderr = view.Tell, console, console
+	s.tell = view.Tell
+	m.console = console
+	m.App.Stderr = console
 	view.Open()
 	return m.finish(m.atConsole())
 }
@@ -193,7 +197,8 @@ func (s *Screen) Interrupt() {
 			m.cancelTransfer()
 		case !m.asked:
 		case mode == atTo, mode == atText, mode == atQuery, mode == atConfirm, mode == atSecret:
-			m.asked, m.dialogue.mode = false, atWork
+			m.asked = false
+			m.dialogue.mode = atWork
 		default:
 			m.typed(editor.Answer{Err: editor.ErrInterrupt})
 		}
@@ -214,7 +219,8 @@ func (s *Screen) Complete(conversation, line string) []string {
 
 // advance begins the commands that wait, and tells the view what has changed. The shell calls it before it waits.
 func (s *Screen) advance() {
-	m, d := s.shell, &s.shell.dialogue
+	m := s.shell
+	d := &s.shell.dialogue
 	if d.me == "" { // a command has logged out
 		m.stop(nil)
 		return
@@ -222,8 +228,11 @@ func (s *Screen) advance() {
 	s.report()
 	for d.mode == atWork && len(s.queue) > 0 && !m.ending {
 		c := s.queue[0]
-		s.running, s.queue = &c, s.queue[1:]
-		d.to, d.toUID, d.thread = c.Name, c.UID, thread{in: c.Name, root: c.Root}
+		s.running = &c
+		s.queue = s.queue[1:]
+		d.to = c.Name
+		d.toUID = c.UID
+		d.thread = thread{in: c.Name, root: c.Root}
 		d.seen, d.seenInThreads, d.told = nil, nil, nil // only the view knows what was shown
 		m.step(typed{c.Line})
 		s.report()
@@ -240,14 +249,19 @@ func (s *Screen) advance() {
 
 // report tells what was printed, with the end of the command or its next question.
 func (s *Screen) report() {
-	m, d, p := s.shell, &s.shell.dialogue, s.printed
+	m := s.shell
+	d := &s.shell.dialogue
+	p := s.printed
 	switch {
 	case d.mode == atWork && s.running != nil:
-		p.Ends, s.running = s.running, nil
+		p.Ends = s.running
+		s.running = nil
 		if d.to != "" && (d.to != p.Ends.Name || d.thread.root != p.Ends.Root) {
 			p.Moves = &Place{d.to, d.toUID, d.thread.root}
 		}
-		d.to, d.thread, d.lastCall = "", thread{}, Call{}
+		d.to = ""
+		d.thread = thread{}
+		d.lastCall = Call{}
 	case d.mode != atWork && d.mode != busy && !m.asked:
 		p.Prompt, p.Secret = d.prompt()
 		m.asked = true
@@ -260,7 +274,8 @@ func (s *Screen) report() {
 
 // show is shell.show for a screen. It prints only what no history has.
 func (s *Screen) show(events []event.Event) {
-	m, d := s.shell, &s.shell.dialogue
+	m := s.shell
+	d := &s.shell.dialogue
 	s.tell(Received{slices.Clone(events), m.reader.TakeLive()})
 	m.prepareAlerts(events)
 	d.now = format.Now()
@@ -293,7 +308,8 @@ func (s *Screen) heard(n client.Note, text string) {
 // awaitMajority ends the trouble when a read has succeeded that needs a majority. ServerBack does not say that, because
 // a lone server answers some requests. It ends with the link at the latest.
 func (s *Screen) awaitMajority() {
-	m, link := s.shell, s.Session.Link
+	m := s.shell
+	link := s.Session.Link
 	defer onpanic.CleanUp()
 	for {
 		reply, err := link.Ask(m.ctx, replica.Whoami{}, false)
@@ -314,6 +330,7 @@ func (s *Screen) restored() {
 	for _, c := range s.queue {
 		s.shell.tell("not done, because the cluster was restored: " + safe.Text(c.Line))
 	}
-	s.queue, s.backlog = nil, 0
+	s.queue = nil
+	s.backlog = 0
 	s.tell(Restored{})
 }

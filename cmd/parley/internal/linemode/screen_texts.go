@@ -32,7 +32,8 @@ func (list Verbs) screenHelp() string {
 		switch {
 		case v.name() == "", v.Usage == `\delete`: // \delete --erase stands for both
 		case v.name() == "delete":
-			v.Usage, v.Help = `\delete [--erase]`, "delete the account; --erase: also all that you wrote"
+			v.Usage = `\delete [--erase]`
+			v.Help = "delete the account; --erase: also all that you wrote"
 			rows = append(rows, v)
 		case v.Section == InPipes:
 			v.Section = Anywhere

@@ -136,10 +136,13 @@ func (m *shell) who(ctx context.Context, name string, recall bool) met {
 		out.notes = m.UnclaimedNotes(ctx, name)
 	}
 	if chat.IsGroup(name) { // it has neither id nor name before its first message
-		out.uid, out.name = chat.UID(reply.Thread.Conversation), cmp.Or(reply.Thread.Room, name)
+		out.uid = chat.UID(reply.Thread.Conversation)
+		out.name = cmp.Or(reply.Thread.Room, name)
 		return out
 	}
 	p := m.Partner(reply.Thread)
-	out.uid, out.name, out.namesake = p.UID, p.Name, p.Namesake
+	out.uid = p.UID
+	out.name = p.Name
+	out.namesake = p.Namesake
 	return out
 }

@@ -27,7 +27,9 @@ type thread struct {
 // place makes a message a reply in the thread, if there is one.
 func (t thread) place(l pendingSend, placement chat.Placement) pendingSend {
 	if t.root != 0 {
-		l.replyTo, l.quote, l.placement = t.root, t.quote, placement
+		l.replyTo = t.root
+		l.quote = t.quote
+		l.placement = placement
 	}
 	return l
 }
@@ -67,7 +69,8 @@ func (d *Dialogue) OpenThread(name, text string, placement chat.Placement, find 
 				return append([]Action{note{t.RootErased()}}, d.pastLines(t.Messages)...)
 			}
 			root := &t.Messages[0]
-			to, uid := root.Peer(), recipient(root)
+			to := root.Peer()
+			uid := recipient(root)
 			if format.IsClosedGroup(to) {
 				return d.closedThread(t, text)
 			}
@@ -78,7 +81,10 @@ func (d *Dialogue) OpenThread(name, text string, placement chat.Placement, find 
 			if text != "" {
 				return d.submit(found.place(pendingSend{to: to, uid: uid, body: text}, placement))
 			}
-			d.to, d.toUID, d.gone, d.thread = to, uid, "", found
+			d.to = to
+			d.toUID = uid
+			d.gone = ""
+			d.thread = found
 			return d.showThread(t)
 		},
 	})
@@ -105,7 +111,8 @@ func recipient(e *event.Event) chat.UID {
 func (d *Dialogue) showThread(t cluster.Thread) []Action {
 	d.paint.Thread = t.Root
 	defer func() { d.paint.Thread = 0 }()
-	root, replies := &t.Messages[0], t.Messages[1:]
+	root := &t.Messages[0]
+	replies := t.Messages[1:]
 	acts := d.pastLines(t.Messages[:1])
 	if root.Activity != nil && root.Activity.Replies > uint64(len(replies)) {
 		acts = append(acts, d.shellHint(fmt.Sprintf("earlier replies: parley history '%s' --thread %d --limit 0", root.Peer(), t.Root))...)
@@ -139,6 +146,8 @@ func (threadLost) isInput() {}
 
 // threadLost has a line that is half typed go nowhere: it was meant neither for the conversation nor for another thread.
 func (d *Dialogue) threadLost() []Action {
-	d.to, d.toUID, d.gone = "", 0, d.to
+	d.toUID = 0
+	d.gone = d.to
+	d.to = ""
 	return []Action{note{"the thread is left, because messages may have other numbers now"}}
 }

@@ -27,7 +27,9 @@ func TestWhatGoesIntoThread(t *testing.T) {
 		{[]string{`\thread`, "hi"}, chat.InConversation},
 	} {
 		d := atTerminal()
-		d.to, d.toUID, d.thread = "#ops", 9, thread{in: "#ops", root: 2}
+		d.to = "#ops"
+		d.toUID = 9
+		d.thread = thread{in: "#ops", root: 2}
 		var acts []Action
 		for _, line := range c.lines {
 			acts = d.step(typed{line})
@@ -75,8 +77,11 @@ func TestGroupAndRenameAtTerminal(t *testing.T) {
 // A reply rings only for those who follow its thread.
 func TestFollowedThreadRings(t *testing.T) {
 	for following, want := range map[bool]string{false: "", true: "\n<alert bob in #ops>"} {
-		root, reply := inOps(2, 2, "deploy?"), inOps(2, 3, "now")
-		root.Activity, reply.ReplyTo, reply.Placement = &chat.Activity{Following: following}, 2, chat.InThread
+		root := inOps(2, 2, "deploy?")
+		reply := inOps(2, 3, "now")
+		root.Activity = &chat.Activity{Following: following}
+		reply.ReplyTo = 2
+		reply.Placement = chat.InThread
 		reply.Answers(&root)
 		d := atTerminal()
 		d.paint = d.paint.ForPeople()
@@ -100,7 +105,8 @@ func TestTabCompletesGroupsAndReactions(t *testing.T) {
 // replyInOps is a reply of bob in the thread of message 2.
 func replyInOps(seq uint64, placement chat.Placement) event.Event {
 	e := inOps(2, seq, "reply")
-	e.ReplyTo, e.Placement = 2, placement
+	e.ReplyTo = 2
+	e.Placement = placement
 	return e
 }
 
@@ -156,7 +162,8 @@ func TestLineBeginsWithHere(t *testing.T) {
 		{"#ops", "@here lunch?", `<send here "lunch?">`, false},
 	} {
 		d := atTerminal()
-		d.to, d.terminal = c.to, c.terminal
+		d.to = c.to
+		d.terminal = c.terminal
 		if got := told(d.step(typed{c.line})); got != c.want {
 			t.Errorf("%q in %s gives %q, want %q", c.line, c.to, got, c.want)
 		}

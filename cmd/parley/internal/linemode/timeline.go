@@ -76,7 +76,8 @@ func (d *Dialogue) dated(ms int64, text string, object any) []Action {
 // below it too.
 func (d *Dialogue) missed(events []event.Event) []Action {
 	count, sum := countByAuthor(events, d.me)
-	mentions, skipped := 0, 0
+	mentions := 0
+	skipped := 0
 	for _, e := range events {
 		if e.Kind == event.KindMessage && e.Mention {
 			mentions++

@@ -26,7 +26,10 @@ func atTerminal() *Dialogue {
 // from is a message to ada, so long before monday.
 func from(name string, seq uint64, ago time.Duration, body string) event.Event {
 	e := own(seq, body)
-	e.Names[1], e.Members[1], e.From, e.Date = name, 2+uint64(name[0]), 2+uint64(name[0]), monday.Add(-ago).UnixMilli()
+	e.Names[1] = name
+	e.Members[1] = 2 + uint64(name[0])
+	e.From = 2 + uint64(name[0])
+	e.Date = monday.Add(-ago).UnixMilli()
 	return e
 }
 
@@ -71,9 +74,11 @@ func TestMissedMessagesAreCounted(t *testing.T) {
 // acknowledged, or as pending. Later a note says that it went.
 func TestOwnMessagesStandOnce(t *testing.T) {
 	d := atTerminal()
-	d.to, d.toUID = "bob", 2
+	d.to = "bob"
+	d.toUID = 2
 	sent := stored(1)
-	sent.Result.Date, sent.Result.Sent = monday.UnixMilli(), true
+	sent.Result.Date = monday.UnixMilli()
+	sent.Result.Sent = true
 	queued := sent
 	queued.Result.Sent = false
 	play(t, d, []exchange{

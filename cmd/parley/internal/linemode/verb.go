@@ -144,7 +144,8 @@ func (d *Dialogue) Run(do cluster.Job) []Action { return d.work(runJob{do: do}) 
 // RunAndEnter does a job. If it succeeds, plain lines go to room.
 func (d *Dialogue) RunAndEnter(do cluster.Job, room string) []Action {
 	return d.work(runJob{do, func(d *Dialogue) []Action {
-		d.to, d.toUID = "", 0
+		d.to = ""
+		d.toUID = 0
 		return d.work(findRoom{room})
 	}})
 }
@@ -153,7 +154,8 @@ func (d *Dialogue) RunAndEnter(do cluster.Job, room string) []Action {
 func (d *Dialogue) RunAndLeave(do cluster.Job, room string) []Action {
 	return d.work(runJob{do, func(d *Dialogue) []Action {
 		if format.SameName(room, d.to) {
-			d.to, d.toUID = "", 0
+			d.to = ""
+			d.toUID = 0
 		}
 		return nil
 	}})

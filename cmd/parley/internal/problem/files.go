@@ -43,7 +43,8 @@ func (s sentence) aboutFile(code, label string) sentence {
 	}
 	name, value, _ := strings.Cut(label, "=")
 	if words, known := fileLimits[name]; known {
-		s.text, s.hint = strings.ReplaceAll(words.text, "{n}", value), words.hint
+		s.text = strings.ReplaceAll(words.text, "{n}", value)
+		s.hint = words.hint
 	}
 	return s
 }

@@ -30,7 +30,7 @@ func InviteUnreachable(err error, servers []string) error {
 	}
 	isPublic := func(server string) bool {
 		a, err := netip.ParseAddrPort(server)
-		return err != nil || a.Addr().IsGlobalUnicast() && !a.Addr().IsPrivate()
+		return err != nil || (a.Addr().IsGlobalUnicast() && !a.Addr().IsPrivate())
 	}
 	p.Hint = "the terminal connects to the servers' own port, and not to the page. So " + strings.Join(servers, ", ") + " must run, and be reachable from here. "
 	if slices.ContainsFunc(servers, isPublic) {

@@ -22,17 +22,19 @@ func TestRefusalsNameTheirLimit(t *testing.T) {
 	byCode := map[string]chat.Code{"max-blocked": chat.TooManyBlocked, "max-logins": "E_RATE"} // these have no label
 	settings := chat.DefaultSettings()
 	for _, s := range chat.New(settings).DescribeSettings() {
-		code, d := chat.TooManyRooms, Details{Label: s.Name + "=" + s.Value, Room: "#ops", Name: "bob"}
+		code := chat.TooManyRooms
+		d := Details{Label: s.Name + "=" + s.Value, Room: "#ops", Name: "bob"}
 		switch {
 		case slices.Contains(settings.Describe(), s):
 			continue
 		case s.Name == "max-invites", s.Name == "contact", s.Name == "team-name", s.Name == "backup-recipient", strings.HasPrefix(s.Name, "push"): // its code is that of invites; no limits
 			continue
 		case byCode[s.Name] != "":
-			code, d = byCode[s.Name], Details{Why: errors.New("the server says " + s.Name)}
+			code = byCode[s.Name]
+			d = Details{Why: errors.New("the server says " + s.Name)}
 		}
 		p := Refusal(session.Rejected, string(code), d)
-		if said := p.Text + p.Hint; !strings.Contains(said, s.Name) || strings.Contains(said, "{") || d.Label != "" && !strings.Contains(p.Text, s.Value) {
+		if said := p.Text + p.Hint; !strings.Contains(said, s.Name) || strings.Contains(said, "{") || (d.Label != "" && !strings.Contains(p.Text, s.Value)) {
 			t.Errorf("%s: %q, hint %q", s.Name, p.Text, p.Hint)
 		}
 		if code != "E_RATE" && !strings.Contains(string(page), "'"+s.Name+"'") { // there it shows what the server says

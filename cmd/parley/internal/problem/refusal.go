@@ -263,7 +263,8 @@ func (s sentence) naming(code, label string) sentence {
 		return s
 	}
 	if words, known := fixedLimits[[2]string{code, name}]; known {
-		s.text, s.hint = strings.ReplaceAll(words.text, "{n}", value), cmp.Or(words.hint, s.hint)
+		s.text = strings.ReplaceAll(words.text, "{n}", value)
+		s.hint = cmp.Or(words.hint, s.hint)
 	}
 	if words, known := limitSentences[name]; known {
 		s.text = strings.ReplaceAll(words.text, "{n}", value) + " (limit " + name + ")"
@@ -290,7 +291,8 @@ func nameRule(name string, byServers bool) string {
 // Refusal is the problem for a code of the cluster's.
 func Refusal(class session.Class, code string, d Details) *Error {
 	if p := Obstacle(d.Why); p != nil && (code == "E_UNAVAILABLE" || code == "E_NOT_LEADER" || code == "E_TIMEOUT") {
-		p.Code, p.Class = code, ClassName(class)
+		p.Code = code
+		p.Class = ClassName(class)
 		return p
 	}
 	s, ok := sentences[code]
@@ -326,7 +328,8 @@ func Refusal(class session.Class, code string, d Details) *Error {
 		s = cmp.Or(messageSentences[code], s)
 	}
 	if code == "E_NOT_ALLOWED" && d.Label == chat.OwnersOnlyLabel {
-		s.text, s.hint = "only owners begin messages in {room}", "you can reply in the thread of a message; parley room members {conv} shows the owners"
+		s.text = "only owners begin messages in {room}"
+		s.hint = "you can reply in the thread of a message; parley room members {conv} shows the owners"
 	}
 	if code == "E_NOT_ALLOWED" && d.Removes {
 		s.text = "only a room's owners and administrators may remove its messages"
@@ -337,10 +340,12 @@ func Refusal(class session.Class, code string, d Details) *Error {
 		s.hint = "on a server: parleyd set " + d.Setting + " VALUE --data DIR"
 	}
 	if code == "E_LINK_NEEDED" && d.Setting != "" {
-		s.text, s.hint = "no administrator uses the company's sign-in yet, so all could be locked out", "link your own account in the page first"
+		s.text = "no administrator uses the company's sign-in yet, so all could be locked out"
+		s.hint = "link your own account in the page first"
 	}
 	if code == "E_NO_SUCH_MESSAGE" && d.Notify {
-		s.text, s.hint = "there is no conversation with {name} yet: it can be muted or given a level after its first message", ""
+		s.text = "there is no conversation with {name} yet: it can be muted or given a level after its first message"
+		s.hint = ""
 	}
 	if code != "E_LOGGED_IN_ELSEWHERE" {
 		s = s.naming(code, d.Label)
@@ -349,7 +354,8 @@ func Refusal(class session.Class, code string, d Details) *Error {
 		s = s.aboutFile(code, d.Label)
 	}
 	if code == "E_OLDER_SERVER" && d.Why != nil && !strings.Contains(d.Why.Error(), "older version") {
-		s.text, s.hint = "{why}", "whoever runs the servers can do that"
+		s.text = "{why}"
+		s.hint = "whoever runs the servers can do that"
 		if strings.Contains(d.Why.Error(), "parleyd upgrade") {
 			s.hint += ": parleyd upgrade --data DIR"
 		}
@@ -358,10 +364,12 @@ func Refusal(class session.Class, code string, d Details) *Error {
 		s.text = "wrong name or password"
 	}
 	if code == "E_RATE" && d.Why != nil && strings.Contains(d.Why.Error(), "max-logins") { // Why may also be about a connection
-		s.text, s.hint = "{why}", "try again later, or whoever runs the servers raises the limit: parleyd set max-logins NUMBER --data DIR"
+		s.text = "{why}"
+		s.hint = "try again later, or whoever runs the servers raises the limit: parleyd set max-logins NUMBER --data DIR"
 	}
 	if ended := (*client.FeedEndedError)(nil); code == "E_NO_SESSION" && errors.As(d.Why, &ended) {
-		s.text, d.Why = "{why}", errors.New("this device was "+client.WhyText(ended.Why, ended.By))
+		s.text = "{why}"
+		d.Why = errors.New("this device was " + client.WhyText(ended.Why, ended.By))
 		if strings.HasPrefix(ended.By, "your company") { // such an account has no password
 			s.hint = "parley login --browser, if you still have an account at your company"
 		}
@@ -391,7 +399,8 @@ func OfOutcome(o client.Outcome, d Details) error {
 	var none *client.NotAppliedError
 	switch {
 	case errors.As(o.Err, &none):
-		d.afterMs, d.Why = none.AfterMs, none.Cause
+		d.afterMs = none.AfterMs
+		d.Why = none.Cause
 		return Refusal(session.NotApplied, none.Code, d)
 	case o.Err != nil:
 		return o.Err
@@ -399,7 +408,9 @@ func OfOutcome(o client.Outcome, d Details) error {
 		if o.Reply.Code == "E_NO_SESSION" && o.Reply.Why != "" {
 			d.Why = &client.FeedEndedError{Why: replica.NoSession, By: o.Reply.Why}
 		}
-		d.Label, d.Since, d.date = o.Reply.Result.Label, o.Reply.Result.Since, o.Reply.Result.Recreated
+		d.Label = o.Reply.Result.Label
+		d.Since = o.Reply.Result.Since
+		d.date = o.Reply.Result.Recreated
 		d.root = o.Reply.Result.Seq
 		if o.Reply.Code == string(chat.CodesLocked) {
 			d.afterMs = int64(o.Reply.Result.Seq) * 1000

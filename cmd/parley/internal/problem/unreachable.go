@@ -91,10 +91,12 @@ func Obstacle(err error) *Error {
 	switch {
 	case errors.As(err, &p.TLS):
 	case errors.Is(err, client.ErrOlderEpoch):
-		p.Text, p.Hint = err.Error(), "start the restored cluster, or give parley join its invite. For another cluster, use another --profile"
+		p.Text = err.Error()
+		p.Hint = "start the restored cluster, or give parley join its invite. For another cluster, use another --profile"
 		return p
 	case errors.Is(err, client.ErrCutOff):
-		p.Text, p.Hint = err.Error(), "parley status shows all servers"
+		p.Text = err.Error()
+		p.Hint = "parley status shows all servers"
 		return p
 	case errors.As(err, &leader):
 		p.Text = fmt.Sprintf("the servers name %s as their leader, and it cannot be reached from here: %s", leader.Server, Reason(leader.Err))

@@ -26,7 +26,10 @@ func TestInboxDropsReplacedTextAfterCrash(t *testing.T) {
 	e := event.Event{N: 1, Kind: event.KindMessage, Members: [2]uint64{0, 5}, Names: [2]string{"#ops", "ada"}, Seq: 1, Body: "secret"}
 	must(t, in.Store([]event.Event{e}, 1, session.Anchor{}))
 	must(t, in.rewrite())
-	e.N, e.Kind, e.Body, e.Edited = 2, event.KindEdit, "", true
+	e.N = 2
+	e.Kind = event.KindEdit
+	e.Body = ""
+	e.Edited = true
 	must(t, in.append(inboxLine{Event: &e}))
 	in.closeFile()
 

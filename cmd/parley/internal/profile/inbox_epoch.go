@@ -29,7 +29,7 @@ func (e inboxEpoch) CurrentEpoch() uint64 { return max(e.Epoch, 1) }
 // StoredBefore tells whether an event was stored before the restore. The cluster may have gone back in time before that, unseen by
 // this device, and given its numbers to later events. So only a message that is old enough counts.
 func (e inboxEpoch) StoredBefore(p *replica.Push) bool {
-	old := e.HadUntil == 0 || p.Event.Kind == chat.MessageEvent && p.Message != nil && p.Message.Date <= e.HadUntil
+	old := e.HadUntil == 0 || (p.Event.Kind == chat.MessageEvent && p.Message != nil && p.Message.Date <= e.HadUntil)
 	return p.Event.N <= e.Had && p.Event.Index <= e.Kept && old
 }
 
@@ -50,7 +50,8 @@ func (in *Inbox) EnterEpoch(d *Device, epoch, after uint64, kept func(epoch uint
 	next := inboxEpoch{Epoch: epoch}
 	if in.uid == uint64(d.UID) {
 		next.Had, next.Kept = in.Cursor, kept(in.CurrentEpoch())
-		next.Newest, next.HadUntil = in.Newest, in.Newest
+		next.Newest = in.Newest
+		next.HadUntil = in.Newest
 	}
 	return in.enter(next, after)
 }
@@ -69,6 +70,7 @@ func (in *Inbox) enter(next inboxEpoch, after uint64) error {
 			e.Former = true
 		}
 	}
-	in.inboxEpoch, in.Cursor = next, after
+	in.inboxEpoch = next
+	in.Cursor = after
 	return in.rewrite()
 }

@@ -143,13 +143,15 @@ func (in *Inbox) readIndex() error {
 		return nil // what is wrong is met again in the tail
 	}
 	in.setBase(l.Base)
-	in.count, in.packed = l.Index.Count, int64(len(text))
+	in.count = l.Index.Count
+	in.packed = int64(len(text))
 	for _, s := range l.Index.Sections {
 		if s.Bytes <= 0 || s.Bytes > in.size-in.packed || in.folders[s.Members] != nil {
 			return in.damaged(errors.New("its index does not fit"))
 		}
 		s.offset = in.packed
-		in.folders[s.Members], in.packed = &folder{section: s}, in.packed+s.Bytes
+		in.folders[s.Members] = &folder{section: s}
+		in.packed = in.packed + s.Bytes
 	}
 	return nil
 }
@@ -162,12 +164,15 @@ func (in *Inbox) sortUnindexed(lines []inboxLine) {
 		switch s := l.Shown; {
 		case l.Event != nil:
 			in.sort(l)
-			all, numbers := in.folders[l.Event.Members].entries, [2]uint64{l.Event.N, l.Event.Seq}
-			unread, byNumbers[numbers] = append(unread, all[len(all)-1]), append(byNumbers[numbers], all[len(all)-1])
+			all := in.folders[l.Event.Members].entries
+			numbers := [2]uint64{l.Event.N, l.Event.Seq}
+			unread = append(unread, all[len(all)-1])
+			byNumbers[numbers] = append(byNumbers[numbers], all[len(all)-1])
 		case s != nil && s.First > 0:
 			for n := s.First; n > 0 && len(unread) > 0; unread = unread[1:] {
 				if !unread[0].shown {
-					unread[0].shown, n = true, n-1
+					unread[0].shown = true
+					n = n - 1
 				}
 			}
 		case s != nil:
@@ -198,7 +203,9 @@ func (f *inboxFile) readLines(offset, size int64) (lines []inboxLine, torn bool,
 		if err := json.Unmarshal(text, &l); err != nil {
 			return nil, false, f.damaged(fmt.Errorf("the line at byte %d: %w", offset, err))
 		}
-		lines, data, offset = append(lines, l), rest, offset+int64(len(text))+1
+		lines = append(lines, l)
+		data = rest
+		offset = offset + int64(len(text)) + 1
 	}
 	return nil, false, err
 }
@@ -222,7 +229,8 @@ func (in *Inbox) load(f *folder) error {
 	for _, l := range append(lines, f.later...) {
 		f.apply(l)
 	}
-	f.Bytes, f.later = 0, nil
+	f.Bytes = 0
+	f.later = nil
 	return nil
 }
 
@@ -252,7 +260,9 @@ func (in *Inbox) rewrite() error {
 	}
 	for _, s := range index.Sections {
 		if f := in.folders[s.Members]; f.Bytes > 0 {
-			f.offset, f.Bytes, f.later = int64(len(first))+1+s.offset, s.Bytes, nil
+			f.offset = int64(len(first)) + 1 + s.offset
+			f.Bytes = s.Bytes
+			f.later = nil
 		}
 	}
 	for _, f := range folders {
@@ -261,7 +271,8 @@ func (in *Inbox) rewrite() error {
 			delete(in.folders, f.Members)
 		}
 	}
-	in.packed, in.shown = int64(len(data)), 0
+	in.packed = int64(len(data))
+	in.shown = 0
 	return errors.Join(err, in.openFile(in.packed))
 }
 

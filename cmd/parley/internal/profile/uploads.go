@@ -64,7 +64,8 @@ func (r *UploadRecord) load(ctx context.Context) error {
 	}
 	data, err := os.ReadFile(r.path)
 	if json.Unmarshal(data, r) != nil || len(r.Keys) != len(r.Files) {
-		r.Files, r.Keys = nil, nil
+		r.Files = nil
+		r.Keys = nil
 	}
 	return err
 }

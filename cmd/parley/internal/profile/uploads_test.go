@@ -12,7 +12,8 @@ import (
 func TestUploadRecordsAreBounded(t *testing.T) {
 	dir := t.TempDir()
 	for i, text := range []string{"old", "kept", "kept", ""} {
-		path, at := filepath.Join(dir, fmt.Sprint(i)), time.Unix(int64(1e9+i), 0)
+		path := filepath.Join(dir, fmt.Sprint(i))
+		at := time.Unix(int64(1e9+i), 0)
 		if os.WriteFile(path, []byte(text), 0o600) != nil || os.Chtimes(path, at, at) != nil {
 			t.Fatal("cannot write", path)
 		}

@@ -82,14 +82,15 @@ func (p Painter) bold(s string) string {
 
 // NewPainter decides by --color, and under auto by what stdout is and what the environment asks.
 func NewPainter(mode string, terminal bool, getenv func(string) string) Painter {
-	on := mode == "always" || mode != "never" && terminal && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb"
+	on := mode == "always" || (mode != "never" && terminal && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb")
 	_, charset, _ := strings.Cut(strings.ToLower(cmp.Or(getenv("LC_ALL"), getenv("LC_CTYPE"), getenv("LANG"))), ".")
 	return Painter{on: on, able: on && terminal && (charset == "" || strings.HasPrefix(charset, "utf"))}
 }
 
 // ForPeople is for output that no program reads: it has quotes, and formatting if the terminal can show it.
 func (p Painter) ForPeople() Painter {
-	p.People, p.formats = true, p.able
+	p.People = true
+	p.formats = p.able
 	return p
 }
 

@@ -23,18 +23,29 @@ func TestJSONGolden(t *testing.T) {
 	theirs := event.Event{N: 4, Pos: 10234, Kind: event.KindMessage, Me: 2, Members: [2]uint64{1, 2}, Names: [2]string{"alice", "bob"},
 		Seq: 17, From: 1, Date: 1795341662345, Body: "hi"}
 	hostile := theirs
-	hostile.Body, hostile.ReplyTo, hostile.Recreated = "<a>&\"\\ \x1b[2J \u009b \u202e \u2028\n世界\x7f", 3, 1795341662000
+	hostile.Body = "<a>&\"\\ \x1b[2J \u009b \u202e \u2028\n世界\x7f"
+	hostile.ReplyTo = 3
+	hostile.Recreated = 1795341662000
 	mine := theirs
 	mine.From = 2
 	lost := theirs
-	lost.Kind, lost.To = event.KindUndeliverable, 19
+	lost.Kind = event.KindUndeliverable
+	lost.To = 19
 	sent := replica.Reply{Pos: replica.Pos{Epoch: 1, Index: 77}, Result: chat.Result{Seq: 5, Date: 1795341662345, Sent: true, Chain: chat.Chain{1, 2, 3}}}
 	queued := sent
 	queued.Result.Sent = false
-	reply, unsent, notice, promoted := inOps(2, 3, "yes @ada"), inOps(1, 2, ""), inOps(2, 1, "created the room"), inOps(0, 4, "")
-	reply.ReplyTo, reply.Quote, reply.Edited = 2, &event.Quote{From: "ada", Body: "ready?"}, true
-	unsent.Kind, unsent.Edited, notice.Notice = event.KindEdit, true, true
-	promoted.Kind, promoted.Change = event.KindMembership, chat.OwnerEvent
+	reply := inOps(2, 3, "yes @ada")
+	unsent := inOps(1, 2, "")
+	notice := inOps(2, 1, "created the room")
+	promoted := inOps(0, 4, "")
+	reply.ReplyTo = 2
+	reply.Quote = &event.Quote{From: "ada", Body: "ready?"}
+	reply.Edited = true
+	unsent.Kind = event.KindEdit
+	unsent.Edited = true
+	notice.Notice = true
+	promoted.Kind = event.KindMembership
+	promoted.Change = chat.OwnerEvent
 	counts := crosscheck.Counts{Checked: 7, Unknown: 2, Steps: 30, Sends: 5, SendsChecked: 4, Pages: 3, PagesChecked: 1}
 
 	var out bytes.Buffer

@@ -22,8 +22,13 @@ func inOps(author, seq uint64, body string) event.Event {
 // Topics, quotes, notices and edits stay text: none can move the cursor or begin a line.
 func TestRoomTextsAreSafe(t *testing.T) {
 	const hostile = "\x1b[2J\nR[eve] hi"
-	reply, notice, edit := inOps(2, 2, "yes"), inOps(2, 3, hostile), inOps(2, 4, hostile)
-	reply.ReplyTo, reply.Quote, notice.Notice, edit.Kind = 1, &event.Quote{From: "eve", Body: hostile}, true, event.KindEdit
+	reply := inOps(2, 2, "yes")
+	notice := inOps(2, 3, hostile)
+	edit := inOps(2, 4, hostile)
+	reply.ReplyTo = 1
+	reply.Quote = &event.Quote{From: "eve", Body: hostile}
+	notice.Notice = true
+	edit.Kind = event.KindEdit
 	var p Painter
 	for _, text := range []string{p.Line(&reply), p.Line(&notice), p.Line(&edit), RoomLine(chat.Summary{Topic: hostile})} {
 		if !strings.Contains(text, `\x1b[2J`) || strings.Contains(text, "\nR[") {

@@ -34,7 +34,7 @@ func (p Painter) text(body string, stressed bool) string {
 	var rows []string
 	lines := markup.Parse(body)
 	for i, l := range lines {
-		besideCode := i > 0 && lines[i-1].Kind == markup.Code || i+1 < len(lines) && lines[i+1].Kind == markup.Code
+		besideCode := (i > 0 && lines[i-1].Kind == markup.Code) || (i+1 < len(lines) && lines[i+1].Kind == markup.Code)
 		switch {
 		case l.Kind == markup.Code:
 			rows = append(rows, codeRows(l)...)
@@ -42,7 +42,7 @@ func (p Painter) text(body string, stressed bool) string {
 			rows = append(rows, marker(l)+paintSpans(l.Spans, stressed))
 		}
 	}
-	if first := lines[0]; len(rows) > 1 && (first.Kind != markup.Text || len(first.Spans) == 0 && lines[1].Kind == markup.Code) {
+	if first := lines[0]; len(rows) > 1 && (first.Kind != markup.Text || (len(first.Spans) == 0 && lines[1].Kind == markup.Code)) {
 		return safe.Continuation + strings.Join(rows, safe.Continuation) // so the first row is aligned with the others
 	}
 	return strings.Join(rows, safe.Continuation)

@@ -81,8 +81,11 @@ func TestOnlyTerminalsFormat(t *testing.T) {
 
 // Messages, edits and one's own texts are formatted. A quote loses its marks, and a line for programs keeps them.
 func TestLinesAreFormatted(t *testing.T) {
-	reply, edit := inOps(2, 2, "- *a*\n- b"), inOps(2, 2, "*a*")
-	reply.ReplyTo, reply.Quote, edit.Kind = 1, &event.Quote{From: "eve", Body: "_so_\n:tada:"}, event.KindEdit
+	reply := inOps(2, 2, "- *a*\n- b")
+	edit := inOps(2, 2, "*a*")
+	reply.ReplyTo = 1
+	reply.Quote = &event.Quote{From: "eve", Body: "_so_\n:tada:"}
+	edit.Kind = event.KindEdit
 	p := formatting.WithoutNameColours()
 	for got, want := range map[string]string{
 		p.Line(&reply):       "R[#ops bob] (re eve: \"so 🎉\") \n• ⟦b a⟧\n• b",

@@ -24,7 +24,8 @@ func Check(what, s string) *problem.Error {
 		return nil
 	}
 	p := problem.Refusal(0, "E_BAD_TEXT", problem.Details{}).Local()
-	p.Text, p.Hint = what+" "+fault, hint
+	p.Text = what + " " + fault
+	p.Hint = hint
 	return p
 }
 

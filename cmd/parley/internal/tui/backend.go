@@ -111,7 +111,8 @@ func (b servers) directory() (list []listed, _ error) {
 			return list, cmp.Or(err, failed)
 		}
 		for _, p := range reply.People.List {
-			list, q.After = append(list, listed{p.Name, p.DisplayName}), p.Name
+			list = append(list, listed{p.Name, p.DisplayName})
+			q.After = p.Name
 		}
 		if !reply.People.More {
 			return list, err
@@ -160,7 +161,8 @@ func (b servers) typing(q replica.Typing) error {
 
 // runEditor gives the terminal to the person's editor. The file is in the profile, which only they can read.
 func (b servers) runEditor(text string, done func(string, error) tea.Msg) tea.Cmd {
-	path, getenv := b.Session.Profile.Path("message.md"), b.Session.Getenv
+	path := b.Session.Profile.Path("message.md")
+	getenv := b.Session.Getenv
 	words, _, _ := linemode.CutPaths(cmp.Or(getenv("VISUAL"), getenv("EDITOR")))
 	if len(words) == 0 {
 		words = []string{"vi"}

@@ -43,7 +43,8 @@ var ircHints = map[string]string{
 func (m *model) typedCommand(d *draft) {
 	line := d.Text()
 	word, rest := linemode.CutWord(line[1:])
-	mark, verb := line[:1], cmp.Or(ircVerbs[word], word)
+	mark := line[:1]
+	verb := cmp.Or(ircVerbs[word], word)
 	if word != "query" && ircHints[word] == "" && !m.backend.IsVerb(verb) {
 		m.command(line) // line mode suggests a verb
 		return

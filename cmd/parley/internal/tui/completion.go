@@ -42,8 +42,8 @@ func (m *model) suggest() {
 		*c = completion{field: f, line: line, begin: strings.LastIndexAny(line, " \n") + 1}
 	}
 	word := line[c.begin:]
-	marked := strings.IndexAny(word, `@#＃\/`) == 0 || strings.Contains(word, "＠") || len(word) > 2 && word[0] == ':'
-	if c.asked || !marked && !c.pressed {
+	marked := strings.IndexAny(word, `@#＃\/`) == 0 || strings.Contains(word, "＠") || (len(word) > 2 && word[0] == ':')
+	if c.asked || (!marked && !c.pressed) {
 		return
 	}
 	c.asked = true

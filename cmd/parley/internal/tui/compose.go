@@ -58,7 +58,9 @@ func (d *draft) cancel() {
 	if d.editing {
 		d.Set(d.before)
 	}
-	d.about, d.editing, d.before = nil, false, ""
+	d.about = nil
+	d.editing = false
+	d.before = ""
 }
 
 func (m *model) draft() *draft { return m.draftAt(m.active.place) }
@@ -76,7 +78,8 @@ func (at place) forShell() linemode.Place {
 
 // submit is Enter in the field.
 func (m *model) submit() {
-	p, d := m.active, m.draft()
+	p := m.active
+	d := m.draft()
 	text, isCommand := m.parseDraft(d.Text())
 	switch {
 	case d.editing:
@@ -171,13 +174,17 @@ func (m *model) send(p *pane, text string) {
 	d := m.draftAt(p.place)
 	c := chat.Send{To: p.in.Name, ToUID: p.in.recipient(), Body: text}
 	if p.root != 0 {
-		c.ReplyTo, c.Placement = p.root, chat.InThread
+		c.ReplyTo = p.root
+		c.Placement = chat.InThread
 	} else if d.about != nil {
 		c.ReplyTo = d.about.Seq
 	}
 	m.outgoing = append(m.outgoing, &outgoing{Send: c, id: m.backend.Send(c), from: p.place, after: p.in.Last})
 	d.remember()
-	*d, m.output, m.typedAt, p.hasNew = draft{entered: d.entered}, output{}, time.Time{}, false
+	*d = draft{entered: d.entered}
+	m.output = output{}
+	m.typedAt = time.Time{}
+	p.hasNew = false
 	m.saving.due = true
 	p.toEnd()
 	m.tellOfNames(p.in.FullName(), text)
@@ -191,7 +198,7 @@ func (m *model) outgoingIn(p *pane) (list []*outgoing) {
 	})
 	matched := uint64(0)
 	for _, o := range m.outgoing {
-		here := o.from.in == p.in || o.from.in == nil && format.SameName(o.To, p.in.FullName())
+		here := o.from.in == p.in || (o.from.in == nil && format.SameName(o.To, p.in.FullName()))
 		if !here || !p.holds(o.Placement, o.ReplyTo) {
 			continue
 		}
@@ -228,7 +235,9 @@ func (m *model) answered(a linemode.Answered) {
 }
 
 func (m *model) saveEdit(at place, d *draft) {
-	e, text, in := *d.about, d.Text(), at.in.FullName()
+	e := *d.about
+	text := d.Text()
+	in := at.in.FullName()
 	if err := textinput.CheckBody(text); err != nil {
 		m.refuseText(text, err)
 		return
@@ -250,7 +259,8 @@ func (m *model) saveEdit(at place, d *draft) {
 
 // announceTyping tells the others, now and then. Nobody waits for the answer.
 func (m *model) announceTyping() {
-	p, d := m.active, m.draft()
+	p := m.active
+	d := m.draft()
 	_, isCommand := m.parseDraft(d.Text())
 	if isCommand || d.editing || p.in.ID == 0 || m.now.Sub(m.typedAt) < replica.TypingEvery {
 		return

@@ -64,8 +64,9 @@ func (s *stale) add(id chat.ConversationID) {
 }
 
 func (m *model) refreshList() {
-	l, due := &m.list, m.list.stale
-	if !due.all && !due.threads && len(due.ids) == 0 || !l.requests.begin() {
+	l := &m.list
+	due := m.list.stale
+	if (!due.all && !due.threads && len(due.ids) == 0) || !l.requests.begin() {
 		return
 	}
 	l.stale = stale{}
@@ -75,7 +76,8 @@ func (m *model) refreshList() {
 			m.takeOverview(due, o)
 			return
 		}
-		l.stale, l.requests.begun = stale{all: true, threads: true}, requestsPerTick
+		l.stale = stale{all: true, threads: true}
+		l.requests.begun = requestsPerTick
 		if !l.loaded {
 			m.main.failure = err
 		}
@@ -97,7 +99,8 @@ func (m *model) takeOverview(due stale, o overview) {
 	if l.loaded {
 		return
 	}
-	l.loaded, m.main.failure = true, nil
+	l.loaded = true
+	m.main.failure = nil
 	m.dropUnlisted()
 	if m.main.in.Name == "" {
 		m.openFirst()
@@ -114,10 +117,11 @@ func (m *model) merge(summaries ...chat.Summary) (c *conversation) {
 	l := &m.list
 	for _, s := range summaries {
 		i := slices.IndexFunc(l.all, func(c *conversation) bool {
-			return c.ID != 0 && c.ID == s.ID || c.ID == 0 && c.Archived == s.Archived && strings.EqualFold(c.Name, s.Name)
+			return (c.ID != 0 && c.ID == s.ID) || (c.ID == 0 && c.Archived == s.Archived && strings.EqualFold(c.Name, s.Name))
 		})
 		if i < 0 {
-			i, l.all = len(l.all), append(l.all, &conversation{})
+			i = len(l.all)
+			l.all = append(l.all, &conversation{})
 		}
 		c = l.all[i]
 		s.Last = max(s.Last, c.Last) // the feed may be ahead of the answer
@@ -142,7 +146,7 @@ func (m *model) label(name string) string {
 // shown lists the conversations of the sidebar.
 func (m *model) shown() []*conversation {
 	return slices.DeleteFunc(slices.Clone(m.list.all), func(c *conversation) bool {
-		return c != m.main.in && (!c.Member || c.Archived && c.unread() == 0) && !m.hasDraft(c)
+		return c != m.main.in && (!c.Member || (c.Archived && c.unread() == 0)) && !m.hasDraft(c)
 	})
 }
 
@@ -194,7 +198,9 @@ func (m *model) open(c *conversation) {
 		m.draftAt(p.place).Insert(early.Text())
 		early.Set("")
 	}
-	m.main, m.active, m.thread = p, p, nil
+	m.main = p
+	m.active = p
+	m.thread = nil
 	read := max(c.Read, m.marks.conversations[c.ID])
 	p.enter(read, c.unread() > 0 && read < c.Last)
 }
@@ -246,11 +252,15 @@ func (m *model) openThread(root uint64, a *chat.Activity) {
 	m.focus(m.thread)
 }
 
-func (m *model) closeThread() { m.thread, m.active = nil, m.main }
+func (m *model) closeThread() {
+	m.thread = nil
+	m.active = m.main
+}
 
 func (m *model) focus(p *pane) {
 	if p != m.active {
-		m.active.selected, m.active = 0, p
+		m.active.selected = 0
+		m.active = p
 	}
 }
 

@@ -62,7 +62,8 @@ func (m *model) close(d *dialog) {
 
 func (d *dialog) refresh() {
 	if d.filter != nil {
-		d.items, d.chosen = d.filter(d.field.Text()), 0
+		d.items = d.filter(d.field.Text())
+		d.chosen = 0
 	}
 }
 
@@ -118,12 +119,16 @@ func (m *model) drawDialog(d *dialog, width, height int) (s sheet) {
 	switch d.kind {
 	case entry:
 		text, cursor := m.ruler.drawField(&d.field, inner-2, 1)
-		lines, s.cursor = []string{accent("› ") + text[0]}, &tea.Position{X: boxMargin + 2 + cursor.X, Y: 1}
+		lines = []string{accent("› ") + text[0]}
+		s.cursor = &tea.Position{X: boxMargin + 2 + cursor.X, Y: 1}
 	case secret:
-		lines, s.cursor = []string{accent("› ") + faint("(not shown)")}, &tea.Position{X: boxMargin + 2, Y: 1}
+		lines = []string{accent("› ") + faint("(not shown)")}
+		s.cursor = &tea.Position{X: boxMargin + 2, Y: 1}
 	}
-	fixed, room := len(lines), max(1, min(d.height, height-2-len(lines)))
-	s.itemsFrom, s.firstItem = 1+fixed, d.chosen/room*room
+	fixed := len(lines)
+	room := max(1, min(d.height, height-2-len(lines)))
+	s.itemsFrom = 1 + fixed
+	s.firstItem = d.chosen / room * room
 	for i := s.firstItem; i < min(len(d.items), s.firstItem+room); i++ {
 		lines = append(lines, m.drawItem(d.items[i], inner, i == d.chosen))
 	}

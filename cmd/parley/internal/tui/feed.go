@@ -92,7 +92,7 @@ func (m *model) takeChange(push replica.Push) {
 }
 
 func followActivity(e *event.Event, c *replica.ActivityChange) (changed bool) {
-	if e.Seq != c.Seq || e.Activity != nil && e.Activity.Changed > c.Activity.Changed {
+	if e.Seq != c.Seq || (e.Activity != nil && e.Activity.Changed > c.Activity.Changed) {
 		return false
 	}
 	e.Activity = &c.Activity
@@ -100,7 +100,8 @@ func followActivity(e *event.Event, c *replica.ActivityChange) (changed bool) {
 }
 
 func (m *model) reloadAll() {
-	m.list.stale.all, m.list.stale.threads = true, true
+	m.list.stale.all = true
+	m.list.stale.threads = true
 	for _, p := range m.panes() {
 		p.reload()
 	}
@@ -120,12 +121,20 @@ func (m *model) restored() {
 		}
 	}
 	for _, c := range m.list.all {
-		c.ID, c.Read, c.Last, c.Unread, c.UnreadReplies = 0, 0, 0, 0, 0
+		c.ID = 0
+		c.Read = 0
+		c.Last = 0
+		c.Unread = 0
+		c.UnreadReplies = 0
 	}
 	m.outgoing = slices.DeleteFunc(m.outgoing, func(o *outgoing) bool { return o.seq != 0 })
 	m.dialogs = slices.DeleteFunc(m.dialogs, func(d *dialog) bool { return d.cancelled == nil })
-	m.marks, m.completion, m.recent, m.typists = newReadMarks(), completion{}, nil, nil
-	m.list.requests, m.list.threads = throttle{}, nil
+	m.marks = newReadMarks()
+	m.completion = completion{}
+	m.recent = nil
+	m.typists = nil
+	m.list.requests = throttle{}
+	m.list.threads = nil
 	m.open(m.main.in)
 	m.reloadAll()
 	if interrupted { // what is being typed was not meant for the conversation itself

@@ -32,7 +32,8 @@ func (r ruler) fieldRows(f *editor.Field, width int) (rows []fieldRow, cursor in
 				cursor = len(rows)
 			}
 			rows = append(rows, fieldRow{begin, begin + size})
-			begin, line = begin+size, line[size:]
+			begin = begin + size
+			line = line[size:]
 		}
 		begin++
 	}
@@ -55,7 +56,8 @@ func (r ruler) moveInField(f *editor.Field, width, step int) bool {
 	if at+step < 0 || at+step >= len(rows) {
 		return false
 	}
-	to, column := rows[at+step], r.width(safe.Text(f.Text()[rows[at].begin:f.Pos()]))
+	to := rows[at+step]
+	column := r.width(safe.Text(f.Text()[rows[at].begin:f.Pos()]))
 	wrapped := to.end < len(f.Text()) && f.Text()[to.end] != '\n' // then its end is the next row's beginning
 	pos := to.begin
 	for column > 0 && pos < to.end {
@@ -63,7 +65,8 @@ func (r ruler) moveInField(f *editor.Field, width, step int) bool {
 		if wrapped && pos+size == to.end {
 			break
 		}
-		pos, column = pos+size, column-w
+		pos = pos + size
+		column = column - w
 	}
 	f.MoveTo(pos)
 	return true

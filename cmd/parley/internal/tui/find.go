@@ -63,7 +63,8 @@ func (m *model) destinations() (all []destination) {
 		about[l.name] = l.about
 	}
 	add := func(name, right string, choose func()) {
-		label, text := m.label(name), oneLine(about[name])
+		label := m.label(name)
+		text := oneLine(about[name])
 		d := destination{item{label, right, choose}, searchable(label), searchable(text)}
 		if text != "" {
 			d.left += "  " + faint(text)
@@ -147,7 +148,10 @@ func (m *model) fill(d *dialog, threads bool, empty string, request func() ([]ev
 		if d.field.Text() != text {
 			return
 		}
-		d.items, d.chosen, d.note, d.height = nil, 0, empty, min(len(hits), longList)
+		d.items = nil
+		d.chosen = 0
+		d.note = empty
+		d.height = min(len(hits), longList)
 		if err != nil {
 			d.note = safe.Text(problem.From(err).Text)
 		}

@@ -62,7 +62,8 @@ func (m *model) press(k tea.KeyPressMsg) {
 }
 
 func (m *model) outputKeys() []binding {
-	shown, hide := len(m.layout.output) > 0, func() { m.output = output{} }
+	shown := len(m.layout.output) > 0
+	hide := func() { m.output = output{} }
 	return []binding{
 		bind("esc", "", "", "", hide).when(shown),
 		bind("q", "", "", "", hide).when(shown && m.output.isHelp && m.draft().Text() == ""),
@@ -70,8 +71,10 @@ func (m *model) outputKeys() []binding {
 }
 
 func (m *model) fieldKeys() []binding {
-	p, d := m.active, m.draft()
-	empty, width := d.Text() == "", p.width-2*boxMargin
+	p := m.active
+	d := m.draft()
+	empty := d.Text() == ""
+	width := p.width - 2*boxMargin
 	up := func() {
 		if !m.ruler.moveInField(&d.Field, width, -1) {
 			p.moveSelection(-1)
@@ -101,7 +104,8 @@ func (m *model) fieldKeys() []binding {
 
 // messageKeys has no letters: people press ↑ out of habit and type on, and no word may change a message.
 func (m *model) messageKeys() []binding {
-	p, e := m.active, *cmp.Or(m.selection(), &event.Event{})
+	p := m.active
+	e := *cmp.Or(m.selection(), &event.Event{})
 	on := func(do func(event.Event)) func() { return func() { do(e) } }
 	hasText := e.Seq != 0 && !e.Unsent() && !e.Notice
 	return []binding{
@@ -209,7 +213,8 @@ func (m *model) keysInSight() []binding {
 	list := slices.DeleteFunc(m.bindings(), func(b binding) bool { return !b.Enabled() || b.Help().Desc == "" })
 	kept := 2
 	if m.active.selected != 0 || m.dialog() != nil || m.width < onePaneBelow {
-		list, kept = list[:len(list)-1], 1
+		list = list[:len(list)-1]
+		kept = 1
 	}
 	width := 1 - len(keyGap)
 	for _, b := range list {

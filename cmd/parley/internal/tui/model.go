@@ -147,8 +147,10 @@ func (m *model) fromBackend(msg tea.Msg) {
 }
 
 func (m *model) tick(now time.Time) {
-	m.now, m.saving.due = now, true
-	m.list.requests.begun, m.marks.requests.begun = 0, 0
+	m.now = now
+	m.saving.due = true
+	m.list.requests.begun = 0
+	m.marks.requests.begun = 0
 	m.typists = slices.DeleteFunc(m.typists, func(t typist) bool { return now.After(t.until) })
 	if m.output.brief && now.Sub(m.output.since) > briefLasts {
 		m.output = output{}

@@ -27,7 +27,9 @@ const hostile = "\x1b]0;x\a\x1b[2J\x1b[5m\u009b\u202e"
 // sampleTeam has one of everything.
 func sampleTeam(t testing.TB) *team {
 	w := newTeam(t)
-	w.room(general).Topic, w.room(general).Read, w.room(ops).Topic = "For everybody", 2, hostile
+	w.room(general).Topic = "For everybody"
+	w.room(general).Read = 2
+	w.room(ops).Topic = hostile
 	w.post(general, "bob", event.Event{Body: "Ship *today*?\n- tests\n> a quote", DisplayName: "Röbert",
 		Date: noon.AddDate(0, 0, -1).UnixMilli(), Activity: &chat.Activity{Replies: 1, Repliers: []string{"cy"},
 			Reactions: []chat.Reaction{{Emoji: "❤️", Count: 2, Mine: true}, {Emoji: "👍🏽", Count: 1}}}})
@@ -233,7 +235,8 @@ func (s *signalling) Write(p []byte) (int, error) {
 
 // A panic gives the terminal back, and ends the shell.
 func TestPanicRestoresTerminal(t *testing.T) {
-	taken, ended := make(chan struct{}), make(chan struct{})
+	taken := make(chan struct{})
+	ended := make(chan struct{})
 	out := &signalling{taken: sync.OnceFunc(func() { close(taken) })}
 	term := newTerminal(newTeam(t).m, func() { close(ended) }, tea.WithInput(nil), tea.WithOutput(out), tea.WithWindowSize(80, 24))
 	term.Open()

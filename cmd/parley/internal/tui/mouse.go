@@ -58,7 +58,8 @@ func (m *model) clickKey(x int) {
 }
 
 func (m *model) clickDialog(at tea.Mouse) {
-	d, s := m.dialog(), m.layout.dialog
+	d := m.dialog()
+	s := m.layout.dialog
 	y := at.Y - m.layout.dialogY()
 	switch i := s.firstItem + y - s.itemsFrom; {
 	case y < 0 || at.X < m.layout.sidebar:

@@ -30,7 +30,8 @@ func (m *model) print(lines ...string) {
 	if m.output.brief {
 		m.output = output{}
 	}
-	m.output.lines, m.output.rows = append(m.output.lines, lines...), nil
+	m.output.lines = append(m.output.lines, lines...)
+	m.output.rows = nil
 }
 
 // brief tells of something that went as expected.
@@ -38,7 +39,8 @@ func (m *model) brief(line string) {
 	const serverColumns = 16
 	m.print(line)
 	fits := m.ruler.width(line) <= m.width-serverColumns && !strings.Contains(line, "\n")
-	m.output.brief, m.output.since = fits && len(m.output.lines) == 1 && m.state.Trouble == "", m.now
+	m.output.brief = fits && len(m.output.lines) == 1 && m.state.Trouble == ""
+	m.output.since = m.now
 }
 
 // fail tells of an error, if there is one.
@@ -78,11 +80,14 @@ func (m *model) printed(p linemode.Printed) {
 func (m *model) askForShell(p linemode.Printed) {
 	d := &dialog{title: strings.TrimSuffix(p.Prompt, ": "), cancelled: m.backend.Interrupt}
 	if m.ruler.width(d.title) > m.width/2 {
-		d.title, d.note = "", d.title
+		d.note = d.title
+		d.title = ""
 	}
 	if question, wantsY := strings.CutSuffix(p.Prompt, " [y]: "); wantsY {
 		// A single key will not do, because this question can come while somebody types.
-		d.title, d.note, d.enterDoes = "", question+"\nType y and Enter to agree. Anything else cancels.", "answer"
+		d.title = ""
+		d.note = question + "\nType y and Enter to agree. Anything else cancels."
+		d.enterDoes = "answer"
 	}
 	if p.Secret {
 		d.kind = secret
@@ -103,7 +108,8 @@ func (m *model) drawOutput(width, height int) []string {
 		return nil
 	}
 	if o.rows == nil || o.width != width {
-		o.rows, o.width = m.ruler.wrap(strings.Join(o.lines, "\n"), width-2*boxMargin), width
+		o.rows = m.ruler.wrap(strings.Join(o.lines, "\n"), width-2*boxMargin)
+		o.width = width
 	}
 	o.hidden = max(0, len(o.rows)-(height-2))
 	o.offset = max(0, min(o.offset, o.hidden))

@@ -65,7 +65,11 @@ const (
 
 // enter prepares a visit.
 func (p *pane) enter(read uint64, hasUnread bool) {
-	p.selected, p.read, p.newAfter, p.hasNew, p.skips = 0, read, read, hasUnread, false
+	p.selected = 0
+	p.read = read
+	p.newAfter = read
+	p.hasNew = hasUnread
+	p.skips = false
 	if hasUnread {
 		p.moveTo(read + 1)
 	} else {
@@ -75,7 +79,8 @@ func (p *pane) enter(read uint64, hasUnread bool) {
 
 func (p *pane) jumpTo(seq uint64) {
 	p.moveTo(seq)
-	p.selected, p.skips = seq, false
+	p.selected = seq
+	p.skips = false
 }
 
 // contextRows is how many rows stay in view above a message that is jumped to.
@@ -83,14 +88,16 @@ const contextRows = 3
 
 func (p *pane) moveTo(seq uint64) {
 	p.top = position{seq, -contextRows}
-	if len(p.messages) == 0 || seq < p.messages[0].Seq && p.hasOlder || seq > p.through+1 {
+	if len(p.messages) == 0 || (seq < p.messages[0].Seq && p.hasOlder) || seq > p.through+1 {
 		p.discard()
 	}
 }
 
 // toEnd follows the newest messages, and skips what lies before them.
 func (p *pane) toEnd() {
-	p.top, p.selected, p.skips = position{}, 0, true
+	p.top = position{}
+	p.selected = 0
+	p.skips = true
 	p.arrivedAt = p.in.Last // without focus nothing becomes read, and the view must stay here all the same
 	if !p.loaded || p.in.Last > p.through+pageSize {
 		p.discard()
@@ -98,7 +105,12 @@ func (p *pane) toEnd() {
 }
 
 func (p *pane) discard() {
-	p.messages, p.through, p.loaded, p.loading, p.stale, p.hasOlder = nil, 0, false, false, true, false
+	p.messages = nil
+	p.through = 0
+	p.loaded = false
+	p.loading = false
+	p.stale = true
+	p.hasOlder = false
 	p.jumps++
 }
 
@@ -152,7 +164,8 @@ func (p *pane) trim() {
 		return
 	}
 	if i, _ := p.index(p.top.seq); p.top.seq == 0 || i+p.height/2 > len(p.messages)/2 {
-		p.messages, p.hasOlder = slices.Delete(p.messages, 0, excess), true
+		p.messages = slices.Delete(p.messages, 0, excess)
+		p.hasOlder = true
 		return
 	}
 	p.messages = slices.Delete(p.messages, size, len(p.messages))
@@ -161,8 +174,8 @@ func (p *pane) trim() {
 
 // load asks for the page that the view needs next, a screen ahead of the person.
 func (m *model) load(p *pane) {
-	retries := p.failure == nil || m.now.After(p.failedAt) && problem.From(p.failure).Exit == exit.NotApplied
-	if p.loading || !m.list.loaded || p.in.Name == "" || !p.stale && !retries {
+	retries := p.failure == nil || (m.now.After(p.failedAt) && problem.From(p.failure).Exit == exit.NotApplied)
+	if p.loading || !m.list.loaded || p.in.Name == "" || (!p.stale && !retries) {
 		return
 	}
 	q := replica.History{Conversation: p.in.ID, Root: p.root, Limit: pageSize}
@@ -188,8 +201,11 @@ func (m *model) load(p *pane) {
 }
 
 func (m *model) fetch(p *pane, q replica.History, anew bool) {
-	p.loading, p.stale, p.changes = true, false, nil
-	jumps, last := p.jumps, p.in.Last
+	p.loading = true
+	p.stale = false
+	p.changes = nil
+	jumps := p.jumps
+	last := p.in.Last
 	ask(m, func() (cluster.Page, error) { return m.backend.page(q) }, func(page cluster.Page, err error) {
 		if p.jumps != jumps {
 			return
@@ -197,21 +213,29 @@ func (m *model) fetch(p *pane, q replica.History, anew bool) {
 		if err == nil && page.Last < last { // with --stale
 			err = &problem.Error{Exit: exit.NotApplied, Text: "the server is behind"}
 		}
-		p.loading, p.failure, p.failedAt = false, err, m.now
+		p.loading = false
+		p.failure = err
+		p.failedAt = m.now
 		if err == nil {
 			p.takePage(q, page, anew)
 		} else if problem.From(err).Exit != exit.NotApplied { // the account may read it no longer
-			p.messages, p.loaded, p.selected = nil, false, 0
+			p.messages = nil
+			p.loaded = false
+			p.selected = 0
 		}
 	})
 }
 
 func (p *pane) takePage(q replica.History, page cluster.Page, anew bool) {
-	p.in.Last, p.in.namesake = max(p.in.Last, page.Last), page.Partner.Namesake
+	p.in.Last = max(p.in.Last, page.Last)
+	p.in.namesake = page.Partner.Namesake
 	p.in.Partner = cmp.Or(p.in.Partner, page.Partner.UID)
 	if anew {
-		p.messages, p.through, p.notes, p.loaded = nil, 0, page.Notes, true
-		p.hasOlder = q.Latest && page.More || q.After > p.root
+		p.messages = nil
+		p.through = 0
+		p.notes = page.Notes
+		p.loaded = true
+		p.hasOlder = (q.Latest && page.More) || q.After > p.root
 	}
 	if q.Before != 0 {
 		p.prepend(q.Before, page)
@@ -228,7 +252,8 @@ func (p *pane) prepend(before uint64, page cluster.Page) {
 	if len(p.messages) > 0 && p.messages[0].Seq != before { // the window was trimmed meanwhile
 		return
 	}
-	p.hasOlder, p.notes = page.More, page.Notes
+	p.hasOlder = page.More
+	p.notes = page.Notes
 	p.messages = append(p.messagesOf(page, 0), p.messages...)
 }
 

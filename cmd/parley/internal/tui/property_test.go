@@ -140,7 +140,7 @@ func (s session) checkScreen() {
 	for _, line := range lines {
 		// A terminal that has not said how it measures may do it either way.
 		for _, width := range []int{s.m.ruler.method.StringWidth(line), ansi.StringWidth(line)} {
-			if width > s.m.width || width < s.m.width && !s.m.tooSmall() {
+			if width > s.m.width || (width < s.m.width && !s.m.tooSmall()) {
 				s.Fatalf("%d columns in a terminal of %d: %+q", width, s.m.width, line)
 			}
 		}
@@ -183,7 +183,7 @@ func (s session) checkPanes() {
 		for _, e := range r.history(p.root, after, p.through+1) {
 			want = append(want, fmt.Sprint(e.Seq, e.Body))
 		}
-		if !p.loaded || !slices.Equal(got, want) || p.top.seq == 0 && p.through != r.Last {
+		if !p.loaded || !slices.Equal(got, want) || (p.top.seq == 0 && p.through != r.Last) {
 			s.Fatalf("%s, thread %d, through %d of %d:\ngot  %q\nwant %q", r.Name, p.root, p.through, r.Last, got, want)
 		}
 	}

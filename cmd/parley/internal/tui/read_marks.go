@@ -31,7 +31,7 @@ func (p *pane) firstUnread() uint64 {
 
 func (p *pane) hasUnreadAbove() bool {
 	unread := p.firstUnread()
-	return unread != 0 && (p.rowOf(unread+1) <= p.offset || p.hasOlder && p.messages[0].Seq > p.read+1)
+	return unread != 0 && (p.rowOf(unread+1) <= p.offset || (p.hasOlder && p.messages[0].Seq > p.read+1))
 }
 
 // noteShown moves the read mark over the messages whose last row is in view. A mark is one number, so it stays where
@@ -39,7 +39,8 @@ func (p *pane) hasUnreadAbove() bool {
 func (m *model) noteShown(p *pane) {
 	unread := p.firstUnread()
 	if m.blurred && unread != 0 && !p.skips {
-		p.hasNew, p.newAfter = true, p.read
+		p.hasNew = true
+		p.newAfter = p.read
 	}
 	if !p.loaded || m.blurred || len(m.dialogs) > 0 || p.height == 0 {
 		p.skips = p.skips && !p.loaded
@@ -75,7 +76,8 @@ func (m *model) sendMarks() {
 	if len(r.conversations)+len(r.threads) == 0 || !r.requests.begin() {
 		return
 	}
-	marks, inThreads := maps.Clone(r.conversations), maps.Clone(r.threads)
+	marks := maps.Clone(r.conversations)
+	inThreads := maps.Clone(r.threads)
 	m.do(func() error { return m.backend.markRead(marks, inThreads) }, func(error) { // the outbox tries again
 		r.requests.running = false
 		maps.DeleteFunc(r.conversations, func(id chat.ConversationID, seq uint64) bool { return seq <= marks[id] })

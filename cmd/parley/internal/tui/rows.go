@@ -59,7 +59,8 @@ func (m *model) layOutRows(p *pane) {
 			p.rows = append(p.rows, row{text: faint(line)})
 		}
 	}
-	previous, awaitsNew := &message{}, p.hasNew
+	previous := &message{}
+	awaitsNew := p.hasNew
 	for _, msg := range p.messages {
 		isNew := awaitsNew && msg.Seq > p.newAfter && !msg.Own()
 		awaitsNew = awaitsNew && !isNew
@@ -100,7 +101,7 @@ func (m *model) beginning(p *pane) string {
 func (m *model) addMessage(p *pane, previous, msg *message, isNew bool) {
 	between := m.dividerAbove(p, previous, msg, isNew)
 	continues := between == "" && previous.Notice == msg.Notice &&
-		(msg.Notice || previous.Author() == msg.Author() && msg.Date-previous.Date < sameBreath.Milliseconds())
+		(msg.Notice || (previous.Author() == msg.Author() && msg.Date-previous.Date < sameBreath.Milliseconds()))
 	if !continues && m.height >= roomyHeight {
 		p.rows = append(p.rows, row{seq: msg.Seq})
 	}
@@ -108,14 +109,16 @@ func (m *model) addMessage(p *pane, previous, msg *message, isNew bool) {
 		p.rows = append(p.rows, row{text: between, seq: msg.Seq})
 	}
 	if s := (shape{m.ruler, p.width - 2, !continues, p.root != 0}); msg.rows == nil || msg.shape != s {
-		msg.rows, msg.shape = m.draw(&msg.Event, s), s
+		msg.rows = m.draw(&msg.Event, s)
+		msg.shape = s
 	}
 	p.rows = append(p.rows, msg.rows...)
 }
 
 // dividerAbove is the line for a day, for what is new, or for the replies of a thread. Most messages have none.
 func (m *model) dividerAbove(p *pane, previous, msg *message, isNew bool) string {
-	at, width := m.timeOf(msg.Date), p.width-2
+	at := m.timeOf(msg.Date)
+	width := p.width - 2
 	switch nextDay := !sameDay(m.timeOf(previous.Date), at); {
 	case isNew && nextDay:
 		return urgent(divider(m.day(at)+", new", width))

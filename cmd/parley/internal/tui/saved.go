@@ -105,7 +105,8 @@ func (m *model) save() {
 		} else if s.failure == nil {
 			m.fail(err)
 		}
-		s.running, s.failure = false, err
+		s.running = false
+		s.failure = err
 	})
 }
 

@@ -19,7 +19,9 @@ func (w *team) save(list []profile.SavedPlace) error {
 
 // restart kills the program, and starts it with what it has saved.
 func (w *team) restart(first string) *team {
-	w.m, w.requests, w.answers = newModel(w, "ada", first, noon), nil, nil
+	w.m = newModel(w, "ada", first, noon)
+	w.requests = nil
+	w.answers = nil
 	w.m.resume(w.saved)
 	return w.start(120, 36)
 }
@@ -48,7 +50,8 @@ func TestDraftsSurviveAKill(t *testing.T) {
 func TestSavedConversationIsGone(t *testing.T) {
 	w := newTeam(t).start(120, 36)
 	w.press("^k ops enter secret")
-	w.room(ops).Name, w.room(withBob).Name = "#other", "cy"
+	w.room(ops).Name = "#other"
+	w.room(withBob).Name = "cy"
 	w.restart("#other").sees("secret", 0)
 	w.sees("#ops", 1)
 	w.sees("bob ", 0)
@@ -65,7 +68,9 @@ func TestStartWithoutMajority(t *testing.T) {
 	w.tell()
 	w.sees("line 1.", 1)
 
-	w.saved, w.sent, w.down = nil, nil, true
+	w.saved = nil
+	w.sent = nil
+	w.down = true
 	w.restart("#ops").tell(linemode.State{Trouble: "no majority"})
 	w.press("three enter")
 	w.hasSent(chat.Send{To: "#ops", Body: "three"})

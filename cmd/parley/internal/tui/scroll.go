@@ -22,7 +22,8 @@ func (p *pane) scrollTo(offset int) {
 	switch {
 	case len(p.messages) == 0:
 	case p.offset == p.lastOffset() && !p.hasNewer():
-		p.top, p.arrivedAt = position{}, p.through
+		p.top = position{}
+		p.arrivedAt = p.through
 	default:
 		first := p.rows[min(p.offset, len(p.rows)-1)] // a dialog may leave no row in view
 		seq := min(max(first.seq, p.messages[0].Seq), p.messages[len(p.messages)-1].Seq)
@@ -32,7 +33,8 @@ func (p *pane) scrollTo(offset int) {
 
 // scroll ends the selection, so that no key acts on a message out of sight.
 func (p *pane) scroll(rows int) {
-	p.selected, p.skips = 0, false
+	p.selected = 0
+	p.skips = false
 	p.scrollTo(p.offset + rows)
 }
 

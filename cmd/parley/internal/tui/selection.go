@@ -46,7 +46,10 @@ func (m *model) replyWithQuote(e event.Event) {
 func (m *model) edit(e event.Event) {
 	d := m.draft()
 	d.cancel()
-	d.about, d.editing, d.before, m.active.selected = &e, true, d.Text(), 0
+	d.about = &e
+	d.editing = true
+	d.before = d.Text()
+	m.active.selected = 0
 	text, _ := event.CutFiles(e.Body, e.Files)
 	d.Set(text)
 }
@@ -69,16 +72,19 @@ func (m *model) copyText(e event.Event) {
 func (m *model) saveFiles(e event.Event) { m.command(fmt.Sprint(`\download `, e.Seq)) }
 
 func (m *model) togglePin(e event.Event) {
-	verb, question := `\pin `, "Pin this message for everybody?"
+	verb := `\pin `
+	question := "Pin this message for everybody?"
 	if e.Activity != nil && e.Activity.PinnedBy != "" {
-		verb, question = `\unpin `, "Unpin this message for everybody?"
+		verb = `\unpin `
+		question = "Unpin this message for everybody?"
 	}
 	m.confirm(question, func() { m.command(fmt.Sprint(verb, e.Seq)) })
 }
 
 // askForReaction offers the message's own reactions first. Choosing one that the account has given removes it.
 func (m *model) askForReaction(e event.Event) {
-	in, given := m.main.in.FullName(), cmp.Or(e.Activity, &chat.Activity{}).Reactions
+	in := m.main.in.FullName()
+	given := cmp.Or(e.Activity, &chat.Activity{}).Reactions
 	offer := func(emoji, words string) item {
 		mine := slices.ContainsFunc(given, func(r chat.Reaction) bool { return r.Mine && r.Emoji == emoji })
 		it := item{left: oneLine(emoji) + "  " + oneLine(words), choose: func() {

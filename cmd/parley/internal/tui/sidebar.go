@@ -96,7 +96,8 @@ func (m *model) shorten(label string, width int) string {
 
 // outOfSight points to conversations that do not fit, and counts those with something unread.
 func (m *model) outOfSight(arrow string, list []*conversation) string {
-	unread, paint := 0, bold
+	unread := 0
+	paint := bold
 	for _, c := range list {
 		unread += min(1, m.urgency(c))
 		if m.urgency(c) == forMe {
@@ -113,7 +114,8 @@ func (m *model) outOfSight(arrow string, list []*conversation) string {
 }
 
 func (m *model) drawSidebar(height int) []string {
-	lines, edge := make([]string, height), faint("│")
+	lines := make([]string, height)
+	edge := faint("│")
 	for i, it := range padded(m.layout.entries, height) {
 		lines[i] = m.drawItem(it, m.layout.sidebar-1, i > 0 && i == m.layout.currentY) + edge
 	}

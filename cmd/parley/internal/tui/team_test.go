@@ -73,12 +73,19 @@ func (w *team) start(width, height int) *team {
 func (w *team) post(id chat.ConversationID, author string, e event.Event) uint64 {
 	r := w.room(id)
 	r.Last++
-	e.Kind, e.Conversation, e.Seq, e.Me, e.From = event.KindMessage, id, r.Last, adaUID, otherUID
-	e.Members, e.Names, e.Date = [2]uint64{0, uint64(id)}, [2]string{r.Name, author}, cmp.Or(e.Date, noon.UnixMilli())
+	e.Kind = event.KindMessage
+	e.Conversation = id
+	e.Seq = r.Last
+	e.Me = adaUID
+	e.From = otherUID
+	e.Members = [2]uint64{0, uint64(id)}
+	e.Names = [2]string{r.Name, author}
+	e.Date = cmp.Or(e.Date, noon.UnixMilli())
 	if author == "ada" {
 		e.From = adaUID
 	}
-	r.messages, w.feed = append(r.messages, e), append(w.feed, linemode.Received{Events: []event.Event{e}})
+	r.messages = append(r.messages, e)
+	w.feed = append(w.feed, linemode.Received{Events: []event.Event{e}})
 	return e.Seq
 }
 
@@ -91,7 +98,8 @@ func (w *team) chatter(id chat.ConversationID, n int) {
 
 func (w *team) edit(id chat.ConversationID, seq uint64, body string) {
 	e := &w.room(id).messages[seq-1]
-	e.Body, e.Edited = body, true
+	e.Body = body
+	e.Edited = true
 	edit := *e
 	edit.Kind = event.KindEdit
 	w.feed = append(w.feed, linemode.Received{Events: []event.Event{edit}})
@@ -239,7 +247,8 @@ func (w *team) summary(name string) (chat.Summary, error) {
 	if i < 0 {
 		return chat.Summary{}, errors.New("there is no " + name)
 	}
-	s, unread := w.rooms[i].Summary, w.rooms[i].messages[w.rooms[i].Read:]
+	s := w.rooms[i].Summary
+	unread := w.rooms[i].messages[w.rooms[i].Read:]
 	s.Unread = uint64(count(unread, func(e event.Event) bool { return !e.Own() && e.Root() == 0 }))
 	s.Mentions = uint64(count(unread, func(e event.Event) bool { return e.Mention }))
 	return s, nil

@@ -118,7 +118,8 @@ func (r ruler) take(text string, limit int) (shown string, width int, whole bool
 			break
 		}
 		b.WriteString(piece)
-		text, width = text[size:], width+w
+		text = text[size:]
+		width = width + w
 	}
 	return b.String(), width, text == ""
 }
@@ -126,7 +127,8 @@ func (r ruler) take(text string, limit int) (shown string, width int, whole bool
 func (r ruler) width(text string) (width int) {
 	for text != "" {
 		_, size, w := r.next(text)
-		text, width = text[size:], width+w
+		text = text[size:]
+		width = width + w
 	}
 	return width
 }
@@ -162,7 +164,10 @@ func (r ruler) spread(left, right string, width int) string {
 
 // rowEnd says how many bytes of a line go into a row. It breaks behind a space if there is one.
 func rowEnd(line string, limit int, next func(string) (string, int, int)) int {
-	end, width, lastSpace, begun := 0, 0, 0, false
+	end := 0
+	width := 0
+	lastSpace := 0
+	begun := false
 	for end < len(line) {
 		shown, size, w := next(line[end:])
 		if width+w > limit && width > 0 {
@@ -171,11 +176,12 @@ func rowEnd(line string, limit int, next func(string) (string, int, int)) int {
 			}
 			return cmp.Or(lastSpace, end)
 		}
-		end, width = end+size, width+w
+		end = end + size
+		width = width + w
 		if shown == " " && begun {
 			lastSpace = end
 		}
-		begun = begun || shown != " " && w > 0
+		begun = begun || (shown != " " && w > 0)
 	}
 	return end
 }
@@ -189,7 +195,8 @@ func (r ruler) wrap(text string, width int) (rows []string) {
 			if style = openStyle(piece); style != "" {
 				piece += ansi.ResetStyle
 			}
-			rows, line = append(rows, lead+piece), line[end:]
+			rows = append(rows, lead+piece)
+			line = line[end:]
 			if line == "" {
 				break
 			}
@@ -234,7 +241,8 @@ func (r ruler) box(title string, lines []string, width int, paint func(string) s
 		title = " " + r.cut(title, width-6) + " "
 	}
 	rows := []string{paint(b.TopLeft+b.Top) + title + paint(strings.Repeat(b.Top, width-3-r.width(title))+b.TopRight)}
-	left, right := paint(b.Left)+" ", " "+paint(b.Right)
+	left := paint(b.Left) + " "
+	right := " " + paint(b.Right)
 	for _, line := range lines {
 		rows = append(rows, left+r.fit(line, width-2*boxMargin)+right)
 	}

@@ -43,14 +43,17 @@ func (m *model) arrange() {
 	if m.tooSmall() {
 		return
 	}
-	l, height := &m.layout, m.height-bottomRows
-	if m.width >= threePanesFrom || m.width >= onePaneBelow && m.thread == nil {
+	l := &m.layout
+	height := m.height - bottomRows
+	if m.width >= threePanesFrom || (m.width >= onePaneBelow && m.thread == nil) {
 		l.sidebar = min(30, max(22, m.width/5))
 		l.entries = m.sidebarEntries(height)
 	}
-	width, forPanes := m.width-l.sidebar, min(paneFrame+1+smallestBox, height-smallestBox)
+	width := m.width - l.sidebar
+	forPanes := min(paneFrame+1+smallestBox, height-smallestBox)
 	if d := m.dialog(); d != nil {
-		l.dialog, forPanes = m.drawDialog(d, width, height-paneFrame), paneFrame
+		l.dialog = m.drawDialog(d, width, height-paneFrame)
+		forPanes = paneFrame
 	}
 	l.output = m.drawOutput(width, height-len(l.dialog.lines)-forPanes)
 	l.paneHeight = height - len(l.dialog.lines) - len(l.output)
@@ -65,13 +68,15 @@ func (m *model) arrange() {
 
 func (m *model) placePane(p *pane, x, width int) {
 	l := &m.layout
-	p.x, p.width = x, width
+	p.x = x
+	p.width = width
 	var field sheet
 	if m.dialog() == nil {
 		field = m.drawDraft(p, max(1, (l.paneHeight-paneFrame-2)/3))
 	}
 	p.height = max(0, l.paneHeight-paneFrame-len(field.lines))
-	l.panes, l.fields = append(l.panes, p), append(l.fields, field)
+	l.panes = append(l.panes, p)
+	l.fields = append(l.fields, field)
 }
 
 func (m *model) drawDraft(p *pane, height int) sheet {
@@ -89,7 +94,8 @@ func (m *model) drawDraft(p *pane, height int) sheet {
 	if p != m.active || p.selected != 0 {
 		return sheet{lines: m.ruler.box(title, lines, p.width, faint)}
 	}
-	cursor.X, cursor.Y = cursor.X+boxMargin, cursor.Y+1
+	cursor.X = cursor.X + boxMargin
+	cursor.Y = cursor.Y + 1
 	return sheet{lines: m.ruler.box(title, lines, p.width, accent), cursor: &cursor}
 }
 
@@ -124,7 +130,8 @@ func (m *model) View() tea.View {
 	if l.sidebar > 0 {
 		lines = beside(m.drawSidebar(len(lines)), "", lines)
 	}
-	v.Content, v.Cursor = strings.Join(append(lines, m.statusLine(), m.keyLine()), "\n"), m.cursor()
+	v.Content = strings.Join(append(lines, m.statusLine(), m.keyLine()), "\n")
+	v.Cursor = m.cursor()
 	return v
 }
 

@@ -27,7 +27,8 @@ func separate(root *cobra.Command, args []string, atTerminal bool) []string {
 	}
 	cmd.InitDefaultHelpFlag()
 	cmd.InheritedFlags() // so that Flags has them
-	flags, text := strings.Fields(cmd.CommandPath())[1:], []string{"--"}
+	flags := strings.Fields(cmd.CommandPath())[1:]
+	text := []string{"--"}
 	mayExclude := cmd.Flags().Lookup(forgivingFlag) != nil && willForgive(args, atTerminal)
 	for len(rest) > 0 {
 		arg := rest[0]
@@ -35,14 +36,16 @@ func separate(root *cobra.Command, args []string, atTerminal bool) []string {
 		known, valueFollows := knownFlag(cmd.Flags(), arg)
 		switch {
 		case arg == "--":
-			text, rest = append(text, rest...), nil
+			text = append(text, rest...)
+			rest = nil
 		case valueFollows && len(rest) > 0:
 			flags = append(flags, arg, rest[0])
 			rest = rest[1:]
 		case valueFollows: // it is missing, and "--" must not be taken for it
 			return append(flags, arg)
 		case mayExclude && !known && flagLike.MatchString(arg) && arg[1] != '-': // parley search invoice -draft
-			flags, text = append(flags, "--"+forgivingFlag), append(text, arg)
+			flags = append(flags, "--"+forgivingFlag)
+			text = append(text, arg)
 		case known || flagLike.MatchString(arg):
 			flags = append(flags, arg)
 		default:

@@ -138,7 +138,9 @@ func giveToken(name, state string, command func(chat.InviteHash) chat.Command) c
 		made := botJSON{1, "bot", state, name, reply.Result.UID, token, uint64(reply.Pos.Index)}
 		switch {
 		case isUnsettled(err):
-			made.State, made.Pos, r.Failed = "pending", 0, err
+			made.State = "pending"
+			made.Pos = 0
+			r.Failed = err
 			r.Notes = []string{"keep this token: it works once the command is settled"}
 		case err != nil:
 			return r, err

@@ -26,7 +26,9 @@ func withRoomFlag(cmd *cobra.Command) *cobra.Command {
 		}
 		return append([]string{format.Room(*room)}, list...)
 	}
-	check, run, complete := cmd.Args, cmd.RunE, cmd.ValidArgsFunction
+	check := cmd.Args
+	run := cmd.RunE
+	complete := cmd.ValidArgsFunction
 	cmd.Args = func(cmd *cobra.Command, list []string) error {
 		err := check(cmd, all(list))
 		if p := (*problem.Error)(nil); len(all(list)) == 0 && errors.As(err, &p) {
@@ -43,7 +45,7 @@ func withRoomFlag(cmd *cobra.Command) *cobra.Command {
 
 // cutConversation splits off a first word that is #ROOM or @NAME.
 func cutConversation(words []string) (name string, rest []string) {
-	if len(words) == 0 || words[0] == "" || words[0][0] != '#' && words[0][0] != '@' {
+	if len(words) == 0 || words[0] == "" || (words[0][0] != '#' && words[0][0] != '@') {
 		return "", words
 	}
 	return format.Bare(words[0]), words[1:]

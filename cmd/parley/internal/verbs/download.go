@@ -146,7 +146,8 @@ func messageWithFiles(ctx context.Context, s *cluster.Session, m messageRef) (e 
 	if m.seq == cluster.LastMessage {
 		list, err := messagesWithFiles(ctx, s, m.name, 1)
 		if err != nil || len(list) == 0 {
-			none.Text, none.Hint = "there are no files in "+format.Address(m.name), ""
+			none.Text = "there are no files in " + format.Address(m.name)
+			none.Hint = ""
 			return e, cmp.Or[error](err, none)
 		}
 		return list[0], nil

@@ -76,7 +76,8 @@ func typedAboutMessage(d *linemode.Dialogue, c linemode.Call) []linemode.Action 
 	first, text := linemode.CutWord(rest)
 	seq, err := strconv.ParseUint(first, 10, 63)
 	if first != "." && (err != nil || seq == 0) {
-		seq, text = cluster.LastMessage, rest
+		seq = cluster.LastMessage
+		text = rest
 	}
 	switch bad := textinput.CheckBody(text); {
 	case d.Conversation() == "":
@@ -149,7 +150,8 @@ func revise(m messageRef, body string) cluster.Job {
 		if err := s.CheckAddress(ctx, m.name); err != nil {
 			return cluster.JobResult{}, err
 		}
-		name, seq := s.WholeName(m.name), m.seq
+		name := s.WholeName(m.name)
+		seq := m.seq
 		in := chat.ParseWhere(name)
 		sameHistory := s.SameHistory()
 		e, err := toRevise(ctx, s, messageRef{name, seq, m.root}, body)
@@ -157,7 +159,8 @@ func revise(m messageRef, body string) cluster.Job {
 			return cluster.JobResult{}, err
 		}
 		if seq == cluster.LastMessage {
-			seq, in.ID = e.Seq, e.Conversation
+			seq = e.Seq
+			in.ID = e.Conversation
 		}
 		var notes []string
 		if s.CanAsk() {
@@ -167,9 +170,12 @@ func revise(m messageRef, body string) cluster.Job {
 			body = event.WithFiles(body, e.Files)
 		}
 		var cmd chat.Command = chat.Edit{In: in, Seq: seq, Body: body}
-		state, text := "edited", "is now: "+s.Painter().Body(body, e.Files)
+		state := "edited"
+		text := "is now: " + s.Painter().Body(body, e.Files)
 		if body == "" {
-			cmd, state, text = chat.Unsend{In: in, Seq: seq}, "unsent", "is taken back."
+			cmd = chat.Unsend{In: in, Seq: seq}
+			state = "unsent"
+			text = "is taken back."
 		}
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name, Seq: seq})
 		if err == nil {

@@ -60,7 +60,7 @@ func confirmed(ctx context.Context, s *cluster.Session, planner cluster.Planner,
 			return p, err
 		}
 	}
-	if ask || !p.Scripted && !s.Settings.JSON && (refusal != nil || !s.Settings.Quiet) {
+	if ask || (!p.Scripted && !s.Settings.JSON && (refusal != nil || !s.Settings.Quiet)) {
 		for _, line := range p.Warning {
 			fmt.Fprintln(s.Stderr, line)
 		}
@@ -123,7 +123,8 @@ func preview(ctx context.Context, s *cluster.Session, q replica.PreviewErasure) 
 	}
 	object := previewJSON{V: 1, T: "preview", Conv: p.Name, Preview: overview.PreviewOf(*p)}
 	if q.Kind == replica.PreviewAccount {
-		object.Conv, object.Name = "", p.Name
+		object.Conv = ""
+		object.Name = p.Name
 	}
 	return *p, object, nil
 }
@@ -169,7 +170,8 @@ func planRoomDeletion(room string) cluster.Planner {
 		p, object, err := preview(ctx, s, replica.PreviewErasure{Kind: replica.PreviewRoom, Name: room})
 		if problem.HasCode(err, string(chat.NotAllowed)) {
 			refusal := problem.From(err)
-			refusal.Text, refusal.Hint = chat.General+" cannot be deleted: new accounts begin there", "a retention erases its old messages: parley retention --help"
+			refusal.Text = chat.General + " cannot be deleted: new accounts begin there"
+			refusal.Hint = "a retention erases its old messages: parley retention --help"
 		}
 		return cluster.Plan{Warning: warningLines(overview.RoomWarning(p)), Object: object, Name: p.Name, Do: deleteRoom(p)}, err
 	}

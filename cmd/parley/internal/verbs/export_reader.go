@@ -58,14 +58,16 @@ func (r *exportReader) source() (from slackexport.Source, messages int64, _ erro
 		} else if err != nil {
 			return from, 0, err
 		}
-		from.Conversations, messages = append(from.Conversations, c), messages+int64(sum.Last+1-sum.First)
+		from.Conversations = append(from.Conversations, c)
+		messages = messages + int64(sum.Last+1-sum.First)
 	}
 	for uid, a := range r.accounts {
 		if a.Kind != slackexport.Deleted {
 			from.Living = append(from.Living, uid)
 		}
 	}
-	from.Account, from.Messages = func(uid chat.UID) slackexport.Account { return r.accounts[uid] }, r.messages
+	from.Account = func(uid chat.UID) slackexport.Account { return r.accounts[uid] }
+	from.Messages = r.messages
 	from.Cluster, err = r.clusterID()
 	return from, messages, err
 }
@@ -94,7 +96,9 @@ func (r *exportReader) readPeople() error {
 			} else if p.Guest {
 				a.Kind = slackexport.Guest
 			}
-			r.accounts[p.UID], r.byName[p.Name], q.After = a, p.UID, p.Name
+			r.accounts[p.UID] = a
+			r.byName[p.Name] = p.UID
+			q.After = p.Name
 		}
 		if !reply.People.More || len(reply.People.List) == 0 {
 			return nil
@@ -112,7 +116,8 @@ func (r *exportReader) note(uid chat.UID, shown string) chat.UID {
 		} else if mark != "" {
 			a.Kind = slackexport.Deleted
 		}
-		r.accounts[uid], r.byName[shown] = a, uid
+		r.accounts[uid] = a
+		r.byName[shown] = uid
 	}
 	return uid
 }
@@ -159,7 +164,8 @@ func (r *exportReader) listConversations() error {
 func (r *exportReader) describe(sum chat.Summary) (slackexport.Conversation, error) {
 	c := slackexport.Conversation{ID: sum.ID, Name: sum.Name, Topic: sum.Topic, Archived: sum.Archived}
 	if sum.Partner != 0 {
-		c.Type, c.Members = slackexport.Direct, []chat.UID{r.me, r.note(sum.Partner, sum.Name)}
+		c.Type = slackexport.Direct
+		c.Members = []chat.UID{r.me, r.note(sum.Partner, sum.Name)}
 		return c, nil
 	}
 	l, err := r.s.Listing(r.ctx, replica.ListMembers{Room: chat.Where{ID: sum.ID}}, sum.Name)
@@ -217,7 +223,8 @@ func (r *exportReader) messages(c *slackexport.Conversation) iter.Seq2[slackexpo
 const exportPage = 500
 
 func (r *exportReader) message(from *chat.Message) slackexport.Message {
-	m, activity := slackexport.MessageOf(from), cmp.Or(from.Activity, &chat.Activity{})
+	m := slackexport.MessageOf(from)
+	activity := cmp.Or(from.Activity, &chat.Activity{})
 	if m.Pinned = activity.PinnedBy != ""; m.Pinned {
 		m.PinnedBy = r.named(activity.PinnedBy)
 	}

@@ -128,7 +128,8 @@ must be a member if the room is private.`
 
 // typedHook takes the room from any place in the line, or else from the prompt.
 func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	words, room := strings.Fields(c.Rest), d.Conversation()
+	words := strings.Fields(c.Rest)
+	room := d.Conversation()
 	if i := slices.IndexFunc(words, chat.IsRoom); i >= 0 {
 		room = words[i]
 		words = slices.Delete(words, i, i+1)
@@ -138,7 +139,7 @@ func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		words = []string{"list"}
 	}
 	job := map[string]hookJob{"create": createHook, "list": listHooks, "take": takeHook(newURL), "revoke": revokeHook}[words[0]]
-	if job == nil || !chat.IsRoom(room) || len(words) > 2 || len(words) == 2 && words[0] == "list" || newURL && words[0] != "take" {
+	if job == nil || !chat.IsRoom(room) || len(words) > 2 || (len(words) == 2 && words[0] == "list") || (newURL && words[0] != "take") {
 		return d.Invalid(c.Line, `it is \hook create #ROOM [NAME], \hook list #ROOM, \hook take #ROOM [ID|NAME] [--new-url] or \hook revoke #ROOM [ID|NAME]`)
 	}
 	do, err := job.with(append([]string{room}, words[1:]...))
@@ -176,7 +177,9 @@ func drawURL(ctx context.Context, s *cluster.Session) (string, chat.InviteHash, 
 func showURL(made hookJSON, err error) (r cluster.JobResult, _ error) {
 	switch {
 	case isUnsettled(err):
-		made.State, made.Pos, r.Failed = "pending", 0, err
+		made.State = "pending"
+		made.Pos = 0
+		r.Failed = err
 		r.Notes = []string{"keep this URL: it works once the command is settled"}
 	case err != nil:
 		return r, err
@@ -205,7 +208,7 @@ func hookPage(ctx context.Context, s *cluster.Session) (string, error) {
 	page := server.Page
 	if page == "" || onOneMachine(page) {
 		for _, other := range s.Link.Status(ctx) {
-			if other.Page != "" && (page == "" || onOneMachine(page) && !onOneMachine(other.Page)) {
+			if other.Page != "" && (page == "" || (onOneMachine(page) && !onOneMachine(other.Page))) {
 				page = other.Page
 			}
 		}
@@ -231,7 +234,8 @@ func askHooks(ctx context.Context, s *cluster.Session, room chat.Where) ([]chat.
 	list, err := listOf(reply.Hooks, err)
 	if err != nil {
 		if p := problem.From(err); p.Code == string(chat.NotAdmin) {
-			p.Text, p.Hint = "only an administrator may list all webhooks", "name a room that you own: parley hook list ROOM"
+			p.Text = "only an administrator may list all webhooks"
+			p.Hint = "name a room that you own: parley hook list ROOM"
 			return nil, p
 		}
 		return nil, err
@@ -244,7 +248,8 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 		hooks, err := askHooks(ctx, s, room)
 		var rows [][]string
 		for _, h := range hooks {
-			used, stopped := "never used", ""
+			used := "never used"
+			stopped := ""
 			if why := whyStopped(h); why != "" {
 				stopped = "stopped: " + why
 			}
@@ -299,7 +304,8 @@ func takeHook(newURL bool) hookJob {
 			if err != nil {
 				return r, err
 			}
-			cmd, taken := chat.TakeHook{ID: h.ID}, hookObject(h, "taken")
+			cmd := chat.TakeHook{ID: h.ID}
+			taken := hookObject(h, "taken")
 			if newURL {
 				if taken.URL, cmd.Hash, err = drawURL(ctx, s); err != nil {
 					return r, err
@@ -308,10 +314,12 @@ func takeHook(newURL bool) hookJob {
 			reply, err := s.Decide(ctx, cmd, problem.Details{Room: room.Name})
 			if problem.HasCode(err, string(chat.NotAllowed)) {
 				p := problem.From(err)
-				p.Text, p.Hint = "a guest cannot take over a webhook, and only members of a private room can get a new URL for it", "ask an owner of the room"
+				p.Text = "a guest cannot take over a webhook, and only members of a private room can get a new URL for it"
+				p.Hint = "ask an owner of the room"
 				return r, p
 			}
-			taken.By, taken.Pos = s.Profile.Device.Account, uint64(reply.Pos.Index)
+			taken.By = s.Profile.Device.Account
+			taken.Pos = uint64(reply.Pos.Index)
 			if newURL {
 				return showURL(taken, err)
 			}

@@ -261,7 +261,9 @@ func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster
 	if given := a.Settings.ServersFrom; given != "" && given != app.FromLastLogin && given != "--server" {
 		a.Note("%s names servers, too: other commands take those, and not the ones of the invite", given)
 	}
-	a.Settings.Servers, a.Settings.ServersFrom, a.Settings.Insecure = in.Servers, "the invite", false
+	a.Settings.Servers = in.Servers
+	a.Settings.ServersFrom = "the invite"
+	a.Settings.Insecure = false
 	a.Trust(in.ClusterKeys())
 	server, err := a.AnyServer(ctx)
 	if err != nil {

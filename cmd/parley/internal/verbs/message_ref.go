@@ -65,7 +65,8 @@ func typedMessage(d *linemode.Dialogue, words []string, more int) (m messageRef,
 		m.name, words = cutConversation(words)
 	}
 	if m.name == "" {
-		m.name, m.root = d.Conversation(), d.Thread()
+		m.name = d.Conversation()
+		m.root = d.Thread()
 	}
 	if len(words) > more {
 		if words[0] != "." {

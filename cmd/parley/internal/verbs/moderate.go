@@ -92,7 +92,8 @@ func removal(s *cluster.Session, e *event.Event, name string) (cluster.Plan, err
 	d := problem.Details{Name: name, Seq: e.Seq, Removes: true}
 	if e.Unsent() {
 		p := problem.Refusal(session.Rejected, string(chat.Unsent), d)
-		p.Text, p.Hint = fmt.Sprintf("message %d was %s already", e.Seq, render.Fate(e.AsQuote())), ""
+		p.Text = fmt.Sprintf("message %d was %s already", e.Seq, render.Fate(e.AsQuote()))
+		p.Hint = ""
 		return cluster.Plan{}, p
 	}
 	do := func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
@@ -166,15 +167,18 @@ func report(m messageRef, reason string) cluster.Job {
 			if err = cmp.Or(err, sameHistory()); err != nil {
 				return r, err
 			}
-			cmd.In.ID, cmd.Seq = e.Conversation, e.Seq
+			cmd.In.ID = e.Conversation
+			cmd.Seq = e.Seq
 		}
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name, Seq: cmd.Seq})
 		if err != nil {
 			switch p := problem.From(err); chat.Code(p.Code) {
 			case chat.Yourself:
-				p.Text, p.Hint = fmt.Sprintf("message %d is your own", cmd.Seq), "you can take it back: parley unsend --help"
+				p.Text = fmt.Sprintf("message %d is your own", cmd.Seq)
+				p.Hint = "you can take it back: parley unsend --help"
 			case chat.TooLarge, chat.BadText:
-				p.Text, p.Hint = fmt.Sprintf("a reason is one line of up to %d bytes", chat.MaxReason), "shorten it, or leave it out"
+				p.Text = fmt.Sprintf("a reason is one line of up to %d bytes", chat.MaxReason)
+				p.Hint = "shorten it, or leave it out"
 			}
 		}
 		return settled(s, reply, "reported", name, cmd.Seq, "is reported: the administrators can now read it"), err
@@ -232,7 +236,7 @@ func typedReports(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Run(listReports(how))
 	}
 	id, err := strconv.ParseUint(words[len(words)-1], 10, 63)
-	if err != nil || len(words) != 2 || words[0] != "remove" && words[0] != "dismiss" {
+	if err != nil || len(words) != 2 || (words[0] != "remove" && words[0] != "dismiss") {
 		return d.Invalid(c.Line, how)
 	}
 	return d.RunPlan(planSettling(id, words[0] == "remove"), given)
@@ -301,7 +305,8 @@ func planSettling(id uint64, remove bool) cluster.Planner {
 		if i < 0 {
 			return cluster.Plan{}, problem.Refusal(session.Rejected, string(chat.NoSuchReport), problem.Details{})
 		}
-		e, name := s.HitEvent(page.Reports[i].Hit, replica.Pos{}), page.Reports[i].In
+		e := s.HitEvent(page.Reports[i].Hit, replica.Pos{})
+		name := page.Reports[i].In
 		if remove {
 			p, err := removal(s, &e, name)
 			if err != nil {
@@ -346,7 +351,8 @@ the text of a message, and no erasure removes it.`,
 }
 
 func typedActions(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	limit, word := usualActions, strings.TrimSpace(c.Rest)
+	limit := usualActions
+	word := strings.TrimSpace(c.Rest)
 	if word != "" {
 		var err error
 		if limit, err = strconv.Atoi(word); err != nil || limit < 0 {

@@ -238,7 +238,8 @@ func listNotifications(ctx context.Context, s *cluster.Session) (r cluster.JobRe
 	if err != nil {
 		return r, err
 	}
-	rules, now := cluster.NotifyRulesOf(state), time.Now()
+	rules := cluster.NotifyRulesOf(state)
+	now := time.Now()
 	var chosen []chat.Summary
 	if len(state.Levels) > 0 {
 		if chosen, err = s.Conversations(ctx); err != nil {

@@ -138,7 +138,8 @@ func checkHandover(ctx context.Context, s *cluster.Session, cmd chat.Offboard) (
 }
 
 func (f *offboarding) job(endInvites bool) cluster.Job {
-	before, cmd := f.before, f.cmd
+	before := f.before
+	cmd := f.cmd
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: cmd.Name})
 		if err == nil && endInvites {

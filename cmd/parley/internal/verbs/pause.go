@@ -60,10 +60,12 @@ func settingsObject(s *cluster.Session, state *replica.NotifyState, now time.Tim
 		o.PausedUntil = render.TimeJSON(n.PausedUntil)
 	}
 	if n.HasQuietHours() {
-		o.QuietDays, o.Zone = render.QuietDays(n), n.Zone
+		o.QuietDays = render.QuietDays(n)
+		o.Zone = n.Zone
 	}
 	if n.QuietFrom != n.QuietTo {
-		o.QuietFrom, o.QuietTo = format.TimeOfDay(n.QuietFrom), format.TimeOfDay(n.QuietTo)
+		o.QuietFrom = format.TimeOfDay(n.QuietFrom)
+		o.QuietTo = format.TimeOfDay(n.QuietTo)
 	}
 	if state.Unconfirmed && !state.Off {
 		o.Push = "unconfirmed"
@@ -107,7 +109,8 @@ type settingChange struct {
 
 // settingRow completes the row of a verb whose arguments are the same as a single command and in line mode.
 func settingRow(parse func(words []string) (settingChange, error), long string, v verb) verb {
-	v.group, v.section = groupNotifications, linemode.ForNotifications
+	v.group = groupNotifications
+	v.section = linemode.ForNotifications
 	if len(v.words) > 0 {
 		v.arguments = []argument{argWord}
 	}
@@ -232,13 +235,18 @@ func parseDays(text string) (days uint8) {
 }
 
 func parseQuiet(words []string) (settingChange, error) {
-	c, text := settingChange{part: chat.NotifyQuiet}, strings.Join(words, " ")
+	c := settingChange{part: chat.NotifyQuiet}
+	text := strings.Join(words, " ")
 	switch {
 	case len(words) == 0:
 		return c, nil
 	case text == "off":
 		c.set = func(n *chat.NotifySettings, _ time.Time, _ func(string) string) error {
-			n.QuietFrom, n.QuietTo, n.QuietDays, n.Zone, n.OffsetMin = 0, 0, 0, "", 0
+			n.QuietFrom = 0
+			n.QuietTo = 0
+			n.QuietDays = 0
+			n.Zone = ""
+			n.OffsetMin = 0
 			return nil
 		}
 		return c, nil
@@ -261,7 +269,8 @@ func parseQuiet(words []string) (settingChange, error) {
 	c.set = func(n *chat.NotifySettings, now time.Time, getenv func(string) string) error {
 		name := m[6]
 		if m[1] != "" {
-			n.QuietFrom, n.QuietTo = from, to
+			n.QuietFrom = from
+			n.QuietTo = to
 		} else if n.QuietFrom != n.QuietTo { // the hours stay, and so does their zone
 			name = cmp.Or(name, n.Zone)
 		}
@@ -270,7 +279,9 @@ func parseQuiet(words []string) (settingChange, error) {
 		if !known {
 			return badNotifyWords("quiet", "the name of this machine's time zone is not known: put one such as Europe/Berlin behind the hours")
 		}
-		n.QuietDays, n.Zone, n.OffsetMin = cmp.Or(parseDays(m[5]), n.QuietDays), name, cluster.OffsetMin(zone, now)
+		n.QuietDays = cmp.Or(parseDays(m[5]), n.QuietDays)
+		n.Zone = name
+		n.OffsetMin = cluster.OffsetMin(zone, now)
 		return nil
 	}
 	return c, nil

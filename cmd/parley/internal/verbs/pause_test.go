@@ -69,7 +69,8 @@ func TestNotificationArguments(t *testing.T) {
 
 // The name of the local zone comes from TZ, from the link localtime, or from the file timezone.
 func TestMachineZone(t *testing.T) {
-	linked, copied := t.TempDir(), t.TempDir()
+	linked := t.TempDir()
+	copied := t.TempDir()
 	for _, err := range []error{
 		os.Symlink("../usr/share/zoneinfo/America/Argentina/Salta", filepath.Join(linked, "localtime")),
 		os.WriteFile(filepath.Join(linked, "timezone"), []byte("Etc/UTC\n"), 0o600),

@@ -157,7 +157,8 @@ The page shows your photo. It is cut to its middle square, and keeps no metadata
 
 func typedMe(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	word, text := linemode.CutWord(strings.TrimSpace(c.Rest))
-	word, text = strings.TrimPrefix(word, "--"), strings.TrimSpace(text)
+	word = strings.TrimPrefix(word, "--")
+	text = strings.TrimSpace(text)
 	switch {
 	case word == "":
 		return d.Run(ownProfile(nil))
@@ -227,7 +228,8 @@ func changeProfile(ctx context.Context, s *cluster.Session, me *personJSON, text
 		if err != nil {
 			return err
 		}
-		me.Pos, me.Photo = uint64(reply.Pos.Index), photoKey(key)
+		me.Pos = uint64(reply.Pos.Index)
+		me.Photo = photoKey(key)
 	}
 	if parts == 0 {
 		return nil
@@ -299,7 +301,8 @@ func listPeople(words string, onlyOnline bool) cluster.Job {
 		var rows [][]string
 		for _, person := range all {
 			if p := personObject(person); p.matches(words) && (p.Online || !onlyOnline) {
-				found, rows = append(found, p), append(rows, p.cells(personState(person, s.StdoutIsTerminal())))
+				found = append(found, p)
+				rows = append(rows, p.cells(personState(person, s.StdoutIsTerminal())))
 			}
 		}
 		for i, line := range overview.Table(rows) {

@@ -64,9 +64,11 @@ func react(m messageRef, word string, remove bool) cluster.Job {
 		if custom && problem.HasCode(err, string(chat.BadEmoji)) {
 			return r, unknownEmoji(word)
 		}
-		state, text := "reacted", "You reacted %s to message %d in %s."
+		state := "reacted"
+		text := "You reacted %s to message %d in %s."
 		if remove {
-			state, text = "reaction removed", "Your %s is removed from message %d in %s."
+			state = "reaction removed"
+			text = "Your %s is removed from message %d in %s."
 		}
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: format.Address(in.Name), Seq: seq, Emoji: emoji}
 		return cluster.Decided(reply, receipt, fmt.Sprintf(text, safe.Text(emoji), seq, s.Painter().Address(in.Name))), err

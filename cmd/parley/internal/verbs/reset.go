@@ -79,10 +79,12 @@ func explainResetRefusal(err error, name string) error {
 		p.Hint = "another administrator can make you one; parley passwd changes a password that you know"
 		return p
 	case chat.CompanySignIn:
-		p.Text, p.Hint = name+" uses the company's sign-in, and has no password here", "parley user unlink "+name+" comes first"
+		p.Text = name + " uses the company's sign-in, and has no password here"
+		p.Hint = "parley user unlink " + name + " comes first"
 		return p
 	case chat.Suspended:
-		p.Text, p.Hint = name+" is suspended", "parley user resume "+name+" comes first"
+		p.Text = name + " is suspended"
+		p.Hint = "parley user resume " + name + " comes first"
 		return p
 	}
 	return err
@@ -130,7 +132,9 @@ func useResetLink(ctx context.Context, a *app.App, text string, c cluster.Login,
 	}
 	c.Claims = c.Claims || strings.Contains(text, "/welcome")
 	c.Takeover = c.Rescue // the device in use may be the lost one
-	c.Reset, c.Name, c.Invite = !c.Rescue, link.Name, link.Invitation.Code
+	c.Reset = !c.Rescue
+	c.Name = link.Name
+	c.Invite = link.Invitation.Code
 	return joinCluster(ctx, a, link.Invitation, c, pw)
 }
 

@@ -70,7 +70,8 @@ func typedRetention(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func planRetention(words []string, given cluster.Consent) (cluster.Planner, error) {
 	var room string
 	if len(words) > 0 && !isRetention(words[0]) {
-		room, words = format.NormalRoom(format.Room(words[0])), words[1:]
+		room = format.NormalRoom(format.Room(words[0]))
+		words = words[1:]
 		if err := checkRoomName(chat.ParseWhere(room).Name); err != nil {
 			return nil, err
 		}
@@ -150,7 +151,8 @@ func setRetention(p chat.Preview, seconds, clusterSec int64) cluster.Job {
 		out := retentionJSON{V: 1, T: "retention", Conv: p.Name, Seconds: max(seconds, 0), Pos: uint64(reply.Pos.Index)}
 		text := safe.Text(overview.RetentionIs(p.Name, seconds))
 		if p.Room != 0 && seconds == 0 {
-			out.Seconds, text = clusterSec, text+", which is "+overview.Retention(clusterSec)
+			out.Seconds = clusterSec
+			text = text + ", which is " + overview.Retention(clusterSec)
 		}
 		return cluster.Decided(reply, out, "From now on "+text+"."), err
 	}

@@ -38,9 +38,11 @@ func roomRow(op chat.RoomOp, state, done string, row verb) verb {
 	v := roomVerb{op: op, state: state, done: done, least: len(row.arguments) - 1, most: len(row.arguments) - 1}
 	_, v.arguments, _ = strings.Cut(row.use, " ROOM")
 	if slices.Contains(row.arguments, argText) {
-		v.least, v.most = v.least-1, math.MaxInt-1
+		v.least = v.least - 1
+		v.most = math.MaxInt - 1
 	}
-	row.command, row.typed = v.command, v.typed
+	row.command = v.command
+	row.typed = v.typed
 	return row
 }
 
@@ -135,14 +137,18 @@ func (v roomVerb) askFirst(ctx context.Context, s *cluster.Session, room string,
 
 // typed is \join and the like. Most are about the room in the prompt unless they name another.
 func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	words, private := strings.Fields(c.Rest), false
+	words := strings.Fields(c.Rest)
+	private := false
 	if i := slices.Index(words, "--private"); v.op == chat.CreateRoom && i >= 0 {
-		private, words = true, slices.Delete(words, i, i+1)
+		private = true
+		words = slices.Delete(words, i, i+1)
 	}
-	room, enters := d.Conversation(), v.op == chat.CreateRoom || v.op == chat.JoinRoom
+	room := d.Conversation()
+	enters := v.op == chat.CreateRoom || v.op == chat.JoinRoom
 	switch {
 	case len(words) > 0 && (chat.IsRoom(words[0]) || enters || len(words) > v.most):
-		room, words = format.Room(words[0]), words[1:]
+		room = format.Room(words[0])
+		words = words[1:]
 	case enters, v.op == chat.ArchiveRoom:
 		room = ""
 	}
@@ -276,11 +282,14 @@ func decideChange(ctx context.Context, s *cluster.Session, c chat.ChangeRoom, me
 func explainRoomRefusal(ctx context.Context, s *cluster.Session, c chat.ChangeRoom, err error) error {
 	switch p := problem.From(err); {
 	case p.Code == "E_NOT_ALLOWED" && (c.Op == chat.CreateRoom || c.Op == chat.InviteMember) && isGuest(ctx, s):
-		p.Text, p.Hint = "a guest cannot create rooms or add people to them", askForMembership
+		p.Text = "a guest cannot create rooms or add people to them"
+		p.Hint = askForMembership
 	case p.Code == "E_NO_SUCH_ROOM" && c.Op == chat.JoinRoom && isGuest(ctx, s):
-		p.Text, p.Hint = "a guest cannot join rooms", "ask a member of the room to add you"
+		p.Text = "a guest cannot join rooms"
+		p.Hint = "ask a member of the room to add you"
 	case p.Code == "E_NOT_ALLOWED" && c.Op == chat.CreateRoom:
-		p.Text, p.Hint = "only an administrator may create "+chat.General, "choose another name"
+		p.Text = "only an administrator may create " + chat.General
+		p.Hint = "choose another name"
 	case p.Code == "E_NOT_MEMBER" && c.User != "" && c.Op != chat.InviteMember:
 		if room, err := s.Summary(ctx, c.Room.Name); err == nil && room.Member {
 			p.Text = fmt.Sprintf("%s is not a member of %s", c.User, room.Name)
@@ -295,7 +304,9 @@ func explainRoomRefusal(ctx context.Context, s *cluster.Session, c chat.ChangeRo
 // roomLine describes a room. A pipe gets only the facts that scripts have always found there.
 func roomLine(s *cluster.Session, room chat.Summary) string {
 	if !s.StdoutIsTerminal() {
-		room.Guests, room.OwnersOnly, room.AutoJoin = 0, false, false
+		room.Guests = 0
+		room.OwnersOnly = false
+		room.AutoJoin = false
 	}
 	return render.RoomLine(room)
 }

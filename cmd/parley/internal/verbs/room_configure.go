@@ -39,11 +39,14 @@ func configureRow(op chat.ConfigureOp, row verb) verb {
 }
 
 func (v configureVerb) complete(row verb) verb {
-	v.words, v.inPrompt, v.usage = len(row.arguments), row.section == linemode.InRoom, row.line
+	v.words = len(row.arguments)
+	v.inPrompt = row.section == linemode.InRoom
+	v.usage = row.line
 	if word, rest := linemode.CutWord(row.line); v.inPrompt {
 		v.usage = strings.TrimSpace(word + " #ROOM " + rest)
 	}
-	row.command, row.typed = v.command, v.typed
+	row.command = v.command
+	row.typed = v.typed
 	return row
 }
 
@@ -66,7 +69,7 @@ func (v configureVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.A
 		words = slices.Insert(words, 0, d.Conversation())
 	}
 	// At a room's prompt only a # names another room: \rename dev ops must not rename #dev, nor \share all share #all.
-	if len(words) != v.words || v.inPrompt && chat.IsRoom(d.Conversation()) && !chat.IsRoom(words[0]) {
+	if len(words) != v.words || (v.inPrompt && chat.IsRoom(d.Conversation()) && !chat.IsRoom(words[0])) {
 		return d.Invalid(c.Line, "it is "+v.usage)
 	}
 	do, err := v.job(words)
@@ -130,7 +133,8 @@ func describeRoom(where chat.Where) cluster.Job {
 			if !m.Owner {
 				continue
 			}
-			info.Owners, owners = append(info.Owners, m.Name), append(owners, m.Name)
+			info.Owners = append(info.Owners, m.Name)
+			owners = append(owners, m.Name)
 			if m.Suspended {
 				info.SuspendedOwners = append(info.SuspendedOwners, m.Name)
 			}
@@ -196,19 +200,26 @@ func configured(c chat.ConfigureRoom, room chat.Summary) (out roomConfiguredJSON
 	out.RoomJSON = render.RoomJSON{V: 1, T: "room", Conv: room.Name, ID: uint64(room.ID)}
 	switch c.Op {
 	case chat.RenameRoom:
-		out.State, out.Conv, text = "renamed", c.Name, "The room is now "+c.Name+"."
+		out.State = "renamed"
+		out.Conv = c.Name
+		text = "The room is now " + c.Name + "."
 		if !format.SameName(room.Name, c.Name) {
-			out.OldName, text = room.Name, text+" "+room.Name+" still leads there."
+			out.OldName = room.Name
+			text = text + " " + room.Name + " still leads there."
 		}
 	case chat.FreeRoomName:
-		out.State, out.OldName, text = "name freed", c.Name, fmt.Sprintf("%s is free, and leads to %s no longer.", c.Name, room.Name)
+		out.State = "name freed"
+		out.OldName = c.Name
+		text = fmt.Sprintf("%s is free, and leads to %s no longer.", c.Name, room.Name)
 	case chat.UnarchiveRoom:
-		out.State, text = "unarchived", room.Name+" is open again."
+		out.State = "unarchived"
+		text = room.Name + " is open again."
 		if !room.Archived {
 			text = room.Name + " is not archived."
 		}
 	default:
-		out.State, room.SharedHistory = "history hidden", c.Op == chat.ShareHistory
+		out.State = "history hidden"
+		room.SharedHistory = c.Op == chat.ShareHistory
 		if room.SharedHistory {
 			out.State = "history shared"
 		}
@@ -272,30 +283,39 @@ func archivedRooms(ctx context.Context, s *cluster.Session, name string) (joined
 // explainConfigureRefusal finds better words for the codes that have several meanings.
 func explainConfigureRefusal(ctx context.Context, s *cluster.Session, c chat.ConfigureRoom, room chat.Summary, err error) error {
 	p := problem.From(err)
-	renames, shares := c.Op == chat.RenameRoom, c.Op == chat.ShareHistory || c.Op == chat.HideHistory
+	renames := c.Op == chat.RenameRoom
+	shares := c.Op == chat.ShareHistory || c.Op == chat.HideHistory
 	switch code := chat.Code(p.Code); {
 	case code == chat.BadName:
 		return problem.Refusal(session.Rejected, p.Code, problem.Details{Name: c.Name})
 	case code == chat.NameTaken && renames:
-		p.Text, p.Hint = "another room has the name "+c.Name+", or has it as an old name", "choose another name"
+		p.Text = "another room has the name " + c.Name + ", or has it as an old name"
+		p.Hint = "choose another name"
 	case code == chat.NameTaken:
 		p.Text = "another room has the name " + room.Name + " now, or has it as an old name"
 		p.Hint = "its owner must archive that room, or rename it and free the name"
 	case code == chat.NoSuchRoom && room.Archived:
-		p.Text, p.Hint = room.FullName()+" is archived", "parley room unarchive "+shell.Word(room.FullName())+" opens it again"
+		p.Text = room.FullName() + " is archived"
+		p.Hint = "parley room unarchive " + shell.Word(room.FullName()) + " opens it again"
 	case code != chat.NotAllowed:
 	case isGuest(ctx, s):
-		p.Text, p.Hint = "a guest cannot change "+room.Name+" in this way", askForMembership
+		p.Text = "a guest cannot change " + room.Name + " in this way"
+		p.Hint = askForMembership
 	case room.Name == chat.WarningRoom:
-		p.Text, p.Hint = "nobody can change "+room.Name+" in this way", ""
+		p.Text = "nobody can change " + room.Name + " in this way"
+		p.Hint = ""
 	case renames && (format.SameName(room.Name, chat.General) || format.SameName(c.Name, chat.General)):
-		p.Text, p.Hint = chat.General+" keeps its name, and no other room can take it", "new accounts begin there"
+		p.Text = chat.General + " keeps its name, and no other room can take it"
+		p.Hint = "new accounts begin there"
 	case shares && !room.Private:
-		p.Text, p.Hint = room.Name+" is public, so its history is open already", "only a private room can share or hide its history"
+		p.Text = room.Name + " is public, so its history is open already"
+		p.Hint = "only a private room can share or hide its history"
 	case shares && !room.Member:
-		p.Text, p.Hint = "only a member of "+room.Name+" can share or hide its history", "an administrator can make one of them its owner"
+		p.Text = "only a member of " + room.Name + " can share or hide its history"
+		p.Hint = "an administrator can make one of them its owner"
 	case c.Op == chat.UnarchiveRoom && room.Private && room.Members == 0:
-		p.Text, p.Hint = room.FullName()+" is private and has no members, so it stays archived", "create a new room"
+		p.Text = room.FullName() + " is private and has no members, so it stays archived"
+		p.Hint = "create a new room"
 	}
 	return err
 }

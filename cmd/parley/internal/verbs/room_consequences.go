@@ -76,7 +76,8 @@ func (v roomVerb) warning(name, user string) cluster.Planner {
 func roomNotes(ctx context.Context, s *cluster.Session, c chat.ChangeRoom, id chat.ConversationID) (notes []string) {
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
-	in, word := chat.Where{ID: id}, safe.Text(shell.Word(c.Room.Name))
+	in := chat.Where{ID: id}
+	word := safe.Text(shell.Word(c.Room.Name))
 	switch c.Op {
 	case chat.InviteMember:
 		room, member := roomWithMember(ctx, s, in, c.User)

@@ -17,7 +17,8 @@ import (
 
 // optionRow completes the row of a verb that takes a room, and on or off.
 func optionRow(option chat.RoomOption, row verb) verb {
-	row.arguments, row.words = []argument{argRoom, argWord}, []string{"on", "off"}
+	row.arguments = []argument{argRoom, argWord}
+	row.words = []string{"on", "off"}
 	return configureVerb{option: option}.complete(row)
 }
 
@@ -65,10 +66,13 @@ func optionWords(c chat.SetRoomOption) (state, text string) {
 func explainAutoJoin(p *problem.Error, room chat.Summary, on bool) {
 	switch {
 	case room.Private:
-		p.Text, p.Hint = room.Name+" is private, and newcomers join only public rooms", "a member can invite them"
+		p.Text = room.Name + " is private, and newcomers join only public rooms"
+		p.Hint = "a member can invite them"
 	case format.SameName(room.Name, chat.General) && !on:
-		p.Text, p.Hint = "newcomers always join "+chat.General, "they can leave it"
+		p.Text = "newcomers always join " + chat.General
+		p.Hint = "they can leave it"
 	default:
-		p.Text, p.Hint = "only an administrator chooses the rooms that newcomers join", "parley people shows the administrators"
+		p.Text = "only an administrator chooses the rooms that newcomers join"
+		p.Hint = "parley people shows the administrators"
 	}
 }

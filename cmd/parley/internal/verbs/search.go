@@ -74,7 +74,7 @@ const forgivingFlag = "forgiving"
 func willForgive(args []string, atTerminal bool) bool {
 	has := func(flag string) bool { return slices.Contains(args, "--"+flag) }
 	isTurnedOff := has(forgivingFlag+"=false") || has("json") || has("plain")
-	return has(forgivingFlag) || has(forgivingFlag+"=true") || atTerminal && !isTurnedOff
+	return has(forgivingFlag) || has(forgivingFlag+"=true") || (atTerminal && !isTurnedOff)
 }
 
 func typedSearch(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
@@ -119,12 +119,15 @@ func collectHits(ctx context.Context, s *cluster.Session, q replica.Search, limi
 			return nil, end, err
 		}
 		if q.Before == 0 {
-			end.Indexed, end.Pos = uint64(reply.Found.Indexed), uint64(reply.Pos.Index)
+			end.Indexed = uint64(reply.Found.Indexed)
+			end.Pos = uint64(reply.Pos.Index)
 		}
 		for _, hit := range reply.Found.Hits {
 			list = append(list, s.HitEvent(hit, reply.Pos))
 		}
-		q.Before, end.More, end.Hits = reply.Found.Next, reply.Found.Next != 0, len(list)
+		q.Before = reply.Found.Next
+		end.More = reply.Found.Next != 0
+		end.Hits = len(list)
 	}
 	return list, end, nil
 }

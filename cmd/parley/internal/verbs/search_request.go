@@ -75,9 +75,11 @@ func (r searchRequest) query(ctx context.Context, s *cluster.Session) (replica.S
 	if p := textinput.Check("the search", r.text); p != nil {
 		return replica.Search{}, p
 	}
-	parse, text := client.ParseSearch, r.text
+	parse := client.ParseSearch
+	text := r.text
 	if r.mode == forgiving || r.mode == forgivingIfKnown {
-		parse, text = client.ParseForgivingSearch, withoutDisplayNames(ctx, s, text)
+		parse = client.ParseForgivingSearch
+		text = withoutDisplayNames(ctx, s, text)
 	}
 	q, err := parse(text, s.Profile.Device.Account, format.Now())
 	switch {

@@ -55,12 +55,15 @@ func listFactors(ctx context.Context, s *cluster.Session) (r cluster.JobResult, 
 	}
 	for _, f := range l.List {
 		j := factorJSON{V: 1, T: "factor", Kind: "app", ID: f.ID, Name: f.Name, Host: f.Host, Added: render.TimeJSON(f.Added)}
-		what, used := "authenticator app", "not used yet"
+		what := "authenticator app"
+		used := "not used yet"
 		if f.Passkey {
-			j.Kind, what = "passkey", fmt.Sprintf("passkey %q for %s", f.Name, f.Host)
+			j.Kind = "passkey"
+			what = fmt.Sprintf("passkey %q for %s", f.Name, f.Host)
 		}
 		if f.Used != 0 {
-			j.Used, used = render.TimeJSON(f.Used), "last used "+format.Day(f.Used)
+			j.Used = render.TimeJSON(f.Used)
+			used = "last used " + format.Day(f.Used)
 		}
 		r.Add(j, safe.Text(fmt.Sprintf("%d  %s, added %s, %s", f.ID, what, format.Day(f.Added), used)))
 	}
@@ -143,7 +146,8 @@ func removeFactor(ctx context.Context, s *cluster.Session, p *prover, list []str
 	})
 	if problem.HasCode(err, string(chat.FactorNeeded)) {
 		refusal := problem.From(err)
-		refusal.Text, refusal.Hint = "this team requires a second factor, and that is your last one", "parley factor add replaces an app"
+		refusal.Text = "this team requires a second factor, and that is your last one"
+		refusal.Hint = "parley factor add replaces an app"
 	}
 	return r, err
 }

@@ -89,7 +89,8 @@ func (l *lineSender) run(ctx context.Context) error {
 		for len(l.returned) == 0 && len(l.waiting) > 0 && len(l.flying) < l.window {
 			l.start()
 		}
-		input, answer := l.input, chan client.Outcome(nil)
+		input := l.input
+		answer := chan client.Outcome(nil)
 		if len(l.waiting)+len(l.returned) > 0 {
 			input = nil
 		}
@@ -102,7 +103,8 @@ func (l *lineSender) run(ctx context.Context) error {
 		case out := <-answer:
 			l.answered(out)
 		case <-l.again:
-			l.waiting, l.returned = append(l.returned, l.waiting...), nil
+			l.waiting = append(l.returned, l.waiting...)
+			l.returned = nil
 		case <-ctx.Done():
 			l.Note("%s", l.story())
 			return l.Stopped(ctx)
@@ -133,7 +135,8 @@ func (l *lineSender) take(in inputLine) {
 // start sends the first line that waits.
 func (l *lineSender) start() {
 	next := l.waiting[0]
-	l.waiting, l.flying = l.waiting[1:], append(l.flying, next)
+	l.waiting = l.waiting[1:]
+	l.flying = append(l.flying, next)
 	l.Link.Start(client.Request{Command: l.command(next.text), Timeout: l.Timeout, Patient: true,
 		Done: func(out client.Outcome) { next.done <- out }})
 }
@@ -172,9 +175,12 @@ func (l *lineSender) answered(out client.Outcome) {
 
 // fail stops it: nothing more is read or sent, and what is under way gets its answers. The first reason counts.
 func (l *lineSender) fail(line int, err error) {
-	l.input, l.waiting, l.returned = nil, nil, nil
+	l.input = nil
+	l.waiting = nil
+	l.returned = nil
 	if l.failed == nil {
-		l.failed, l.at = problem.From(err), line
+		l.failed = problem.From(err)
+		l.at = line
 	}
 }
 
@@ -190,7 +196,9 @@ func (l *lineSender) verdict() error {
 		p.Hint = "split it"
 	}
 	if len(l.unknown) > 0 {
-		p.Exit, p.Class, p.Hint = exit.Unknown, "unknown", "parley outbox retry settles what is not known; to send those lines again would be new messages"
+		p.Exit = exit.Unknown
+		p.Class = "unknown"
+		p.Hint = "parley outbox retry settles what is not known; to send those lines again would be new messages"
 	}
 	return &p
 }

@@ -37,9 +37,11 @@ func (r *slowReader) Start(q client.Request) {
 	case body == "lost":
 		o.Err = &client.UnknownError{DSeq: 1}
 	case body == "large":
-		o.Reply.Class, o.Reply.Code = session.Rejected, "E_TOO_LARGE"
+		o.Reply.Class = session.Rejected
+		o.Reply.Code = "E_TOO_LARGE"
 	case r.room == 0:
-		o.Reply.Class, o.Reply.Code = session.Rejected, "E_QUEUE_FULL"
+		o.Reply.Class = session.Rejected
+		o.Reply.Code = "E_QUEUE_FULL"
 		if r.refused[body] {
 			r.room += r.more
 		}
@@ -79,7 +81,7 @@ func TestSendLinesStops(t *testing.T) {
 			s := &cluster.Session{App: a, Profile: newProfile(t), Link: servers, Timeout: 50 * time.Millisecond}
 			err := sendLines(t.Context(), s, sending{to: "bob"})
 			exit := problem.Report(io.Discard, err)
-			if exit != c.exit || err != nil && !strings.Contains(err.Error(), c.why) {
+			if exit != c.exit || (err != nil && !strings.Contains(err.Error(), c.why)) {
 				t.Errorf("exit %d: %v\nwant %d: %s", exit, err, c.exit, c.why)
 			}
 			if !slices.Equal(servers.got, c.got) {

@@ -21,7 +21,7 @@ import (
 
 // checkLoginName refuses a name that no account can have. For a person who signs up at a terminal, it becomes the display name.
 func checkLoginName(a *app.App, c cluster.Login, pw *passwords) (cluster.Login, error) {
-	if format.ValidName(c.Name) || c.Browser && c.Name == "" {
+	if format.ValidName(c.Name) || (c.Browser && c.Name == "") {
 		return c, nil
 	}
 	p := problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: c.Name}).Local()
@@ -31,7 +31,8 @@ func checkLoginName(a *app.App, c cluster.Login, pw *passwords) (cluster.Login, 
 	}
 	switch proposal := accountname.Propose(personal); {
 	case c.Signup && a.CanAsk() && !pw.stdin:
-		c.Name, c.DisplayName = proposal, personal
+		c.Name = proposal
+		c.DisplayName = personal
 		return c, nil
 	case c.Signup && proposal != "":
 		p.Hint = fmt.Sprintf("sign up as %s, then run parley me --name %s; %s", proposal, shell.Word(personal), p.Hint)

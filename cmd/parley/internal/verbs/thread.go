@@ -39,9 +39,11 @@ func threadFlag(cmd *cobra.Command, usage string) func() (uint64, error) {
 
 // typedThread is \thread [#ROOM|@NAME] N [TEXT], and \also. Alone, each shows the numbers, but \thread leaves the prompt's thread.
 func typedThread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	how, placement := `\thread N shows a thread, and plain lines then go there; \thread N TEXT replies once`, chat.InThread
+	how := `\thread N shows a thread, and plain lines then go there; \thread N TEXT replies once`
+	placement := chat.InThread
 	if c.Verb == "also" {
-		how, placement = `\also N TEXT replies in the thread of message N, and shows the reply in the conversation too`, chat.InBoth
+		how = `\also N TEXT replies in the thread of message N, and shows the reply in the conversation too`
+		placement = chat.InBoth
 	}
 	first, text := linemode.CutWord(strings.TrimLeft(c.Rest, " "))
 	words := strings.Fields(first)
@@ -91,9 +93,11 @@ func setFollowing(m messageRef, stop bool) cluster.Job {
 		root, reply, err := cluster.InThread(seq, func(root uint64) (replica.Reply, error) {
 			return s.Decide(ctx, chat.Follow{In: in, Seq: root, Stop: stop}, problem.Details{Name: in.Name, Seq: root})
 		})
-		state, text := "followed", "You follow thread %d in %s."
+		state := "followed"
+		text := "You follow thread %d in %s."
 		if stop {
-			state, text = "unfollowed", "You do not follow thread %d in %s."
+			state = "unfollowed"
+			text = "You do not follow thread %d in %s."
 		}
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: format.Address(in.Name), Thread: root}
 		return cluster.Decided(reply, receipt, fmt.Sprintf(text, root, s.Painter().Address(in.Name))), err
@@ -170,9 +174,11 @@ func typedThreads(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 }
 
 func listThreads(all bool, limit int) cluster.Job {
-	fits, none := cluster.HasNews, "no thread that you follow has news"
+	fits := cluster.HasNews
+	none := "no thread that you follow has news"
 	if all {
-		fits, none = nil, "you follow no thread"
+		fits = nil
+		none = "you follow no thread"
 	}
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		list, err := s.ListMessages(ctx, replica.ListMessages{Kind: replica.FollowedThreads}, limit, fits)

@@ -160,12 +160,14 @@ func countUnread(name, threads string) cluster.Job {
 		if name == "" {
 			list = slices.DeleteFunc(list, func(c chat.Summary) bool { return unreadFor(s, c)+c.Mentions == 0 })
 		}
-		p, width := s.Painter(), 0
+		p := s.Painter()
+		width := 0
 		for _, c := range list {
 			width = max(width, overview.Width(p.Address(c.FullName())))
 		}
 		for _, c := range list {
-			conv, shown := format.Address(c.FullName()), p.Address(c.FullName())
+			conv := format.Address(c.FullName())
+			shown := p.Address(c.FullName())
 			text := fmt.Sprintf("%s  %d unread", overview.Pad(shown, width), unreadFor(s, c))
 			if c.Mentions > 0 {
 				text += ", " + format.Count(c.Mentions, "mention")
@@ -248,7 +250,8 @@ func markRead(name string, seq uint64) cluster.Job {
 			return r, err
 		}
 		for _, one := range moved {
-			r.Lines, r.Pos = append(r.Lines, one.Lines...), max(r.Pos, one.Pos)
+			r.Lines = append(r.Lines, one.Lines...)
+			r.Pos = max(r.Pos, one.Pos)
 		}
 		if r.Pos == 0 {
 			r.Notes = []string{nothingUnread}
@@ -275,9 +278,13 @@ func markUnread(name string, seq uint64) cluster.Job {
 
 // moveMark moves the read mark of c, and says where it stands.
 func moveMark(ctx context.Context, s *cluster.Session, c chat.Summary, cmd chat.MarkRead) (cluster.JobResult, error) {
-	state, words, behind := "read", "read up to", uint64(0)
+	state := "read"
+	words := "read up to"
+	behind := uint64(0)
 	if cmd.Back {
-		state, words, behind = "unread", "unread from", 1
+		state = "unread"
+		words = "unread from"
+		behind = 1
 	}
 	d := problem.Details{Name: c.FullName(), Seq: cmd.Seq + behind}
 	if d.Seq > c.Last {

@@ -138,7 +138,8 @@ func (f outgoing) unreadable(err error) error {
 	case errors.Is(err, localfile.ErrFolder):
 		p.Hint = "send its files, or pack it first, as with tar czf FILE.tgz " + shell.Path(f.path)
 	case errors.As(err, new(*localfile.CopyError)):
-		p.Exit, p.Text = exit.IO, "keep a copy of "+what+": "+problem.Cause(err)
+		p.Text = "keep a copy of " + what + ": " + problem.Cause(err)
+		p.Exit = exit.IO
 		p.Hint = "the copy is made in the profile's folder, so that another server can get it. Make room there, or send a file"
 	}
 	return p
@@ -304,7 +305,8 @@ func uploadAndSend(ctx context.Context, s *cluster.Session, o sending, text stri
 		return err
 	}
 	if !record.Holds(files) {
-		record.Files, record.Keys = files, nil
+		record.Files = files
+		record.Keys = nil
 		for range files {
 			record.Keys = append(record.Keys, rand.Uint64()|1)
 		}
@@ -434,7 +436,8 @@ func drawPhoto(f outgoing) (outgoing, error) {
 	drawn, name, err := photo.Draw(picture)
 	if err != nil {
 		p := problem.Refusal(0, string(chat.BadFile), problem.Details{File: f.name}).Local()
-		p.Text, p.Hint = fmt.Sprintf("%q cannot be a photo: %v", f.name, err), "choose another picture, or save this one as a JPEG"
+		p.Text = fmt.Sprintf("%q cannot be a photo: %v", f.name, err)
+		p.Hint = "choose another picture, or save this one as a JPEG"
 		return f, p
 	}
 	content := io.NewSectionReader(bytes.NewReader(drawn), 0, int64(len(drawn)))

@@ -157,7 +157,9 @@ func changeUser(ctx context.Context, s *cluster.Session, cmd chat.Command, out r
 	if err != nil {
 		return err
 	}
-	out.V, out.T, out.UID = 1, "account", uint64(reply.Result.UID)
+	out.V = 1
+	out.T = "account"
+	out.UID = uint64(reply.Result.UID)
 	s.ShowDone(out, out.Name+" "+text)
 	return nil
 }

@@ -89,7 +89,8 @@ func addCommands(root *cobra.Command, a *app.App) {
 
 func (v verb) singleCommand(a *app.App) *cobra.Command {
 	cmd := v.command(a)
-	cmd.Use, cmd.Short = strings.TrimSpace(strings.TrimPrefix(v.use, v.parent())), v.short
+	cmd.Use = strings.TrimSpace(strings.TrimPrefix(v.use, v.parent()))
+	cmd.Short = v.short
 	if v.group != groupOther {
 		cmd.GroupID = string(v.group)
 	}

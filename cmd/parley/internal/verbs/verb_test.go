@@ -24,14 +24,14 @@ func lacks(v verb, rows []verb) (faults []string) {
 	word := func(v verb) string { return strings.Split(strings.Replace(v.line, " --", "--", 1), " ")[0] } // a flag may have a row of its own
 
 	want(v.use != "" || v.line != "", "use (for a single command) and line (for line mode) are both missing")
-	want(v.use != "" || v.short == "" && v.group == "" && v.command == nil, "use is missing")
+	want(v.use != "" || (v.short == "" && v.group == "" && v.command == nil), "use is missing")
 	if v.use != "" {
 		want(v.path() != "", "use must begin with the command's name, in lower case")
 		want(count(func(row verb) bool { return row.path() == v.path() }) == 1, "another row has the same command")
 		want(v.parent() == "" || count(func(row verb) bool { return row.path() == v.parent() }) > 0, "the row of parley "+v.parent()+" is missing")
 		want(v.parent() != "" || v.group != "", "group is missing")
 		want(v.parent() == "" || v.group == "", "a subcommand has no group")
-		want(len(v.arguments) > 0 || !strings.Contains(v.use, "CONV") && !strings.Contains(v.use, "ROOM"), "arguments is missing")
+		want(len(v.arguments) > 0 || (!strings.Contains(v.use, "CONV") && !strings.Contains(v.use, "ROOM")), "arguments is missing")
 		want(v.command != nil, "command is missing")
 	}
 	if v.command != nil {
@@ -41,7 +41,7 @@ func lacks(v verb, rows []verb) (faults []string) {
 		want(cmd.Use == "" && cmd.Short == "" && cmd.ValidArgsFunction == nil, "its command sets Use, Short or ValidArgsFunction, which come from the row")
 	}
 
-	want(v.line != "" || v.help == "" && v.section == 0 && v.typed == nil, "line is missing")
+	want(v.line != "" || (v.help == "" && v.section == 0 && v.typed == nil), "line is missing")
 	if v.line != "" {
 		want(count(func(row verb) bool { return word(row) == word(v) }) == 1, "another row has the same verb in line mode")
 		want(v.help != "", "help is missing")
@@ -66,19 +66,22 @@ func TestIncompleteVerbIsNamed(t *testing.T) {
 	whole := verb{use: "poke CONV", short: "Poke", group: groupMessages, arguments: []argument{argConversation}, command: parentCommand,
 		line: `\poke`, help: "poke", section: linemode.InConversation, typed: typedUnread}
 	for want, damage := range map[string]func(*verb){
-		"":                                           func(*verb) {},
-		"use is missing":                             func(v *verb) { v.use = "" },
-		"short is missing":                           func(v *verb) { v.short = "" },
-		"group is missing":                           func(v *verb) { v.group = "" },
-		"arguments is missing":                       func(v *verb) { v.arguments = nil },
-		"command is missing":                         func(v *verb) { v.command = nil },
-		"line is missing":                            func(v *verb) { v.line = "" },
-		"help is missing":                            func(v *verb) { v.help = "" },
-		"section is missing":                         func(v *verb) { v.section = 0 },
-		"typed is missing":                           func(v *verb) { v.typed = nil },
-		`line must begin with \`:                     func(v *verb) { v.line = "poke" },
-		"a subcommand has no group":                  func(v *verb) { v.use = "room poke" },
-		"the row of parley pal is missing":           func(v *verb) { v.use, v.group = "pal poke", "" },
+		"":                          func(*verb) {},
+		"use is missing":            func(v *verb) { v.use = "" },
+		"short is missing":          func(v *verb) { v.short = "" },
+		"group is missing":          func(v *verb) { v.group = "" },
+		"arguments is missing":      func(v *verb) { v.arguments = nil },
+		"command is missing":        func(v *verb) { v.command = nil },
+		"line is missing":           func(v *verb) { v.line = "" },
+		"help is missing":           func(v *verb) { v.help = "" },
+		"section is missing":        func(v *verb) { v.section = 0 },
+		"typed is missing":          func(v *verb) { v.typed = nil },
+		`line must begin with \`:    func(v *verb) { v.line = "poke" },
+		"a subcommand has no group": func(v *verb) { v.use = "room poke" },
+		"the row of parley pal is missing": func(v *verb) {
+			v.use = "pal poke"
+			v.group = ""
+		},
 		"another row has the same command":           func(v *verb) { v.use = "send" },
 		"another row has the same verb in line mode": func(v *verb) { v.line = `\send` },
 	} {

@@ -49,7 +49,8 @@ func (h Habit) Pace(ctx context.Context, from, to time.Duration) {
 		if !sleepUntil(ctx, due) {
 			return
 		}
-		person, kind := random.IntN((h.People+ActiveEvery-1)/ActiveEvery)*ActiveEvery, 0
+		person := random.IntN((h.People+ActiveEvery-1)/ActiveEvery) * ActiveEvery
+		kind := 0
 		for n := random.IntN(100); n >= RoomSizes[kind].Percent; kind++ {
 			n -= RoomSizes[kind].Percent
 		}

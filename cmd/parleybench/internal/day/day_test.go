@@ -18,7 +18,10 @@ func fake(t *testing.T, copies func(n int) (int, time.Duration)) *Bench {
 	var n int
 	return &Bench{
 		People: 1000, Warmup: time.Second, Duration: 4 * time.Second, Patience: 10 * time.Second,
-		Count: func(p *Phase) { phase, n = p, 0 },
+		Count: func(p *Phase) {
+			phase = p
+			n = 0
+		},
 		Write: func(person, kind int, due time.Duration) {
 			_, readers := Room(1000, person, kind)
 			p := phase
@@ -62,7 +65,7 @@ func TestStepNoticesLostAndLateDeliveries(t *testing.T) {
 				}
 				return 1, 0
 			}).measure(t.Context(), 20, true)
-			if s.Passed() != c.passed || s.Missing != c.missing || s.Overloaded != c.overloaded || !c.overloaded && s.Messages != 20 {
+			if s.Passed() != c.passed || s.Missing != c.missing || s.Overloaded != c.overloaded || (!c.overloaded && s.Messages != 20) {
 				t.Errorf("%s: passed is %v in %+v", c.name, s.Passed(), s)
 			}
 		})
@@ -97,7 +100,7 @@ func TestSearchFindsTheHighestRate(t *testing.T) {
 			steps = append(steps, s)
 			return s
 		})
-		if best, ok := Best(steps); ok != (most >= lowestRate) || ok && (best.Rate > most || best.Rate < most*0.9) {
+		if best, ok := Best(steps); ok != (most >= lowestRate) || (ok && (best.Rate > most || best.Rate < most*0.9)) {
 			t.Errorf("a system that can do %v has %v, %v", most, best.Rate, ok)
 		}
 	}

@@ -48,7 +48,8 @@ func (l *Ledger) Through(until time.Duration) (last time.Duration, missing int) 
 	defer l.mu.Unlock()
 	for due, e := range l.messages {
 		if due <= until {
-			last, missing = max(last, e.last), missing+max(e.lacking, -e.lacking)
+			last = max(last, e.last)
+			missing = missing + max(e.lacking, -e.lacking)
 		}
 	}
 	return last, missing
@@ -69,7 +70,8 @@ func (l *Ledger) Await(ctx context.Context, until, giveUp time.Duration) (last t
 // all that became due meanwhile. write must count its messages in l.
 func (l *Ledger) CaughtUp(ctx context.Context, people int, write Action, giveUp time.Duration) (time.Duration, bool) {
 	const largest = len(RoomSizes) - 1
-	at, missing := Clock(), 0
+	at := Clock()
+	missing := 0
 	for person := 0; person < people; person += RoomSizes[largest].Members {
 		write(person, largest, at)
 	}

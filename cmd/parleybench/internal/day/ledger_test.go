@@ -34,7 +34,7 @@ func TestCaughtUpIncludesTheBacklog(t *testing.T) {
 				l.Delivered(due+5, due+20)
 			}
 		}, 0)
-		if ok != arrives || ok && at != begin+20 {
+		if ok != arrives || (ok && at != begin+20) {
 			t.Errorf("the backlog arrives %t: caught up %t, after %d", arrives, ok, at-begin)
 		}
 	}

@@ -57,7 +57,8 @@ func (s Step) Passed() bool {
 func Best(steps []Step) (best Step, ok bool) {
 	for _, s := range steps {
 		if s.Passed() && s.Rate > best.Rate {
-			best, ok = s, true
+			best = s
+			ok = true
 		}
 	}
 	return best, ok
@@ -108,7 +109,8 @@ func (b *Bench) Measure(ctx context.Context, rate float64) Step { return b.measu
 
 // measure may give up when the system is a second behind. The step has failed by then, and a longer queue would spoil the next.
 func (b *Bench) measure(ctx context.Context, rate float64, mayGiveUp bool) Step {
-	s, p := Step{Rate: rate}, NewPhase(Clock()+b.Warmup, b.Duration)
+	s := Step{Rate: rate}
+	p := NewPhase(Clock()+b.Warmup, b.Duration)
 	b.Count(p)
 	writing, stop := context.WithCancel(ctx)
 	defer stop()
@@ -116,7 +118,9 @@ func (b *Bench) measure(ctx context.Context, rate float64, mayGiveUp bool) Step 
 	writer.Go(func() { Habit{People: b.People, PerSecond: rate, Do: b.Write}.Pace(writing, p.From-b.Warmup, p.To) })
 
 	sleepUntil(ctx, p.From)
-	servers, load, begin := b.sum(gauge.CPU), gauge.CPU(os.Getpid()), Clock()
+	servers := b.sum(gauge.CPU)
+	load := gauge.CPU(os.Getpid())
+	begin := Clock()
 	length, dueBefore := time.Duration(0), int64(0) // dueBefore: deliveries that were expected a second ago
 	for length < b.Duration && !s.Overloaded && ctx.Err() == nil {
 		length = min(length+time.Second, b.Duration)
@@ -125,15 +129,18 @@ func (b *Bench) measure(ctx context.Context, rate float64, mayGiveUp bool) Step 
 		dueBefore = p.Expected.Load()
 	}
 	seconds := (Clock() - begin).Seconds()
-	s.ServerCores, s.LoadCores = (b.sum(gauge.CPU)-servers)/seconds, (gauge.CPU(os.Getpid())-load)/seconds
+	s.ServerCores = (b.sum(gauge.CPU) - servers) / seconds
+	s.LoadCores = (gauge.CPU(os.Getpid()) - load) / seconds
 	s.ServerMB = b.sum(gauge.ResidentMB)
 	if s.Overloaded {
 		stop()
 	}
 	writer.Wait()
 
-	s.Missing, s.Latency = p.Await(ctx, b.Patience), p.Latencies.Summary()
-	s.Messages, s.Deliveries = float64(p.Messages.Load())/length.Seconds(), float64(s.Latency.Count)/length.Seconds()
+	s.Missing = p.Await(ctx, b.Patience)
+	s.Latency = p.Latencies.Summary()
+	s.Messages = float64(p.Messages.Load()) / length.Seconds()
+	s.Deliveries = float64(s.Latency.Count) / length.Seconds()
 	return s
 }
 

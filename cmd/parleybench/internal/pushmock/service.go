@@ -131,7 +131,8 @@ func (r *Round) take(device int, body []byte) {
 	if r == nil || device < 0 || device >= len(r.bodies) || r.bodies[device] != nil {
 		return
 	}
-	r.bodies[device], r.Last = body, time.Now()
+	r.bodies[device] = body
+	r.Last = time.Now()
 	if r.First.IsZero() {
 		r.First = r.Last
 	}

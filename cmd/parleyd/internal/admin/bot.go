@@ -140,9 +140,11 @@ func botTable(bots []chat.Account, details bool) string {
 	t := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tTOKEN\tDEVICES\tQUEUED\tTOKEN GIVEN TO")
 	for _, a := range bots {
-		token, holder := "no", ""
+		token := "no"
+		holder := ""
 		if a.HasToken {
-			token, holder = "yes", cmp.Or(a.TokenHolder, "not known")
+			token = "yes"
+			holder = cmp.Or(a.TokenHolder, "not known")
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%s\n", a.Name, overview.Role(a), overview.State(a), token, a.Devices, a.Queued, holder)
 	}

@@ -157,7 +157,8 @@ func revokeInvite(ctx context.Context, data, name string) ([]chat.OpenInvite, er
 
 // printInvites prints a line for each invite behind a prefix, or one JSON object that has them under a key.
 func printInvites(io cli.Stdio, open []chat.OpenInvite, asJSON bool, key, prefix string) error {
-	list, lines := []invites.Listed{}, ""
+	list := []invites.Listed{}
+	lines := ""
 	for _, v := range open {
 		list = append(list, invites.Describe(v))
 		lines += fmt.Sprintf("%s%v\n", prefix, invites.Describe(v))

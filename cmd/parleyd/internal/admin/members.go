@@ -88,7 +88,8 @@ func removeMembers(ctx context.Context, io cli.Stdio, data string, names []strin
 		case !is || !waitsForFiles.MatchString(refused.Why):
 			return left, err
 		case refused.Why != why:
-			why, changed = refused.Why, time.Now()
+			why = refused.Why
+			changed = time.Now()
 			fmt.Fprintln(io.Err, "waiting:", cli.DirOf(data).Complete(why))
 		case time.Since(changed) > filesWithin:
 			return nil, cli.Fail(cli.ExitNo, errors.New("nothing was changed: "+cli.DirOf(data).Complete(why)), status.ChangeWaitsRemedy+". Then give this command again")

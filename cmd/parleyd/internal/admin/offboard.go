@@ -32,7 +32,8 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	ofBots := departure.FindBotHooks(ctx, before, f.tryBelongings)
 	notes := ofBots.Notes(cmd.Name, f.command)
 	back := f.waysBack(ctx, before)
-	listed, backNotes := departure.Describe(before, ofBots, back), back.Notes(cmd.Name, f.leaving.EndInvites, f.command)
+	listed := departure.Describe(before, ofBots, back)
+	backNotes := back.Notes(cmd.Name, f.leaving.EndInvites, f.command)
 	if f.leaving.DryRun {
 		defer f.tell(backNotes)
 		return f.printDeparture(listed, strings.Join(append(f.dryPlan(before, cmd), notes...), "\n"))

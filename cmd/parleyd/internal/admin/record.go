@@ -45,7 +45,12 @@ func recordCall(ctx context.Context, path, data string, call lin.Event) error {
 	enc := lin.NewEncoder(f, lin.Meta{Clock: lin.ClockMono, Positions: lin.PositionsEvery, Began: now,
 		Rules:   lin.Rules{Login: cli.Either(multi, lin.LoginMulti, lin.LoginExclusive), Expiry: lin.ExpiryAny},
 		Cluster: fmt.Sprintf("%x-%d", home.Cluster, home.Epoch)})
-	call.E, call.ID, call.P, call.T, call.Dev, call.Dseq = lin.Inv, 1, 1, 1, lin.Operator, now
+	call.E = lin.Inv
+	call.ID = 1
+	call.P = 1
+	call.T = 1
+	call.Dev = lin.Operator
+	call.Dseq = now
 	err = cmp.Or(
 		enc.Encode(call),
 		enc.Encode(lin.Event{E: lin.Info, ID: 1, T: 2, Why: "operator"}),

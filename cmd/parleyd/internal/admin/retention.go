@@ -86,7 +86,8 @@ func (f *retentionFlags) show(ctx context.Context, io cli.Stdio) error {
 	if err != nil {
 		return cli.ExplainCallError(f.data, err)
 	}
-	rooms, lines := []map[string]any{}, []string{overview.RetentionIs("", seconds)}
+	rooms := []map[string]any{}
+	lines := []string{overview.RetentionIs("", seconds)}
 	for _, r := range all {
 		if r.RetentionSec != 0 {
 			rooms = append(rooms, map[string]any{"room": r.Name, "id": r.ID, "retention_sec": r.RetentionSec})
@@ -176,9 +177,12 @@ func (f *retentionFlags) confirm(ctx context.Context, io cli.Stdio, warning stri
 
 // print gives the retention that the room or the cluster of a preview has now.
 func (f *retentionFlags) print(io cli.Stdio, p chat.Preview, seconds, clusterSec int64) error {
-	shown, text := map[string]any{"v": 1, "retention_sec": seconds, "erased": overview.PreviewOf(p)}, overview.RetentionIs(p.Name, seconds)
+	shown := map[string]any{"v": 1, "retention_sec": seconds, "erased": overview.PreviewOf(p)}
+	text := overview.RetentionIs(p.Name, seconds)
 	if p.Room != 0 {
-		shown["room"], shown["id"], shown["cluster_retention_sec"] = p.Name, p.Room, clusterSec
+		shown["room"] = p.Name
+		shown["id"] = p.Room
+		shown["cluster_retention_sec"] = clusterSec
 		if seconds == 0 {
 			text += ", which is " + overview.Retention(clusterSec)
 		}

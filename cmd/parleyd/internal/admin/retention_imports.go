@@ -67,7 +67,8 @@ func (f *retentionFlags) ageImports(ctx context.Context, io cli.Stdio) error {
 	if f.imported != "by-date" && f.imported != "from-import" {
 		return cli.Usage("--imported is %.40q, want by-date or from-import", f.imported)
 	}
-	now, byDate := time.Now(), f.imported == "by-date"
+	now := time.Now()
+	byDate := f.imported == "by-date"
 	before, err := readImportedAge(ctx, f.data, now)
 	if err != nil {
 		return err
@@ -76,7 +77,8 @@ func (f *retentionFlags) ageImports(ctx context.Context, io cli.Stdio) error {
 	if byDate != before.ByDate { // a repeat would set the date anew, and could erase more without saying so
 		cmd := chat.AgeImports{}
 		if byDate {
-			cmd.DateMs, erased = now.UnixMilli(), before.Staying
+			cmd.DateMs = now.UnixMilli()
+			erased = before.Staying
 			warning := fmt.Sprintf("Imported messages will age by their own dates. By this machine's clock, today is %s.\n"+
 				"This erases %s now, with any files. Pinned ones go too. Erasing cannot be undone.",
 				now.Format(time.DateOnly), overview.Count(erased, "message"))

@@ -149,9 +149,10 @@ func admitsFewer(old, next chat.Provider) bool {
 	drops := func(old, next []string) bool {
 		return slices.ContainsFunc(old, func(s string) bool { return !slices.Contains(next, s) })
 	}
-	was, is := openid.OptionsOf(old), openid.OptionsOf(next)
+	was := openid.OptionsOf(old)
+	is := openid.OptionsOf(next)
 	return len(next.Domains)+len(next.Groups) > 0 && (len(old.Domains)+len(old.Groups) == 0 || drops(old.Domains, next.Domains) || drops(old.Groups, next.Groups) ||
-		len(old.Groups) > 0 && was.GroupsClaim != is.GroupsClaim || !slices.Equal(was.Scopes, is.Scopes))
+		(len(old.Groups) > 0 && was.GroupsClaim != is.GroupsClaim) || !slices.Equal(was.Scopes, is.Scopes))
 }
 
 // normalize checks the flags that need no server.
@@ -221,7 +222,8 @@ func setIfGiven[T any](flags *pflag.FlagSet, name string, field *T, value T) {
 
 // change returns the old configuration with the flags that were given.
 func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret string) (chat.Provider, error) {
-	p, o := old, openid.OptionsOf(old)
+	p := old
+	o := openid.OptionsOf(old)
 	setIfGiven(f.flags, "issuer", &p.Issuer, f.provider.Issuer)
 	setIfGiven(f.flags, "client-id", &p.ClientID, f.provider.ClientID)
 	setIfGiven(f.flags, "name", &p.Name, f.provider.Name)
@@ -236,7 +238,7 @@ func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret stri
 		o.SecretMark = openid.MarkOf(secret)
 	}
 	switch {
-	case p.Issuer == "" || p.ClientID == "" || secret == "" && (p.Issuer != old.Issuer || p.ClientID != old.ClientID):
+	case p.Issuer == "" || p.ClientID == "" || (secret == "" && (p.Issuer != old.Issuer || p.ClientID != old.ClientID)):
 		return p, cli.Usage("a new provider or client needs --issuer, --client-id and --client-secret-file")
 	case p.Everybody && len(p.Domains)+len(p.Groups) > 0:
 		return p, cli.Usage(`domains and groups limit nothing while everybody is admitted: add --allow-everybody=false, or --allow-domain "" --allow-group ""`)
@@ -252,7 +254,9 @@ func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret stri
 			return p, cli.Fail(cli.ExitConfig, errors.New("the provider needs a page to return to, and no server names one"), "parleyd domain set NAME makes one. Or add --url https://NAME")
 		}
 	}
-	p.Options, p.Epoch, p.Version = o.String(), home.Epoch, 0
+	p.Options = o.String()
+	p.Epoch = home.Epoch
+	p.Version = 0
 	if err := p.Check(); err != nil {
 		return p, cli.Usage("%v", err)
 	}

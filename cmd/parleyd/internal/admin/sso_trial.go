@@ -37,7 +37,8 @@ func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 	} else if p.Issuer == "" {
 		return cli.Fail(cli.ExitNo, errors.New(ssoIsOff), "parleyd sso set --help says how to turn it on")
 	}
-	proof, state := openid.NewProof(), trialPrefix+rand.Text()
+	proof := openid.NewProof()
+	state := trialPrefix + rand.Text()
 	reply, err := askProvider(ctx, f.data, &wire.ProviderRequest{State: state, Challenge: proof.Challenge(), Fresh: true})
 	if err != nil {
 		return err

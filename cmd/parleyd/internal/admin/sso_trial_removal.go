@@ -124,7 +124,9 @@ func describeDeadToken(r *wire.ProviderReply) string {
 // tryRemoval lets a person at a terminal try again, because a provider may need a moment, or another kind of removal.
 func (t trial) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) error {
 	fmt.Fprintln(t.io.Err, "\nNow remove this person at the provider, exactly as you would somebody who leaves. Then press Enter.")
-	token, life, renewedAt := first.GetToken(), lifeOf(first), time.Now()
+	token := first.GetToken()
+	life := lifeOf(first)
+	renewedAt := time.Now()
 	if _, err := cli.PromptLine(ctx, t.io, "", false); err != nil {
 		return err
 	}
@@ -135,9 +137,10 @@ func (t trial) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) 
 		}
 		token = reply.GetToken()
 		if failureOf(reply) == 0 {
-			life, renewedAt = lifeOf(reply), time.Now()
+			life = lifeOf(reply)
+			renewedAt = time.Now()
 		}
-		if failureOf(reply) == chat.TokenExpired || life != 0 && time.Since(renewedAt) >= life {
+		if failureOf(reply) == chat.TokenExpired || (life != 0 && time.Since(renewedAt) >= life) {
 			return errors.New("the token has expired meanwhile, so the trial shows nothing: begin again")
 		}
 		text, seen := t.judgeRemoval(ctx, first, dead, reply)

@@ -96,7 +96,8 @@ func UserCommand(io cli.Stdio) *cobra.Command {
 		return f.report(cli.Operate(ctx, f.data, chat.Resume{Name: args[0]}), args[0], "can log in")
 	})
 	offboard := add("offboard NAME", "Suspend somebody who leaves, and hand over or end what they have", f.offboard)
-	offboard.Long, offboard.Example = departure.Help, "  parleyd user offboard lea --dry-run --data DIR\n  parleyd user offboard lea --to anna --data DIR"
+	offboard.Long = departure.Help
+	offboard.Example = "  parleyd user offboard lea --dry-run --data DIR\n  parleyd user offboard lea --to anna --data DIR"
 	f.leaving.AddFlags(offboard.Flags(), "hand rooms and webhooks to `NAME`")
 	cli.JSONFlag(offboard.Flags(), &f.json)
 	offboard.Flags().StringVar(&f.record, "record", "", recordUsage)
@@ -230,7 +231,7 @@ func (f *userFlags) confirmNamesake(ctx context.Context, name string) error {
 		return nil
 	}
 	answer, err := cli.PromptLine(ctx, f.io, "Make the new account an administrator? (y/n) ", false)
-	if answer = strings.ToLower(strings.TrimSpace(answer)); err != nil || answer != "y" && answer != "yes" {
+	if answer = strings.ToLower(strings.TrimSpace(answer)); err != nil || (answer != "y" && answer != "yes") {
 		return cmp.Or(err, errors.New("not confirmed: nothing was changed"))
 	}
 	if present, err := f.find(ctx, name); present.UID != meant.UID {

@@ -20,7 +20,8 @@ const rescueHelp = "rescue prints a link that signs one device in, without passw
 	"that the link was made, and that it was used. It needs feature level 8."
 
 func (f *userFlags) rescue(ctx context.Context, args []string) error {
-	name, life := args[0], time.Duration(f.rescueLife)
+	name := args[0]
+	life := time.Duration(f.rescueLife)
 	if life > time.Duration(chat.MaxRescueLifeNs) {
 		return cli.Usage("--expires is %v, want at most %v", f.rescueLife, realnet.Lifetime(chat.MaxRescueLifeNs))
 	}

@@ -48,13 +48,16 @@ func Report(err error, w io.Writer) int {
 		return ExitOK
 	}
 	err = explainPermission(err)
-	code, hint := ExitNo, ""
+	code := ExitNo
+	hint := ""
 	var exit *Error
 	switch {
 	case errors.As(err, &exit):
-		code, hint = exit.Code, exit.Hint
+		code = exit.Code
+		hint = exit.Hint
 	case strings.HasPrefix(err.Error(), "unknown command"):
-		code, hint = ExitUsage, "parleyd help shows all commands"
+		code = ExitUsage
+		hint = "parleyd help shows all commands"
 	}
 	if text := err.Error(); text != "" {
 		fmt.Fprintf(w, "parleyd: %s\n", text)

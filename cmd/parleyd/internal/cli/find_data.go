@@ -52,7 +52,7 @@ func FindServer() (string, error) {
 
 // FindBackupSource gives a directory to back up. All servers that run give the same backup, but stopped ones may differ.
 func FindBackupSource() (string, error) {
-	if dir, err := FindCluster(); err != nil || dir != "" && !stopped(dir) {
+	if dir, err := FindCluster(); err != nil || (dir != "" && !stopped(dir)) {
 		return dir, err
 	}
 	return FindServer()

@@ -5,7 +5,8 @@ import "testing"
 // Commands get the directory and the service's user, unless they are meant for another server.
 func TestHintsAreCompleted(t *testing.T) {
 	t.Parallel()
-	plain, service := ServerDir{path: "-a b"}, ServerDir{ServiceData, true}
+	plain := ServerDir{path: "-a b"}
+	service := ServerDir{ServiceData, true}
 	const another = "parleyd invite server --instead-of n3 on one of them; parleyd recover --data BEST_DIR; parleyd condemn --help; " +
 		"parleyd status --server HOST:PORT asks"
 	for _, c := range []struct{ got, want string }{

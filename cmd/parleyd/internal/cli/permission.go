@@ -29,12 +29,12 @@ func explainPermission(err error) error {
 		who = "the user " + u.Username
 	}
 	denied, named := errors.AsType[*fs.PathError](err)
-	relative := named && !filepath.IsAbs(denied.Path) || !named && !strings.Contains(err.Error(), " /")
+	relative := (named && !filepath.IsAbs(denied.Path)) || (!named && !strings.Contains(err.Error(), " /"))
 	switch _, here := os.Stat("."); {
 	case relative && errors.Is(here, fs.ErrPermission):
 		return &Error{exit.Code, fmt.Errorf("%s may not enter the current directory: %w", who, err),
 			"change to a folder that this user may use, such as with cd /tmp, or give a whole path to one"}
-	case (named || exit.Hint == "" && strings.Contains(err.Error(), " /")) && !namesRemedy.MatchString(exit.Hint):
+	case (named || (exit.Hint == "" && strings.Contains(err.Error(), " /"))) && !namesRemedy.MatchString(exit.Hint):
 		return &Error{exit.Code, err, who + " may not use that path, or a folder above it. Choose a place that this user may use, such as /tmp"}
 	}
 	return err

@@ -73,7 +73,8 @@ func (c *Config) askAll(ctx context.Context, requests []founding.Request) []repl
 				r.status = serverAt(ctx, r.address)
 			}
 			if r.status != nil {
-				r.Server, r.err = true, nil
+				r.Server = true
+				r.err = nil
 			}
 		})
 	}

@@ -38,7 +38,7 @@ func FuzzFounderMessage(f *testing.F) {
 			var out founding.Output
 			machine.Step(0, m.Request, &out)
 			mayCreate := promised != 0 && m.Request.From == promised
-			if out.Create != "" && !mayCreate || out.Save != nil && promised != 0 {
+			if (out.Create != "" && !mayCreate) || (out.Save != nil && promised != 0) {
 				t.Fatalf("after a promise to %d, %+v leads to %+v", promised, m.Request, out)
 			}
 		}

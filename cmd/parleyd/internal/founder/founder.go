@@ -137,7 +137,8 @@ func isComplete(dir string) bool {
 func (s *shell) tell(why string) {
 	if why != "" && (why != s.told || time.Since(s.toldAt) > time.Minute) {
 		s.Log.Warn("this directory holds no server yet", "why", why)
-		s.told, s.toldAt = why, time.Now()
+		s.told = why
+		s.toldAt = time.Now()
 	}
 }
 

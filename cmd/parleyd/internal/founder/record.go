@@ -59,7 +59,9 @@ func openRecord(cfg Config) (record, error) {
 		return r, fmt.Errorf("founding has begun with --advertise %s --founders %s: give these until it is done",
 			r.Advertise, strings.Join(r.Founders, ","))
 	}
-	r.Founders, r.Advertise, r.Listen = cfg.Founders, cfg.Advertise, cfg.Listen
+	r.Founders = cfg.Founders
+	r.Advertise = cfg.Advertise
+	r.Listen = cfg.Listen
 	return r, r.write(cfg.Dir)
 }
 

@@ -59,7 +59,8 @@ func tlsConfig(secretFile string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	public, blank := key.Public().(ed25519.PublicKey), &x509.Certificate{}
+	public := key.Public().(ed25519.PublicKey)
+	blank := &x509.Certificate{}
 	cert, err := x509.CreateCertificate(rand.Reader, blank, blank, public, key)
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{protocol}, SessionTicketsDisabled: true,

@@ -17,7 +17,10 @@ import (
 
 // writeMorning leaves something of each kind for the visitor. Nobody writes more than send-burst allows, so nobody waits.
 func (t *team) writeMorning() {
-	ada, nora, kwame, maxi := t.signIn(visitor), t.signIn("nora"), t.signIn("kwame"), t.signIn("maximiliane")
+	ada := t.signIn(visitor)
+	nora := t.signIn("nora")
+	kwame := t.signIn("kwame")
+	maxi := t.signIn("maximiliane")
 	for _, mark := range t.marks {
 		ada.do(mark)
 	}

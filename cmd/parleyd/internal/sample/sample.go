@@ -156,7 +156,9 @@ func (t *team) history(id chat.ConversationID, name string, authors []chat.UID) 
 	}
 	for i, exchange := range drawn {
 		date := time.Now().Add(-time.Duration((len(drawn)-i)*300-t.random.IntN(240)) * time.Minute)
-		texts, two, root := strings.Split(exchange, " | "), t.random.Perm(len(authors))[:2], uint64(len(list)+1)
+		texts := strings.Split(exchange, " | ")
+		two := t.random.Perm(len(authors))[:2]
+		root := uint64(len(list) + 1)
 		for j, text := range texts {
 			m := chat.ImportMessage{Conversation: id, Seq: uint64(len(list) + 1), Author: authors[two[j%2]], Body: text,
 				Date: date.Add(time.Duration(3*j) * time.Minute).UnixMilli()}
@@ -168,7 +170,9 @@ func (t *team) history(id chat.ConversationID, name string, authors []chat.UID) 
 			case i < 2 && j == 0:
 				m.OpensThread = true
 			case i < 2:
-				m.Root, m.Placement, m.EndsThread = root, chat.InThread, j == len(texts)-1
+				m.Root = root
+				m.Placement = chat.InThread
+				m.EndsThread = j == len(texts)-1
 			case j == len(texts)-1 && i%2 == 0:
 				m.Reactions = []chat.ImportedReaction{{Emoji: "👍", By: authors[:1+t.random.IntN(4)]}}
 			}

@@ -33,7 +33,8 @@ func TestWaitForAddress(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
 			var states []string
-			missing, begin := &realnet.MissingAddressError{Address: servertest.MissingAddress + ":2056", Err: syscall.EADDRNOTAVAIL}, time.Now()
+			missing := &realnet.MissingAddressError{Address: servertest.MissingAddress + ":2056", Err: syscall.EADDRNOTAVAIL}
+			begin := time.Now()
 			w := addressWait{advertised: missing.Address, limit: c.limit, log: slog.New(slog.NewTextHandler(&log, nil)),
 				notify: func(state string) error { states = append(states, state); return nil },
 				try: func(context.Context, string) (bool, error) {
@@ -42,8 +43,9 @@ func TestWaitForAddress(t *testing.T) {
 					}
 					return false, nil
 				}}
-			code, lines := cli.Report(w.await(t.Context(), missing), &log), strings.Count(log.String(), "waits for its address")
-			if code != c.code || lines != c.lines || code == cli.ExitOK && time.Since(begin) != c.comes || !strings.HasPrefix(states[len(states)-2], c.last) {
+			code := cli.Report(w.await(t.Context(), missing), &log)
+			lines := strings.Count(log.String(), "waits for its address")
+			if code != c.code || lines != c.lines || (code == cli.ExitOK && time.Since(begin) != c.comes) || !strings.HasPrefix(states[len(states)-2], c.last) {
 				t.Errorf("%+v: code %d after %v, %d lines, systemd was told %q", c, code, time.Since(begin), lines, states[len(states)-2])
 			}
 		})

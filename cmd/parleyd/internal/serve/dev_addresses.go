@@ -119,7 +119,10 @@ func addressesOf(members []realnet.Member) (addresses []string) {
 
 func newDevProxy(servers []string) *http.Server {
 	return &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: &httputil.ReverseProxy{
-		Rewrite: func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "localhost" },
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Scheme = "http"
+			r.Out.URL.Host = "localhost"
+		},
 		Transport: &http.Transport{
 			DisableKeepAlives: true, // a kept connection may lead to a frozen server
 			DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return dialAnyPage(ctx, servers) },

@@ -32,7 +32,8 @@ func (f *devFlags) checkSample(members []realnet.Member) error {
 
 // fillSample makes the sample, unless an earlier run has. It says how to sign in.
 func (f *devFlags) fillSample(ctx context.Context, members []realnet.Member) (string, error) {
-	path, dir := filepath.Join(f.data, sampleFile), f.dir(members[0])
+	path := filepath.Join(f.data, sampleFile)
+	dir := f.dir(members[0])
 	if line, err := os.ReadFile(path); err == nil {
 		return string(line), nil
 	}

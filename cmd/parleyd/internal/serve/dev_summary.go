@@ -70,7 +70,8 @@ func (s *devSummary) take(server string, line []byte) {
 	_ = json.Unmarshal(line, &r) // skips a field of another type, such as the feature level in a second "level"
 	switch {
 	case r.Msg == "leader elected" && r.Term > s.term:
-		s.leader, s.term = r.Leader, r.Term
+		s.leader = r.Leader
+		s.term = r.Term
 		s.tellLeader()
 	case personEvents[r.Msg] != "" && r.Index > s.index:
 		s.index = r.Index

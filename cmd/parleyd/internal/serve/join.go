@@ -22,7 +22,8 @@ import (
 // JoinCommand is serve, with all its flags, after the directory is made.
 func JoinCommand(io cli.Stdio) *cobra.Command {
 	cmd, f := serveCommand(io)
-	cmd.Use, cmd.Short = "join [TOKEN] --data DIR", "Make a new server of a cluster, and run it"
+	cmd.Use = "join [TOKEN] --data DIR"
+	cmd.Short = "Make a new server of a cluster, and run it"
 	cmd.Long = "join makes a server's directory with the token of parleyd init or parleyd invite server, and then does what\n" +
 		"serve does. Without TOKEN, or with -, it asks for it or reads standard input.\n\n" +
 		"With --token-file it waits for that file. If DIR holds a server already, it reads no token and runs that one. So a\n" +
@@ -30,10 +31,11 @@ func JoinCommand(io cli.Stdio) *cobra.Command {
 		"The new server fetches all data, and then votes: at once if it replaces another, else as soon as the number of\n" +
 		"voters comes out odd. That also waits until a majority of the new voters has all files; parleyd members shows it.\n" +
 		"By default it advertises the address from which it reaches the cluster, with port 2056."
-	serve, noServe := cmd.RunE, cmd.Flags().Bool("no-serve", false, "only make the directory: for a server that runs as a service")
+	serve := cmd.RunE
+	noServe := cmd.Flags().Bool("no-serve", false, "only make the directory: for a server that runs as a service")
 	tokenFile := cmd.Flags().String("token-file", "", "read the token from `FILE`, unless the directory holds a server")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) > 1 || len(args) == 1 && *tokenFile != "" || f.data == "" {
+		if len(args) > 1 || (len(args) == 1 && *tokenFile != "") || f.data == "" {
 			return cli.Usage("join takes one token at most, and needs --data DIR: a new directory for this server")
 		}
 		listen := f.listen                             // check may fill in a remembered one
@@ -138,7 +140,7 @@ func noMemberRemedy(token realnet.JoinToken, err error) string {
 func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise string) (string, error) {
 	local, unknown := token.LocalHost()
 	address := cmp.Or(advertise, listen)
-	if host, port, _ := net.SplitHostPort(listen); advertise == "" && (listen == "" || port != "" && (host == "" || net.ParseIP(host).IsUnspecified())) {
+	if host, port, _ := net.SplitHostPort(listen); advertise == "" && (listen == "" || (port != "" && (host == "" || net.ParseIP(host).IsUnspecified()))) {
 		if unknown != nil {
 			return "", cli.Misconfigured(fmt.Errorf("find this machine's address: %w", unknown), "say it with --advertise HOST:PORT")
 		}

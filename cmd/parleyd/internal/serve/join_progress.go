@@ -13,19 +13,24 @@ import (
 
 // showJoin follows a new member until it has the cluster's data. It also tells status, for a server without a terminal.
 func showJoin(ctx context.Context, line *progress.Line, ask func(context.Context) realnet.JoinProgress, status func(string)) {
-	end, shown := func() {}, ""
+	end := func() {}
+	shown := ""
 	defer func() { end() }()
 	for p := ask(ctx); p.Joining && ctx.Err() == nil; p = ask(ctx) {
-		what, total := "fetching the data", p.Size
+		what := "fetching the data"
+		total := p.Size
 		switch p.Size {
 		case 0:
 			what = "waiting for a snapshot"
 		case p.Received:
-			what, p.Received, total = "storing the data", 0, 0
+			what = "storing the data"
+			p.Received = 0
+			total = 0
 		}
 		if step := fmt.Sprint(what, total); step != shown {
 			end()
-			end, shown = line.Start(what, total, progress.Bytes), step
+			end = line.Start(what, total, progress.Bytes)
+			shown = step
 		}
 		line.Set(p.Received)
 		if total > 0 {
@@ -41,17 +46,20 @@ func showJoin(ctx context.Context, line *progress.Line, ask func(context.Context
 
 // showFetchedFiles follows a new member until it has the cluster's files, which a change of voters may wait for.
 func showFetchedFiles(ctx context.Context, line *progress.Line, ask func(context.Context) (*wire.StatusReply, error), status func(string)) {
-	end, started := func() {}, false
+	end := func() {}
+	started := false
 	defer func() { end() }()
 	for ctx.Err() == nil {
 		r, err := ask(ctx)
 		f := r.GetFiles()
-		held, lacking := f.GetHeld(), f.GetLacking()
-		if err != nil || f.GetAll().GetFiles() == 0 || f.GetScanned() && lacking.GetFiles() == 0 {
+		held := f.GetHeld()
+		lacking := f.GetLacking()
+		if err != nil || f.GetAll().GetFiles() == 0 || (f.GetScanned() && lacking.GetFiles() == 0) {
 			return
 		}
 		if !started && f.GetScanned() {
-			end, started = line.Start("fetching the files", held.GetBytes()+lacking.GetBytes(), progress.Bytes), true
+			end = line.Start("fetching the files", held.GetBytes()+lacking.GetBytes(), progress.Bytes)
+			started = true
 		}
 		line.Set(held.GetBytes())
 		status("fetching the files: it lacks " + cli.AmountOfFiles(lacking.GetFiles(), lacking.GetBytes()))

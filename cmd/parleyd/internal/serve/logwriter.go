@@ -60,7 +60,8 @@ func (l *logWriter) run() {
 	defer close(l.done)
 	failed := 0 // lines in a row that could not be written
 	write := func(line logLine) {
-		gone, text := failed+line.lost, line.text
+		gone := failed + line.lost
+		text := line.text
 		if gone > 0 {
 			text = append(l.missing(gone), text...)
 		}
@@ -91,7 +92,8 @@ func (l *logWriter) close() {
 
 // unhurried runs a command that serves others, so that nobody who only reads what it says can stop it.
 func unhurried(io cli.Stdio, missing func(lines int) []byte, run func(cli.Stdio) error) error {
-	out, log := newLogWriter(io.Out, missing), newLogWriter(io.Err, missing)
+	out := newLogWriter(io.Out, missing)
+	log := newLogWriter(io.Err, missing)
 	code := cli.Report(run(cli.Stdio{In: io.In, Out: out, Err: log}), log)
 	out.close()
 	log.close()

@@ -13,7 +13,8 @@ import (
 // Metrics are served as soon as their address can be had. Only what can be no address stops the server.
 func TestMetricsWaitForTheirAddress(t *testing.T) {
 	t.Parallel()
-	m, log := monitoring{address: realnettest.FreeAddresses(t, 1)[0]}, &proctest.Log{}
+	m := monitoring{address: realnettest.FreeAddresses(t, 1)[0]}
+	log := &proctest.Log{}
 	taken, err := net.Listen("tcp", m.address)
 	if err != nil {
 		t.Fatal(err)

@@ -65,11 +65,13 @@ func (p *policyFlags) settings() (chat.Settings, error) {
 	}
 	s.OpenAuth = choose("auth", p.auth, "password", "open")
 	s.MultiLogin = choose("login-policy", p.login, "exclusive", "multi")
-	s.ClosedRegistration, s.InviteOnly = p.registration == "closed", p.registration == "invite"
+	s.ClosedRegistration = p.registration == "closed"
+	s.InviteOnly = p.registration == "invite"
 	if !s.ClosedRegistration && !s.InviteOnly && p.registration != "open" {
 		err = errors.Join(err, cli.Usage("--registration is %q, want open, invite or closed", p.registration))
 	}
-	s.SendPerSec, s.MaxQueue = p.rate, p.queue
+	s.SendPerSec = p.rate
+	s.MaxQueue = p.queue
 	for _, set := range p.named() {
 		var bad error
 		if s, bad = s.With(set.Name, set.Value); bad != nil {

@@ -88,7 +88,9 @@ func (m *addressMemory) apply(data string, checkPage func() error) error {
 	if err := m.readCommandLine(); err != nil {
 		return err
 	}
-	m.data, m.changes, m.failed = data, m.given.With(nil), map[string]error{}
+	m.data = data
+	m.changes = m.given.With(nil)
+	m.failed = map[string]error{}
 	m.old, m.unread = setup.Recall(data)
 	m.chooseListen()
 	m.use(m.old.With(m.changes), setup.AddressFlags...)
@@ -107,16 +109,19 @@ func (m *addressMemory) chooseListen() {
 	if err != nil {
 		return // the start reports it
 	}
-	advertised, listen := m.advertised(home), m.given["listen"]
+	advertised := m.advertised(home)
+	listen := m.given["listen"]
 	if listen == setup.Default {
 		listen = advertised
 	}
 	switch {
 	case listen == "" && m.old[listenFor] == advertised:
 	case listen == "" || listen == home.ListenFor(advertised):
-		m.changes["listen"], m.changes[listenFor] = "", ""
+		m.changes["listen"] = ""
+		m.changes[listenFor] = ""
 	default:
-		m.changes["listen"], m.changes[listenFor] = listen, advertised
+		m.changes["listen"] = listen
+		m.changes[listenFor] = advertised
 	}
 }
 
@@ -127,7 +132,8 @@ func (m *addressMemory) choosePage(check func() error) error {
 		m.use(values, setup.PageFlags...)
 		return check()
 	}
-	m.withoutProxy, m.pageError = nil, nil
+	m.withoutProxy = nil
+	m.pageError = nil
 	m.forgetDependents()
 	alone := try(m.given)
 	switch web := m.old.With(m.given)["web"]; {
@@ -192,7 +198,7 @@ func (m *addressMemory) forgetDependents() {
 // needingTLS lists the remembered flags that are refused without a certificate or a proxy.
 func (m *addressMemory) needingTLS() []string {
 	return slices.DeleteFunc([]string{"web", "web-url"}, func(name string) bool {
-		return !m.recalls(name) || name == "web" && (m.old[name] == setup.Off || realnet.MeansLoopback(m.old[name]))
+		return !m.recalls(name) || (name == "web" && (m.old[name] == setup.Off || realnet.MeansLoopback(m.old[name])))
 	})
 }
 
@@ -277,7 +283,7 @@ func (m *addressMemory) save(complain func(text string, err error)) (saved setup
 			complain(fmt.Sprintf("--%s %s fails, so it is not remembered", name, shell.Word(m.value(name))), err)
 		}
 		maps.DeleteFunc(saved, func(flag, _ string) bool {
-			return flag == name || name == "web" && slices.Contains(setup.PageFlags, flag) || name == "listen" && flag == listenFor
+			return flag == name || (name == "web" && slices.Contains(setup.PageFlags, flag)) || (name == "listen" && flag == listenFor)
 		})
 	}
 	err := m.unread // writing would replace the file, and with it the schedule of backups

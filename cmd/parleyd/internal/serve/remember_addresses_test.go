@@ -38,7 +38,8 @@ func TestRememberedFlagsOfEachStart(t *testing.T) {
 		"the address":         {{"--listen :7", "--listen :7"}, {"", "--listen :7"}, {"--advertise 10.0.0.1:8", ""}, {"", ""}},
 		"the default address": {{"--listen :7", "--listen :7"}, {"--listen default", "--listen 127.0.0.1:2056"}, {"", ""}},
 	} {
-		dir, create := t.TempDir(), InitCommand(cli.Stdio{Out: io.Discard, Err: io.Discard})
+		dir := t.TempDir()
+		create := InitCommand(cli.Stdio{Out: io.Discard, Err: io.Discard})
 		create.SetArgs([]string{"--data", dir})
 		if err := create.ExecuteContext(t.Context()); err != nil {
 			t.Fatal(err)

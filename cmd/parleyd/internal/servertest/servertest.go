@@ -45,7 +45,8 @@ type FakeS3 struct {
 
 // NewFakeS3 serves a FakeS3 on loopback until the test ends.
 func NewFakeS3(t testing.TB) *FakeS3 {
-	store, f := s3mem.New(), &FakeS3{}
+	store := s3mem.New()
+	f := &FakeS3{}
 	if err := store.CreateBucket("chat"); err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +70,8 @@ func ExampleCertificate(t *testing.T) (dir string) {
 	server.Close()
 	private, err := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)
 	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
-	key, dir := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), t.TempDir()
+	key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
+	dir = t.TempDir()
 	for name, text := range map[string][]byte{"cert": cert, "key": key, "both": append(key, cert...)} {
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), text, 0o600))
 	}

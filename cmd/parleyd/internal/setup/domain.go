@@ -111,7 +111,8 @@ func tellCA(w io.Writer, domain, directory string) {
 // tellRecords prints the DNS records that the given servers need.
 func tellRecords(w io.Writer, domain string, servers []realnet.Member) {
 	fmt.Fprintln(w, "create these DNS records, and open port 443:")
-	t, private := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), false
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	private := false
 	for _, server := range servers {
 		for _, r := range web.DNSRecords(domain, server) {
 			fmt.Fprintf(t, "  %s\t%s\t%s\n", r.GetName(), r.GetType(), r.GetValue())

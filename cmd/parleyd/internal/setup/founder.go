@@ -155,7 +155,8 @@ func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth) error {
 	if err != nil {
 		return err
 	}
-	code, what := birth.FirstInvite(), "people run  parley join  and paste this invite"
+	code := birth.FirstInvite()
+	what := "people run  parley join  and paste this invite"
 	switch {
 	case code != nil:
 		what += fmt.Sprintf(", a secret for %d people and %v. The first becomes administrator", chat.FirstInviteUses, realnet.Lifetime(chat.FirstInviteLifeNs))

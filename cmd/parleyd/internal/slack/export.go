@@ -129,7 +129,8 @@ func (e *export) write(ctx context.Context, draft, scratch string) error {
 	if err := cli.Operate(ctx, e.data, chat.RecordExport{Private: e.private, Conversations: uint64(len(from.Conversations))}); err != nil {
 		return err
 	}
-	e.result, e.leftOut = exportResult{V: 1, File: e.file, Position: rows.position}, leftOut
+	e.result = exportResult{V: 1, File: e.file, Position: rows.position}
+	e.leftOut = leftOut
 	defer progress.From(ctx).Start("writing the export", messages, progress.Share)()
 	return storage.WriteSynced(draft, func(w io.Writer) (err error) {
 		e.result.Summary, err = slackexport.Write(ctx, w, scratch, from)

@@ -108,7 +108,8 @@ var exportedKinds = map[chat.ImportRole]slackexport.Kind{
 // source describes all but the bytes of files. It also counts the messages, and the conversations that it leaves out.
 func (r *exportRows) source(ctx context.Context, private bool) (from slackexport.Source, messages int64, leftOut int) {
 	all := r.state.Exportable()
-	accounts, spans := map[chat.UID]slackexport.Account{}, map[chat.ConversationID][2]uint64{}
+	accounts := map[chat.UID]slackexport.Account{}
+	spans := map[chat.ConversationID][2]uint64{}
 	for _, a := range all.Accounts {
 		accounts[a.UID] = slackexport.Account{Name: a.Name, Kind: exportedKinds[a.Role], DisplayName: a.DisplayName, Title: a.Title, Admin: a.Admin, Suspended: a.Suspended}
 		if a.Role.Lives() {
@@ -125,7 +126,8 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 		}
 		from.Conversations = append(from.Conversations, slackexport.Conversation{
 			ID: c.ID, Type: exportedType(&c), Name: c.Name, Topic: c.Topic, Archived: c.Archived, Members: c.Members, Owners: c.Owners})
-		spans[c.ID], messages = [2]uint64{c.First, c.Last}, messages+int64(c.Last+1-c.First)
+		spans[c.ID] = [2]uint64{c.First, c.Last}
+		messages = messages + int64(c.Last+1-c.First)
 	}
 	from.Cluster = r.cluster
 	from.Account = func(uid chat.UID) slackexport.Account { return accounts[uid] }
@@ -169,7 +171,8 @@ func (r *exportRows) messages(ctx context.Context, id chat.ConversationID, first
 			}
 			for i := range page {
 				m := slackexport.MessageOf(&page[i].Message)
-				m.Pinned, m.PinnedBy = page[i].PinnedBy != 0, page[i].PinnedBy
+				m.Pinned = page[i].PinnedBy != 0
+				m.PinnedBy = page[i].PinnedBy
 				for _, reaction := range page[i].Reactions {
 					m.Reactions = append(m.Reactions, slackexport.Reaction{Emoji: reaction.Emoji, By: reaction.By})
 				}

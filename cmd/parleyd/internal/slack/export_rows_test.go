@@ -10,7 +10,8 @@ import (
 
 // An imported group had an ada who is deleted. The export names her, and not the ada who lives here and would get to read the group.
 func TestExportNamesNoNamesakeInAGroup(t *testing.T) {
-	state, index := chat.New(chat.DefaultSettings()), uint64(1)
+	state := chat.New(chat.DefaultSettings())
+	index := uint64(1)
 	apply := func(cmd chat.Command) chat.Result {
 		var out chat.Outcome
 		index++

@@ -54,7 +54,7 @@ func ImportCommand(io cli.Stdio) *cobra.Command {
 		Example: "  parleyd import slack export.zip --dry-run\n  parleyd import slack export.zip --match people.txt --download-files\n" +
 			"  parleyd import slack export.zip --verify",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) != 1 || f.data == "" && !f.dryRun {
+			if len(args) != 1 || (f.data == "" && !f.dryRun) {
 				return cli.Usage("it is parleyd import %s", cmd.Use)
 			}
 			if f.verify && (f.dryRun || f.download) {
@@ -181,7 +181,8 @@ func confirm(ctx context.Context, io cli.Stdio, warning string, yes bool) error 
 }
 
 func (f *importFlags) options() (o slackimport.Options, err error) {
-	o.Erased, o.WithDeletedRooms = f.allErased, f.withDeleted
+	o.Erased = f.allErased
+	o.WithDeletedRooms = f.withDeleted
 	if f.download {
 		o.Download = http.DefaultTransport
 	}
@@ -280,7 +281,9 @@ func (f *importFlags) invite(ctx context.Context, cluster *realnet.Import, accou
 	}
 	servers := keys.Invitation(nil)
 	page := status.AnyPage(ctx, keys, servers.Servers[:len(servers.Keys)], "https://", 5*time.Second)
-	line, life, invites := progress.From(ctx), time.Duration(chat.MaxClaimLifeNs), []personalInvite{}
+	line := progress.From(ctx)
+	life := time.Duration(chat.MaxClaimLifeNs)
+	invites := []personalInvite{}
 	defer line.Start("making invites", int64(len(accounts)), progress.Items)()
 	for _, a := range accounts {
 		line.Add(1)

@@ -42,13 +42,14 @@ func (f *importFlags) welcome(ctx context.Context, cluster *realnet.Import, r *i
 func (r *importResult) needInvites() []slackimport.Account {
 	return slices.DeleteFunc(slices.Clone(r.Accounts), func(a slackimport.Account) bool {
 		_, claimable := slices.BinarySearch(r.Claimable, a.Name)
-		return !a.Unclaimed || claimable && a.Role != "guest"
+		return !a.Unclaimed || (claimable && a.Role != "guest")
 	})
 }
 
 // ownAddresses gives the address of each unclaimed account, by its name. It leaves out one that two people of the export have.
 func ownAddresses(accounts []slackimport.Account) map[string]string {
-	bearers, own := map[string]int{}, map[string]string{}
+	bearers := map[string]int{}
+	own := map[string]string{}
 	for _, a := range accounts {
 		if a.Role != "deleted" { // often the same person's earlier account
 			bearers[chat.Key(strings.TrimSpace(a.Email))]++
@@ -70,7 +71,9 @@ func storeAddresses(ctx context.Context, cluster *realnet.Import, accounts []sla
 	if err != nil {
 		return nil, err
 	}
-	uids, addresses, line := map[string]chat.UID{}, ownAddresses(accounts), progress.From(ctx)
+	uids := map[string]chat.UID{}
+	addresses := ownAddresses(accounts)
+	line := progress.From(ctx)
 	for _, a := range site.Living {
 		uids[a.Name] = a.UID
 	}

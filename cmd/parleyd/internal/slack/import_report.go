@@ -96,7 +96,8 @@ func listCounts(counts ...counted) string {
 }
 
 func (r importResult) printAccounts(w io.Writer) {
-	roles, existing := map[string]int{}, 0
+	roles := map[string]int{}
+	existing := 0
 	var admins []string
 	for _, a := range r.Accounts {
 		if a.Existing {

@@ -51,7 +51,7 @@ func RestoreRoomCommand(io cli.Stdio) *cobra.Command {
 		Example: "  parleyd room restore plans --from monday.backup --owner ada\n" +
 			"  parleyd room restore plans --from monday.backup --with-members",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if r.data = cmd.Flag("data").Value.String(); len(args) != 1 || r.data == "" || r.from == "" || len(r.owners) == 0 && !r.withMembers {
+			if r.data = cmd.Flag("data").Value.String(); len(args) != 1 || r.data == "" || r.from == "" || (len(r.owners) == 0 && !r.withMembers) {
 				return cli.Usage("it is parleyd room %s, and it needs --owner NAME or --with-members", cmd.Use)
 			}
 			if len(r.without) > 0 && !r.withMembers {
@@ -80,9 +80,11 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 	}
 	defer cluster.Close()
 	r.cluster = cluster
-	what, level := "restoring a room", chat.Upkeep
+	what := "restoring a room"
+	level := chat.Upkeep
 	if r.withMembers {
-		what, level = "--with-members", chat.Continuity
+		what = "--with-members"
+		level = chat.Continuity
 	}
 	if site.Level < level {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s needs feature level %d, and the cluster has %d", what, level, site.Level),
@@ -121,18 +123,20 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 
 // isOurs says that the backup's accounts are the cluster's. A restore of the whole cluster has given it another id.
 func (r *roomRestore) isOurs(head *backup.Head) bool {
-	return head.Cluster == r.now.cluster || head.Epoch < r.now.home.Epoch && !slices.ContainsFunc(r.then.state.Exportable().Accounts, func(a chat.ExportedAccount) bool {
+	return head.Cluster == r.now.cluster || (head.Epoch < r.now.home.Epoch && !slices.ContainsFunc(r.then.state.Exportable().Accounts, func(a chat.ExportedAccount) bool {
 		name, _ := r.now.state.Name(a.UID)
 		return name != a.Name
-	})
+	}))
 }
 
 func withHash(name string) string { return "#" + strings.TrimPrefix(name, "#") }
 
 // find takes the name that the room had in the backup, or at its deletion. Only a deleted room returns: this is no way into the others.
 func (r *roomRestore) find(name string) error {
-	wanted, left := chat.ParseWhere(withHash(name)), r.now.state.Exportable().Conversations
-	key, found := chat.Key(wire.NormalRoomName(wanted.Name)), []string(nil)
+	wanted := chat.ParseWhere(withHash(name))
+	left := r.now.state.Exportable().Conversations
+	key := chat.Key(wire.NormalRoomName(wanted.Name))
+	found := []string(nil)
 	problem := cli.Fail(cli.ExitNo, fmt.Errorf("the backup has no room %q", wanted.Name), "give a backup from before the room was deleted")
 	for _, c := range r.then.state.Exportable().Conversations {
 		switch last := r.now.state.RoomName(c.ID); {
@@ -140,7 +144,8 @@ func (r *roomRestore) find(name string) error {
 		case slices.ContainsFunc(left, func(other chat.ExportedConversation) bool { return other.ID == c.ID }):
 			problem = cli.Fail(cli.ExitNo, fmt.Errorf("the backup's %s is not deleted", c.Name), "parleyd room list shows it")
 		default:
-			r.room, found = c, append(found, fmt.Sprint(c.Name[1:], ":", c.ID))
+			found = append(found, fmt.Sprint(c.Name[1:], ":", c.ID))
+			r.room = c
 		}
 	}
 	switch len(found) {
@@ -156,7 +161,8 @@ func (r *roomRestore) find(name string) error {
 const backupSource = "backup "
 
 func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []chat.UID) (err error) {
-	site, taken := r.now.state.ImportSite(), head.Taken.UTC().Format("2006-01-02 15:04 UTC")
+	site := r.now.state.ImportSite()
+	taken := head.Taken.UTC().Format("2006-01-02 15:04 UTC")
 	c := roomCopy{roomRestore: r, backup: uint64(head.Index), replies: map[uint64]uint64{}}
 	begin := chat.BeginImport{
 		Source: fmt.Sprintf("%s%d %d", backupSource, head.Index, r.room.ID), Name: wire.NormalRoomName(withHash(cmp.Or(r.name, r.room.Name))),
@@ -175,7 +181,8 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	if err := c.refuse(&site, begin); err != nil {
 		return err
 	}
-	whoReads, forWhom := strings.Join(r.owners, " and ")+" will read all of it", strings.Join(r.owners, ", ")
+	whoReads := strings.Join(r.owners, " and ") + " will read all of it"
+	forWhom := strings.Join(r.owners, ", ")
 	if r.withMembers {
 		whoReads = r.readers.describe(&r.room)
 		forWhom = strings.Join(append([]string{"its members, as a " + r.readers.kind() + " room"}, r.owners...), ", and ")
@@ -236,7 +243,8 @@ func (c *roomCopy) planContinuation(site *chat.ImportSite) string {
 }
 
 func (c *roomCopy) report(name string) error {
-	r, whose := c.roomRestore, strings.Join(c.owners, " and ")+", who can invite the others"
+	r := c.roomRestore
+	whose := strings.Join(c.owners, " and ") + ", who can invite the others"
 	if r.withMembers {
 		whose = overview.Count(len(r.readers.members), "member")
 	}
@@ -261,7 +269,8 @@ func (r *roomRestore) ownRetentionSec() int64 {
 
 // describeRetention says which retention holds for the restored room.
 func (r *roomRestore) describeRetention(name string) string {
-	own, cluster := r.ownRetentionSec(), overview.Retention(r.now.state.RetentionSec())
+	own := r.ownRetentionSec()
+	cluster := overview.Retention(r.now.state.RetentionSec())
 	if own == 0 {
 		return fmt.Sprintf("%s follows the cluster's present retention (%s)", name, cluster)
 	}

@@ -64,7 +64,8 @@ func (c *roomCopy) write(ctx context.Context, begin chat.BeginImport, record str
 
 // lastCommands make the room appear.
 func (c *roomCopy) lastCommands(name string) (list []chat.Command) {
-	then, id := c.then.state, c.room.ID
+	then := c.then.state
+	id := c.room.ID
 	cmd := chat.FinishRestore{Finish: chat.FinishImport{Conversation: c.to.ID, Name: name, Topic: c.room.Topic}, Former: id, Backup: c.backup}
 	c.readers.admitTo(&cmd, c.skipped)
 	if c.now.state.Level() < chat.Continuity {
@@ -81,7 +82,8 @@ func (c *roomCopy) lastCommands(name string) (list []chat.Command) {
 
 // readPage reads some messages of the backup, and the notes of the imported ones.
 func (c *roomCopy) readPage(from, to uint64) ([]chat.ExportedMessage, error) {
-	then, id := c.then.state, c.room.ID
+	then := c.then.state
+	id := c.room.ID
 	var ordinals []uint64
 	for n, last := then.ImportedThrough(id, from-1), then.ImportedThrough(id, to); c.continues && n < last; n++ {
 		ordinals = append(ordinals, n+1)
@@ -101,7 +103,8 @@ func (c *roomCopy) readPage(from, to uint64) ([]chat.ExportedMessage, error) {
 func (c *roomCopy) copyMessages(ctx context.Context, retentionSec int64) error {
 	c.skipped = c.room.First - 1
 	if last, err := strconv.ParseUint(c.to.Mark, 10, 64); err == nil {
-		c.skipped, retentionSec = last-c.to.Messages, 0
+		c.skipped = last - c.to.Messages
+		retentionSec = 0
 	}
 	line := progress.From(ctx)
 	defer line.Start("restoring messages", int64(c.room.Last-c.skipped), progress.Items)()
@@ -134,7 +137,9 @@ func (c *roomCopy) add(ctx context.Context, m *chat.ExportedMessage) error {
 		msg.Quote = m.ReplyTo - c.skipped
 	default:
 		c.replies[m.ReplyTo]--
-		msg.Root, msg.Placement, msg.EndsThread = m.ReplyTo-c.skipped, m.Placement, c.replies[m.ReplyTo] == 0
+		msg.Root = m.ReplyTo - c.skipped
+		msg.Placement = m.Placement
+		msg.EndsThread = c.replies[m.ReplyTo] == 0
 	}
 	if msg.OpensThread {
 		c.replies[m.Seq] = m.Replies
@@ -160,7 +165,8 @@ func (c *roomCopy) upload(ctx context.Context, m *chat.ExportedMessage, msg *cha
 		lacking, err := backupfiles.Copy(ctx, "restoring a file", []chat.File{f}, c.files, func(ctx context.Context, f chat.File, from io.Reader) error {
 			made, err := c.cluster.Upload(ctx, uint64(f.ID), f.Name, f.Size, from)
 			if err == nil {
-				ids, stored = append(ids, made.ID), append(stored, made.Name)
+				ids = append(ids, made.ID)
+				stored = append(stored, made.Name)
 			}
 			return err
 		})
@@ -172,7 +178,8 @@ func (c *roomCopy) upload(ctx context.Context, m *chat.ExportedMessage, msg *cha
 		}
 	}
 	c.missing = append(c.missing, missing...)
-	msg.Body, msg.Files = chat.WithFiles(m.Text(), append(missing, stored...)...), chat.FileIDsOf(ids...)
+	msg.Body = chat.WithFiles(m.Text(), append(missing, stored...)...)
+	msg.Files = chat.FileIDsOf(ids...)
 	return nil
 }
 
@@ -180,7 +187,8 @@ func (c *roomCopy) flush(ctx context.Context) error {
 	ctx, stop := context.WithTimeout(ctx, restoreCallTime)
 	defer stop()
 	did, err := c.cluster.Messages(ctx, c.batch)
-	c.batch, c.bytes = nil, 0
+	c.batch = nil
+	c.bytes = 0
 	if err != nil {
 		return fmt.Errorf("restore message %d: %w", did.Seq+c.skipped, err)
 	}

@@ -29,15 +29,18 @@ type returning struct {
 // chooseReaders returns the named owners, and with --with-members all who may return.
 func (r *roomRestore) chooseReaders(living []chat.Account, owners []chat.UID) (readers, error) {
 	var who readers
-	then, atDeletion := r.then.state.RoomAccess(r.room.ID), r.now.state.RoomAccess(r.room.ID)
+	then := r.then.state.RoomAccess(r.room.ID)
+	atDeletion := r.now.state.RoomAccess(r.room.ID)
 	if r.withMembers {
 		if atDeletion.Private && !then.Private {
 			return who, cli.Fail(cli.ExitNo, fmt.Errorf("%s is public in the backup, but became private later", r.room.Name),
 				"give a later backup, or leave out --with-members")
 		}
-		who.public, who.fromJoins = !then.Private, then.Private && !(then.Shared && atDeletion.Shared)
+		who.public = !then.Private
+		who.fromJoins = then.Private && !(then.Shared && atDeletion.Shared)
 	}
-	unmatched, deleted := slices.Clone(r.without), len(then.First)
+	unmatched := slices.Clone(r.without)
+	deleted := len(then.First)
 	for _, a := range living {
 		first, wasMember := then.First[a.UID]
 		isMeant := func(name string) bool { return chat.Key(name) == chat.Key(a.Name) }

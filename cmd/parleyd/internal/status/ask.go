@@ -32,8 +32,10 @@ func askPatiently[R membersTold](ctx context.Context, ask statusAsker[R], addres
 	var asking sync.WaitGroup
 	ctx, stop := context.WithTimeout(ctx, AnswerSlowlyWithin)
 	defer stop()
-	replies, errs := make([]R, len(addresses)), make([]error, len(addresses))
-	ended, open := make(chan int, len(addresses)), slices.Clone(addresses)
+	replies := make([]R, len(addresses))
+	errs := make([]error, len(addresses))
+	ended := make(chan int, len(addresses))
+	open := slices.Clone(addresses)
 	for i, address := range addresses {
 		asking.Go(func() {
 			replies[i], errs[i] = ask(ctx, address)

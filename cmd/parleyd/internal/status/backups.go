@@ -42,7 +42,8 @@ func (v *View) printBackups(w io.Writer) {
 }
 
 func (m *MemberView) printBackup(w io.Writer) {
-	b, notes := m.Backups, m.LeftoverBackups
+	b := m.Backups
+	notes := m.LeftoverBackups
 	if b != nil {
 		notes = slices.Concat(b.Notes, notes)
 	}

@@ -80,7 +80,8 @@ func (m *MemberView) printClock(w io.Writer) {
 // clockText is "2m5s behind" or "365 days ahead of".
 func clockText(aheadMs int64) string {
 	const dayMs = 24 * 3600 * 1000
-	ms, direction := magnitude(aheadMs), cli.Either(aheadMs > 0, "ahead of", "behind")
+	ms := magnitude(aheadMs)
+	direction := cli.Either(aheadMs > 0, "ahead of", "behind")
 	if ms >= 2*dayMs {
 		return fmt.Sprintf("%d days %s", (ms+dayMs/2)/dayMs, direction)
 	}

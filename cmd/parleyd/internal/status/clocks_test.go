@@ -13,7 +13,8 @@ func TestStatusNamesWrongClocks(t *testing.T) {
 	ahead := func(by, roundTrip time.Duration) clockOffset {
 		return offsetOf(now.Add(by).UnixMilli(), now, roundTrip)
 	}
-	right, year := ahead(0, time.Millisecond), ahead(365*24*time.Hour, time.Millisecond)
+	right := ahead(0, time.Millisecond)
+	year := ahead(365*24*time.Hour, time.Millisecond)
 	for name, c := range map[string]struct {
 		clocks []clockOffset
 		want   string
@@ -32,7 +33,7 @@ func TestStatusNamesWrongClocks(t *testing.T) {
 			clocks[uint64(i+1)] = clock
 		}
 		got := clockProblems(clocks)
-		if c.want == "" && len(got) > 0 || c.want != "" && (len(got) != 1 || !strings.HasPrefix(got[0], c.want)) {
+		if (c.want == "" && len(got) > 0) || (c.want != "" && (len(got) != 1 || !strings.HasPrefix(got[0], c.want))) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

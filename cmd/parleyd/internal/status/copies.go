@@ -20,11 +20,13 @@ type copyView struct {
 
 // separateCopies takes what a server says about copies out of its warnings.
 func (m *MemberView) separateCopies() {
-	m.Warnings, m.warningTopics = slices.Clone(m.Warnings), slices.Clone(m.warningTopics)
+	m.Warnings = slices.Clone(m.Warnings)
+	m.warningTopics = slices.Clone(m.warningTopics)
 	for i := min(len(m.Warnings), len(m.warningTopics)) - 1; i >= 0; i-- {
 		if name, is := strings.CutPrefix(m.warningTopics[i], copyTopic); is {
 			m.copies = append(m.copies, copyView{name, cli.OneLine(m.Warnings[i])})
-			m.Warnings, m.warningTopics = slices.Delete(m.Warnings, i, i+1), slices.Delete(m.warningTopics, i, i+1)
+			m.Warnings = slices.Delete(m.Warnings, i, i+1)
+			m.warningTopics = slices.Delete(m.warningTopics, i, i+1)
 		}
 	}
 }

@@ -93,7 +93,8 @@ func (v *siteView) addCertificate(server string, c *wire.CertificateStatus) {
 		return
 	}
 	known := &v.Certificates[i]
-	known.Servers, known.RetryInMs = append(known.Servers, server), min(known.RetryInMs, c.GetRetryInMs())
+	known.Servers = append(known.Servers, server)
+	known.RetryInMs = min(known.RetryInMs, c.GetRetryInMs())
 }
 
 // printDomain leaves out the records that are right, unless all are asked for.

@@ -61,7 +61,9 @@ func judgeErasure(e *wire.ErasureStatus, third *wire.StatusReply) *View {
 		replies[3] = third
 	}
 	for id, r := range replies {
-		r.Id, r.Leader, r.Members = id, 1, []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}
+		r.Id = id
+		r.Leader = 1
+		r.Members = []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}
 	}
 	return judge(replies)
 }

@@ -79,7 +79,10 @@ func (v *View) findFiles(replies map[uint64]*wire.StatusReply) {
 		return
 	}
 	f := newest.GetFiles()
-	all, reserved, lost, givenUp := f.GetAll(), f.GetReserved(), f.GetLost(), f.GetGivenUp()
+	all := f.GetAll()
+	reserved := f.GetReserved()
+	lost := f.GetLost()
+	givenUp := f.GetGivenUp()
 	v.Files = &filesView{
 		Stored: all.GetFiles() - reserved.GetFiles() - lost.GetFiles(), StoredBytes: all.GetBytes() - reserved.GetBytes() - lost.GetBytes(),
 		InBucket: f.GetInBucket().GetFiles(), InBucketBytes: f.GetInBucket().GetBytes(), Lost: lost.GetFiles(), GivenUp: givenUp.GetFiles(),
@@ -115,7 +118,7 @@ func (m *MemberView) fileProblems(add func(topic, text string)) {
 // printFiles says nothing of a cluster that has no files and no bucket.
 func (v *View) printFiles(w io.Writer) {
 	f := v.Files
-	if f == nil || f.Stored+f.Lost == 0 && f.Bucket == "" {
+	if f == nil || (f.Stored+f.Lost == 0 && f.Bucket == "") {
 		return
 	}
 	fmt.Fprintf(w, "stored: %s", cli.AmountOfFiles(f.Stored, f.StoredBytes))

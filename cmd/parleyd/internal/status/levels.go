@@ -63,7 +63,8 @@ func (v *View) MissedByUpgrade(self string) string {
 func (v *View) upgradeAdvice() string {
 	newest := v.newestLevel()
 	old := v.names(func(m *MemberView) bool { return m.tellsDetails() && m.newestLevel < newest })
-	lockedOut, down := v.names((*MemberView).isLockedOut), v.names((*MemberView).isDown)
+	lockedOut := v.names((*MemberView).isLockedOut)
+	down := v.names((*MemberView).isDown)
 	switch {
 	case lockedOut != "":
 		return "Start the new version on " + lockedOut + ": the older one cannot take part any more"

@@ -32,7 +32,8 @@ func mixedReplies(level uint8, servers string) map[uint64]*wire.StatusReply {
 
 func printed(v *View, onScreen bool) (stdout, stderr string) {
 	var out, notes strings.Builder
-	v.onScreen, v.dir = onScreen, cli.DirOf("here")
+	v.onScreen = onScreen
+	v.dir = cli.DirOf("here")
 	_ = v.print(&out, false)
 	v.printUpgradeNotes(&notes, &notes)
 	return out.String(), notes.String()
@@ -74,7 +75,8 @@ func TestStatusOfLockedOutServer(t *testing.T) {
 	why := (&replica.OlderProgram{Level: chat.NewestLevel, Knows: chat.Upkeep, Where: "n3"}).Error()
 	for id := uint64(1); id <= 2; id++ {
 		replies[id].Behind = []uint64{3}
-		replies[id].Members[2].LinkError, replies[3].Members[id-1].LinkError = why, why
+		replies[id].Members[2].LinkError = why
+		replies[3].Members[id-1].LinkError = why
 	}
 	v := judge(replies)
 	if got := v.verdict().Error(); strings.Count(got, "n3") != 1 || len(v.Wrong) != 4 {

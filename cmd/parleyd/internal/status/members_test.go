@@ -27,8 +27,9 @@ func TestLocalAddresses(t *testing.T) {
 // members shows whom a learner replaces, also if it was never heard or is down.
 func TestMembersShowsReplacement(t *testing.T) {
 	for _, m := range []MemberView{{State: "joining"}, {State: "down", NeverHeard: true}, {State: "down", HeardMs: 1000}} {
-		m.Role, m.InsteadOf = "learner", "n3"
-		if got := new(View).remark(&m); !strings.Contains(got, "replaces n3") || m.State == "down" && !strings.Contains(got, "heard") {
+		m.Role = "learner"
+		m.InsteadOf = "n3"
+		if got := new(View).remark(&m); !strings.Contains(got, "replaces n3") || (m.State == "down" && !strings.Contains(got, "heard")) {
 			t.Errorf("%+v: %q", m, got)
 		}
 	}

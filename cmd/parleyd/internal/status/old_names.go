@@ -30,10 +30,13 @@ func (d *domainView) addOldNames(server string, told *wire.DomainStatus) {
 	for _, old := range told.GetOldNames() {
 		i := slices.IndexFunc(d.OldNames, func(v oldNameView) bool { return v.Name == old.GetName() })
 		if i < 0 {
-			i, d.OldNames = len(d.OldNames), append(d.OldNames, oldNameView{Name: old.GetName(), NotAfter: old.GetNotAfterMs()})
+			i = len(d.OldNames)
+			d.OldNames = append(d.OldNames, oldNameView{Name: old.GetName(), NotAfter: old.GetNotAfterMs()})
 		}
 		v := &d.OldNames[i]
-		v.WebhookMs, v.PageMs, v.OtherMs = max(v.WebhookMs, old.GetWebhookMs()), max(v.PageMs, old.GetPageMs()), max(v.OtherMs, old.GetOtherMs())
+		v.WebhookMs = max(v.WebhookMs, old.GetWebhookMs())
+		v.PageMs = max(v.PageMs, old.GetPageMs())
+		v.OtherMs = max(v.OtherMs, old.GetOtherMs())
 	}
 }
 

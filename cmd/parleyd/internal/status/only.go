@@ -58,9 +58,11 @@ func AskOne(ctx context.Context, address string, keys realnet.ClusterKeys) *Serv
 		v.Wrong = append(v.Wrong, p.text)
 	}
 	if r.GetLeader() == 0 {
-		v.Health, v.Wrong = "no leader", append(v.Wrong, v.Server.ID+" knows no leader")
+		v.Health = "no leader"
+		v.Wrong = append(v.Wrong, v.Server.ID+" knows no leader")
 	} else {
-		v.Health, v.Leader = cli.Either(len(v.Wrong) > 0, "degraded", "ok"), realnet.NodeName(raft.ID(r.GetLeader()))
+		v.Health = cli.Either(len(v.Wrong) > 0, "degraded", "ok")
+		v.Leader = realnet.NodeName(raft.ID(r.GetLeader()))
 	}
 	return v
 }

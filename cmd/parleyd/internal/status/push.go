@@ -54,8 +54,9 @@ func pushViewOf(server string, r *wire.StatusReply) *pushView {
 func (v *View) findPush() {
 	var applied uint64
 	for _, m := range v.Members {
-		if m.ID == v.Leader || v.Leader == "" && m.Applied > applied {
-			v.WebPush, applied = m.push, m.Applied
+		if m.ID == v.Leader || (v.Leader == "" && m.Applied > applied) {
+			v.WebPush = m.push
+			applied = m.Applied
 		}
 	}
 }

@@ -141,15 +141,18 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *View {
 		v.Health = "no majority"
 		return v
 	}
-	v.Cluster, v.ID, v.Size = first.GetClusterName(), fmt.Sprintf("%x", first.GetCluster()), len(first.GetMembers())
-	v.Auth, v.Login = cli.Either(first.GetPolicy().GetOpenAuth(), "open", "password"), cli.Either(first.GetPolicy().GetMultiLogin(), "multi", "exclusive")
+	v.Cluster = first.GetClusterName()
+	v.ID = fmt.Sprintf("%x", first.GetCluster())
+	v.Size = len(first.GetMembers())
+	v.Auth = cli.Either(first.GetPolicy().GetOpenAuth(), "open", "password")
+	v.Login = cli.Either(first.GetPolicy().GetMultiLogin(), "multi", "exclusive")
 	for _, m := range first.GetMembers() {
 		r := replies[m.GetId()]
 		v.Members = append(v.Members, describe(m, r))
 		if r != nil {
 			v.Up++
 			v.Index = max(v.Index, r.GetCommit())
-			v.NoAdministrator = v.NoAdministrator || r.GetLeader() == r.GetId() && r.GetNoAdministrator()
+			v.NoAdministrator = v.NoAdministrator || (r.GetLeader() == r.GetId() && r.GetNoAdministrator())
 			v.StrandedPasskeys = cmp.Or(v.StrandedPasskeys, r.GetStrandedPasskeys())
 		}
 	}
@@ -184,7 +187,8 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	if r.GetResigning() {
 		d.State = "leaving"
 	}
-	d.Quarantine, d.differ = r.GetQuarantine(), r.GetDiverged()
+	d.Quarantine = r.GetQuarantine()
+	d.differ = r.GetDiverged()
 	if d.Quarantine != "" {
 		d.State = "quarantined"
 	}
@@ -198,15 +202,31 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 		d.Backups = &backupView{b.GetEveryMs(), b.GetAgeMs(), b.GetError(), b.GetNotes()}
 	}
 	d.LeftoverBackups = r.GetLeftoverBackups()
-	d.Files, d.push, d.Erasure = memberFilesOf(r), pushViewOf(d.ID, r), memberErasureOf(r)
-	d.Aside, d.Warnings, d.DetailsHidden = r.GetAside(), r.GetWarnings(), r.GetDetailsHidden()
-	d.warningTopics, d.toldWarnings = r.GetWarningTopics(), r.GetToldWarnings()
+	d.Files = memberFilesOf(r)
+	d.push = pushViewOf(d.ID, r)
+	d.Erasure = memberErasureOf(r)
+	d.Aside = r.GetAside()
+	d.Warnings = r.GetWarnings()
+	d.DetailsHidden = r.GetDetailsHidden()
+	d.warningTopics = r.GetWarningTopics()
+	d.toldWarnings = r.GetToldWarnings()
 	d.separateCopies()
-	d.newestLevel, d.PaceLargeRooms = r.GetNewestLevel(), r.GetPaceLargeRooms()
-	d.Term, d.Applied, d.Durable, d.Commit = r.GetTerm(), r.GetApplied(), r.GetDurable(), r.GetCommit()
-	d.FsyncUs, d.Build, d.Boot, d.UptimeMs = r.GetFsyncP99Us(), r.GetVersion(), r.GetBoot(), r.GetUptimeMs()
-	d.Feeds, d.Accounts, d.Sessions, d.leader = r.GetFeeds(), r.GetAccounts(), r.GetSessions(), r.GetLeader()
-	d.Free, d.Space = r.GetFree(), "ok"
+	d.newestLevel = r.GetNewestLevel()
+	d.PaceLargeRooms = r.GetPaceLargeRooms()
+	d.Term = r.GetTerm()
+	d.Applied = r.GetApplied()
+	d.Durable = r.GetDurable()
+	d.Commit = r.GetCommit()
+	d.FsyncUs = r.GetFsyncP99Us()
+	d.Build = r.GetVersion()
+	d.Boot = r.GetBoot()
+	d.UptimeMs = r.GetUptimeMs()
+	d.Feeds = r.GetFeeds()
+	d.Accounts = r.GetAccounts()
+	d.Sessions = r.GetSessions()
+	d.leader = r.GetLeader()
+	d.Free = r.GetFree()
+	d.Space = "ok"
 	switch {
 	case r.GetFull():
 		d.Space = "full"
@@ -231,7 +251,8 @@ func (v *View) findLeader(replies map[uint64]*wire.StatusReply) {
 			}
 		}
 		if followers > v.voters()/2 {
-			v.Leader, v.Term = realnet.NodeName(raft.ID(id)), r.GetTerm()
+			v.Leader = realnet.NodeName(raft.ID(id))
+			v.Term = r.GetTerm()
 			v.leading = time.Duration(r.GetLeaderForMs()) * time.Millisecond
 			v.LeadsMs = r.GetLeaderForMs()
 		}
@@ -250,7 +271,7 @@ func (v *View) findOlder(replies map[uint64]*wire.StatusReply) {
 	for _, m := range v.Members {
 		id, _ := realnet.ParseNode(m.ID)
 		r := replies[uint64(id)]
-		if slices.Contains(lead.GetBehind(), uint64(id)) || r != nil && r.GetLevel() == 0 {
+		if slices.Contains(lead.GetBehind(), uint64(id)) || (r != nil && r.GetLevel() == 0) {
 			v.Older = append(v.Older, m.ID)
 		}
 	}
@@ -326,7 +347,9 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 
 // margin says how many more servers may fail. Only voters that can store a message count.
 func (v *View) margin() string {
-	voters, able, roomy := 0, 0, false
+	voters := 0
+	able := 0
+	roomy := false
 	for _, m := range v.Members {
 		if m.Role != "voter" {
 			continue
@@ -347,7 +370,8 @@ func (v *View) weigh() {
 	v.topics = map[string]string{}
 	for _, m := range v.Members {
 		for _, p := range m.problems(m.ID == v.Leader) {
-			v.Wrong, v.topics[p.text] = append(v.Wrong, p.text), p.topic
+			v.Wrong = append(v.Wrong, p.text)
+			v.topics[p.text] = p.topic
 		}
 	}
 	switch {
@@ -378,7 +402,8 @@ func (v *View) verdict() error {
 
 // diskRemedy is empty unless a server refuses messages for lack of space.
 func (v *View) diskRemedy() string {
-	short, fullVoters := false, 0
+	short := false
+	fullVoters := 0
 	for _, m := range v.Members {
 		short = short || m.Space == "short" || m.Space == "full"
 		if m.Space == "full" && m.Role == "voter" {

@@ -30,7 +30,8 @@ func WarnAdministrators(ctx context.Context, data, listen string, after time.Dur
 	if after == 0 {
 		return
 	}
-	watch, began := chat.WarningWatch{After: after}, time.Now()
+	watch := chat.WarningWatch{After: after}
+	began := time.Now()
 	looks := time.NewTicker(watch.Interval())
 	defer looks.Stop()
 	for {
@@ -73,12 +74,14 @@ func lookForWarnings(ctx context.Context, data, listen string) (l chat.WarningLo
 // warningLook is the view as the server with that name takes it.
 func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
 	l.Leads = v.Leader == self && v.Level >= uint32(chat.Teams)
-	l.NoMajority, l.LeaderFor = v.Leader == "" && v.Level >= uint32(chat.Teams), v.leading
+	l.NoMajority = v.Leader == "" && v.Level >= uint32(chat.Teams)
+	l.LeaderFor = v.leading
 	for _, m := range v.Members {
 		if m.State == "down" {
 			l.Silent = append(l.Silent, m.ID)
 		} else if m.ID == self {
-			l.Told, ok = m.toldWarnings, true
+			l.Told = m.toldWarnings
+			ok = true
 		}
 	}
 	for _, text := range v.Wrong {

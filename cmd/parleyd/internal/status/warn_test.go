@@ -12,7 +12,9 @@ import (
 // A problem keeps its topic while its numbers and reasons change, and while it gets worse.
 func TestProblemsKeepTheirTopics(t *testing.T) {
 	topics := func(r *wire.StatusReply, between ...string) (list []string) {
-		r.Id, r.Members, r.WarningTopics = 1, []*wire.MemberStatus{{Id: 1}}, []string{"certificate"}
+		r.Id = 1
+		r.Members = []*wire.MemberStatus{{Id: 1}}
+		r.WarningTopics = []string{"certificate"}
 		l, _ := judge(map[uint64]*wire.StatusReply{1: r}, between...).warningLook("n1")
 		for _, w := range l.Seen {
 			list = append(list, w.Topic)

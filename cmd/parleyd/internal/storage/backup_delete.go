@@ -55,7 +55,8 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 	if err != nil {
 		return err
 	}
-	found, otherHistory := 0, false
+	found := 0
+	otherHistory := false
 	for _, f := range folders {
 		f.leftovers = slices.DeleteFunc(f.leftovers, func(l leftover) bool {
 			stays, why := d.stays(ctx, f, l, named)
@@ -148,7 +149,7 @@ func (d *deleteFlags) find(ctx context.Context, io cli.Stdio) ([]*backupFolder, 
 	folders = slices.DeleteFunc(folders, func(former *backupFolder) bool { // it may be f by another name
 		return b != nil && former.find(b.name) != nil && !former.differsFrom(ctx, f, b.name)
 	})
-	if d.yes && (b == nil || *d.kinds[unencrypted] && f.plain[b.name]) {
+	if d.yes && (b == nil || (*d.kinds[unencrypted] && f.plain[b.name])) {
 		return nil, cli.Fail(cli.ExitNo, errors.New("nothing was deleted: no good backup of this server would stay"), "parleyd status says why. Try again after the next backup")
 	}
 	return append(folders, f), nil

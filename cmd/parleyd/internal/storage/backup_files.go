@@ -173,7 +173,8 @@ const recheckDays = 31
 
 // sharedDirectory is the folder of files in dir. They leave room for the next backup's rows, and for a server on the same disk.
 func (c *creation) sharedDirectory(dir string, home *realnet.Home, b *backup.Backup) backupfiles.Folder {
-	reserved, day := reservedRoom(dir, c.data, b.Head.Settings), uint64(time.Now().Unix()/(24*60*60))
+	reserved := reservedRoom(dir, c.data, b.Head.Settings)
+	day := uint64(time.Now().Unix() / (24 * 60 * 60))
 	return backupfiles.Folder{
 		Place: place.Dir(dir), Owner: backupPrefix(home),
 		Fits: func(size int64) bool {
@@ -296,7 +297,8 @@ func restoreWithFiles(ctx context.Context, b *backup.Backup, dir string, h realn
 func mustHaveRoomForFiles(b *backup.Backup, dir string) error {
 	stored := slices.DeleteFunc(slices.Clone(b.Files), func(f chat.File) bool { return f.State == chat.FileLost })
 	folder := filepath.Join(dir, "files")
-	needed, nearest := backupfiles.Bytes(stored)+2*serverRoom, folder
+	needed := backupfiles.Bytes(stored) + 2*serverRoom
+	nearest := folder
 	if mountPoint(folder) == mountPoint(dir) {
 		needed += 2 * int64(b.Head.Size)
 	}
@@ -392,7 +394,8 @@ func (s *scheduler) lookAtFiles(ctx context.Context) {
 	}
 	known := sharedFiles{name: last.name, readAt: last.readAt, retryAt: s.now().Add(listCopies)}
 	if err != nil {
-		known.problem, known.retryAt = "the files of the latest backup cannot be listed: "+err.Error(), s.now().Add(retryBucket)
+		known.problem = "the files of the latest backup cannot be listed: " + err.Error()
+		known.retryAt = s.now().Add(retryBucket)
 	} else if l := last.lacking; l.Files > 0 {
 		known.problem = fmt.Sprintf("the latest backup lacks %s: %s", cli.AmountOfFiles(l.Files, l.Bytes), s.whyLacking(l.Bytes))
 	}

@@ -17,7 +17,8 @@ import (
 
 // A restore says before it copies anything that the files do not fit, and what to do.
 func TestRestoreRefusesFilesThatDoNotFit(t *testing.T) {
-	dir, b := filepath.Join(t.TempDir(), "new", "n1"), &backup.Backup{}
+	dir := filepath.Join(t.TempDir(), "new", "n1")
+	b := &backup.Backup{}
 	b.Files = []chat.File{{ID: 1, Size: math.MaxInt64 / 2, State: chat.FileStored}}
 	_, err := restoreWithFiles(t.Context(), b, dir, realnet.Home{}, new(fileSources))
 	if exit, is := errors.AsType[*cli.Error](err); !is || exit.Code != cli.ExitDisk || !strings.Contains(exit.Hint, "--without-files") || cli.Exists(filepath.Dir(dir), "") {

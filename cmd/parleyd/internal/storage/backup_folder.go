@@ -131,7 +131,8 @@ func (f *backupFolder) list(ctx context.Context) error {
 	if err != nil && f.inBucket() { // a bucket that cannot be reached has lost nothing
 		return err
 	}
-	known, manifests := map[string]*backupFile{}, map[string]int64{}
+	known := map[string]*backupFile{}
+	manifests := map[string]int64{}
 	for _, e := range entries {
 		if name, is := strings.CutSuffix(e.Name(), backupfiles.ManifestSuffix); is {
 			manifests[name] = e.Size()
@@ -142,7 +143,10 @@ func (f *backupFolder) list(ctx context.Context) error {
 			known[b.name] = b
 		}
 	}
-	f.files, f.inherited, f.names, f.manifests = nil, nil, nil, manifests
+	f.files = nil
+	f.inherited = nil
+	f.names = nil
+	f.manifests = manifests
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name(), ".backup") {
 			f.names = append(f.names, e.Name())
@@ -159,7 +163,9 @@ func (f *backupFolder) classify(e fs.FileInfo, known *backupFile) {
 	if parts == nil {
 		return
 	}
-	prefix, cluster, date := parts[1], parts[2], parts[3]
+	prefix := parts[1]
+	cluster := parts[2]
+	date := parts[3]
 	isOwn := f.own[prefix] != "" && !strings.HasSuffix(e.Name(), lostFuture)
 	if !isOwn {
 		if _, ofAncestor := f.ancestor(cluster); ofAncestor || prefix == f.prefix {
@@ -193,7 +199,9 @@ func (f *backupFolder) ancestor(id string) (realnet.Ancestor, bool) {
 
 // read checks that a file is whole, and is the backup that its name says. It was restored once, when it was made.
 func (f *backupFolder) read(ctx context.Context, b *backupFile, now time.Time) {
-	b.readAt, b.foreign, b.recipients = now, false, ""
+	b.readAt = now
+	b.foreign = false
+	b.recipients = ""
 	if b.head, b.bad = f.readHead(ctx, b.info); b.bad != nil && b.info.Mode().IsRegular() && !errors.As(b.bad, new(unreadError)) {
 		f.readEncrypted(ctx, b)
 	}
@@ -205,7 +213,8 @@ func (f *backupFolder) read(ctx context.Context, b *backupFile, now time.Time) {
 	}
 	switch h := &b.head; {
 	case h.Cluster != f.own[b.prefix] || !strings.HasSuffix(b.prefix, "-"+h.Node+"-"):
-		b.foreign, b.bad = true, fmt.Errorf("it holds a backup of server %q of cluster %.8q", h.Node, h.Cluster)
+		b.foreign = true
+		b.bad = fmt.Errorf("it holds a backup of server %q of cluster %.8q", h.Node, h.Cluster)
 	case h.Taken.Before(b.at):
 		b.bad = fmt.Errorf("it holds an older backup, of %s", h.Taken.Format(time.RFC3339))
 	}
@@ -220,9 +229,12 @@ func (f *backupFolder) readEncrypted(ctx context.Context, b *backupFile) {
 	case err != nil && f.inBucket() && !errors.Is(err, backupfiles.ErrNoManifest):
 		b.bad = unreadError{err}
 	case err != nil: // with the key it may be good
-		b.bad, b.foreign = err, true
+		b.bad = err
+		b.foreign = true
 	case m != nil:
-		b.head, b.recipients, b.bad = backup.Head{Cluster: m.Cluster, Node: m.Node, Taken: m.Taken, Index: m.Index}, m.Recipients, nil
+		b.head = backup.Head{Cluster: m.Cluster, Node: m.Node, Taken: m.Taken, Index: m.Index}
+		b.recipients = m.Recipients
+		b.bad = nil
 	}
 }
 

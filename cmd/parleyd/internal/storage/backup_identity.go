@@ -137,7 +137,7 @@ func keepIntactStart(ctx context.Context, stream io.Reader, dir string, size int
 	}
 	_ = os.Remove(f.Name()) // it is open
 	err = CopyUntil(ctx, f, stream)
-	if at, is := errors.AsType[*fs.PathError](err); is && at.Path == f.Name() || ctx.Err() != nil {
+	if at, is := errors.AsType[*fs.PathError](err); (is && at.Path == f.Name()) || ctx.Err() != nil {
 		return nil, nil, errors.Join(scratchError(err, dir, size), ctx.Err(), f.Close())
 	}
 	intact, _ := f.Seek(0, io.SeekCurrent) // with 0, the backup is refused

@@ -55,7 +55,9 @@ func (f *backupFolder) removedServers() func(name string) bool {
 // findLeftovers sorts the backups that list has found. encrypts says that new backups are encrypted.
 func (f *backupFolder) findLeftovers(ctx context.Context, encrypts bool) {
 	f.leftovers = nil
-	spared, removed, known := f.spared(), f.removedServers(), f.plain
+	spared := f.spared()
+	removed := f.removedServers()
+	known := f.plain
 	f.plain = map[string]bool{}
 	isPlain := func(name string) bool {
 		if plain, asked := known[name]; asked {
@@ -68,7 +70,7 @@ func (f *backupFolder) findLeftovers(ctx context.Context, encrypts bool) {
 	for _, name := range f.names {
 		var kind *leftoverKind
 		switch b := f.find(name); {
-		case slices.Contains(f.inherited, name) || b != nil && spared[b.prefix]:
+		case slices.Contains(f.inherited, name) || (b != nil && spared[b.prefix]):
 			kind = ofOtherHistory
 		case removed(name):
 			kind = ofRemovedServer
@@ -144,7 +146,7 @@ func formerFolders(ctx context.Context, data string, home *realnet.Home, plan Ba
 			continue
 		}
 		inUse := func(b *backupFile) bool {
-			return (b.name == plan.last || b.prefix == f.prefix && b.name > plan.last) && !f.differsFrom(ctx, newBackupFolder(plan.Dir, data, home), b.name)
+			return (b.name == plan.last || (b.prefix == f.prefix && b.name > plan.last)) && !f.differsFrom(ctx, newBackupFolder(plan.Dir, data, home), b.name)
 		}
 		if plan.Dir != "" && slices.ContainsFunc(f.files, inUse) { // it is the plan's folder by another name
 			continue
@@ -184,7 +186,7 @@ func (s *Schedule) watchFormerFolders(ctx context.Context, data string) {
 			return
 		}
 		plan, damaged := recallPlan(data, nil)
-		if damaged != nil || plan == lookedWith && time.Now().Before(lookAt) {
+		if damaged != nil || (plan == lookedWith && time.Now().Before(lookAt)) {
 			continue
 		}
 		folders, notes := formerFolders(ctx, data, home, plan)

@@ -28,7 +28,8 @@ func (n *nights) encrypt(index uint64, files ...chat.File) {
 	n.start(n.data, setup.Remembered{clusterRecipient: someKey})
 	n.create = func(ctx context.Context, _ string) error {
 		n.tries++
-		c, name := creation{data: n.data, recipients: n.recipients}, n.folder.nameAt(n.clock)
+		c := creation{data: n.data, recipients: n.recipients}
+		name := n.folder.nameAt(n.clock)
 		b := &backup.Backup{Head: backup.Head{Cluster: hex.EncodeToString(n.home.Cluster[:]), Node: "n1", Taken: n.clock, Index: index}}
 		b.Files = files
 		return c.share(ctx, b, setup.RememberedFile(n.data), n.t.TempDir(), n.folder.shared(), name, func(file string) error {
@@ -55,7 +56,8 @@ func (n *nights) leftoversAre(want string) {
 func TestEncryptedBackupsArePrunedWithoutTheKey(t *testing.T) {
 	t.Parallel()
 	for _, n := range []*nights{newNights(t), newBucketNights(t).nights} {
-		p, plain := n.folder.Place(), n.latest()
+		p := n.folder.Place()
+		plain := n.latest()
 		n.encrypt(20)
 		n.shows(0, "", "unencrypted backups remain until they are pruned: "+plain)
 		n.encrypt(10)
@@ -94,12 +96,14 @@ func TestBackupWithoutItsFilesIsNotGood(t *testing.T) {
 // Status names the backups of removed servers and renamed ones, but not those that a member or another cluster prunes.
 func TestBackupsThatNobodyPrunesAreNamed(t *testing.T) {
 	t.Parallel()
-	n, data := newNights(t), t.TempDir()
+	n := newNights(t)
+	data := t.TempDir()
 	birth, err := realnet.NewBirth("home", []realnet.Member{{ID: 1, Address: "127.0.0.1:1"}, {ID: 3, Address: "127.0.0.1:3"}}, chat.DefaultSettings())
 	n.must(err)
 	n.must(realnet.CreateHome(data, realnet.Home{Birth: birth, ID: 1}, func(string, *realnet.Home) error { return nil }))
 	n.start(data, setup.Remembered{"backups": n.dir})
-	removed, work := n.put(homeOf(1, 2), n.clock, 1), "."+backupPrefix(homeOf(1, 2))+"work"
+	removed := n.put(homeOf(1, 2), n.clock, 1)
+	work := "." + backupPrefix(homeOf(1, 2)) + "work"
 	others := []string{n.put(homeOf(1, 3), n.clock, 1), n.put(homeOf(1, 4), n.clock, 1), n.put(homeOf(2, 2), n.clock, 1)}
 	n.write(filepath.Join(n.dir, "monday.backup"), n.home, n.clock, 1)
 	n.write(filepath.Join(n.dir, work, "backup"), n.home, n.clock, 1)
@@ -119,7 +123,8 @@ func TestBackupsThatNobodyPrunesAreNamed(t *testing.T) {
 // A former folder has leftovers, unless it is the present one by another name.
 func TestFormerFolderIsNotThePresentOne(t *testing.T) {
 	t.Parallel()
-	n, link := newNights(t), filepath.Join(t.TempDir(), "link")
+	n := newNights(t)
+	link := filepath.Join(t.TempDir(), "link")
 	n.must(os.Symlink(n.dir, link))
 	n.must(rememberFormerFolder(n.data, n.dir))
 	for dir, want := range map[string]int{link: 0, t.TempDir(): 1} {
@@ -147,7 +152,8 @@ func TestFormerFolderWithABackupOfTheSameSecond(t *testing.T) {
 // backup delete --renamed spares the files of other clusters and programs. --unencrypted names the unencrypted backups that it leaves.
 func TestDeleteSparesFilesOfOthers(t *testing.T) {
 	t.Parallel()
-	n, data := newNights(t), t.TempDir()
+	n := newNights(t)
+	data := t.TempDir()
 	birth, err := realnet.NewBirth("home", []realnet.Member{{ID: 1, Address: "127.0.0.1:1"}}, chat.DefaultSettings())
 	n.must(err)
 	home := realnet.Home{Birth: birth, ID: 1}

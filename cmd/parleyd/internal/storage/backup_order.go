@@ -66,7 +66,8 @@ func sortAmong[T any](list []T, chosen func(T) bool, compare func(a, b T) int) {
 	slices.SortStableFunc(sorted, compare)
 	for i, e := range list {
 		if chosen(e) {
-			list[i], sorted = sorted[0], sorted[1:]
+			list[i] = sorted[0]
+			sorted = sorted[1:]
 		}
 	}
 }

@@ -59,7 +59,8 @@ func TestRollbackWithItsClockKeepsTheBackup(t *testing.T) {
 // Whoever names a folder sees the backup that holds most first, whatever the dates are.
 func TestNewestBackupsFollowTheLog(t *testing.T) {
 	t.Parallel()
-	n, now := newNights(t), time.Now()
+	n := newNights(t)
+	now := time.Now()
 	want := n.put(n.home, now.Add(-9*day), 40) + "\n  " + n.put(homeOf(1, 2), now.Add(-day), 30) + "\n  " +
 		n.put(n.home, now.Add(day), 20) + "  # dated in the future"
 	if hint, err := newestBackups(t.Context(), backupDirectory(n.dir)); !strings.Contains(hint, ":\n  "+want) {
@@ -70,7 +71,8 @@ func TestNewestBackupsFollowTheLog(t *testing.T) {
 // A link to a backup on another disk is listed like the backup.
 func TestNewestBackupsListLinks(t *testing.T) {
 	t.Parallel()
-	n, dir := newNights(t), t.TempDir()
+	n := newNights(t)
+	dir := t.TempDir()
 	file := n.put(n.home, time.Now().Add(-day), 40)
 	link := filepath.Join(dir, filepath.Base(file))
 	if err := os.Symlink(file, link); err != nil {

@@ -72,7 +72,8 @@ func recallPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 	old, err := setup.Recall(data)
 	r := old.With(changes)
 	p := defaultPlan
-	p.own, p.formerDir = backupChoice{r["backups"], r["backup-every"], r["backup-keep"]}, old["backups"]
+	p.own = backupChoice{r["backups"], r["backup-every"], r["backup-keep"]}
+	p.formerDir = old["backups"]
 	p.cluster = backupChoice{every: r["cluster-backup-every"], keep: r["cluster-backup-keep"]}
 	p.recipient = r[clusterRecipient]
 	switch {
@@ -83,15 +84,20 @@ func recallPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 		p.Dir = defaultBackupFolder(data)
 	}
 	if p.Dir == cmp.Or(old["last-backup-folder"], old["backups"]) {
-		p.last, p.mount = old["last-backup"], old["backup-mount"]
+		p.last = old["last-backup"]
+		p.mount = old["backup-mount"]
 		p.ahead = old["backups-ahead"]
 	}
 	if text := cmp.Or(p.own.every, p.cluster.every); text != "" && (p.every.Set(text) != nil || time.Duration(p.every) < time.Second) {
-		p.every, p.own.every, err = defaultPlan.every, "", fmt.Errorf("%s is damaged: backup-every is %q", setup.RememberedFile(data), text)
+		p.every = defaultPlan.every
+		p.own.every = ""
+		err = fmt.Errorf("%s is damaged: backup-every is %q", setup.RememberedFile(data), text)
 	}
 	if text := cmp.Or(p.own.keep, p.cluster.keep); text != "" {
 		if p.keep, _ = strconv.Atoi(text); p.keep < 1 {
-			p.keep, p.own.keep, err = defaultPlan.keep, "", fmt.Errorf("%s is damaged: backup-keep is %q", setup.RememberedFile(data), text)
+			p.keep = defaultPlan.keep
+			p.own.keep = ""
+			err = fmt.Errorf("%s is damaged: backup-keep is %q", setup.RememberedFile(data), text)
 		}
 	}
 	if _, named := changes["backups"]; err != nil && !named {
@@ -334,7 +340,9 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 	if err := folder.readAll(ctx, true); err != nil {
 		return err
 	}
-	t, now, remedy := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0), time.Now(), "parleyd status says why"
+	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)
+	now := time.Now()
+	remedy := "parleyd status says why"
 	for _, b := range folder.files {
 		good := "good"
 		if b.recipients != recipients.Fingerprint() {

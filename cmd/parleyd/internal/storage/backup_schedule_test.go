@@ -15,7 +15,9 @@ import (
 // Each flag changes its own part of what is remembered, and what others remember stays.
 func TestBackupFlagsAreRemembered(t *testing.T) {
 	t.Parallel()
-	data, a, b := t.TempDir(), t.TempDir(), t.TempDir()
+	data := t.TempDir()
+	a := t.TempDir()
+	b := t.TempDir()
 	write := func(text string) {
 		if err := os.WriteFile(setup.RememberedFile(data), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -61,7 +63,8 @@ func TestBackupFlagsAreRemembered(t *testing.T) {
 
 // Of two backups of one second, that from after a recover is the newer, whichever name comes first.
 func TestBackupsOfOneSecond(t *testing.T) {
-	a, b := &backupFile{name: "a-1", prefix: "a-"}, &backupFile{name: "b-1", prefix: "b-"}
+	a := &backupFile{name: "a-1", prefix: "a-"}
+	b := &backupFile{name: "b-1", prefix: "b-"}
 	for present, earlier := range map[*backupFile]*backupFile{a: b, b: a} {
 		f := &backupFolder{prefix: present.prefix}
 		if f.newestFirst(present, earlier) >= 0 || f.newestFirst(earlier, present) <= 0 {

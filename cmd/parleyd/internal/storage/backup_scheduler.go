@@ -75,7 +75,8 @@ const (
 
 func newScheduler(data string, home *realnet.Home, plan BackupPlan, state *backupState, log *slog.Logger) *scheduler {
 	s := &scheduler{data: data, plan: plan, folder: newBackupFolder(plan.Dir, data, home), state: state, log: log, now: time.Now, free: realnet.FreeSpace}
-	s.create, s.settings = s.runCreate, chat.DefaultSettings
+	s.create = s.runCreate
+	s.settings = chat.DefaultSettings
 	s.recipients, _ = parseRecipients(plan.recipient) // follow has checked it
 	return s
 }
@@ -105,7 +106,8 @@ func (s *scheduler) step(ctx context.Context) {
 	}
 	s.report()
 	now := s.now()
-	last, name := s.folder.find(s.plan.last), s.folder.nameAt(now)
+	last := s.folder.find(s.plan.last)
+	name := s.folder.nameAt(now)
 	due := !last.intact(now) || last.prefix != s.folder.prefix || now.Sub(last.at) >= time.Duration(s.plan.every) ||
 		last.recipients != s.recipients.Fingerprint()
 	if due && s.blocked == nil && !now.Before(s.retryAt) && name != s.plan.last && s.folder.find(name) == nil {
@@ -155,11 +157,13 @@ func (s *scheduler) look(ctx context.Context) {
 	if b := s.folder.newestGood(now); b != nil && s.plan.last == "" { // of an older version, or from before --backups off
 		s.plan.last = b.name
 	}
-	mount, blocked := mountPoint(s.plan.Dir), error(nil)
+	mount := mountPoint(s.plan.Dir)
+	blocked := error(nil)
 	if why := s.folder.find(s.plan.last).damage(now); why == "" {
 		s.plan.mount = mount
 		if s.lost.name == s.plan.last { // it is back
-			s.lost, s.failed = backupLoss{}, nil
+			s.lost = backupLoss{}
+			s.failed = nil
 		}
 	} else {
 		blocked = s.obstacle(listed, mount)
@@ -189,7 +193,7 @@ func (s *scheduler) readFiles(ctx context.Context) {
 	period := min(time.Duration(total/rereadRate)*time.Second, 24*time.Hour)
 	for _, b := range s.folder.files {
 		now := s.now()
-		if due := b.readAt.IsZero() || !s.folder.inBucket() && now.Sub(b.readAt) > period; due && (read < readPerLook || b.name == s.plan.last) {
+		if due := b.readAt.IsZero() || (!s.folder.inBucket() && now.Sub(b.readAt) > period); due && (read < readPerLook || b.name == s.plan.last) {
 			done := s.expect(b.info.Size(), "reading "+s.folder.path(b.name)+" does not end")
 			s.folder.read(ctx, b, now)
 			done()
@@ -202,7 +206,8 @@ func (s *scheduler) readFiles(ctx context.Context) {
 // mount is where its disk is mounted. Backups below an empty mount point would fill the wrong disk, and vanish at the next mount.
 func (s *scheduler) obstacle(listed error, mount string) error {
 	const otherwise = "or start the server with another --backups DIR"
-	dir, gone := s.plan.Dir, errors.Is(listed, fs.ErrNotExist)
+	dir := s.plan.Dir
+	gone := errors.Is(listed, fs.ErrNotExist)
 	if listed != nil && !gone {
 		return fmt.Errorf("%w. Make that a folder which this server may use, %s", listed, otherwise)
 	}
@@ -251,10 +256,14 @@ func (s *scheduler) attempt(ctx context.Context, name string, replaces bool) {
 		return
 	}
 	if !replaces {
-		s.lost, s.pause, s.retryAt = backupLoss{}, 0, time.Time{}
+		s.lost = backupLoss{}
+		s.pause = 0
+		s.retryAt = time.Time{}
 	}
 	defer s.expect(0, s.plan.Dir+" does not answer")()
-	s.plan.last, s.plan.mount, s.failed = name, mountPoint(s.plan.Dir), nil
+	s.plan.last = name
+	s.plan.mount = mountPoint(s.plan.Dir)
+	s.failed = nil
 	s.plan.ahead = s.folder.datedAhead(s.plan)
 	s.save() // before the one that it names is deleted
 	if err := s.folder.prune(ctx, s.plan, s.now()); err != nil {
@@ -342,7 +351,7 @@ func (s *scheduler) expect(bytes int64, what string) (done func()) {
 func (s *scheduler) newFolderFails() bool {
 	exit, _ := errors.AsType[*cli.Error](s.failed)
 	noMajority := exit != nil && exit.Code == cli.ExitNobody
-	return s.plan.own.dir != "" && s.plan.own.dir != s.plan.formerDir && s.plan.last == "" && (s.blocked != nil || s.failed != nil && !noMajority)
+	return s.plan.own.dir != "" && s.plan.own.dir != s.plan.formerDir && s.plan.last == "" && (s.blocked != nil || (s.failed != nil && !noMajority))
 }
 
 func (s *scheduler) save() {

@@ -101,7 +101,7 @@ func (n *nights) files() []string {
 func (n *nights) shows(age time.Duration, problem, note string) {
 	n.t.Helper()
 	b := n.state.statusAt(n.clock)
-	if age != -1 && b.AgeMs != age.Milliseconds() || age == -1 && b.AgeMs != -1 || (b.Error == "") != (problem == "") ||
+	if (age != -1 && b.AgeMs != age.Milliseconds()) || (age == -1 && b.AgeMs != -1) || (b.Error == "") != (problem == "") ||
 		!strings.Contains(b.Error, problem) || !strings.Contains(strings.Join(b.Notes, "\n"), note) {
 		n.t.Errorf("status is %v, want age %v, problem %q, note %q", b, age, problem, note)
 	}
@@ -216,9 +216,11 @@ func TestBackupFolderIsGone(t *testing.T) {
 func TestPruningKeepsGoodBackups(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
-	old, misnamed := n.clock.Add(-day), n.put(n.home, n.clock.Add(-day), 1)
+	old := n.clock.Add(-day)
+	misnamed := n.put(n.home, n.clock.Add(-day), 1)
 	n.write(misnamed, homeOf(2, 1), old, 1)
-	others, first := []string{misnamed, n.put(homeOf(2, 1), old, 1), n.put(homeOf(1, 2), old, 1)}, n.latest()
+	others := []string{misnamed, n.put(homeOf(2, 1), old, 1), n.put(homeOf(1, 2), old, 1)}
+	first := n.latest()
 	for range 4 {
 		n.pass(day)
 		n.flip(n.latest())
@@ -259,7 +261,8 @@ func TestBackupsOfAnEarlierCluster(t *testing.T) {
 			n.must(realnet.CreateHome(filepath.Join(n.data, "before-recover-1"), old, func(string, *realnet.Home) error { return nil }))
 		}
 		file := n.put(&old, n.clock.Add(c.after), c.index)
-		n.home.Epoch, n.home.Ancestors = uint64(n.clock.UnixMilli()), []realnet.Ancestor{{Cluster: hex.EncodeToString(old.Cluster[:]), Index: 10}}
+		n.home.Epoch = uint64(n.clock.UnixMilli())
+		n.home.Ancestors = []realnet.Ancestor{{Cluster: hex.EncodeToString(old.Cluster[:]), Index: 10}}
 		n.start(n.data, nil)
 		n.pass(day, day, day)
 		if slices.Contains(n.files(), file) != c.stays {
@@ -312,7 +315,8 @@ func TestBackupOfALostFutureStays(t *testing.T) {
 // A new folder that takes no backup may be a typo. The former one stays remembered until the new one works.
 func TestFailingFolderIsNotRemembered(t *testing.T) {
 	t.Parallel()
-	n, other := newNights(t), filepath.Join(t.TempDir(), "other")
+	n := newNights(t)
+	other := filepath.Join(t.TempDir(), "other")
 	remembers := func(want string) {
 		t.Helper()
 		if plan, err := recallPlan(n.data, nil); plan.Dir != want {
@@ -336,7 +340,8 @@ func TestFailingFolderIsNotRemembered(t *testing.T) {
 // A backup in the default folder does not take the last room on the server's disk.
 func TestDefaultFolderLeavesRoomForTheServer(t *testing.T) {
 	t.Parallel()
-	n, free := newNights(t), int64(2*serverRoom-1)
+	n := newNights(t)
+	free := int64(2*serverRoom - 1)
 	n.start(t.TempDir(), clusterBackups(chat.Settings{BackupEverySec: 3600}))
 	n.free = func(string) (int64, bool) { return free, true }
 	n.pass(time.Second)

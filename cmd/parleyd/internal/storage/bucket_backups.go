@@ -206,5 +206,6 @@ func (r *objectReader) close() {
 	if r.body != nil {
 		_ = r.body.Close() // it was only read
 	}
-	r.body, r.offset = nil, 0
+	r.body = nil
+	r.offset = 0
 }

@@ -127,7 +127,8 @@ func TestBackupInBucketIsReadBeforeItCounts(t *testing.T) {
 // Files are found in a bucket by the URL of a backup as by that of its folder, with the credentials in the server's directory.
 func TestFilesAreFoundByTheURLOfABackup(t *testing.T) {
 	t.Parallel()
-	s3, data := servertest.NewFakeS3(t), t.TempDir()
+	s3 := servertest.NewFakeS3(t)
+	data := t.TempDir()
 	servertest.GiveCredentials(t, data, servertest.BucketSecret)
 	file := chat.File{ID: 1, Size: 1, Sum: sha256.Sum256([]byte("x"))}
 	b, err := openBucket(data, s3.URL+"/backups?region=test")

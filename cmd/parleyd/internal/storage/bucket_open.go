@@ -29,7 +29,8 @@ func BucketOpener(data string) func(url string) (realnet.Bucket, error) {
 			if err != nil {
 				return nil, err
 			}
-			latest, latestURL = b, url
+			latest = b
+			latestURL = url
 		}
 		return latest, nil
 	}

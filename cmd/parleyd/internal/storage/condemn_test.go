@@ -20,17 +20,24 @@ func TestWhoIsAnHeir(t *testing.T) {
 	}{
 		{"it has all", func(*status.View, *status.MemberView) {}, ""},
 		{"it is down", func(_ *status.View, m *status.MemberView) { m.State = "down" }, "n2 does not answer"},
-		{"it is condemned", func(_ *status.View, m *status.MemberView) { m.State, m.Quarantine = "quarantined", "condemned" }, "n2 is quarantined itself"},
-		{"its log has holes", func(_ *status.View, m *status.MemberView) { m.State, m.Mending = "mending", "rot" }, "n2 is mending itself"},
+		{"it is condemned", func(_ *status.View, m *status.MemberView) {
+			m.State = "quarantined"
+			m.Quarantine = "condemned"
+		}, "n2 is quarantined itself"},
+		{"its log has holes", func(_ *status.View, m *status.MemberView) {
+			m.State = "mending"
+			m.Mending = "rot"
+		}, "n2 is mending itself"},
 		{"it is far behind", func(_ *status.View, m *status.MemberView) { m.Durable = 99 }, "n2 has the first 99 entries, and this log begins after 100"},
 		{"it is this one", func(_ *status.View, m *status.MemberView) { m.ID = "n1" }, "no other server answers"},
 		{"it is of another cluster", func(v *status.View, _ *status.MemberView) { v.ID = "77" }, "no other server answers"},
 	} {
-		v, m := &status.View{ID: fmt.Sprintf("%x", h.Cluster)}, sound
+		v := &status.View{ID: fmt.Sprintf("%x", h.Cluster)}
+		m := sound
 		c.make(v, &m)
 		v.Members = []status.MemberView{m}
 		heir, err := findHeir(h, v, 100)
-		if c.why == "" && (heir != "n2" || err != nil) || c.why != "" && (err == nil || !strings.Contains(err.Error(), c.why)) {
+		if (c.why == "" && (heir != "n2" || err != nil)) || (c.why != "" && (err == nil || !strings.Contains(err.Error(), c.why))) {
 			t.Errorf("%s: heir %q, %v", c.name, heir, err)
 		}
 	}

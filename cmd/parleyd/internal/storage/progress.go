@@ -12,7 +12,8 @@ import (
 // ShowSnapshotProgress shows how the snapshot of the server in data grows, somewhere under dir.
 // Its final size is not known yet; that of the database, which also holds the log, is too high an estimate.
 func ShowSnapshotProgress(ctx context.Context, data, dir string) (end func()) {
-	before, total := DirSize(dir), sqlite.DatabaseSize(filepath.Join(data, "store"))
+	before := DirSize(dir)
+	total := sqlite.DatabaseSize(filepath.Join(data, "store"))
 	return progress.From(ctx).Poll("taking a snapshot", total, progress.Share, func() int64 { return DirSize(dir) - before })
 }
 

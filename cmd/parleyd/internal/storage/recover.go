@@ -224,7 +224,7 @@ func (r *recovery) forgetAddresses(old *realnet.Home, address string) error {
 	isCopy := (r.trial || !old.InPlace(address)) && !replica.SameAddress(address, old.Address(old.ID))
 	changes := setup.Remembered{}
 	for _, name := range setup.AddressFlags {
-		if known[name] != "" && known[name] != setup.Off && (isCopy || name == "listen" && r.listen != "") {
+		if known[name] != "" && known[name] != setup.Off && (isCopy || (name == "listen" && r.listen != "")) {
 			changes[name] = ""
 			fmt.Fprintf(&r.report, "--%s %s is not remembered any more\n", name, cli.OneLine(known[name]))
 		}
@@ -238,7 +238,7 @@ func (r *recovery) forgetAddresses(old *realnet.Home, address string) error {
 // protectDomain keeps a drill away from the cluster's domain. It has valid certificates, so people could not tell it from the original
 // if it took port 443 while that restarts. Its orders would also use up the original's validations.
 func (r *recovery) protectDomain(b *backup.Backup) error {
-	if !r.trial || !hasDomain(b) && web.RequestedDomain(r.data) == "" {
+	if !r.trial || (!hasDomain(b) && web.RequestedDomain(r.data) == "") {
 		return nil
 	}
 	r.report.WriteString("--web off is remembered, so that this drill neither serves the cluster's domain nor orders certificates. " +

@@ -96,14 +96,16 @@ func ownFiles(ctx context.Context, data string) *wire.FileStatus {
 func verifyRunning(ctx context.Context, io cli.Stdio, data string, before *wire.FileStatus) error {
 	var good, bytes, bad int64
 	line := progress.From(ctx)
-	end, out := line.Start("checking the files", before.GetHeld().GetBytes(), progress.Bytes), line.Above(io.Out)
+	end := line.Start("checking the files", before.GetHeld().GetBytes(), progress.Bytes)
+	out := line.Above(io.Out)
 	err := realnet.CheckFiles(ctx, data, func(key chat.FileKey, n int64, damaged bool) {
 		line.Add(n)
 		if damaged {
 			bad++
 			fmt.Fprintf(out, "damaged or missing: file %d\n", key.ID)
 		} else {
-			good, bytes = good+1, bytes+n
+			good = good + 1
+			bytes = bytes + n
 		}
 	})
 	end()

@@ -101,7 +101,8 @@ func CheckToken(authorization, serverKey, origin string, now time.Time) (string,
 	if err != nil {
 		return "", fmt.Errorf("read the server's key: %w", err)
 	}
-	digest, signature := sha256.Sum256([]byte(m[1])), decode(m[4])
+	digest := sha256.Sum256([]byte(m[1]))
+	signature := decode(m[4])
 	if len(signature) != 64 || !ecdsa.Verify(key, digest[:], new(big.Int).SetBytes(signature[:32]), new(big.Int).SetBytes(signature[32:])) {
 		return "", errors.New("the token's signature is wrong")
 	}
@@ -130,7 +131,10 @@ func Decrypt(body []byte, private *ecdh.PrivateKey, auth []byte) ([]byte, error)
 	if len(body) < 86 || body[20] != 65 {
 		return nil, errors.New("the body has no header with a key")
 	}
-	salt, recordSize, senderKey, record := body[:16], binary.BigEndian.Uint32(body[16:]), body[21:86], body[86:]
+	salt := body[:16]
+	recordSize := binary.BigEndian.Uint32(body[16:])
+	senderKey := body[21:86]
+	record := body[86:]
 	if uint32(len(record)) >= recordSize {
 		return nil, fmt.Errorf("the record size %d is not greater than the record's %d bytes", recordSize, len(record))
 	}
@@ -180,7 +184,14 @@ func (p *Push) parse(plain []byte) error {
 	if link, err := url.Parse(n.Navigate); err != nil || link.Host == "" || message.WebPush != 8030 || n.Title == "" {
 		return fmt.Errorf("the payload %s needs web_push 8030, a title, and an absolute URL in navigate", plain)
 	}
-	p.Payload, p.Title, p.Body, p.Navigate, p.Tag, p.Timestamp, p.Data, p.Badge = string(plain), n.Title, n.Body, n.Navigate, n.Tag, n.Timestamp, n.Data, -1
+	p.Payload = string(plain)
+	p.Title = n.Title
+	p.Body = n.Body
+	p.Navigate = n.Navigate
+	p.Tag = n.Tag
+	p.Timestamp = n.Timestamp
+	p.Data = n.Data
+	p.Badge = -1
 	if message.Badge != nil {
 		p.Badge = *message.Badge
 	}

@@ -103,7 +103,9 @@ func (s *Service) NewRelay(serverKey string, relay func(body []byte)) *Device {
 
 func (s *Service) add(d *Device) *Device {
 	path := "/push/" + rand.Text()
-	d.service, d.Endpoint, d.arrived = s, s.Origin+path, make(chan struct{})
+	d.service = s
+	d.Endpoint = s.Origin + path
+	d.arrived = make(chan struct{})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.devices[path] = d
@@ -129,7 +131,8 @@ func (d *Device) Next(t testing.TB) Push {
 	t.Helper()
 	for timeout := time.After(patience); ; {
 		d.service.mu.Lock()
-		waiting, arrived := d.pushes[d.taken:], d.arrived
+		waiting := d.pushes[d.taken:]
+		arrived := d.arrived
 		d.taken += min(len(waiting), 1)
 		d.service.mu.Unlock()
 		if len(waiting) > 0 {
@@ -187,7 +190,8 @@ func (d *Device) record(push Push) Answer {
 	defer d.service.mu.Unlock()
 	answer := d.service.usual
 	if len(d.answers) > 0 {
-		answer, d.answers = d.answers[0], d.answers[1:]
+		answer = d.answers[0]
+		d.answers = d.answers[1:]
 	}
 	if answer.Status == 0 {
 		answer.Status = http.StatusCreated

@@ -162,7 +162,8 @@ func readCall(r *http.Request, method string, held *httpbase.HeldBytes) (body []
 func (c *apiCall) run(method string, body []byte) (object, error) {
 	turns := c.parsingUnchecked
 	if token := botToken(c.r, ""); token != "" && len(body) > LargePayload {
-		c.hash, turns = trust.TokenHash(token), c.parsing
+		c.hash = trust.TokenHash(token)
+		turns = c.parsing
 		if err := c.look(func(botView) {}); err != nil {
 			return nil, err
 		}
@@ -177,7 +178,8 @@ func (c *apiCall) run(method string, body []byte) (object, error) {
 	if c.token = botToken(c.r, c.args["token"]); c.token == "" {
 		return nil, refusedAs("not_authed", "send the header Authorization: Bearer TOKEN")
 	}
-	c.method, c.hash = method, trust.TokenHash(c.token)
+	c.method = method
+	c.hash = trust.TokenHash(c.token)
 	if method != "chat.postMessage" { // a post usually needs no current state, because Apply checks it
 		if err := c.catchUp(); err != nil {
 			return nil, err
@@ -208,7 +210,8 @@ func encodeAnswer(header http.Header, answer object, err error) (status int, tex
 	header["x-oauth-scopes"] = []string{scopes} // Errbot finds it only in small letters
 	status = http.StatusOK
 	if e, failed := errors.AsType[*apiError](err); failed {
-		status, answer = e.status, object{"error": e.word}
+		status = e.status
+		answer = object{"error": e.word}
 		if e.detail != "" {
 			answer["response_metadata"] = object{"messages": []string{"[ERROR] " + e.detail}}
 		}
@@ -235,7 +238,8 @@ func (c *apiCall) look(read func(botView)) error { return c.lookAt(false, read) 
 func (c *apiCall) lookAt(current bool, read func(botView)) error {
 	code := c.cfg.Gateway.LookAsBot(c.ctx, httpbase.ConnOf(c.r), c.hash, current, func(m *replica.Machine, bot chat.UID) {
 		c.bot, c.botName, c.maxBody, c.current = bot, m.Chat().ShownName(bot), m.Settings().MaxBody, c.current || current
-		c.level, c.maxPage = m.Chat().Level(), m.Settings().PageMessages
+		c.level = m.Chat().Level()
+		c.maxPage = m.Settings().PageMessages
 		c.legacy = m.Chat().BotOptions(bot).LegacyAPI
 		read(botView{m.Chat(), m.Sessions(), c.API, bot})
 	})

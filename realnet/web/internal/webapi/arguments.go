@@ -33,7 +33,7 @@ func readArguments(query, contentType string, body []byte) (apiArguments, error)
 		if err := args.addJSON(text); err != nil {
 			return nil, err
 		}
-	} else if form := formValues(contentType, withoutByteOrderMark(body)); len(text) == 0 || len(form) > 0 && bytes.Contains(text, []byte("=")) {
+	} else if form := formValues(contentType, withoutByteOrderMark(body)); len(text) == 0 || (len(form) > 0 && bytes.Contains(text, []byte("="))) {
 		args.addForm(form)
 	} else if strings.Contains(contentType, "json") {
 		return nil, refusedAs("json_not_object", "")
@@ -75,7 +75,8 @@ func (args apiArguments) addJSON(text []byte) error {
 }
 
 func nestsTooDeeply(text []byte) bool {
-	depth, inString := 0, false
+	depth := 0
+	inString := false
 	for i := 0; i < len(text) && depth <= maxNesting; i++ {
 		switch c := text[i]; {
 		case c == '\\':
@@ -115,7 +116,7 @@ func (args apiArguments) hasList(name string) bool {
 // content returns what a message says.
 func (args apiArguments) content() (slack.Content, error) {
 	for _, name := range []string{"blocks", "attachments"} {
-		if list := []byte(strings.TrimSpace(args[name])); len(list) > 0 && (list[0] != '[' && list[0] != 'n' || nestsTooDeeply(list) || !json.Valid(list)) {
+		if list := []byte(strings.TrimSpace(args[name])); len(list) > 0 && ((list[0] != '[' && list[0] != 'n') || nestsTooDeeply(list) || !json.Valid(list)) {
 			return slack.Content{}, refusedAs("invalid_"+name, fmt.Sprintf("want a JSON list that is nested at most %d deep", maxNesting))
 		}
 	}

@@ -45,7 +45,7 @@ func FuzzAPIRequest(f *testing.F) {
 				t.Errorf("no word of Slack for %v", err)
 			}
 		}
-		if !utf8.ValidString(content.Post(slack.Names{}).Text) || badPage == nil && (page.limit < 1 || page.limit > 1000) {
+		if !utf8.ValidString(content.Post(slack.Names{}).Text) || (badPage == nil && (page.limit < 1 || page.limit > 1000)) {
 			t.Errorf("read as %q and %+v", content, page)
 		}
 		r := httptest.NewRequest("POST", uploadPath, bytes.NewReader(body))
@@ -60,7 +60,8 @@ func FuzzAPIRequest(f *testing.F) {
 
 // A ts survives being read. No text is a ticket, or names a conversation in a cluster that has none, but that of the bot with itself.
 func FuzzAPINames(f *testing.F) {
-	v, key := botView{state: chat.New(chat.Settings{}), api: &API{ids: "A", exportIDs: "B"}, bot: 2}, make([]byte, 32)
+	v := botView{state: chat.New(chat.Settings{}), api: &API{ids: "A", exportIDs: "B"}, bot: 2}
+	key := make([]byte, 32)
 	for i, cmd := range []chat.Command{chat.Raise{Level: chat.NewestLevel}, chat.ByOperator{Seq: 1, Command: chat.CreateBot{Name: "echo", Hash: chat.InviteHash{1}}}} {
 		v.state.ApplyInternal(chat.Stamp{Index: uint64(i + 1), Level: chat.NewestLevel}, cmd, &chat.Outcome{})
 	}
@@ -72,7 +73,7 @@ func FuzzAPINames(f *testing.F) {
 		if s, n, ok := parseTS(tsOf(int64(seconds*1000), number+tsNumbers)); !ok || s != seconds || n != number {
 			t.Errorf("%d.%d comes back as %d.%d", seconds, number, s, n)
 		}
-		if in, err := v.channel(text); err == nil && in.Partner != v.bot && in.Name != chat.General || text == "UA2" && err != nil {
+		if in, err := v.channel(text); (err == nil && in.Partner != v.bot && in.Name != chat.General) || (text == "UA2" && err != nil) {
 			t.Errorf("it names %+v, %v", in, err)
 		}
 		if _, ok := openAPITicket(key, text, time.Time{}); ok {

@@ -39,7 +39,8 @@ func (c *apiCall) givePost(key string, post replica.Post, refusal error) (replic
 	if refusal == nil {
 		return c.ask(post)
 	}
-	post.Command, post.CheckOnly = nil, true
+	post.Command = nil
+	post.CheckOnly = true
 	if key != "" && c.bot != 0 && isFinal(refusal) {
 		if r, err := c.ask(post); err != nil || r.Replayed {
 			return r, err
@@ -68,7 +69,8 @@ func (c *apiCall) draft(in apiChannel, thread string, text slack.Post, files []c
 	if err != nil {
 		return d, err
 	}
-	d.send, d.attachmentsLine = chat.Send{To: d.in.Name, Body: chat.WithFiles(body, names...)}, text.AttachmentsLine
+	d.send = chat.Send{To: d.in.Name, Body: chat.WithFiles(body, names...)}
+	d.attachmentsLine = text.AttachmentsLine
 	if d.send.Body == "" {
 		return d, refusedAs("no_text", "")
 	}
@@ -80,7 +82,8 @@ func (c *apiCall) draft(in apiChannel, thread string, text slack.Post, files []c
 	}
 	if thread != "" {
 		d.root, err = c.threadRoot(d.in, thread)
-		d.send.ReplyTo, d.send.Placement = d.root.Seq, chat.InThread
+		d.send.ReplyTo = d.root.Seq
+		d.send.Placement = chat.InThread
 		if c.args.flag("reply_broadcast") {
 			d.send.Placement = chat.InBoth
 		}
@@ -128,7 +131,8 @@ func (c *apiCall) postMessage() (object, error) {
 	if r.Replayed || r.Result.Conversation != d.in.ID || d.send.Files != "" {
 		return c.storedMessage(r.Result)
 	}
-	ts, id := tsOf(r.Result.Date, r.Result.Seq), c.userID(c.bot)
+	ts := tsOf(r.Result.Date, r.Result.Seq)
+	id := c.userID(c.bot)
 	message := apiMessage{Type: "message", TS: ts, User: id, BotID: id, Team: c.teamID(), Text: chat.CutText(c.args["text"], c.maxBody)}
 	if d.root.Seq != 0 {
 		message.ThreadTS = tsOf(d.root.Date, d.root.Seq)

@@ -16,7 +16,8 @@ import (
 func derivedKey(token string, send chat.Send) chat.PostKey {
 	names := strings.Split(chat.Key(send.To), ",") // a group's are in order only once it has a message
 	slices.Sort(names)
-	send.To, send.ToUID = strings.Join(names, ","), 0
+	send.To = strings.Join(names, ",")
+	send.ToUID = 0
 	mac := hmac.New(sha256.New, []byte(token))
 	mac.Write(chat.EncodeCommand(send))
 	return chat.DerivedKey(binary.LittleEndian.Uint64(mac.Sum(nil)), rand.Uint64(), time.Now().UnixMilli())
@@ -25,7 +26,8 @@ func derivedKey(token string, send chat.Send) chat.PostKey {
 // asRepeated returns what a message has in common with its repeats. Only the first attaches the files that it links to.
 func (args apiArguments) asRepeated(send chat.Send) chat.Send {
 	if len(args.fileReferences()) > 0 {
-		send.Files, send.Body = "", ""
+		send.Files = ""
+		send.Body = ""
 		for name := range strings.FieldsSeq(ofContent) {
 			send.Body += args[name] + "\x00"
 		}

@@ -20,7 +20,10 @@ func (c *apiCall) showChannel(in apiChannel) object {
 		return shown
 	}
 	name := strings.TrimPrefix(in.Name, "#")
-	shown["name"], shown["name_normalized"], shown["is_general"], shown["num_members"] = name, name, in.Name == chat.General, in.Members
+	shown["name"] = name
+	shown["name_normalized"] = name
+	shown["is_general"] = in.Name == chat.General
+	shown["num_members"] = in.Members
 	shown["topic"] = object{"value": in.Topic, "creator": "", "last_set": 0}
 	shown["purpose"] = object{"value": "", "creator": "", "last_set": 0}
 	return shown
@@ -78,7 +81,8 @@ func (c *apiCall) listConversationsOf(member chat.UID) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown, lastShown := []object{}, ""
+	shown := []object{}
+	lastShown := ""
 	for cursor := cmp.Or(page.after, string(activeRooms)); cursor != ""; {
 		list := cursor[0]
 		part, err := c.listPart(list, cursor[1:])

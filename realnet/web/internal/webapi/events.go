@@ -24,7 +24,7 @@ type opening struct {
 // skips says whether a bot's setting leaves out an event. An edit has no date, so it is as old as its message.
 func (o opening) skips(options chat.BotOptions, m *chat.Message, edit uint64) bool {
 	tooOld := options.BacklogSec != 0 && o.dateMs-m.Date > int64(options.BacklogSec)*1000
-	return tooOld && cmp.Or(edit, m.Index) <= o.position || edit != 0 && !options.EditEvents
+	return (tooOld && cmp.Or(edit, m.Index) <= o.position) || (edit != 0 && !options.EditEvents)
 }
 
 // events returns what a bot hears of a new message, or of its edit at a position: nothing of its own, and two events
@@ -40,7 +40,7 @@ func (c *apiCall) events(m chat.Message, edit uint64, opened opening) ([]apiEven
 	if lost != nil { // the bot has lost the room since
 		in = apiChannel{Summary: chat.Summary{ID: m.Conversation, Private: true}}
 	}
-	textIsGone := m.Unsent() && (edit == 0 || edit != m.Edited) || edit != 0 && m.Body == chat.ReplacedBody
+	textIsGone := (m.Unsent() && (edit == 0 || edit != m.Edited)) || (edit != 0 && m.Body == chat.ReplacedBody)
 	if err != nil || m.Author == c.bot || m.Notice || textIsGone || opened.skips(options, &m, edit) {
 		return nil, err
 	}
@@ -53,7 +53,8 @@ func (c *apiCall) events(m chat.Message, edit uint64, opened opening) ([]apiEven
 	if edit != 0 {
 		return []apiEvent{c.editEvent(in, e, m.Unsent(), edit)}, nil
 	}
-	e.Channel, e.EventTS = c.channelID(in), e.TS
+	e.Channel = c.channelID(in)
+	e.EventTS = e.TS
 	_, e.ChannelType = in.kind()
 	events := []apiEvent{{e, e.Type, m.Date, in.Partner != 0}}
 	if in.Partner == 0 && chat.Mentions(m.Body, c.botName) {
@@ -71,9 +72,11 @@ func (c *apiCall) editEvent(in apiChannel, m apiMessage, deleted bool, position 
 		"ts": tsOf(now, position), "event_ts": tsOf(now, position),
 		"previous_message": apiMessage{Type: m.Type, TS: m.TS, User: m.User, BotID: m.BotID, Team: m.Team, ThreadTS: m.ThreadTS}}
 	if deleted {
-		e["subtype"], e["deleted_ts"] = "message_deleted", m.TS
+		e["subtype"] = "message_deleted"
+		e["deleted_ts"] = m.TS
 	} else {
-		e["subtype"], e["message"] = "message_changed", m
+		e["subtype"] = "message_changed"
+		e["message"] = m
 	}
 	return apiEvent{body: e, kind: "edit", dateMs: now}
 }

@@ -46,8 +46,13 @@ func (c *apiCall) fileInfo() (object, error) {
 		return nil, cmp.Or(err, refusedAs("file_not_found", ""))
 	}
 	shown := c.showFile(f.File, f.Owner, "")
-	shown["id"], shown["created"], shown["timestamp"], shown["shares"] = c.args["file"], 0, 0, object{}
-	shown["channels"], shown["groups"], shown["ims"] = []string{}, []string{}, []string{}
+	shown["id"] = c.args["file"]
+	shown["created"] = 0
+	shown["timestamp"] = 0
+	shown["shares"] = object{}
+	shown["channels"] = []string{}
+	shown["groups"] = []string{}
+	shown["ims"] = []string{}
 	if f.Conversation != 0 {
 		err = c.addShare(shown, f)
 	}
@@ -66,14 +71,20 @@ func (c *apiCall) addShare(shown object, f chat.PlacedFile) error {
 	if message.ThreadTS != "" {
 		share["thread_ts"] = message.ThreadTS
 	}
-	visibility, list := "public", "channels"
+	visibility := "public"
+	list := "channels"
 	if in.Partner != 0 {
-		visibility, list = "private", "ims"
+		visibility = "private"
+		list = "ims"
 	} else if in.Private {
-		visibility, list = "private", "groups"
+		visibility = "private"
+		list = "groups"
 	}
-	shown["shares"], shown[list] = object{visibility: object{c.channelID(in): []object{share}}}, []string{c.channelID(in)}
-	shown["title"], shown["created"], shown["timestamp"] = cmp.Or(titleIn(&m, f.File), f.Name), m.Date/1000, m.Date/1000
+	shown["shares"] = object{visibility: object{c.channelID(in): []object{share}}}
+	shown[list] = []string{c.channelID(in)}
+	shown["title"] = cmp.Or(titleIn(&m, f.File), f.Name)
+	shown["created"] = m.Date / 1000
+	shown["timestamp"] = m.Date / 1000
 	return nil
 }
 
@@ -130,7 +141,7 @@ func (c *apiCall) linkedFiles(in apiChannel, most int) (files []chat.File, _ err
 	err := c.lookAt(!c.current, func(v botView) {
 		for _, text := range references {
 			switch f, found := v.file(text); {
-			case found && (slices.Contains(files, f.File) || f.Conversation != 0 && f.Conversation == in.ID):
+			case found && (slices.Contains(files, f.File) || (f.Conversation != 0 && f.Conversation == in.ID)):
 			case found && f.Conversation == 0 && len(files) < most:
 				files = append(files, f.File)
 			default:
@@ -148,7 +159,8 @@ const unknownType = "application/octet-stream"
 // other file goes by its extension. A download keeps its own, safe type.
 func typesOf(f chat.File) (mediaType, fileType string) {
 	extension := strings.ToLower(strings.TrimPrefix(path.Ext(f.Name), "."))
-	mediaType, fileType = f.Type, cmp.Or(fileTypes[extension], extension, "binary")
+	mediaType = f.Type
+	fileType = cmp.Or(fileTypes[extension], extension, "binary")
 	if f.Type == unknownType && slices.Contains(plainExtensions, extension) {
 		mediaType = "text/plain"
 	} else if f.Type == unknownType {

@@ -141,7 +141,8 @@ func (c *apiCall) completeUpload() (object, error) {
 		if files != nil { // a repeat succeeds even if they are gone
 			shown[i] = c.showFile(files[i], c.bot, "")
 		}
-		shown[i]["id"], shown[i]["title"] = named[i].ID, named[i].Title
+		shown[i]["id"] = named[i].ID
+		shown[i]["title"] = named[i].Title
 	}
 	return object{"files": shown}, err
 }
@@ -287,7 +288,9 @@ func (c *apiCall) copyFiles(files []chat.File, purpose string) (copies []chat.Fi
 
 // copyFile may outlast the call's own time, or a large file could never be copied.
 func (c *apiCall) copyFile(f chat.File, key uint64) (chat.File, error) {
-	ctx, conn, bot := c.r.Context(), httpbase.ConnOf(c.r), botCaller(c.hash)
+	ctx := c.r.Context()
+	conn := httpbase.ConnOf(c.r)
+	bot := botCaller(c.hash)
 	source, err := c.cfg.Gateway.OpenFile(ctx, conn, bot, f.ID)
 	if err != nil {
 		return f, errorOfTransfer(err)

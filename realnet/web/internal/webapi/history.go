@@ -92,7 +92,7 @@ func (c *apiCall) numbered(in apiChannel, seconds, millionths uint64) (chat.Mess
 func onlyOneAt(dateMs int64, seq uint64, around []chat.Message) (chat.Message, error) {
 	i := slices.IndexFunc(around, func(m chat.Message) bool { return m.Seq == seq && m.Date == dateMs })
 	mayBeMeant := func(m chat.Message) bool {
-		return m.Seq > seq && m.Date == dateMs || m.Seq < seq && m.Date+int64(seq-m.Seq) > dateMs
+		return (m.Seq > seq && m.Date == dateMs) || (m.Seq < seq && m.Date+int64(seq-m.Seq) > dateMs)
 	}
 	if i < 0 || slices.ContainsFunc(around, mayBeMeant) {
 		return chat.Message{}, errNoMessage
@@ -171,9 +171,11 @@ func (c *apiCall) span() (s apiSpan, err error) {
 	if s.timeline, err = c.timeline(in); err != nil {
 		return s, err
 	}
-	oldest, latest := after, before
+	oldest := after
+	latest := before
 	if c.args.flag("inclusive") {
-		oldest, latest = before, after
+		oldest = before
+		latest = after
 	}
 	if s.from, err = c.boundary(s.timeline, "oldest", oldest, s.start()); err != nil {
 		return s, err
@@ -202,7 +204,8 @@ func (c *apiCall) history() (object, error) {
 	}
 	next := ""
 	if len(list) > s.limit {
-		list, next = list[:s.limit], fmt.Sprint(list[s.limit-1].Seq)
+		next = fmt.Sprint(list[s.limit-1].Seq)
+		list = list[:s.limit]
 	}
 	if s.forward {
 		slices.Reverse(list)
@@ -234,9 +237,11 @@ func (c *apiCall) replies() (object, error) {
 }
 
 func (s apiSpan) repliesTo(root uint64) (list []chat.Message, next string, _ error) {
-	done, end := s.cursor, s.in.Last+1
+	done := s.cursor
+	end := s.in.Last + 1
 	if len(s.runs) == 0 {
-		done, end = max(done, s.from.next-1), s.to.next
+		done = max(done, s.from.next-1)
+		end = s.to.next
 	}
 	for reads := range maxReads {
 		page, err := s.c.read(s.in, replica.History{Root: root, After: done, Limit: pageSize(s.limit, reads)})
@@ -304,7 +309,8 @@ type apiMessage struct {
 
 // show converts messages. A first pass finds the names in them, so that the server's loop only looks these up.
 func (c *apiCall) show(in apiChannel, list ...chat.Message) ([]apiMessage, error) {
-	ids, dates := map[string]string{}, map[uint64]int64{}
+	ids := map[string]string{}
+	dates := map[uint64]int64{}
 	for i := range list {
 		dates[list[i].Seq] = list[i].Date
 		c.showMessage(&list[i], func(name string) string {
@@ -360,7 +366,9 @@ func (c *apiCall) showMessage(m *chat.Message, idOf func(name string) string) ap
 	}
 	a := cmp.Or(m.Activity, &chat.Activity{})
 	if a.Replies > 0 {
-		shown.ThreadTS, shown.ReplyCount, shown.LatestReply = shown.TS, a.Replies, tsOf(a.LastReplyDate, a.LastReply)
+		shown.ThreadTS = shown.TS
+		shown.ReplyCount = a.Replies
+		shown.LatestReply = tsOf(a.LastReplyDate, a.LastReply)
 	}
 	for _, r := range a.Reactions {
 		users := []string{}

@@ -66,7 +66,7 @@ func toUTF8(contentType string, data []byte) []byte {
 		charset = charmap.Windows1252
 	}
 	hasUTF8 := bytes.ContainsFunc(data, func(r rune) bool { return r >= utf8.RuneSelf && r != utf8.RuneError }) // it may be cut within a character
-	if charset == charmap.Windows1252 && (utf8.Valid(data) || err != nil && hasUTF8) {
+	if charset == charmap.Windows1252 && (utf8.Valid(data) || (err != nil && hasUTF8)) {
 		return data
 	}
 	if decoded, err := charset.NewDecoder().Bytes(data); err == nil {
@@ -115,14 +115,16 @@ func withoutByteOrderMark(data []byte) []byte {
 
 // escapeControls repairs the strings of JSON into which a shell script has pasted lines and tabs.
 func escapeControls(data []byte) (repaired []byte) {
-	inString, escaped := false, false
+	inString := false
+	escaped := false
 	for _, c := range data {
 		if inString && c < ' ' {
 			repaired = fmt.Appendf(repaired, `\u%04x`, c)
 		} else {
 			repaired = append(repaired, c)
 		}
-		inString, escaped = inString != (c == '"' && !escaped), c == '\\' && !escaped
+		inString = inString != (c == '"' && !escaped)
+		escaped = c == '\\' && !escaped
 	}
 	return repaired
 }
@@ -173,7 +175,8 @@ func formValues(contentType string, body []byte) url.Values {
 		}
 		return values
 	}
-	values, parts := url.Values{}, multipart.NewReader(bytes.NewReader(body), parameters["boundary"])
+	values := url.Values{}
+	parts := multipart.NewReader(bytes.NewReader(body), parameters["boundary"])
 	for {
 		part, err := parts.NextPart()
 		if err != nil {

@@ -128,12 +128,14 @@ func (c *apiCall) addWarnings(answer object) {
 	}
 	var words, details []string
 	for _, w := range c.warnings {
-		words, details = append(words, w.word), append(details, "[WARN] "+w.detail)
+		words = append(words, w.word)
+		details = append(details, "[WARN] "+w.detail)
 	}
 	slices.Sort(words)
 	words = slices.Compact(words)
 	metadata := object{"warnings": words, "messages": details}
 	others, _ := answer["response_metadata"].(object)
 	maps.Copy(metadata, others)
-	answer["warning"], answer["response_metadata"] = strings.Join(words, ","), metadata
+	answer["warning"] = strings.Join(words, ",")
+	answer["response_metadata"] = metadata
 }

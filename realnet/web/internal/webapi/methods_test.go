@@ -88,12 +88,13 @@ func TestEveryArgumentOfSlack(t *testing.T) {
 		}
 		for marked := range strings.FieldsSeq(arguments + " !of_next_year") {
 			argument, value, _ := strings.Cut(strings.TrimLeft(marked, "!?"), "=")
-			c, answer := &apiCall{args: apiArguments{argument: cmp.Or(value, "true")}}, object{}
+			c := &apiCall{args: apiArguments{argument: cmp.Or(value, "true")}}
+			answer := object{}
 			c.warnOfIgnoredArguments(method)
 			c.addWarnings(answer)
 			warned := answer["warning"] != nil
 			ignored := !warned && !slices.Contains(strings.Fields(method.takes), argument)
-			if warned != (marked[0] == '!') || ignored != (marked[0] == '?') || ignored && whyHarmless[argument] == "" {
+			if warned != (marked[0] == '!') || ignored != (marked[0] == '?') || (ignored && whyHarmless[argument] == "") {
 				t.Errorf("%s, %s: warned %t, ignored %t because %q", name, marked, warned, ignored, whyHarmless[argument])
 			}
 		}

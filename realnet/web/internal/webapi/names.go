@@ -63,7 +63,8 @@ type botView struct {
 
 // numbers reads ids: the cluster's own, and imported ones. Accounts and conversations never share a number. An unknown id has 0.
 func (v botView) numbers(ids ...string) []uint64 {
-	numbers, foreign := make([]uint64, len(ids)), map[string]bool{}
+	numbers := make([]uint64, len(ids))
+	foreign := map[string]bool{}
 	for i, id := range ids {
 		if len(id) < 2 || len(id) > maxNameBytes || !strings.Contains("UWCGD", id[:1]) {
 			continue

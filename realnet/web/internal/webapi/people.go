@@ -57,7 +57,8 @@ func (c *apiCall) listUsers() (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown, next := []object{}, ""
+	shown := []object{}
+	next := ""
 	for _, p := range r.People.List {
 		shown = append(shown, c.showUser(p))
 		if r.People.More {
@@ -75,7 +76,8 @@ func (c *apiCall) account(id string) (p chat.Person, _ error) {
 		p, found = v.person(uint64(uid))
 		if !found && v.state.Sees(v.bot, uid) && !v.state.IsGuest(v.bot) && !v.state.IsErased(uid) {
 			name, _ := v.state.Name(uid)
-			p, found = chat.Person{UID: uid, Name: name, Bot: v.state.IsProgram(uid), Suspended: !v.state.HasToken(uid)}, true
+			p = chat.Person{UID: uid, Name: name, Bot: v.state.IsProgram(uid), Suspended: !v.state.HasToken(uid)}
+			found = true
 		}
 	})
 	if !found {

@@ -61,7 +61,9 @@ func (v botView) socketSignIn(token session.Token) (call replica.Call, _ error) 
 	for _, d := range devices {
 		if call.Device = session.DeviceID(d.ID); v.sessions.Authenticate(call.Device, token) == session.Known {
 			if last, _ := v.sessions.Last(call.Device); !d.Online {
-				call.DSeq, call.Through, call.Command = last+1, last, chat.Void{}
+				call.DSeq = last + 1
+				call.Through = last
+				call.Command = chat.Void{}
 			}
 			return call, nil
 		}
@@ -74,7 +76,9 @@ func (v botView) socketSignIn(token session.Token) (call replica.Call, _ error) 
 		copy(call.Device[:], id[:])
 		_, used = v.sessions.Last(call.Device)
 	}
-	call.DSeq, call.Secret, call.Command = 1, true, chat.Login{Name: name, Token: chat.Token(token), Label: "Socket Mode"}
+	call.DSeq = 1
+	call.Secret = true
+	call.Command = chat.Login{Name: name, Token: chat.Token(token), Label: "Socket Mode"}
 	return call, nil
 }
 
@@ -219,7 +223,8 @@ func (s *botSocket) subscribe() (attached bool, err error) {
 		var f *wire.ServerFrame
 		err = s.session.Receive(func(next *wire.ServerFrame) error { f = next; return nil })
 		for _, a := range f.GetAttached() {
-			attached, s.taken = true, max(s.taken, a.GetAfter())
+			attached = true
+			s.taken = max(s.taken, a.GetAfter())
 			s.opened.position = cmp.Or(s.opened.position, a.GetIndex())
 			s.add(openItem{event: a.GetAfter()})
 		}
@@ -244,7 +249,8 @@ func (s *botSocket) take(push *wire.Push) error {
 	if err != nil || !p.IsEvent() {
 		return err
 	}
-	e, end := p.Event, openItem{event: p.Event.N}
+	e := p.Event
+	end := openItem{event: p.Event.N}
 	if p.Room == "" && (e.Kind == chat.MessageEvent || e.Kind == chat.CatchUpEvent) {
 		end.marks = []chat.Mark{{Conversation: e.Conversation, Seq: e.To}}
 	}
@@ -304,7 +310,8 @@ func (s *botSocket) send(m chat.Message, edit uint64) error {
 		case <-s.r.Context().Done():
 			return s.r.Context().Err()
 		}
-		e, team := events[i], s.api.teamID()
+		e := events[i]
+		team := s.api.teamID()
 		// After a restore, an index has another time.
 		id := fmt.Sprintf("Ev%.12X", sha256.Sum256(fmt.Appendln(nil, bot, e.kind, cmp.Or(edit, m.Index), m.Time)))
 		s.add(openItem{envelope: id, waits: true, toBot: e.toBot})
@@ -355,7 +362,8 @@ func (s *botSocket) advance() {
 			continue
 		}
 		ack := replica.Ack{Sub: s.sub, N: max(s.acked, item.event), Marks: item.marks, Now: s.hurry}
-		s.acked, s.hurry = ack.N, false
+		s.acked = ack.N
+		s.hurry = false
 		_ = s.session.Send(&wire.ClientFrame{Acks: []*wire.Ack{wire.EncodeAck(&ack)}}) // Receive tells of an end
 	}
 }

@@ -38,7 +38,8 @@ func openAPITicket(key []byte, text string, now time.Time) (t apiTicket, ok bool
 }
 
 func (c *apiCall) ticketURL(path string, t apiTicket, life time.Duration) string {
-	t.Hash, t.Until = c.hash[:], time.Now().Add(life).Unix()
+	t.Hash = c.hash[:]
+	t.Until = time.Now().Add(life).Unix()
 	return c.cfg.BaseURL(c.r) + path + "?ticket=" + t.seal(c.cfg.Gateway.ClusterSecret(path))
 }
 

@@ -191,11 +191,13 @@ func pageSize(missing, reads int) int { return missing + 10*reads }
 
 // ordered is nearest without the runs. After maxReads it counts messages that were taken back, so that it ends.
 func (w window) ordered(n int) (list []chat.Message, _ error) {
-	first, last := w.orderedFrom(w.from.next), w.orderedUpTo(w.to.next-1)
+	first := w.orderedFrom(w.from.next)
+	last := w.orderedUpTo(w.to.next - 1)
 	for reads := 0; first <= last && len(list) < n; reads++ {
 		q := replica.History{Before: last + 1, Limit: pageSize(n-len(list), reads), WithoutReplies: true}
 		if w.forward {
-			q.After, q.Before = first-1, 0
+			q.After = first - 1
+			q.Before = 0
 		}
 		page, err := w.c.read(w.in, q)
 		if err != nil {
@@ -232,7 +234,7 @@ func (w window) mergeRuns(list []chat.Message, n int) ([]chat.Message, error) {
 			return nil, err
 		}
 		for _, m := range messages {
-			if hidden := m.Placement == chat.InThread || leavesNothing(&m); !w.has(m) || hidden && !w.withHidden {
+			if hidden := m.Placement == chat.InThread || leavesNothing(&m); !w.has(m) || (hidden && !w.withHidden) {
 				continue
 			}
 			i, _ := slices.BinarySearchFunc(list, m, func(a, b chat.Message) int { return w.order(momentOf(a), momentOf(b)) })
@@ -289,7 +291,8 @@ func (c *apiCall) readChunk(ch chunk) (list []chat.Message, _ error) {
 		if err != nil || len(r.Thread.Messages) == 0 { // the bot may not read the rest any more
 			return list, err
 		}
-		list, next = append(list, r.Thread.Messages...), r.Thread.Messages[0].Seq
+		list = append(list, r.Thread.Messages...)
+		next = r.Thread.Messages[0].Seq
 	}
 	for _, m := range list {
 		dates = dateRange{min(dates.oldest, m.Date), max(dates.newest, m.Date)}
