@@ -95,7 +95,8 @@ func (b *Bucket) request(ctx context.Context, do func(*minio.Core) error) error 
 		most := attempts
 		pause := b.pause * time.Duration(attempt*attempt)
 		if f.busy {
-			most, pause = attemptsIfBusy, b.pause<<attempt+rand.N(b.pause<<attempt+1) // servers must not come back together
+			most = attemptsIfBusy
+			pause = b.pause<<attempt + rand.N(b.pause<<attempt+1) // servers must not come back together
 		}
 		if !f.passing || attempt >= most {
 			return f

@@ -254,7 +254,9 @@ func TestFailuresSayWhy(t *testing.T) {
 		f.set(c.fault)
 		for call, err := range f.everyCall(t.Context()) {
 			said := fmt.Sprint(err)
-			if err == nil || errors.Is(err, fs.ErrNotExist) || strings.Contains(said, testSecret[:10]) || (call == "put" && !strings.Contains(said, c.want)) {
+			leaksSecret := strings.Contains(said, testSecret[:10])
+			lacksReason := call == "put" && !strings.Contains(said, c.want)
+			if err == nil || errors.Is(err, fs.ErrNotExist) || leaksSecret || lacksReason {
 				t.Errorf("%s: %v; want an error with %q", call, err, c.want)
 			}
 		}

@@ -90,8 +90,9 @@ func AboutCredentials(problem string) bool {
 func explainRefusal(r minio.ErrorResponse, k keys) *failure {
 	f := &failure{code: r.Code}
 	// These codes can come inside a "200 OK", at the end of an upload in parts.
-	f.busy = r.Code == "InternalError" || r.Code == "SlowDown" || r.Code == "ServiceUnavailable" || r.Code == "OperationAborted" ||
-		r.StatusCode == http.StatusTooManyRequests
+	hasBusyCode := r.Code == "InternalError" || r.Code == "SlowDown" ||
+		r.Code == "ServiceUnavailable" || r.Code == "OperationAborted"
+	f.busy = hasBusyCode || r.StatusCode == http.StatusTooManyRequests
 	f.passing = f.busy || r.StatusCode >= 500 || r.Code == "RequestTimeout" || r.Code == "BadDigest"
 	switch remedy := remedies[r.Code]; {
 	case remedy != "":

@@ -40,10 +40,11 @@ func Parse(text string) (Location, error) {
 		return Location{}, errors.New("a bucket's URL must not hold credentials: put them into the file " + CredentialsFile + " in each server's directory")
 	}
 	u, err := url.Parse(strings.TrimSpace(text))
+	isHTTP := err == nil && (u.Scheme == "https" || u.Scheme == "http")
 	switch {
 	case err == nil && u.Scheme == "s3":
 		return Location{}, errors.New("an s3:// URL does not say which service has the bucket: write " + form + ", such as https://s3.eu-west-1.amazonaws.com/BUCKET")
-	case err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Hostname() == "" || u.Fragment != "":
+	case !isHTTP || u.Hostname() == "" || u.Fragment != "":
 		return Location{}, errors.New("a bucket's URL has the form " + form)
 	}
 	if port, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || port == 0) {

@@ -34,7 +34,9 @@ var urls = map[string]string{
 func TestParse(t *testing.T) {
 	for text, want := range urls {
 		l, err := Parse(text)
-		if (err == nil && l.String() != want) || (err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "SECRET"))) {
+		isSpelledRight := err == nil && l.String() == want
+		isRefusedSafely := err != nil && strings.Contains(err.Error(), want) && !strings.Contains(err.Error(), "SECRET")
+		if !isSpelledRight && !isRefusedSafely {
 			t.Errorf("%q gives %v, %v; want %q", text, l, err, want)
 		}
 	}

@@ -124,9 +124,14 @@ func (p Program) commandFaults(words []string, form Form) (faults []string) {
 	fault := func(format string, args ...any) []string {
 		return []string{c.cmd.CommandPath() + " " + fmt.Sprintf(format, args...)}
 	}
+	isValue := func(w string) bool {
+		return !flagWord.MatchString(w) && (literal || argument.MatchString(w) || w == "off")
+	}
 	for ; len(words) > 0; words = words[1:] {
 		w := strings.Trim(words[0], "[]")
 		sub := slices.IndexFunc(c.cmd.Commands(), func(s *cobra.Command) bool { return s.Name() == w })
+		isPattern := strings.HasPrefix(w, "%") || strings.Contains(w, "|")
+		mayBeCommand := literal || (!argument.MatchString(w) && !slices.Contains(prose, w))
 		switch {
 		case w == "--":
 			c.args = append(c.args, words[1:]...)
@@ -140,16 +145,16 @@ func (p Program) commandFaults(words []string, form Form) (faults []string) {
 			c.flags = append(c.flags, flag.Name)
 			switch {
 			case valued || flag.NoOptDefVal != "":
-			case len(words) > 1 && !flagWord.MatchString(words[1]) && (literal || argument.MatchString(words[1]) || words[1] == "off"):
+			case len(words) > 1 && isValue(words[1]):
 				words = words[1:]
 			case form == Hint || form == Line:
 				return fault("lacks the value of %s", name)
 			}
 		case sub >= 0 && len(c.args) == 0:
 			c.cmd = c.cmd.Commands()[sub]
-		case strings.Contains(w, "…") || (strings.HasPrefix(w, "%") && c.cmd.HasSubCommands()) || (strings.Contains(w, "|") && c.cmd.HasSubCommands()):
+		case strings.Contains(w, "…") || (isPattern && c.cmd.HasSubCommands()):
 			return nil
-		case c.cmd.HasSubCommands() && (literal || (!argument.MatchString(w) && !slices.Contains(prose, w))) && w != strings.ToUpper(w):
+		case c.cmd.HasSubCommands() && mayBeCommand && w != strings.ToUpper(w):
 			return fault("has no command %q", w)
 		case literal && w[0] == '#' && form == Line:
 			return fault("has %s, which a shell takes for a comment", w)
@@ -167,8 +172,8 @@ func (p Program) commandFaults(words []string, form Form) (faults []string) {
 
 // takes reports whether a word in lower case is an argument: one of a few choices, all of them, or the value behind one.
 func (c call) takes(w string) bool {
-	return slices.Contains(c.cmd.ValidArgs, w) || slices.Contains(strings.Fields(c.cmd.Use)[1:], w) ||
-		(len(c.args) == 1 && slices.Contains(c.cmd.ValidArgs, c.args[0])) ||
+	followsChoice := len(c.args) == 1 && slices.Contains(c.cmd.ValidArgs, c.args[0])
+	return slices.Contains(c.cmd.ValidArgs, w) || slices.Contains(strings.Fields(c.cmd.Use)[1:], w) || followsChoice ||
 		slices.Contains(strings.FieldsFunc(c.cmd.Use, func(r rune) bool { return r == ' ' || r == '|' })[1:], w)
 }
 
@@ -177,7 +182,8 @@ func (p Program) lacks(c call, form Form) string {
 	if len(c.cmd.ValidArgs) > 0 && len(c.args) > 0 && !argument.MatchString(c.args[0]) && !slices.Contains(c.cmd.ValidArgs, c.args[0]) {
 		return fmt.Sprintf("does not know %q", c.args[0])
 	}
-	if slices.Contains(c.flags, "help") || ((form == Help || form == Span) && len(c.args) == 0) || form == Help {
+	isOnlyMentioned := form == Help || (form == Span && len(c.args) == 0)
+	if slices.Contains(c.flags, "help") || isOnlyMentioned {
 		return ""
 	}
 	given := len(c.args)
@@ -202,7 +208,8 @@ func (p Program) lacks(c call, form Form) string {
 func neededArguments(c call) (names []string) {
 	for _, w := range strings.Fields(c.cmd.Use)[1:] {
 		_, instead, _ := strings.Cut(w, "|--")
-		if w[0] == '[' || w[0] == '-' || slices.Contains(c.flags, instead) || (w == "TEXT…" && slices.Contains(c.flags, "lines")) {
+		isReplacedByFlag := slices.Contains(c.flags, instead) || (w == "TEXT…" && slices.Contains(c.flags, "lines"))
+		if w[0] == '[' || w[0] == '-' || isReplacedByFlag {
 			break
 		}
 		names = append(names, w)

@@ -177,7 +177,8 @@ func TestErrorsQuoteNames(t *testing.T) {
 // A field of an unexpected type is left out, and the rest is read.
 func TestOddTypesAreLeftOut(t *testing.T) {
 	m, err := Decode[Message]([]byte(`{"ts":1600000000.000001,"user":{"id":1},"files":[null,7,{"size":"12"}],"reactions":{},"edited":null,"file":[],"text":"hi"}`))
-	if err != nil || m.TS.Time() != 1600000000_000001000 || m.User != "" || m.Files[2].Is.Size.Number() != 12 || bool(m.Edited.Is) || m.Body != "hi" {
+	readsRest := err == nil && m.TS.Time() == 1600000000_000001000 && m.Files[2].Is.Size.Number() == 12 && m.Body == "hi"
+	if !readsRest || m.User != "" || bool(m.Edited.Is) {
 		t.Errorf("%+v, %v", m, err)
 	}
 	for _, ts := range []String{"", "NaN", "-1.5", "1e9", "1.5x", "1600000000000"} {

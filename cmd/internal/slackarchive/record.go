@@ -152,7 +152,9 @@ func (m *Message) Changed() *Message {
 		return nested
 	}
 	changed := *m
-	changed.Subtype, changed.TS, changed.Edited.Time = "", cmp.Or(m.OriginalTS, m.Original.Is.TS), m.TS.Time()
+	changed.Subtype = ""
+	changed.TS = cmp.Or(m.OriginalTS, m.Original.Is.TS)
+	changed.Edited.Time = m.TS.Time()
 	return &changed
 }
 

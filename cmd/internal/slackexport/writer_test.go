@@ -151,7 +151,9 @@ func TestRecords(t *testing.T) {
 			t.Errorf("%s has\n%swant\n%s", name, got[name], want[name])
 		}
 	}
-	if text := sum.String(); len(got) != len(want) || text != "4 accounts, 1 public room, 6 messages, 1 file (7 B)" || sum.Deleted != 2 || len(sum.Missing) != 2 || sum.Unexpected() != 1 {
+	text := sum.String()
+	countsGaps := sum.Deleted == 2 && len(sum.Missing) == 2 && sum.Unexpected() == 1
+	if len(got) != len(want) || text != "4 accounts, 1 public room, 6 messages, 1 file (7 B)" || !countsGaps {
 		t.Errorf("%d entries: %s, %d deleted, missing %v", len(got), text, sum.Deleted, sum.Missing)
 	}
 }

@@ -77,7 +77,8 @@ func (r *run) nameAbsentChannels() {
 	}
 	for _, c := range r.site.Conversations {
 		channel, _, _ := strings.Cut(c.Source, "+")
-		if c.Done && c.Public && strings.HasPrefix(c.Source, r.people.source("")) && !listed[c.Source] && !listed[channel] {
+		isListed := listed[c.Source] || listed[channel]
+		if c.Done && c.Public && strings.HasPrefix(c.Source, r.people.source("")) && !isListed {
 			r.report.adapt("access", "%s is not in this export, and stays public. In Slack it may be private or deleted by now", c.Name)
 		}
 	}
@@ -86,7 +87,9 @@ func (r *run) nameAbsentChannels() {
 // nameStricter names where an older export gives less access. It may only seem older, because its last messages were deleted.
 func (r *run) nameStricter() {
 	for _, who := range r.people.all {
-		if account, lives := r.living[who.uid]; who.made && who.listed && who.isDeactivated() && lives && !account.Suspended {
+		account, lives := r.living[who.uid]
+		isActiveHere := lives && !account.Suspended
+		if who.made && who.listed && who.isDeactivated() && isActiveHere {
 			r.report.adapt("access", "%s is deactivated in this older export, and stays active", who.name)
 		}
 	}
@@ -133,11 +136,13 @@ func (r *run) followAccount(who *person) {
 	default:
 		now.Suspended = false
 	}
+	isImportedPerson := who.made && lives && !who.existing && !account.Bot
+	roleIsNews := (noted && now.Guest != was.Guest) || (!noted && account.Unclaimed)
 	switch {
 	case now.Deactivated:
 		now.Guest = now.Guest || was.Guest
-	case !who.made || !lives || who.existing || account.Bot || now.Guest == account.Guest:
-	case ours && ((noted && now.Guest != was.Guest) || (!noted && account.Unclaimed)) && (now.Guest || r.newer):
+	case !isImportedPerson || now.Guest == account.Guest:
+	case ours && roleIsNews && (now.Guest || r.newer):
 		if r.change(chat.SetRole{Name: who.name, Guest: now.Guest}, "%s becomes a %s, as in Slack", who.name, roleWords[who.listedRole]) {
 			who.role = who.listedRole
 		}
@@ -230,8 +235,9 @@ func (r *run) followMembers(t *target, now *roomNote) {
 		known[r.present(uid)] = true
 	}
 	for _, who := range t.members {
+		joinsOnCreation := t.name == chat.General && !who.made && who.role == chat.AsMember && !who.existing
 		switch _, is := r.memberOf(t, who.uid); {
-		case is || !who.role.Lives() || who.isDeactivated() || (t.name == chat.General && !who.made && who.role == chat.AsMember && !who.existing):
+		case is || !who.role.Lives() || who.isDeactivated() || joinsOnCreation:
 		case known[who.uid]:
 			r.report.adapt("access", "%s: %s is a member in Slack, and stays out here", t.name, who.name)
 		case slices.Contains(t.note.Removed, who.uid) && !r.newer:
@@ -271,11 +277,14 @@ func (r *run) followSettings(t *target, now *roomNote) {
 	case t.from.kind != public && t.kind == public && r.adjust(t, chat.AdjustMakePrivate, 0, "", "it becomes private, as in Slack"):
 		t.kind = private
 	}
-	if was.Archived && !now.Archived && t.now.Archived && !(r.newer && r.adjust(t, chat.AdjustReopen, 0, "", "it is reopened, as in Slack")) {
+	reopenedInSlack := was.Archived && !now.Archived
+	if reopenedInSlack && t.now.Archived &&
+		!(r.newer && r.adjust(t, chat.AdjustReopen, 0, "", "it is reopened, as in Slack")) {
 		t.archived = true
 		now.Archived = true
 	}
-	if now.Name != was.Name && t.from.kind > group && !t.later && t.name == was.Name &&
+	renamedInSlack := now.Name != was.Name && t.from.kind > group
+	if renamedInSlack && !t.later && t.name == was.Name &&
 		r.adjust(t, chat.AdjustName, 0, now.Name, "it is renamed to "+now.Name+", as in Slack") {
 		t.name = now.Name
 	}
@@ -286,13 +295,14 @@ func (r *run) followSettings(t *target, now *roomNote) {
 	case topic != "":
 		r.report.adapt("topic", "%s keeps the topic that it has in Parley. In Slack it is %q", t.name, topic)
 	}
+	stayedOpenInSlack := !now.Archived && !was.Archived
 	switch {
 	case now.Archived && !t.now.Archived && (was.Archived || t.now.Used):
 		r.report.adapt("access", "%s is archived in Slack, but stays open, because people use it here", t.name)
 		t.archived = false
 	case now.Archived && !t.now.Archived:
 		t.archived = r.adjust(t, chat.AdjustArchive, 0, "", "it is archived, as in Slack")
-	case !now.Archived && !was.Archived && t.now.Archived && (t.earlier.Public || len(t.now.Members) > 0):
+	case stayedOpenInSlack && t.now.Archived && (t.earlier.Public || len(t.now.Members) > 0):
 		r.report.adapt("access", "%s is open in Slack, but stays archived", t.name)
 		t.archived = true
 	}
@@ -300,8 +310,10 @@ func (r *run) followSettings(t *target, now *roomNote) {
 
 // joinMain lets newcomers join the workspace's main channel. It does so once, so an administrator can turn that off.
 func (r *run) joinMain() error {
+	isCurrentExport := !r.foreign && !r.older
 	for _, t := range r.targets {
-		if bool(t.from.record.General) && t.kind == public && !t.later && !t.archived && t.name != chat.General && !t.note.AutoJoin && !r.foreign && !r.older {
+		isOpenMain := bool(t.from.record.General) && t.kind == public && !t.later && !t.archived
+		if isOpenMain && t.name != chat.General && !t.note.AutoJoin && isCurrentExport {
 			t.note.AutoJoin = r.change(chat.SetRoomOption{Room: chat.Where{ID: t.id}, Option: chat.AutoJoin, On: true}, "%s: newcomers join it, as in Slack", t.name)
 			r.keep(t.key(), t.note)
 		}

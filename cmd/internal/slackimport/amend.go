@@ -17,7 +17,8 @@ func (c *comparison) examine(i int, record *slackarchive.Message) error {
 	e := &c.t.entries[i]
 	have := currentParts(c.parts[i])
 	t.tally.lateRoots += len(c.parts[i]) - len(have)
-	head, want := have[0], c.convert(t, e, record)
+	head := have[0]
+	want := c.convert(t, e, record)
 	rootComesNow := head.isStandIn() && !want.isDeleted() && !c.isGone(e)
 	if rootComesNow { // the entry stays absent, so it is imported as a new message
 		t.tally.lateRoots += len(have)

@@ -156,8 +156,11 @@ func (c *cluster) Upload(_ context.Context, key uint64, name string, size int64,
 func (c *cluster) fetch(ranges []row.Range) (rows []row.Row, _ error) {
 	for _, r := range ranges {
 		found := slices.DeleteFunc(slices.Clone(c.rows), func(stored row.Row) bool {
-			return stored.Table != r.Table || stored.Values[r.Table.Key-1].Int < r.From || stored.Values[r.Table.Key-1].Int > r.To ||
-				(r.Table.Key == 2 && stored.Values[0].Int != r.Eq)
+			if stored.Table != r.Table {
+				return true
+			}
+			key := stored.Values[r.Table.Key-1].Int
+			return key < r.From || key > r.To || (r.Table.Key == 2 && stored.Values[0].Int != r.Eq)
 		})
 		slices.SortFunc(found, func(a, b row.Row) int { return row.CompareKeys(r.Table, a.Values, b.Values) })
 		rows = append(rows, found...)

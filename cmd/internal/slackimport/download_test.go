@@ -58,7 +58,8 @@ func TestDownloads(t *testing.T) {
 			t.Errorf("%s is asked", at)
 		}
 		r = r.Clone(r.Context())
-		r.URL.Scheme, r.URL.Host = "http", mock.Listener.Addr().String()
+		r.URL.Scheme = "http"
+		r.URL.Host = mock.Listener.Addr().String()
 		return mock.Client().Transport.RoundTrip(r)
 	})
 	const at = "https://files.slack.com"

@@ -99,7 +99,9 @@ func fileName(shared *slackarchive.Shared, maxBody int) string {
 // externalLink is empty unless the file lies with another service, such as Google Drive.
 func externalLink(shared *slackarchive.Shared) string {
 	link, err := url.Parse(slack.Redact(string(shared.Link)))
-	if err != nil || (!bool(shared.External) && shared.Mode != "external") || (link.Scheme != "https" && link.Scheme != "http") || atSlack(link) {
+	isExternal := bool(shared.External) || shared.Mode == "external"
+	isHTTP := err == nil && (link.Scheme == "https" || link.Scheme == "http")
+	if !isExternal || !isHTTP || atSlack(link) {
 		return ""
 	}
 	query := link.Query()

@@ -241,7 +241,8 @@ func (r *run) makeAccounts() error {
 func (r *run) makeAccount(who *person) error {
 	var note accountNote
 	r.readNote(r.accountKey(who), &note)
-	onlyInOlder := r.older && r.updates() && (!who.made || note.ToSuspend) && !who.existing && who.role.Lives()
+	isBeingMade := (!who.made || note.ToSuspend) && !who.existing
+	onlyInOlder := r.older && r.updates() && isBeingMade && who.role.Lives()
 	if onlyInOlder {
 		// Without the note, a run that is killed before the suspension would leave an active account, and the next would invite it.
 		if err := r.writeNote(r.accountKey(who), accountNote{ToSuspend: true}); err != nil {
@@ -270,7 +271,9 @@ func (r *run) makeAccount(who *person) error {
 		}
 		who.uid = did.UID
 	}
-	if onlyInOlder || (who.suspended && who.role.Lives() && !who.existing && !(who.made && r.resumed)) {
+	wasFinished := who.made && r.resumed
+	startsSuspended := who.suspended && who.role.Lives() && !who.existing && !wasFinished
+	if onlyInOlder || startsSuspended {
 		account := r.living[who.uid]
 		account.Suspended = true
 		r.living[who.uid] = account
@@ -425,6 +428,7 @@ func (p *plan) findUnclaimed(site chat.ImportSite) {
 	}
 	for _, who := range p.people.all {
 		isPlanned := who.uid >= provisionalUID && who.role.Lives() && !who.isProgram() && !who.suspended
-		who.unclaimed = !who.existing && who.listedRole.Lives() && !site.OpenAuth && (isPlanned || waits[who.uid])
+		awaitsClaim := isPlanned || waits[who.uid]
+		who.unclaimed = !who.existing && who.listedRole.Lives() && !site.OpenAuth && awaitsClaim
 	}
 }

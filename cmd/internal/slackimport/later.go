@@ -142,13 +142,14 @@ func (p *plan) continueTargets(c *conversation) error {
 }
 
 func (p *plan) addContinued(t *target) {
+	wasImported := t.id != 0 && (t.earlier.Done || t.earlier.Messages > 0)
 	switch {
 	case p.wasDeleted(t) && !p.withDeleted:
 		for range t.entries {
 			p.report.skip(erasedHere)
 		}
 		p.report.adapt("deleted", "%s was deleted in Parley, and is left out. --with-deleted-rooms imports it again", t.from.title())
-	case len(t.entries) > 0 || (t.id != 0 && (t.earlier.Done || t.earlier.Messages > 0)) || (t.from.kind > group && !t.later):
+	case len(t.entries) > 0 || wasImported || (t.from.kind > group && !t.later):
 		if len(t.entries) > 0 {
 			t.first = t.entries[0].ts
 		}
@@ -181,9 +182,15 @@ func spread(all []*target) {
 // hasFormer says that a direct or group conversation is with an account that a match has replaced. Its people cannot change, so it is imported anew.
 func (p *plan) hasFormer(t *target) bool {
 	return t.id != 0 && slices.ContainsFunc(p.people.all, func(who *person) bool {
-		return who.former != 0 && (slices.Contains(t.now.Pair[:], who.former) || (chat.IsGroup(t.earlier.Name) &&
-			slices.Contains(strings.Split(t.earlier.Name, ","), who.formerName) && t.noted == slices.Contains(t.note.Members, who.former) &&
-			!slices.ContainsFunc(t.now.Members, func(m chat.ImportedMember) bool { return m.UID == who.uid })))
+		if who.former == 0 {
+			return false
+		}
+		if slices.Contains(t.now.Pair[:], who.former) {
+			return true
+		}
+		isNamedInGroup := chat.IsGroup(t.earlier.Name) && slices.Contains(strings.Split(t.earlier.Name, ","), who.formerName)
+		return isNamedInGroup && t.noted == slices.Contains(t.note.Members, who.former) &&
+			!slices.ContainsFunc(t.now.Members, func(m chat.ImportedMember) bool { return m.UID == who.uid })
 	})
 }
 

@@ -220,7 +220,8 @@ func (b *builder) noteFor(t *target, e *entry, want *converted) messageNote {
 	if e.is(isMissing) || e.presence == erased {
 		note.flags |= noteStandIn
 	}
-	if !b.updates() || (note.flags == 0 && note.parts == 1 && e.edited == 0 && e.attached == 0 && !e.is(sharesDate) && len(t.from.redated) == 0) {
+	isPlain := note.flags == 0 && note.parts == 1 && e.edited == 0 && e.attached == 0
+	if !b.updates() || (isPlain && !e.is(sharesDate) && len(t.from.redated) == 0) {
 		return messageNote{}
 	}
 	return note

@@ -116,7 +116,9 @@ func (p *plan) readNote(key string, into any) bool {
 // writeNote stores a note that has changed. It does nothing in a dry run, in Verify, or below level 8.
 func (r *run) writeNote(key string, note any) error {
 	text, err := json.Marshal(note)
-	if was := r.notes[key]; err != nil || r.mode != importing || !r.updates() || was == string(text) || (was == "" && string(text) == "{}") {
+	was := r.notes[key]
+	isUnchanged := was == string(text) || (was == "" && string(text) == "{}")
+	if err != nil || r.mode != importing || !r.updates() || isUnchanged {
 		return err
 	}
 	r.notes[key] = string(text)

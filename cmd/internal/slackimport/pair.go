@@ -12,7 +12,8 @@ import (
 
 // take pairs a message with its entry by its note. One without a note waits until all of its millisecond are read.
 func (c *comparison) take(read *chat.ImportedMessage) {
-	t, m := c.t, newStored(read)
+	t := c.t
+	m := newStored(read)
 	isOldestKept := m.Ordinal == t.now.Expired+1 && !m.isLate()
 	if isOldestKept {
 		t.compared.expiredMs = m.date()

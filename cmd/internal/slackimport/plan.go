@@ -362,11 +362,12 @@ func (p *plan) planKinds() {
 		key := fmt.Sprint(slices.Sorted(slices.Values(uidsOf(t.members))))
 		t.whyRoom = p.misfit(t, hasLabel)
 		isUnique := t.kind == direct || (!t.archived && !slices.ContainsFunc(t.members, func(who *person) bool { return !who.role.Lives() }))
+		becameRoom := t.kind == direct && t.id != 0 && p.updates() && t.now.Pair[0] == 0
 		switch {
 		case t.earlier.Done && !chat.IsRoom(t.earlier.Name):
 			t.whyRoom = ""
 		case t.whyRoom != "":
-		case t.earlier.Done || (t.kind == direct && t.id != 0 && p.updates() && t.now.Pair[0] == 0), isUnique && taken[key]:
+		case t.earlier.Done || becameRoom, isUnique && taken[key]:
 			t.whyRoom = haveOne
 		case isUnique:
 			taken[key] = true

@@ -136,7 +136,8 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 	defer progress.From(ctx).Start("checking the export", total, progress.Bytes)()
 	days, stop := decodeDays(ctx, x.days)
 	defer stop()
-	shared, next := map[string]bool{}, int32(0) // the ids of files in messages
+	shared := map[string]bool{} // the ids of files in messages
+	next := int32(0)
 	x.horizon = x.people.updated
 	for _, c := range x.conversations {
 		c.prepare()

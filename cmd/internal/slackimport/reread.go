@@ -32,7 +32,10 @@ func (r *rereader) entryAt(at ref) *entry { return &r.targets[at.target].entries
 
 // isDue says whether an entry is to be converted.
 func (t *target) isDue(e *entry) bool {
-	return t.compared == nil || (t.continued && (e.presence == absent || (e.is(needsStandIn) && e.seq == 0)))
+	if t.compared == nil {
+		return true
+	}
+	return t.continued && (e.presence == absent || (e.is(needsStandIn) && e.seq == 0))
 }
 
 // byDate lists the entries that are due.

@@ -101,7 +101,8 @@ func (h history) withAmbiguousRoots(from, to, unnoted int) int {
 		isNeighbour := func(m said) bool { return m.folder == root.folder && m.second == root.second && m.micro != root.micro }
 		isExportedReply := func(m said) bool { return m.thread == root.ts() && from <= m.second && m.second <= to }
 		isSplit := root.text[0] == 'w' // its parts look like neighbours
-		if root.second < from && root.second <= unnoted && (isSplit || slices.ContainsFunc(h, isNeighbour)) && slices.ContainsFunc(h, isExportedReply) {
+		isEarlierAndUnnoted := root.second < from && root.second <= unnoted
+		if isEarlierAndUnnoted && (isSplit || slices.ContainsFunc(h, isNeighbour)) && slices.ContainsFunc(h, isExportedReply) {
 			from = root.second
 		}
 	}
@@ -165,7 +166,8 @@ func importInPieces(t *testing.T, r *rand.Rand) {
 	hadFiles := make([]bool, len(h))
 	var exports []export
 	var numbers map[string][]uint64
-	for from, to, unnoted := 0, -1, -1; to < 100; {
+	unnoted := -1
+	for from, to := 0, -1; to < 100; {
 		to = min(to+1+r.IntN(50), 100)
 		if level == chat.Teams && len(exports) == 0 {
 			unnoted = to

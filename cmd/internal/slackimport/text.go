@@ -146,8 +146,9 @@ func (p *people) reactionsOf(m *slackarchive.Message) (list []chat.ImportedReact
 		at := slices.IndexFunc(list, func(have chat.ImportedReaction) bool { return sameEmoji(have.Emoji, emoji) })
 		for _, id := range r.Users {
 			by := p.find(id)
+			isFull := total == chat.MaxImportedReactions || (at < 0 && len(list) == chat.MaxImportedEmoji)
 			switch {
-			case by == nil || emoji == "" || total == chat.MaxImportedReactions || (at < 0 && len(list) == chat.MaxImportedEmoji):
+			case by == nil || emoji == "" || isFull:
 				lost++
 				continue
 			case at < 0:

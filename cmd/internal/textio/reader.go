@@ -103,7 +103,11 @@ func (r *Reader) IsTerminal() bool {
 // Pending reports whether more text, or its end, arrives within a time. A source that is no file always has more.
 func (r *Reader) Pending(within time.Duration) bool {
 	f, isFile := r.source.(*os.File)
-	if !isFile || len(r.unread) > 0 || (r.in != nil && r.in.Buffered() > 0) || readable(f, within) {
+	if !isFile {
+		return true
+	}
+	hasBuffered := len(r.unread) > 0 || (r.in != nil && r.in.Buffered() > 0)
+	if hasBuffered || readable(f, within) {
 		return true
 	}
 	// A terminal holds back a line until it ends, and the last line of a paste often does not. Raw mode shows it.
