@@ -106,7 +106,8 @@ func (a *App) end(ctx context.Context, err error) int {
 func (a *App) Terminal() (in, out *os.File, ok bool) {
 	in, ok1 := a.Stdin.(*os.File)
 	out, ok2 := a.Stdout.(*os.File)
-	ok = ok1 && ok2 && term.IsTerminal(int(in.Fd())) && term.IsTerminal(int(out.Fd())) && a.Getenv("TERM") != "dumb"
+	areTerminals := ok1 && ok2 && term.IsTerminal(int(in.Fd())) && term.IsTerminal(int(out.Fd()))
+	ok = areTerminals && a.Getenv("TERM") != "dumb"
 	return in, out, ok
 }
 

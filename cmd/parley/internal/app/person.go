@@ -10,5 +10,6 @@ import (
 // itself by its flags or its pipes.
 func (a *App) CanAsk() bool {
 	out, isFile := a.Stdout.(*os.File)
-	return a.StdinIsTerminal() && isFile && term.IsTerminal(int(out.Fd())) && !a.Settings.JSON && !a.Settings.Quiet
+	atTerminal := a.StdinIsTerminal() && isFile && term.IsTerminal(int(out.Fd()))
+	return atTerminal && !a.Settings.JSON && !a.Settings.Quiet
 }

@@ -62,7 +62,8 @@ func (a *App) recallServers() error {
 func (a *App) KeepServers(login bool, members []string) error {
 	was, err := a.readServers()
 	now := was
-	if given := a.Settings.ServersFrom; given != "" && given != FromLastLogin && (login || err != nil || len(was.Servers) == 0) {
+	knowsNone := err != nil || len(was.Servers) == 0
+	if given := a.Settings.ServersFrom; given != "" && given != FromLastLogin && (login || knowsNone) {
 		now = knownServers{V: 1, Servers: a.Settings.Servers, Insecure: a.Settings.Insecure}
 	}
 	if len(now.Servers) == 0 {

@@ -62,7 +62,10 @@ func (s *Session) Query(ctx context.Context, q replica.Query, d problem.Details)
 // Listing asks about conversations, or about the one that is named.
 func (s *Session) Listing(ctx context.Context, q replica.Query, name string) (*replica.Listing, error) {
 	reply, err := s.Query(ctx, q, problem.Details{Name: name})
-	if err == nil && (reply.Listing == nil || (len(reply.Listing.Conversations) == 0 && (name != "" || reply.Listing.More))) {
+	if err != nil {
+		return reply.Listing, err
+	}
+	if reply.Listing == nil || (len(reply.Listing.Conversations) == 0 && (name != "" || reply.Listing.More)) {
 		err = &problem.Error{Exit: exit.Protocol, Text: "the server's answer lists no conversation"}
 	}
 	return reply.Listing, err

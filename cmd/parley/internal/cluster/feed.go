@@ -111,7 +111,8 @@ func (r *Reader) Open(ctx context.Context) (g Grant, err error) {
 	uid := r.session.Profile.Device.UID
 	g.from = r.Inbox.Start(r.session.Profile.Device, link.Pos().Epoch)
 	g.from.Reads = r.Reads
-	g.from.Level, g.from.Live = chat.NewestLevel, true // a live change tells of erasures
+	g.from.Level = chat.NewestLevel
+	g.from.Live = true // a live change tells of erasures
 	if g.Feed, err = link.Watch(ctx, g.from); wentBack(err) {
 		g.from = client.WatchFrom{Cursor: true, Level: chat.NewestLevel, Live: true, Reads: r.Reads}
 		g.wentBack = true

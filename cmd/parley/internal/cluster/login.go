@@ -141,8 +141,9 @@ func (s *Session) tellWhomToAsk(ctx context.Context, err error) {
 // asked again, and was perhaps all that was wanted: done.
 func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Reply, done bool, err error) {
 	d := s.Profile.Device
+	wasTakenOver := d.Known() && d.Over
 	switch {
-	case d == nil, d.Known() && d.Over && (c.Reset || (c.Name != "" && !format.SameName(d.Account, c.Name))):
+	case d == nil, wasTakenOver && (c.Reset || (c.Name != "" && !format.SameName(d.Account, c.Name))):
 		return reply, false, s.newDevice(c)
 	case d.Known() && !c.IsFor(d.Account):
 		return reply, false, AlreadyLoggedIn(d)

@@ -84,7 +84,8 @@ func (s *Session) pages(ctx context.Context, q replica.History, limit int) (_ []
 		}
 		pages = append(pages, page)
 		n = n + len(page)
-		if len(page) == 0 || !turn(&q, page) || ((q.Root != 0 || q.WithoutReplies) && !reply.Thread.More) {
+		replyTellsEnd := q.Root != 0 || q.WithoutReplies
+		if len(page) == 0 || !turn(&q, page) || (replyTellsEnd && !reply.Thread.More) {
 			break
 		}
 	}

@@ -81,7 +81,8 @@ func mentionsReader(e *event.Event) bool {
 
 // mayNotify reports whether an event can call for attention under any settings.
 func mayNotify(e *event.Event) bool {
-	return e.Kind == event.KindMessage && !e.Own() && !e.Notice && !e.Unsent() && !e.Blocked
+	isOthersMessage := e.Kind == event.KindMessage && !e.Own()
+	return isOthersMessage && !e.Notice && !e.Unsent() && !e.Blocked
 }
 
 // notifyRulesWithin is how long messages wait for the account's settings.

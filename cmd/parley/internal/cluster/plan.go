@@ -88,7 +88,8 @@ func (p Plan) Prompt() string {
 // Answer fails unless the line agrees.
 func (p Plan) Answer(line string) error {
 	line = strings.TrimSpace(line)
-	if (p.Name != "" && p.isName(line)) || (p.Name == "" && (strings.EqualFold(line, "y") || strings.EqualFold(line, "yes"))) {
+	saysYes := strings.EqualFold(line, "y") || strings.EqualFold(line, "yes")
+	if (p.Name != "" && p.isName(line)) || (p.Name == "" && saysYes) {
 		return nil
 	}
 	return &problem.Error{Exit: exit.No, Text: "not confirmed: nothing was changed"}

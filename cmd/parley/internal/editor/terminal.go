@@ -36,7 +36,8 @@ func Open(in, out *os.File, history *History) (*Editor, error) {
 	c.display.height = height
 	c.suspend = suspendAll
 	c.display.send(modesOn)
-	c.stopSignals, c.giveBack = keepTerminal(c.enter, c.leave, c.resized), c.leave
+	c.stopSignals = keepTerminal(c.enter, c.leave, c.resized)
+	c.giveBack = c.leave
 	return c.Editor, nil
 }
 

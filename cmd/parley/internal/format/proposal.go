@@ -13,6 +13,7 @@ import (
 // IsPersonalName reports whether a text that is no account's name may be meant as a display name.
 func IsPersonalName(text string) bool {
 	first, _ := utf8.DecodeRuneInString(text)
-	return !ValidName(text) && unicode.IsLetter(first) && utf8.ValidString(text) && utf8.RuneCountInString(text) <= chat.MaxDisplayName &&
+	fitsDisplayName := utf8.ValidString(text) && utf8.RuneCountInString(text) <= chat.MaxDisplayName
+	return !ValidName(text) && unicode.IsLetter(first) && fitsDisplayName &&
 		!strings.ContainsFunc(text, func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp) })
 }

@@ -38,7 +38,8 @@ func atDesk(t *testing.T) *desk {
 	e := editor.New(in, &d.screen, 80, nil)
 	d.giveBack = sync.OnceFunc(e.Close)
 	t.Cleanup(func() { keys.Close(); d.giveBack() })
-	d.keys, d.shell = keys, loggedIn(t, &app.App{Stderr: &aside{e, &d.stderr}})
+	d.keys = keys
+	d.shell = loggedIn(t, &app.App{Stderr: &aside{e, &d.stderr}})
 	d.console = &terminalConsole{e}
 	return d
 }

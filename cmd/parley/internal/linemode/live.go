@@ -112,8 +112,11 @@ func (list typists) at(d *Dialogue, now time.Time) (names []string) {
 
 // typesMessage reports whether a line that is not finished will go where the prompt says.
 func (d Dialogue) typesMessage(line string) bool {
+	if d.mode != atWork || d.to == "" || line == "" {
+		return false
+	}
 	escaped := strings.HasPrefix(line, `\\`) || strings.HasPrefix(line, "//")
-	return d.mode == atWork && d.to != "" && line != "" && (escaped || d.callsMembers(line) || !strings.ContainsAny(line[:1], `\/@#`))
+	return escaped || d.callsMembers(line) || !strings.ContainsAny(line[:1], `\/@#`)
 }
 
 // announceTyping makes Question.Edited. Nobody waits for the answer: it may be lost.

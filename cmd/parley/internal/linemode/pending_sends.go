@@ -243,7 +243,10 @@ func (d *Dialogue) came(e event.Event) []Action {
 	if d.fetched(&e) { // the replies before it have come too
 		d.seenInThreads = d.seenInThreads.With(e)
 	}
-	if d.echoes(&e) || (e.Kind == event.KindMessage && (d.fetched(&e) || (e.Mine() && !d.sent.came(e)))) {
+	if d.echoes(&e) {
+		return nil
+	}
+	if e.Kind == event.KindMessage && (d.fetched(&e) || (e.Mine() && !d.sent.came(e))) {
 		return nil
 	}
 	return append(d.shown([]event.Event{e}), d.alertFor(&e)...)

@@ -112,7 +112,9 @@ func OpenScreen(ctx context.Context, session *cluster.Session, verbs Verbs) (_ *
 	m.Timeout = 0
 	m.dialogue.terminal = true
 	m.dialogue.fullScreen = true
-	m.reader.MaxCatchUp, m.reader.Live, m.reader.Reads = 1, true, true // the view reads the history
+	m.reader.MaxCatchUp = 1 // the view reads the history
+	m.reader.Live = true
+	m.reader.Reads = true
 	m.screen = &Screen{Session: session.Borrow(), shell: m, verbs: verbs}
 	m.screen.earlier = m.Link.Pending()
 	return m.screen, nil
@@ -233,7 +235,10 @@ func (s *Screen) advance() {
 		d.to = c.Name
 		d.toUID = c.UID
 		d.thread = thread{in: c.Name, root: c.Root}
-		d.seen, d.seenInThreads, d.told = nil, nil, nil // only the view knows what was shown
+		// Only the view knows what was shown.
+		d.seen = nil
+		d.seenInThreads = nil
+		d.told = nil
 		m.step(typed{c.Line})
 		s.report()
 	}

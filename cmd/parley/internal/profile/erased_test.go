@@ -57,7 +57,9 @@ func TestReceiptsLoseOldTexts(t *testing.T) {
 	x.Add(chat.Erasures{Conversations: []chat.ErasedSpan{{Conversation: 5, Through: 2}}})
 	must(t, p.DropSent(&x))
 
-	if list, torn, err := p.Receipts(7); err != nil || torn != 1 || len(list) != 2 || list[0].Body != "lost" || list[1].Body != "present" {
+	list, torn, err := p.Receipts(7)
+	keepsOthers := len(list) == 2 && list[0].Body == "lost" && list[1].Body == "present"
+	if err != nil || torn != 1 || !keepsOthers {
 		t.Errorf("receipts %+v, %d torn, error %v", list, torn, err)
 	}
 	for _, path := range []string{p.Path("receipts"), p.dirs.HistoryFile()} {

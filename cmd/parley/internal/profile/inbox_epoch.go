@@ -49,7 +49,8 @@ func (in *Inbox) Start(d *Device, epoch uint64) client.WatchFrom {
 func (in *Inbox) EnterEpoch(d *Device, epoch, after uint64, kept func(epoch uint64) uint64) error {
 	next := inboxEpoch{Epoch: epoch}
 	if in.uid == uint64(d.UID) {
-		next.Had, next.Kept = in.Cursor, kept(in.CurrentEpoch())
+		next.Had = in.Cursor
+		next.Kept = kept(in.CurrentEpoch())
 		next.Newest = in.Newest
 		next.HadUntil = in.Newest
 	}

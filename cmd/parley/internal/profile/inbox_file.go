@@ -81,7 +81,9 @@ type inboxShown struct {
 }
 
 func (s *inboxShown) names(e *event.Event) bool {
-	return e.N == s.N && e.Seq == s.Seq && (s.Epoch == 0 || e.Epoch == s.Epoch) && (s.Members == nil || e.Former == s.Former)
+	epochFits := s.Epoch == 0 || e.Epoch == s.Epoch
+	historyFits := s.Members == nil || e.Former == s.Former
+	return e.N == s.N && e.Seq == s.Seq && epochFits && historyFits
 }
 
 // read opens the file, and reads all but its sections.
@@ -108,7 +110,8 @@ func (in *Inbox) read() error {
 	}
 	whole := len(tail)
 	for whole > 0 && tail[whole-1].Event != nil && tail[whole-1].Event.More && tail[whole-1].Event.N > in.Cursor {
-		whole, torn = whole-1, true // the feed brings all of this event again
+		whole-- // the feed brings all of this event again
+		torn = true
 	}
 	if in.packed == 0 {
 		in.sortUnindexed(tail[:whole])

@@ -82,7 +82,8 @@ func (p Painter) bold(s string) string {
 
 // NewPainter decides by --color, and under auto by what stdout is and what the environment asks.
 func NewPainter(mode string, terminal bool, getenv func(string) string) Painter {
-	on := mode == "always" || (mode != "never" && terminal && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb")
+	autoAllows := mode != "never" && terminal && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb"
+	on := mode == "always" || autoAllows
 	_, charset, _ := strings.Cut(strings.ToLower(cmp.Or(getenv("LC_ALL"), getenv("LC_CTYPE"), getenv("LANG"))), ".")
 	return Painter{on: on, able: on && terminal && (charset == "" || strings.HasPrefix(charset, "utf"))}
 }

@@ -117,7 +117,10 @@ func (m *model) merge(summaries ...chat.Summary) (c *conversation) {
 	l := &m.list
 	for _, s := range summaries {
 		i := slices.IndexFunc(l.all, func(c *conversation) bool {
-			return (c.ID != 0 && c.ID == s.ID) || (c.ID == 0 && c.Archived == s.Archived && strings.EqualFold(c.Name, s.Name))
+			if c.ID != 0 {
+				return c.ID == s.ID
+			}
+			return c.Archived == s.Archived && strings.EqualFold(c.Name, s.Name)
 		})
 		if i < 0 {
 			i = len(l.all)
@@ -126,7 +129,8 @@ func (m *model) merge(summaries ...chat.Summary) (c *conversation) {
 		c = l.all[i]
 		s.Last = max(s.Last, c.Last) // the feed may be ahead of the answer
 		getsID := c.ID != s.ID
-		c.Summary, c.label = s, m.label(s.Name)
+		c.Summary = s
+		c.label = m.label(s.Name)
 		if getsID { // events go by the id, so its panes have missed them
 			m.inPanes(c.ID, (*pane).reload)
 		}
@@ -146,7 +150,8 @@ func (m *model) label(name string) string {
 // shown lists the conversations of the sidebar.
 func (m *model) shown() []*conversation {
 	return slices.DeleteFunc(slices.Clone(m.list.all), func(c *conversation) bool {
-		return c != m.main.in && (!c.Member || (c.Archived && c.unread() == 0)) && !m.hasDraft(c)
+		needsNoAttention := !c.Member || (c.Archived && c.unread() == 0)
+		return c != m.main.in && needsNoAttention && !m.hasDraft(c)
 	})
 }
 

@@ -175,7 +175,8 @@ func (p *pane) trim() {
 // load asks for the page that the view needs next, a screen ahead of the person.
 func (m *model) load(p *pane) {
 	retries := p.failure == nil || (m.now.After(p.failedAt) && problem.From(p.failure).Exit == exit.NotApplied)
-	if p.loading || !m.list.loaded || p.in.Name == "" || (!p.stale && !retries) {
+	mayAsk := p.stale || retries
+	if p.loading || !m.list.loaded || p.in.Name == "" || !mayAsk {
 		return
 	}
 	q := replica.History{Conversation: p.in.ID, Root: p.root, Limit: pageSize}

@@ -100,7 +100,8 @@ func (m *model) beginning(p *pane) string {
 
 func (m *model) addMessage(p *pane, previous, msg *message, isNew bool) {
 	between := m.dividerAbove(p, previous, msg, isNew)
-	continues := between == "" && previous.Notice == msg.Notice &&
+	mayContinue := between == "" && previous.Notice == msg.Notice
+	continues := mayContinue &&
 		(msg.Notice || (previous.Author() == msg.Author() && msg.Date-previous.Date < sameBreath.Milliseconds()))
 	if !continues && m.height >= roomyHeight {
 		p.rows = append(p.rows, row{seq: msg.Seq})

@@ -189,7 +189,9 @@ func rowEnd(line string, limit int, next func(string) (string, int, int)) int {
 // wrap breaks a text into rows. Each has its own styles, because other panes stand between them.
 func (r ruler) wrap(text string, width int) (rows []string) {
 	for line := range strings.SplitSeq(text, "\n") {
-		for lead, hang, style := "", hangOf(line, width), ""; ; lead = hang {
+		hang := hangOf(line, width)
+		style := ""
+		for lead := ""; ; lead = hang {
 			end := rowEnd(line, width-r.width(lead), r.next)
 			piece := style + strings.TrimRight(line[:end], " ")
 			if style = openStyle(piece); style != "" {

@@ -79,7 +79,9 @@ func (a completer) namesOnTab(ctx context.Context, begun string) (names []string
 	if err != nil || !s.Profile.Device.Known() {
 		return nil
 	}
-	a.Settings.Stale, a.Settings.Quiet, s.HoldOutbox = true, true, true // what waits in the outbox is not sent by a Tab
+	a.Settings.Stale = true
+	a.Settings.Quiet = true
+	s.HoldOutbox = true // what waits in the outbox is not sent by a Tab
 	if err := s.Connect(); err != nil {
 		return nil
 	}

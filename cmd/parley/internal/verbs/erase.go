@@ -60,7 +60,8 @@ func confirmed(ctx context.Context, s *cluster.Session, planner cluster.Planner,
 			return p, err
 		}
 	}
-	if ask || (!p.Scripted && !s.Settings.JSON && (refusal != nil || !s.Settings.Quiet)) {
+	isForPerson := !p.Scripted && !s.Settings.JSON
+	if ask || (isForPerson && (refusal != nil || !s.Settings.Quiet)) {
 		for _, line := range p.Warning {
 			fmt.Fprintln(s.Stderr, line)
 		}

@@ -42,7 +42,8 @@ func (r *exportReader) source() (from slackexport.Source, messages int64, _ erro
 	if err != nil {
 		return from, 0, err
 	}
-	r.me, r.sameHistory = me.UID, r.s.SameHistory()
+	r.me = me.UID
+	r.sameHistory = r.s.SameHistory()
 	if err := r.readPeople(); err != nil {
 		return from, 0, err
 	}

@@ -139,7 +139,9 @@ func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		words = []string{"list"}
 	}
 	job := map[string]hookJob{"create": createHook, "list": listHooks, "take": takeHook(newURL), "revoke": revokeHook}[words[0]]
-	if job == nil || !chat.IsRoom(room) || len(words) > 2 || (len(words) == 2 && words[0] == "list") || (newURL && words[0] != "take") {
+	hasExtraWords := len(words) > 2 || (len(words) == 2 && words[0] == "list")
+	hasStrayFlag := newURL && words[0] != "take"
+	if job == nil || !chat.IsRoom(room) || hasExtraWords || hasStrayFlag {
 		return d.Invalid(c.Line, `it is \hook create #ROOM [NAME], \hook list #ROOM, \hook take #ROOM [ID|NAME] [--new-url] or \hook revoke #ROOM [ID|NAME]`)
 	}
 	do, err := job.with(append([]string{room}, words[1:]...))

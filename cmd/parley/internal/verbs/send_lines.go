@@ -141,6 +141,11 @@ func (l *lineSender) start() {
 		Done: func(out client.Outcome) { next.done <- out }})
 }
 
+// mayWaitForQueue reports whether a line that met a full queue may be sent again.
+func (l *lineSender) mayWaitForQueue() bool {
+	return l.failed == nil && (l.full.IsZero() || time.Since(l.full) < l.Timeout)
+}
+
 // answered takes the answer to the first line under way.
 func (l *lineSender) answered(out client.Outcome) {
 	first := l.flying[0]
@@ -159,7 +164,7 @@ func (l *lineSender) answered(out client.Outcome) {
 	case errors.As(err, &unknown):
 		l.unknown.add(first)
 		l.fail(first.number, err)
-	case errors.As(err, &p) && p.Code == "E_QUEUE_FULL" && l.failed == nil && (l.full.IsZero() || time.Since(l.full) < l.Timeout):
+	case errors.As(err, &p) && p.Code == "E_QUEUE_FULL" && l.mayWaitForQueue():
 		l.returned = append(l.returned, first)
 		if l.full.IsZero() {
 			l.full = time.Now()
