@@ -129,7 +129,8 @@ func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (ro
 	}); err != nil {
 		return "", err
 	}
-	applied, sends := answers[""], l.timeline.within([]span{during})
+	applied := answers[""]
+	sends := l.timeline.within([]span{during})
 	delete(answers, "")
 	return fmt.Sprintf("%s | %s | %s | %.2f | %s ms | %s ms | %s ms | %d | %d", kind.name, gauge.Thousands(float64(applied)/seconds),
 		strings.Join(slices.Sorted(maps.Keys(answers)), " "), cores, gauge.Digits(sends.P50), gauge.Digits(sends.P99), gauge.Digits(sends.Max),
@@ -144,7 +145,8 @@ func (f *flooder) flood(ctx context.Context, kind floodKind) map[string]int {
 	for i, end := 0, clock()+f.load.o.duration; i%2 == 1 || (clock() < end && ctx.Err() == nil); i++ {
 		open <- struct{}{}
 		r := kind.request(f, i)
-		r.Timeout, r.Done = contactTimeout, func(out realnet.Outcome) { // one at a time
+		r.Timeout = contactTimeout
+		r.Done = func(out realnet.Outcome) { // one at a time
 			code, _ := failure(&out)
 			answers[code]++
 			<-open

@@ -30,7 +30,8 @@ var importBenchmark = tableBenchmark{"messages | export | imported after | a sec
 // writeSlackExport is the subcommand slack.
 func writeSlackExport(args []string, out io.Writer) error {
 	n, err := strconv.Atoi(append(args, "0", "0")[1])
-	if len(args) == 0 || len(args) > 2 || err != nil || n < 0 || strings.HasPrefix(args[0], "-") {
+	namesFile := len(args) > 0 && !strings.HasPrefix(args[0], "-")
+	if !namesFile || len(args) > 2 || err != nil || n < 0 {
 		return usageError{errors.New("slack FILE [MESSAGES]")}
 	}
 	counts, err := slacktest.WriteFile(args[0], n)

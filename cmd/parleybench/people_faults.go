@@ -223,7 +223,9 @@ func (d *workday) runRound(ctx context.Context, own *cluster, f fault, s schedul
 	result.Cores = coresDuring(own, func() { wait(ctx, s.after, nil) })
 	stopWriting()
 	_, missing := r.ledger.Await(ctx, math.MaxInt64, clock()+d.o.timeout)
-	result.Missing, result.OthersP99, result.AfterP99 = float64(missing), r.others.Summary().P99, r.after.Summary().P99
+	result.Missing = float64(missing)
+	result.OthersP99 = r.others.Summary().P99
+	result.AfterP99 = r.after.Summary().P99
 	d.countAbsences(&result)
 	_, after, err := d.find(ctx, own, wire.Role_ROLE_LEADER)
 	result.Elections = float64(after.GetTerm() - before.GetTerm())

@@ -206,7 +206,8 @@ func (p *page) acknowledge() {
 func (p *page) show(m message) {
 	p.seen[m.conversation] = m.seq
 	p.day.delivered(p.person, m.body)
-	if !p.visible || p.day.o.messagesOnly || p.marking || m.conversation != p.teams[p.shown].id || m.author == p.uid {
+	mayMarkRead := p.visible && !p.day.o.messagesOnly && !p.marking
+	if !mayMarkRead || m.conversation != p.teams[p.shown].id || m.author == p.uid {
 		return
 	}
 	p.marking = true

@@ -50,7 +50,10 @@ func TestFaultsInTurn(t *testing.T) {
 func TestFloodIsApplied(t *testing.T) {
 	tier.Nightly(t, "servers")
 	cells := lastRow(t, "people --people 70 --connections 8 --rate 20 --flood edit --warmup 0s --duration 1s --timeout 2m")
-	if applied, refused, failed := cells[1], cells[2], cells[7]; applied == "0" || refused != "" || failed != "0" {
+	applied := cells[1]
+	refused := cells[2]
+	failed := cells[7]
+	if applied == "0" || refused != "" || failed != "0" {
 		t.Errorf("the row is %q", cells)
 	}
 }

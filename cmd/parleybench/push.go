@@ -195,7 +195,9 @@ func timeChannel(ctx context.Context, o *options) (rows []string, err error) {
 		l.stop()
 		var took, spread []time.Duration
 		for i := 0; i < len(rounds) && err == nil; i++ {
-			took, spread, err = append(took, rounds[i].last-rounds[i].due), append(spread, rounds[i].last-rounds[i].first), rounds[i].verify()
+			took = append(took, rounds[i].last-rounds[i].due)
+			spread = append(spread, rounds[i].last-rounds[i].first)
+			err = rounds[i].verify()
 		}
 		if err != nil {
 			return err
@@ -290,7 +292,8 @@ type weight struct {
 
 func (c *cluster) weigh(ctx context.Context) (w weight) {
 	for _, p := range c.replicas {
-		pid, status := p.cmd.Process.Pid, p.status(ctx)
+		pid := p.cmd.Process.Pid
+		status := p.status(ctx)
 		w = weight{
 			max(w.residentMB, gauge.ResidentMB(pid)), max(w.peakMB, gauge.PeakMB(pid)),
 			max(w.waiting, status.GetWebPush().GetWaiting()), max(w.term, int64(status.GetTerm())),

@@ -61,7 +61,8 @@ func (o *options) catchUps(ctx context.Context, dir string) (string, error) {
 		machine(), gauge.Thousands(float64(o.people)))
 	b.WriteString("| | kills | median | worst |\n| --- | ---: | ---: | ---: |\n")
 	for _, name := range o.systems {
-		system, all := chatSystems[name], seconds[name]
+		system := chatSystems[name]
+		all := seconds[name]
 		title := fmt.Sprintf(system.title, o.versions[system.program])
 		fmt.Fprintf(&b, "| %s | %d | %.1f s | %.1f s |\n", title, len(all), median(all), slices.Max(all))
 	}
@@ -132,7 +133,8 @@ func (d *natsDay) killLeader(ctx context.Context) (seconds float64, err error) {
 	if _, missing := d.ledger.Await(ctx, day.Clock(), day.Clock()+stepPatience); missing > 0 {
 		return 0, fmt.Errorf("%d deliveries are missing before the kill", missing)
 	}
-	begin, node := day.Clock(), d.cluster.nodes[d.leader]
+	begin := day.Clock()
+	node := d.cluster.nodes[d.leader]
 	if err := node.Process.Kill(); err != nil {
 		return 0, err
 	}

@@ -68,7 +68,8 @@ const (
 
 // deliveries measures the systems in turn, and gives the table.
 func (o *options) deliveries(ctx context.Context, dir string) (string, error) {
-	steps, began := map[string][]day.Step{}, time.Now()
+	steps := map[string][]day.Step{}
+	began := time.Now()
 	for _, name := range o.systems {
 		report := func(s day.Step) {
 			steps[name] = append(steps[name], s)
@@ -249,7 +250,9 @@ func (o *options) deliveriesTable(steps map[string][]day.Step, broken string) st
 // deliveriesRow shows the second try of a rate that had two.
 func deliveriesRow(steps []day.Step) string {
 	best, ok := day.Best(steps)
-	row, next, first := "none | – | – | – | – | – | –", "–", "–"
+	row := "none | – | – | – | – | – | –"
+	next := "–"
+	first := "–"
 	if ok {
 		row = fmt.Sprintf("%s | %s | %s ms | %s ms | %.2f | %.2f | %s MB", gauge.Thousands(best.Deliveries), gauge.Thousands(best.Rate),
 			gauge.Digits(best.Latency.P50), gauge.Digits(best.Latency.P99), best.ServerCores, best.LoadCores, gauge.Thousands(best.ServerMB))
@@ -257,7 +260,8 @@ func deliveriesRow(steps []day.Step) string {
 	lowest := 0.0
 	for _, s := range steps {
 		if s.Rate > best.Rate && (lowest == 0 || s.Rate <= lowest) {
-			lowest, next = s.Rate, gauge.Thousands(s.Rate)+": "+verdict(s)
+			lowest = s.Rate
+			next = gauge.Thousands(s.Rate) + ": " + verdict(s)
 		}
 		if s.Rate == day.FirstRate {
 			first = gauge.Digits(s.Latency.P99) + " ms"

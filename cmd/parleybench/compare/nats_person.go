@@ -40,10 +40,12 @@ type natsPerson struct {
 
 // gather returns when everybody has a consumer. They stay online until ctx ends.
 func (d *natsDay) gather(ctx context.Context) error {
-	d.creating, d.alive = make(chan struct{}, createAtOnce), map[string]context.Context{}
+	d.creating = make(chan struct{}, createAtOnce)
+	d.alive = map[string]context.Context{}
 	for i := range d.cluster.nodes {
 		alive, died := context.WithCancel(ctx)
-		d.alive[fmt.Sprint("n", i)], d.died = alive, append(d.died, died)
+		d.alive[fmt.Sprint("n", i)] = alive
+		d.died = append(d.died, died)
 	}
 	return d.cluster.withRoomStream(ctx, nil, func(stream jetstream.Stream) error {
 		if err := forAll(ctx, len(d.people), func(person int) error { return d.join(ctx, person) }); err != nil {
@@ -135,7 +137,8 @@ func (p *natsPerson) read(alive context.Context, sub *nats.Subscription) {
 		if err != nil || meta.Sequence.Consumer != received+1 {
 			return
 		}
-		received, p.stored = meta.Sequence.Consumer, meta.Sequence.Stream
+		received = meta.Sequence.Consumer
+		p.stored = meta.Sequence.Stream
 		if due, ok := day.Stamped(string(m.Data)); ok {
 			p.day.ledger.Delivered(due, day.Clock())
 		}

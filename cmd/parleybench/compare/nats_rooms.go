@@ -128,7 +128,8 @@ func (m *natsMember) next() (due time.Duration, err error) {
 			continue
 		}
 		rest, size := cutNumber(rest)
-		headerSize, isAck := 0, bytes.HasPrefix(rest, []byte("ack."))
+		headerSize := 0
+		isAck := bytes.HasPrefix(rest, []byte("ack."))
 		if string(kind) == "HMSG" {
 			_, headerSize = cutNumber(rest)
 		}

@@ -23,8 +23,10 @@ func startPage(ctx context.Context, o *options, c *cluster) error {
 	if err != nil {
 		return err
 	}
-	pages, members := free[:3], free[3:]
-	parleyd, names := filepath.Join(o.bin, "page"), []string{"n1", "n2", "n3"}
+	pages := free[:3]
+	members := free[3:]
+	parleyd := filepath.Join(o.bin, "page")
+	names := []string{"n1", "n2", "n3"}
 	founding := []string{"--auth", "open", "--send-rate", "0", "--max-queue", "1000000",
 		"--peers", fmt.Sprintf("n1=%s,n2=%s,n3=%s", members[0], members[1], members[2])}
 	for i, name := range names {
@@ -66,7 +68,8 @@ func (c *cluster) openPage(ctx context.Context, site string, account int) (*sess
 	if err != nil {
 		return nil, err
 	}
-	signup.Header, signup.Close = header, true
+	signup.Header = header
+	signup.Close = true
 	answer, err := client.Do(signup)
 	if err != nil {
 		return nil, err

@@ -49,14 +49,16 @@ func (o *options) pushRounds(ctx context.Context, latency time.Duration) (took [
 	}
 	var all []webpush.Subscription
 	for range o.devices {
-		d, encode := s.Subscribe(), base64.RawURLEncoding.EncodeToString
+		d := s.Subscribe()
+		encode := base64.RawURLEncoding.EncodeToString
 		all = append(all, webpush.Subscription{Endpoint: d.Endpoint, Keys: webpush.Keys{Auth: encode(d.Auth), P256dh: encode(d.PublicKey)}})
 	}
 	for i := range o.rounds {
 		body := fmt.Sprintf("number %d. %s", i, strings.Repeat("m", o.size))[:o.size]
 		payload := `{"web_push":8030,"notification":{"title":"author in #all-0","body":"` + body + `","navigate":"https://chat.example.com/#/c/12/2",` +
 			`"tag":"c12","timestamp":1790000000000,"app_badge":1,"data":{"account":1234,"conversation":12,"seq":2}}}`
-		round, begin := s.Expect(), time.Now()
+		round := s.Expect()
+		begin := time.Now()
 		err := pushAll(ctx, payload, all, &webpush.Options{
 			HTTPClient: s.Client(), Subscriber: "https://chat.example.com", VAPIDPublicKey: public, VAPIDPrivateKey: private,
 			Topic: "c12", TTL: 86400, Urgency: webpush.UrgencyHigh,

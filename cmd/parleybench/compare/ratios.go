@@ -34,7 +34,8 @@ func (t *table) ratios(b *strings.Builder) {
 	for _, row := range ratioRows {
 		var cells []string
 		for _, n := range t.o.connections {
-			row.a.connections, row.b.connections = n, n
+			row.a.connections = n
+			row.b.connections = n
 			cells = append(cells, t.ratio(row.a, row.b, row.of))
 		}
 		if strings.Join(cells, "") != "" {

@@ -37,7 +37,8 @@ func (c *cluster) makeCertificate(private crypto.Signer) error {
 	}
 	key, _ := x509.MarshalPKCS8PrivateKey(private) // knows the type
 	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	c.cert, c.key = filepath.Join(c.dir, "cert.pem"), filepath.Join(c.dir, "key.pem")
+	c.cert = filepath.Join(c.dir, "cert.pem")
+	c.key = filepath.Join(c.dir, "key.pem")
 	c.tls = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS13, ServerName: "127.0.0.1"}
 	c.tls.RootCAs.AppendCertsFromPEM(cert)
 	if err := os.WriteFile(c.cert, cert, 0o600); err != nil {

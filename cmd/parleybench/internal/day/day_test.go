@@ -65,7 +65,8 @@ func TestStepNoticesLostAndLateDeliveries(t *testing.T) {
 				}
 				return 1, 0
 			}).measure(t.Context(), 20, true)
-			if s.Passed() != c.passed || s.Missing != c.missing || s.Overloaded != c.overloaded || (!c.overloaded && s.Messages != 20) {
+			sentAsPlanned := c.overloaded || s.Messages == 20
+			if s.Passed() != c.passed || s.Missing != c.missing || s.Overloaded != c.overloaded || !sentAsPlanned {
 				t.Errorf("%s: passed is %v in %+v", c.name, s.Passed(), s)
 			}
 		})

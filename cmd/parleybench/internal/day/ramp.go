@@ -121,7 +121,8 @@ func (b *Bench) measure(ctx context.Context, rate float64, mayGiveUp bool) Step 
 	servers := b.sum(gauge.CPU)
 	load := gauge.CPU(os.Getpid())
 	begin := Clock()
-	length, dueBefore := time.Duration(0), int64(0) // dueBefore: deliveries that were expected a second ago
+	length := time.Duration(0)
+	dueBefore := int64(0) // deliveries that were expected a second ago
 	for length < b.Duration && !s.Overloaded && ctx.Err() == nil {
 		length = min(length+time.Second, b.Duration)
 		sleepUntil(ctx, p.From+length)

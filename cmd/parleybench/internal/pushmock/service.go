@@ -41,7 +41,8 @@ type Counts struct {
 func Start(latency time.Duration) *Service {
 	s := &Service{latency: latency}
 	s.server = httptest.NewUnstartedServer(http.HandlerFunc(s.serve))
-	s.server.EnableHTTP2, s.server.Config.ErrorLog = true, log.New(io.Discard, "", 0) // senders drop connections that they did not need
+	s.server.EnableHTTP2 = true
+	s.server.Config.ErrorLog = log.New(io.Discard, "", 0) // senders drop connections that they did not need
 	s.server.StartTLS()
 	return s
 }
@@ -83,7 +84,8 @@ func (s *Service) Subscribe() *Device {
 func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	device, unknown := strconv.Atoi(r.URL.Path[1:])
-	if err != nil || unknown != nil || r.ProtoMajor != 2 || r.Header.Get("TTL") == "" || r.Header.Get("Authorization") == "" {
+	hasPushHeaders := r.Header.Get("TTL") != "" && r.Header.Get("Authorization") != ""
+	if err != nil || unknown != nil || r.ProtoMajor != 2 || !hasPushHeaders {
 		http.Error(w, "want a push message over HTTP/2", http.StatusBadRequest)
 		return
 	}
