@@ -97,7 +97,8 @@ func TestScheduledBackupsAreEncrypted(t *testing.T) {
 	dir := t.TempDir()
 	url := servertest.NewFakeS3(t).URL + "/backups"
 	recipient, key := newBackupKey(t)
-	data, f := a.s.dirs[0], a.send(100_000)
+	data := a.s.dirs[0]
+	f := a.send(100_000)
 	a.restartWith("--backups", dir)
 	a.until(0, "the last good backup", "status")
 	a.spoil(copyIn(filepath.Join(dir, "parley-files"), f), f)

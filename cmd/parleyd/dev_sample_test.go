@@ -47,7 +47,8 @@ func TestDevSample(t *testing.T) {
 	}
 	people := len(must(ada.Query(t.Context(), replica.List{})).Page.Names)
 	rooms := len(must(ada.Query(t.Context(), replica.ListRooms{})).Listing.Conversations)
-	if people != 50 || rooms != 40 || unread < 180 || unread > 220 || mentions != 4 {
+	hasAbout200Unread := 180 <= unread && unread <= 220
+	if people != 50 || rooms != 40 || !hasAbout200Unread || mentions != 4 {
 		t.Errorf("%d people, %d rooms, %d unread, %d mentions; want 50, 40, about 200, and 4", people, rooms, unread, mentions)
 	}
 	d.end(syscall.SIGINT)

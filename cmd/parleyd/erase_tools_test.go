@@ -93,7 +93,8 @@ func TestToolsDuringSweeps(t *testing.T) {
 
 // writeForSweeps fills three rooms and a direct conversation. The beginning of #aged has expired.
 func writeForSweeps(t *testing.T, c *realnettest.Cluster) (ada member) {
-	ada, eve := signUp(t, "ada", c.Addresses()), signUp(t, "eve", c.Addresses())
+	ada = signUp(t, "ada", c.Addresses())
+	eve := signUp(t, "eve", c.Addresses())
 	aged := ada.changes(chat.CreateRoom, "#aged").Result.Conversation
 	retain := func(seconds int64) {
 		if _, err := realnet.Operate(patient(t), c.Dir(0), chat.SetRetention{Room: aged, Seconds: seconds}); err != nil {

@@ -149,7 +149,10 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	tier.Nightly(t, "servers")
 	a := newAlbum(t, 3)
 	dir := t.TempDir()
-	s, small, large, last := a.s, a.send(10), a.send(3<<20), a.send(70_000)
+	s := a.s
+	small := a.send(10)
+	large := a.send(3 << 20)
+	last := a.send(70_000)
 	a.untilEverywhere(2)
 	a.until(2, "stored: 3 files (3.1 MiB)", "status")
 	good := filepath.Join(dir, "good")
@@ -250,7 +253,11 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 func TestStoredFilesAreKeptByRecover(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 3)
-	s, _, elsewhere, gone, unnamed := a.s, a.send(100), a.send(200), a.send(300), a.upload(400)
+	s := a.s
+	a.send(100)
+	elsewhere := a.send(200)
+	gone := a.send(300)
+	unnamed := a.upload(400)
 	a.untilEverywhere(0)
 	a.do(chat.DropFile{File: unnamed.ID})
 	s.level()
@@ -279,7 +286,9 @@ func TestStoredFilesAreKeptByRecover(t *testing.T) {
 func TestStoredFilesKeepAChangeWaiting(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 3)
-	s, safe, only := a.s, a.send(100), a.send(200)
+	s := a.s
+	safe := a.send(100)
+	only := a.send(200)
 	a.untilEverywhere(0)
 	s.killAll()
 	a.must(os.Remove(a.copyOn(0, only)))

@@ -50,8 +50,10 @@ func TestImportSlackThroughAServer(t *testing.T) {
 	if err := json.Unmarshal(out.Bytes(), &got); code != cli.ExitOK || err != nil {
 		t.Fatalf("exit %d, %v:\n%s%s", code, err, &out, &errs)
 	}
-	if got.Read != 3 || got.Imported != 2 || got.Skipped != 1 || got.Already != 0 || got.Files.Imported != 1 ||
-		len(got.Invites) != 1 || got.Invites[0].Email != "ada@example.com" || !strings.Contains(got.Invites[0].Link, "ada.") {
+	countsMessages := got.Read == 3 && got.Imported == 2 && got.Skipped == 1 && got.Already == 0
+	invitesAda := len(got.Invites) == 1 && got.Invites[0].Email == "ada@example.com" &&
+		strings.Contains(got.Invites[0].Link, "ada.")
+	if !countsMessages || got.Files.Imported != 1 || !invitesAda {
 		t.Errorf("the report is %s", &out)
 	}
 	o.sees("user list", cli.ExitOK, "unclaimed")

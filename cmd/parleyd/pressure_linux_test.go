@@ -167,7 +167,8 @@ func underPressure(b *testing.B, press func(*pressure)) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer p.running.Wait()
 	defer cancel()
-	p.ctx, p.address = ctx, s.addresses[s.leader()]
+	p.ctx = ctx
+	p.address = s.addresses[s.leader()]
 	p.running.Go(func() {
 		press(p)
 		time.AfterFunc(10*time.Second, cancel)

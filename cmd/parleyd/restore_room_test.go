@@ -104,7 +104,8 @@ func TestRestoreRoomWithMembers(t *testing.T) {
 		ada.does(chat.Send{To: plans.Name, Body: "before " + name})
 		ada.does(chat.ChangeRoom{Op: chat.InviteMember, Room: plans, User: name})
 	}
-	bob, dan := people["bob"], s.newMember("dan")
+	bob := people["bob"]
+	dan := s.newMember("dan")
 	before := [3]string{ada.reads("#plans"), bob.reads("#plans"), bob.reads("#open")}
 	for _, command := range []string{"backup create " + file, "room delete plans --confirm plans", "room delete open --confirm open",
 		"user delete eve --erase --confirm eve", "user suspend sue"} {

@@ -22,7 +22,8 @@ func TestWebPushForOperators(t *testing.T) {
 	t.Parallel()
 	s, _ := alone(t)
 	s.leader()
-	o, host := operator{t: t, dir: s.dirs[0]}, "http://"+realnettest.FreeAddresses(t, 1)[0]
+	o := operator{t: t, dir: s.dirs[0]}
+	host := "http://" + realnettest.FreeAddresses(t, 1)[0]
 	o.sees("set push maybe", cli.ExitUsage, "want on or off")
 	o.sees("set push-delay 0s", cli.ExitUsage, "want 1s to 1h")
 	o.sees("set push-hosts http://push.test", cli.ExitUsage, "want HOST, HOST:PORT")

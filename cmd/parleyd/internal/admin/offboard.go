@@ -116,10 +116,13 @@ func (f *userFlags) checkHandover(ctx context.Context, cmd chat.Offboard) error 
 	if cmd.To == "" {
 		return nil
 	}
-	switch to, err := f.find(ctx, cmd.To); {
-	case err != nil:
+	to, err := f.find(ctx, cmd.To)
+	if err != nil {
 		return err
-	case to.UID == 0 || to.UID == cmd.UID || to.Guest || to.Bot || to.Suspended:
+	}
+	isActiveMember := to.UID != 0 && !to.Guest && !to.Bot && !to.Suspended
+	switch {
+	case !isActiveMember || to.UID == cmd.UID:
 		return badHandover(cmd.To)
 	case to.Recreated != 0:
 		f.tellNamesake(to.Name, to.Recreated)

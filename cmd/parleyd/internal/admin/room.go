@@ -37,7 +37,8 @@ func RoomCommand(io cli.Stdio) *cobra.Command {
 		Example: "  parleyd room clean eve --data DIR\n  parleyd room clean --abandoned --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := strings.Join(args, "")
-			if len(args) > 1 || (name == "") != f.abandoned || (f.abandoned && f.deleted) || f.data == "" {
+			hasOneTarget := len(args) <= 1 && (name == "") == f.abandoned
+			if !hasOneTarget || (f.abandoned && f.deleted) || f.data == "" {
 				return cli.Usage("it is parleyd room %s", cmd.Use)
 			}
 			return f.clean(cmd.Context(), io, chat.CleanRooms{Name: name, Deleted: f.deleted, Spam: f.spam})

@@ -47,8 +47,12 @@ func unlinkedPeople(ctx context.Context, data string) (claimed, unclaimed []stri
 	ctx, stop := context.WithTimeout(ctx, adviseWithin)
 	defer stop()
 	for a, err := range realnet.ReadAccounts(ctx, data, "") {
+		if err != nil {
+			continue
+		}
+		isActiveMember := !a.Guest && !a.Bot && !a.Suspended
 		switch {
-		case err != nil || a.Linked || a.Guest || a.Bot || a.Suspended:
+		case a.Linked || !isActiveMember:
 		case a.Unclaimed:
 			unclaimed = append(unclaimed, a.Name)
 		default:

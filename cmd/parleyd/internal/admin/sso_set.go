@@ -151,8 +151,11 @@ func admitsFewer(old, next chat.Provider) bool {
 	}
 	was := openid.OptionsOf(old)
 	is := openid.OptionsOf(next)
-	return len(next.Domains)+len(next.Groups) > 0 && (len(old.Domains)+len(old.Groups) == 0 || drops(old.Domains, next.Domains) || drops(old.Groups, next.Groups) ||
-		(len(old.Groups) > 0 && was.GroupsClaim != is.GroupsClaim) || !slices.Equal(was.Scopes, is.Scopes))
+	hasRules := len(next.Domains)+len(next.Groups) > 0
+	hadRules := len(old.Domains)+len(old.Groups) > 0
+	dropsRule := drops(old.Domains, next.Domains) || drops(old.Groups, next.Groups)
+	readsOtherClaims := (len(old.Groups) > 0 && was.GroupsClaim != is.GroupsClaim) || !slices.Equal(was.Scopes, is.Scopes)
+	return hasRules && (!hadRules || dropsRule || readsOtherClaims)
 }
 
 // normalize checks the flags that need no server.
@@ -237,8 +240,9 @@ func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret stri
 	if secret != "" {
 		o.SecretMark = openid.MarkOf(secret)
 	}
+	isNewClient := p.Issuer != old.Issuer || p.ClientID != old.ClientID
 	switch {
-	case p.Issuer == "" || p.ClientID == "" || (secret == "" && (p.Issuer != old.Issuer || p.ClientID != old.ClientID)):
+	case p.Issuer == "" || p.ClientID == "" || (secret == "" && isNewClient):
 		return p, cli.Usage("a new provider or client needs --issuer, --client-id and --client-secret-file")
 	case p.Everybody && len(p.Domains)+len(p.Groups) > 0:
 		return p, cli.Usage(`domains and groups limit nothing while everybody is admitted: add --allow-everybody=false, or --allow-domain "" --allow-group ""`)

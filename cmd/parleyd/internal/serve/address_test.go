@@ -45,7 +45,8 @@ func TestWaitForAddress(t *testing.T) {
 				}}
 			code := cli.Report(w.await(t.Context(), missing), &log)
 			lines := strings.Count(log.String(), "waits for its address")
-			if code != c.code || lines != c.lines || (code == cli.ExitOK && time.Since(begin) != c.comes) || !strings.HasPrefix(states[len(states)-2], c.last) {
+			startsAtWrongTime := code == cli.ExitOK && time.Since(begin) != c.comes
+			if code != c.code || lines != c.lines || startsAtWrongTime || !strings.HasPrefix(states[len(states)-2], c.last) {
 				t.Errorf("%+v: code %d after %v, %d lines, systemd was told %q", c, code, time.Since(begin), lines, states[len(states)-2])
 			}
 		})

@@ -140,11 +140,13 @@ func noMemberRemedy(token realnet.JoinToken, err error) string {
 func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise string) (string, error) {
 	local, unknown := token.LocalHost()
 	address := cmp.Or(advertise, listen)
-	if host, port, _ := net.SplitHostPort(listen); advertise == "" && (listen == "" || (port != "" && (host == "" || net.ParseIP(host).IsUnspecified()))) {
+	listenHost, listenPort, _ := net.SplitHostPort(listen)
+	namesNoHost := listen == "" || (listenPort != "" && (listenHost == "" || net.ParseIP(listenHost).IsUnspecified()))
+	if advertise == "" && namesNoHost {
 		if unknown != nil {
 			return "", cli.Misconfigured(fmt.Errorf("find this machine's address: %w", unknown), "say it with --advertise HOST:PORT")
 		}
-		address = net.JoinHostPort(local, cmp.Or(port, defaultPort(ctx, local, token.Servers)))
+		address = net.JoinHostPort(local, cmp.Or(listenPort, defaultPort(ctx, local, token.Servers)))
 	}
 	if err := realnet.CheckAdvertised(address); err != nil {
 		return "", cli.Usage("%v", err)

@@ -283,7 +283,8 @@ func (m *addressMemory) save(complain func(text string, err error)) (saved setup
 			complain(fmt.Sprintf("--%s %s fails, so it is not remembered", name, shell.Word(m.value(name))), err)
 		}
 		maps.DeleteFunc(saved, func(flag, _ string) bool {
-			return flag == name || (name == "web" && slices.Contains(setup.PageFlags, flag)) || (name == "listen" && flag == listenFor)
+			dependsOnIt := (name == "web" && slices.Contains(setup.PageFlags, flag)) || (name == "listen" && flag == listenFor)
+			return flag == name || dependsOnIt
 		})
 	}
 	err := m.unread // writing would replace the file, and with it the schedule of backups
@@ -369,7 +370,9 @@ func (m *addressMemory) listenRemedy() string {
 // explain adds to the error that has ended a server that its port was a remembered one.
 func (m *addressMemory) explain(err error) error {
 	exit, _ := errors.AsType[*cli.Error](err)
-	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "listen" && op.Net != "unix" && exit != nil && m.listenRemedy() != "" {
+	op, ok := errors.AsType[*net.OpError](err)
+	cannotListenOnPort := ok && op.Op == "listen" && op.Net != "unix"
+	if cannotListenOnPort && exit != nil && m.listenRemedy() != "" {
 		return cli.Fail(exit.Code, err, "is the server running already? "+m.listenRemedy())
 	}
 	return err

@@ -51,7 +51,9 @@ func RestoreRoomCommand(io cli.Stdio) *cobra.Command {
 		Example: "  parleyd room restore plans --from monday.backup --owner ada\n" +
 			"  parleyd room restore plans --from monday.backup --with-members",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if r.data = cmd.Flag("data").Value.String(); len(args) != 1 || r.data == "" || r.from == "" || (len(r.owners) == 0 && !r.withMembers) {
+			r.data = cmd.Flag("data").Value.String()
+			getsOwners := len(r.owners) > 0 || r.withMembers
+			if len(args) != 1 || r.data == "" || r.from == "" || !getsOwners {
 				return cli.Usage("it is parleyd room %s, and it needs --owner NAME or --with-members", cmd.Use)
 			}
 			if len(r.without) > 0 && !r.withMembers {

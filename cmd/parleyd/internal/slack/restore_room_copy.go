@@ -152,7 +152,9 @@ func (c *roomCopy) add(ctx context.Context, m *chat.ExportedMessage) error {
 			return err
 		}
 	}
-	if c.batch, c.bytes = append(c.batch, msg), c.bytes+msg.Size(); msg.Files == "" && len(c.batch) < replica.MaxImportMessages && c.bytes < replica.MaxImportBytes/2 {
+	c.batch = append(c.batch, msg)
+	c.bytes += msg.Size()
+	if msg.Files == "" && len(c.batch) < replica.MaxImportMessages && c.bytes < replica.MaxImportBytes/2 {
 		return nil
 	}
 	return c.flush(ctx)

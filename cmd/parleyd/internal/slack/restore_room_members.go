@@ -54,7 +54,8 @@ func (r *roomRestore) chooseReaders(living []chat.Account, owners []chat.UID) (r
 		deleted--
 		switch {
 		case slices.ContainsFunc(r.without, isMeant) && !named:
-			who.leftOut, unmatched = append(who.leftOut, a.Name+" (--without)"), slices.DeleteFunc(unmatched, isMeant)
+			who.leftOut = append(who.leftOut, a.Name+" (--without)")
+			unmatched = slices.DeleteFunc(unmatched, isMeant)
 		case a.Suspended:
 			who.leftOut = append(who.leftOut, a.Name+" (suspended)")
 		default:

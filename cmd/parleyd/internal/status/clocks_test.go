@@ -33,7 +33,9 @@ func TestStatusNamesWrongClocks(t *testing.T) {
 			clocks[uint64(i+1)] = clock
 		}
 		got := clockProblems(clocks)
-		if (c.want == "" && len(got) > 0) || (c.want != "" && (len(got) != 1 || !strings.HasPrefix(got[0], c.want))) {
+		isRightlySilent := c.want == "" && len(got) == 0
+		namesWrongClock := c.want != "" && len(got) == 1 && strings.HasPrefix(got[0], c.want)
+		if !isRightlySilent && !namesWrongClock {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

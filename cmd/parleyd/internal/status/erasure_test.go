@@ -40,8 +40,10 @@ func TestStatusOfErasure(t *testing.T) {
 			topics = append(topics, warn.Topic)
 		}
 		var out strings.Builder
-		if err := v.print(&out, false); err != nil || !strings.Contains(out.String(), c.shown) || strings.Join(reasons, " ") != c.reasons ||
-			v.Erasure.Done != (c.reasons == "") || strings.Join(topics, ",") != c.topic || (v.verdict() == nil) != (c.topic == "") {
+		err := v.print(&out, false)
+		reasonsFit := strings.Join(reasons, " ") == c.reasons && v.Erasure.Done == (c.reasons == "")
+		warningsFit := strings.Join(topics, ",") == c.topic && (v.verdict() == nil) == (c.topic == "")
+		if err != nil || !strings.Contains(out.String(), c.shown) || !reasonsFit || !warningsFit {
 			t.Errorf("%v: reasons %q, topics %q, verdict %v, shown is\n%s", c.third, reasons, topics, v.verdict(), &out)
 		}
 	}

@@ -51,7 +51,8 @@ func AskOne(ctx context.Context, address string, keys realnet.ClusterKeys) *Serv
 	}
 	v := &ServerView{Version: 1, Cluster: r.GetClusterName(), Server: describe(self, r)}
 	v.addSite(v.Server.ID, r)
-	v.WebPush, v.Erasure = v.Server.push, erasureOf(v.Server)
+	v.WebPush = v.Server.push
+	v.Erasure = erasureOf(v.Server)
 	v.Server.ClockAheadMs = replies[0].clock.aheadOf(ownClock)
 	v.Wrong = []string{}
 	for _, p := range v.Server.problems(v.Server.State == "leader") {

@@ -355,7 +355,8 @@ func (v *View) margin() string {
 			continue
 		}
 		voters++
-		if m.State != "down" && m.State != "mending" && !m.unlinked && !m.lockedOut && m.Space != "full" {
+		takesPart := m.State != "down" && m.State != "mending" && !m.unlinked && !m.lockedOut
+		if takesPart && m.Space != "full" {
 			able++
 			roomy = roomy || m.Space == "ok"
 		}

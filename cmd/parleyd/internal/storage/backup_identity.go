@@ -42,7 +42,8 @@ func IdentityFlag(cmd *cobra.Command, std cli.Stdio) {
 			}
 			return ""
 		}
-		if slices.Contains(*files, "-") && (slices.Contains(args, "-") || flag("cluster") == "-" || flag("since") == "-" || flag("from") == "-") {
+		readsStdin := slices.Contains(args, "-") || flag("cluster") == "-" || flag("since") == "-" || flag("from") == "-"
+		if slices.Contains(*files, "-") && readsStdin {
 			return cli.Usage("only one thing can come from standard input: give --identity a file")
 		}
 		var a backupAccess

@@ -48,7 +48,8 @@ func (f *backupFolder) removedServers() func(name string) bool {
 		rest, ours := strings.CutPrefix(name, clusterPrefix(f.home))
 		node, _, _ := strings.Cut(rest, "-")
 		id, err := realnet.ParseNode(node)
-		return ours && err == nil && unknown == nil && id != home.ID && home.Configuration().Removed(id)
+		namesServer := ours && err == nil
+		return namesServer && unknown == nil && id != home.ID && home.Configuration().Removed(id)
 	}
 }
 

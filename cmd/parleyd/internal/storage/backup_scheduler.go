@@ -110,7 +110,8 @@ func (s *scheduler) step(ctx context.Context) {
 	name := s.folder.nameAt(now)
 	due := !last.intact(now) || last.prefix != s.folder.prefix || now.Sub(last.at) >= time.Duration(s.plan.every) ||
 		last.recipients != s.recipients.Fingerprint()
-	if due && s.blocked == nil && !now.Before(s.retryAt) && name != s.plan.last && s.folder.find(name) == nil {
+	mayTry := s.blocked == nil && !now.Before(s.retryAt)
+	if due && mayTry && name != s.plan.last && s.folder.find(name) == nil {
 		s.attempt(ctx, name, s.plan.last != "" && !last.intact(now))
 	}
 }
@@ -322,7 +323,8 @@ func (s *scheduler) runCreate(ctx context.Context, file string) error {
 		args = append(args, "--recipient="+s.recipients.String())
 	}
 	cmd := exec.CommandContext(ctx, self, append(args, "--", file)...)
-	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, time.Second // it removes its files
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // it removes its files
+	cmd.WaitDelay = time.Second
 	said, err := cmd.CombinedOutput()
 	if err == nil {
 		return nil
@@ -351,7 +353,8 @@ func (s *scheduler) expect(bytes int64, what string) (done func()) {
 func (s *scheduler) newFolderFails() bool {
 	exit, _ := errors.AsType[*cli.Error](s.failed)
 	noMajority := exit != nil && exit.Code == cli.ExitNobody
-	return s.plan.own.dir != "" && s.plan.own.dir != s.plan.formerDir && s.plan.last == "" && (s.blocked != nil || (s.failed != nil && !noMajority))
+	isNewFolder := s.plan.own.dir != "" && s.plan.own.dir != s.plan.formerDir && s.plan.last == ""
+	return isNewFolder && (s.blocked != nil || (s.failed != nil && !noMajority))
 }
 
 func (s *scheduler) save() {

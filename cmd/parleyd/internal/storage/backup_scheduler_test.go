@@ -101,8 +101,9 @@ func (n *nights) files() []string {
 func (n *nights) shows(age time.Duration, problem, note string) {
 	n.t.Helper()
 	b := n.state.statusAt(n.clock)
-	if (age != -1 && b.AgeMs != age.Milliseconds()) || (age == -1 && b.AgeMs != -1) || (b.Error == "") != (problem == "") ||
-		!strings.Contains(b.Error, problem) || !strings.Contains(strings.Join(b.Notes, "\n"), note) {
+	ageFits := (age != -1 && b.AgeMs == age.Milliseconds()) || (age == -1 && b.AgeMs == -1)
+	problemFits := (b.Error == "") == (problem == "") && strings.Contains(b.Error, problem)
+	if !ageFits || !problemFits || !strings.Contains(strings.Join(b.Notes, "\n"), note) {
 		n.t.Errorf("status is %v, want age %v, problem %q, note %q", b, age, problem, note)
 	}
 }

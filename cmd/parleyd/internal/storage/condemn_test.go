@@ -37,7 +37,9 @@ func TestWhoIsAnHeir(t *testing.T) {
 		c.make(v, &m)
 		v.Members = []status.MemberView{m}
 		heir, err := findHeir(h, v, 100)
-		if (c.why == "" && (heir != "n2" || err != nil)) || (c.why != "" && (err == nil || !strings.Contains(err.Error(), c.why))) {
+		findsHeir := c.why == "" && heir == "n2" && err == nil
+		saysWhyNot := c.why != "" && err != nil && strings.Contains(err.Error(), c.why)
+		if !findsHeir && !saysWhyNot {
 			t.Errorf("%s: heir %q, %v", c.name, heir, err)
 		}
 	}

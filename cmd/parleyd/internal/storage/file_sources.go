@@ -47,7 +47,8 @@ func (s *fileSources) addPeers(data string) {
 		s.addFailed("the other servers", err)
 	}
 	for _, p := range peers {
-		s.list, s.closers = append(s.list, backupfiles.Remote(realnet.NodeName(p.ID), p.Get)), append(s.closers, p.Close)
+		s.list = append(s.list, backupfiles.Remote(realnet.NodeName(p.ID), p.Get))
+		s.closers = append(s.closers, p.Close)
 	}
 }
 

@@ -224,7 +224,8 @@ func (r *recovery) forgetAddresses(old *realnet.Home, address string) error {
 	isCopy := (r.trial || !old.InPlace(address)) && !replica.SameAddress(address, old.Address(old.ID))
 	changes := setup.Remembered{}
 	for _, name := range setup.AddressFlags {
-		if known[name] != "" && known[name] != setup.Off && (isCopy || (name == "listen" && r.listen != "")) {
+		isRemembered := known[name] != "" && known[name] != setup.Off
+		if isRemembered && (isCopy || (name == "listen" && r.listen != "")) {
 			changes[name] = ""
 			fmt.Fprintf(&r.report, "--%s %s is not remembered any more\n", name, cli.OneLine(known[name]))
 		}
