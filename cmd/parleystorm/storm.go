@@ -147,7 +147,8 @@ func (s *storm) record() (err error) {
 	s.team = newTeam(s.ctx, workloadAt(s.level), s.fail)
 	trouble := s.makeFaults
 	if s.files > 0 {
-		trouble, s.team.fileWorkload = s.drill, drillWorkload(&s.team.due)
+		trouble = s.drill
+		s.team.fileWorkload = drillWorkload(&s.team.due)
 	} else if s.level >= chat.Teams {
 		s.team.workload = slices.Concat(s.team.workload, erasingWorkload)
 		s.team.fileWorkload = fileWorkload

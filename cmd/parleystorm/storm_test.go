@@ -55,8 +55,9 @@ func runFake(ctx context.Context, t *testing.T, how string) (code int, out strin
 func TestServerThatEndsFailsTheStorm(t *testing.T) {
 	for how, want := range map[string]string{"panic": "panic: an invariant is broken", "exit": "n1 ended without a cause (exit status 0)"} {
 		code, out, logs := runFake(t.Context(), t, how)
-		if code != exitFailed || len(logs) != 2 || !strings.Contains(out, want) || !strings.Contains(out, "again: go run ./cmd/parleystorm --seed 7") ||
-			!strings.Contains(out, filepath.Dir(logs[0])) {
+		reportsAll := len(logs) == 2 && strings.Contains(out, want) &&
+			strings.Contains(out, "again: go run ./cmd/parleystorm --seed 7") && strings.Contains(out, filepath.Dir(logs[0]))
+		if code != exitFailed || !reportsAll {
 			t.Errorf("%s: exit code %d, logs %v, and\n%s", how, code, logs, out)
 		}
 	}
