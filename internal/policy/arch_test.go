@@ -1,9 +1,4 @@
-// Package parley_test holds what is true of the whole tree and of no single room: who may import
-// whom, what the deterministic rooms may not even mention, which modules there are, and that CI is
-// what it says. It is a policy: code changes to fit it, not the other way round. Every ban has a
-// planted violation in tools/testdata/arch, because a rule that matches nothing looks just like a rule
-// that is kept.
-package parley_test
+package policy
 
 // This file has the table of packages, and imports_test.go checks the tree against it.
 
@@ -38,6 +33,7 @@ const (
 var rooms = []room{
 	{name: "internal/durable"},
 	{name: "internal/onpanic"},
+	{name: "internal/policy", tests: "internal/refpage"},
 	{name: "internal/refpage"},
 	{name: "internal/oidctest"},
 	{name: "internal/geotagtest"},

@@ -1,6 +1,6 @@
 //go:build slow || nightly
 
-package parley_test
+package policy
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package parley_test
+package policy
 
 import (
 	"flag"
@@ -156,7 +156,7 @@ func TestErrorsReference(t *testing.T) {
 	for _, code := range slices.Sorted(maps.Keys(codes.rows)) {
 		rows = append(rows, codes.rows[code])
 	}
-	refpage.Check(t, "docs/reference/errors.md", "go test . -run Reference -rewrite", refpage.Table(rows), *rewrite)
+	refpage.Check(t, "docs/reference/errors.md", "go test ./internal/policy -run Reference -rewrite", refpage.Table(rows), *rewrite)
 }
 
 // A code without a whole explanation is found, be it a constant, a bare string or a script's.

@@ -1,4 +1,4 @@
-package parley_test
+package policy
 
 import (
 	"go/ast"
@@ -37,7 +37,7 @@ func TestImports(t *testing.T) {
 	}
 	for name := range packages {
 		if !known[name] {
-			t.Errorf("%s is not in arch_test.go: a new package, or a new import between packages, needs a line there and an ADR", name)
+			t.Errorf("%s is not in internal/policy/arch_test.go: a new package, or a new import between packages, needs a line there and an ADR", name)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package parley_test
+package policy
 
 import (
 	"io/fs"
@@ -190,12 +190,8 @@ func TestDocsNameRealTests(t *testing.T) {
 	_, packages := ours(t)
 	tests := map[string]bool{}
 	declared := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(`)
-	dirs := []string{"."}
 	for _, p := range packages {
-		dirs = append(dirs, p.Dir)
-	}
-	for _, dir := range dirs {
-		files, _ := filepath.Glob(filepath.Join(dir, "*_test.go"))
+		files, _ := filepath.Glob(filepath.Join(p.Dir, "*_test.go"))
 		for _, f := range files {
 			text, err := os.ReadFile(f)
 			if err != nil {

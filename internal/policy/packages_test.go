@@ -1,4 +1,4 @@
-package parley_test
+package policy
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"go/parser"
 	"go/token"
 	"io"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +17,14 @@ import (
 
 	"parley/internal/tier"
 )
+
+// TestMain goes to the top of the repository, where all paths of these tests begin.
+func TestMain(m *testing.M) {
+	if err := os.Chdir("../.."); err != nil {
+		log.Fatal(err)
+	}
+	m.Run()
+}
 
 // pkg is what go list says about a package.
 type pkg struct {
@@ -48,15 +57,13 @@ func goList(t *testing.T, args ...string) []pkg {
 	}
 }
 
-// ours are the packages of the module by their name in it, without the one of this file.
+// ours are the packages of the module by their name in it.
 func ours(t *testing.T) (module string, byName map[string]pkg) {
 	t.Helper()
 	byName = map[string]pkg{}
 	for _, p := range goList(t, "-tags=nightly", "./...") {
 		module = p.Module.Path
-		if name := strings.TrimPrefix(p.ImportPath, module+"/"); name != p.ImportPath {
-			byName[name] = p
-		}
+		byName[strings.TrimPrefix(p.ImportPath, module+"/")] = p
 	}
 	return module, byName
 }

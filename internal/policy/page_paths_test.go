@@ -1,4 +1,4 @@
-package parley_test
+package policy
 
 import (
 	"io/fs"
@@ -30,7 +30,7 @@ func missingPageFiles(text string) (missing []string) {
 
 // Tests, linters, comments and docs name only files that the page has. Most browser tests run at night, and would notice a move too late.
 func TestNamedPageFilesExist(t *testing.T) {
-	madeUp := []string{"error_codes_test.go", "page_paths_test.go"}
+	madeUp := []string{"internal/policy/error_codes_test.go", "internal/policy/page_paths_test.go"}
 	kinds := []string{".go", ".md", ".js", ".ts", ".css", ".html", ".json", ".patch"}
 	err := fs.WalkDir(os.DirFS("."), ".", func(name string, e fs.DirEntry, err error) error {
 		switch {
