@@ -117,12 +117,16 @@ const (
 func isName(name string) bool { return isNameUpTo(32, name) }
 
 func isNameUpTo(most int, name string) bool {
-	return len(name) >= 1 && len(name) <= most && strings.Trim(name, alphanumeric+punctuation) == "" &&
-		strings.Contains(alphanumeric, name[:1]) && lower(name) != "parley" && lower(name) != "system"
+	if len(name) < 1 || len(name) > most {
+		return false
+	}
+	isWellFormed := strings.Trim(name, alphanumeric+punctuation) == "" && strings.Contains(alphanumeric, name[:1])
+	return isWellFormed && lower(name) != "parley" && lower(name) != "system"
 }
 
 func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
-	invited, v := e.Evidence.Invite != chat.InviteHash{}, m.openInvite(e.Evidence.Invite)
+	invited := e.Evidence.Invite != chat.InviteHash{}
+	v := m.openInvite(e.Evidence.Invite)
 	switch {
 	case m.settings.registration == "closed":
 		return refusal(chat.RegistrationClosed)

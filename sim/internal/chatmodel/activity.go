@@ -369,14 +369,19 @@ func sameActivity(a, b *chat.Activity) bool {
 	sameReaction := func(x, y chat.Reaction) bool {
 		return x.Emoji == y.Emoji && x.Count == y.Count && x.Mine == y.Mine && slices.Equal(x.Names, y.Names)
 	}
-	return a.Changed == b.Changed && slices.EqualFunc(a.Reactions, b.Reactions, sameReaction) && a.PinnedBy == b.PinnedBy &&
-		a.Replies == b.Replies && a.LastReply == b.LastReply && a.LastReplyDate == b.LastReplyDate && slices.Equal(a.Repliers, b.Repliers) &&
-		a.Following == b.Following && a.Read == b.Read && a.Unread == b.Unread
+	sameMarks := slices.EqualFunc(a.Reactions, b.Reactions, sameReaction) && a.PinnedBy == b.PinnedBy
+	sameThread := a.Replies == b.Replies && a.LastReply == b.LastReply && a.LastReplyDate == b.LastReplyDate &&
+		slices.Equal(a.Repliers, b.Repliers)
+	sameReading := a.Following == b.Following && a.Read == b.Read && a.Unread == b.Unread
+	return a.Changed == b.Changed && sameMarks && sameThread && sameReading
 }
 
 func sameMessage(a, b chat.Message) bool {
 	same := sameActivity(a.Activity, b.Activity)
-	a.Activity, b.Activity, a.Files, b.Files = nil, nil, nil, nil // see showsFiles
+	a.Activity = nil
+	b.Activity = nil
+	a.Files = nil // see showsFiles
+	b.Files = nil
 	return same && a == b
 }
 

@@ -160,7 +160,11 @@ func (m *Model) listing(a *Account, list []*Conversation, limit int, pos uint64)
 func (m *Model) listConversations(a *Account, q replica.ListConversations, pos uint64) answer {
 	if q.Only == (chat.Where{}) {
 		return m.listing(a, filter(m.conversations, func(v *Conversation) bool {
-			return v.ID > q.After && v.Member(a, pos) != nil && !(v.IsDirect() && a.Blocks(v.Partner(a), pos)) && (q.Groups || !v.IsGroup())
+			if v.ID <= q.After || v.Member(a, pos) == nil {
+				return false
+			}
+			blocksPartner := v.IsDirect() && a.Blocks(v.Partner(a), pos)
+			return !blocksPartner && (q.Groups || !v.IsGroup())
 		}), q.Limit, pos)
 	}
 	v, code := m.Find(a, q.Only, pos)

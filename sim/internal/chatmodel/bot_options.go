@@ -83,7 +83,8 @@ func (p *Program) TakesAsOne(a, b chat.PostKey, pos uint64) bool {
 	}
 	x, y := int64(binary.LittleEndian.Uint32(a[12:])), int64(binary.LittleEndian.Uint32(b[12:]))
 	window := int64(p.options.at(pos).RepeatSec)
-	return window > 0 && slices.Equal(a[:6], b[:6]) && x > 0 && y > 0 && max(x-y, y-x) <= window
+	bothTimed := x > 0 && y > 0
+	return window > 0 && slices.Equal(a[:6], b[:6]) && bothTimed && max(x-y, y-x) <= window
 }
 
 // Answers says that the post of an entry stands for one with a key, at some position of a span.

@@ -169,7 +169,11 @@ func (v *Conversation) pair() [2]chat.UID {
 
 // readableBy is the rule of who may see a conversation at all.
 func (v *Conversation) readableBy(a *Account, pos uint64) bool {
-	return v.exists(pos) && !v.Deleted(pos) && !v.Importing(pos) && ((!v.IsDirect() && !v.privateAt(pos) && (a == nil || !a.guest.at(pos))) || v.Member(a, pos) != nil)
+	if !v.exists(pos) || v.Deleted(pos) || v.Importing(pos) {
+		return false
+	}
+	needsNoMembership := !v.IsDirect() && !v.privateAt(pos) && (a == nil || !a.guest.at(pos))
+	return needsNoMembership || v.Member(a, pos) != nil
 }
 
 // FirstFor is the first number that an account may read at a position. A private room shows nothing from before the last join,
@@ -316,8 +320,9 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 		return refusal(m.refuseBody(c.Body))
 	}
 	v := direct(by, to, Now)
+	quotesMissing := c.ReplyTo != 0 && (v == nil || c.ReplyTo > v.Last() || c.ReplyTo <= v.Erased(Now))
 	switch {
-	case m.at.Level >= chat.InboxIsKept && c.ReplyTo != 0 && (v == nil || c.ReplyTo > v.Last() || c.ReplyTo <= v.Erased(Now)):
+	case m.at.Level >= chat.InboxIsKept && quotesMissing:
 		return refusal(chat.NoSuchMessage)
 	case to.Waiting() >= m.placesFor(v, to):
 		return refusal(chat.QueueFull)
@@ -354,12 +359,13 @@ func (m *Model) revise(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Res
 		return refusal(chat.NoSuchMessage)
 	}
 	msg := v.Messages[c.Seq-1]
+	allowedAtAnyAge := (unsend && m.unsendAlways(Now)) || (!unsend && m.Setting("edit") == "always")
 	switch {
 	case !m.hasRead(e.Evidence.Message, member, msg):
 		return refusal(chat.Retry)
 	case msg.Author != by.UID || msg.Notice:
 		return refusal(chat.NotAllowed)
-	case m.at.Time-msg.Time >= day && !(unsend && m.unsendAlways(Now)) && (unsend || m.Setting("edit") != "always"):
+	case m.at.Time-msg.Time >= day && !allowedAtAnyAge:
 		m.observer.Met(coverage.EditTooLate)
 		return refusal(chat.TooLate)
 	case msg.At(Now).Body == "":

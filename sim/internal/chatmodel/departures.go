@@ -53,12 +53,13 @@ func (a *Account) tokenHolder(pos uint64) string {
 func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 	a := first(m.bearers(c.Name), func(a *Account) bool { return a.UID == c.UID })
 	to := m.Named(c.To, Now)
+	mayOwn := to != nil && !to.Guest() && !to.IsProgram() && !to.Suspended
 	switch {
 	case a == nil:
 		return refusal(chat.NoSuchUser)
 	case a == by, first(m.heldBy(a, Now), func(p *Program) bool { return p.Account == by }) != nil:
 		return refusal(chat.Yourself)
-	case c.To != "" && (to == nil || to == a || to.Guest() || to.IsProgram() || to.Suspended):
+	case c.To != "" && (to == a || !mayOwn):
 		return refusal(chat.BadHandover)
 	case c.Refuse != "" && (!a.Lives() || !isAddressList(c.Refuse)):
 		return refusal(chat.BadText)
@@ -136,7 +137,8 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) an
 	a := bearers[len(bearers)-1]
 	admins := filter(m.accounts, func(o *Account) bool {
 		removed := o != a && m.isLinked(o, pos) && o.link.at(pos).removed
-		return o.admin.at(pos) && !o.suspended.at(pos) && !o.IsProgram() && !m.Unclaimed(o, pos) && !removed
+		mayAct := !o.suspended.at(pos) && !m.Unclaimed(o, pos) && !removed
+		return o.admin.at(pos) && !o.IsProgram() && mayAct
 	})
 	b := &chat.Belongings{UID: a.UID, Name: a.Name, Admin: a.admin.at(pos), LastAdmin: len(admins) == 1 && admins[0] == a,
 		Suspended: a.suspended.at(pos), Deleted: !a.has(pos)}

@@ -109,7 +109,8 @@ func (m *Model) previewAccount(by *Account, q replica.PreviewErasure, pos uint64
 	a := list[len(list)-1]
 	p = chat.Preview{UID: a.UID, Name: a.Name, Deleted: !a.has(pos)}
 	for _, f := range m.files {
-		if f.ownerAt(pos) == a && f.has(pos) && (f.Message == nil || f.Waits(pos) || !m.IsErased(f.Message, pos)) {
+		owns := f.ownerAt(pos) == a && f.has(pos)
+		if owns && (f.Message == nil || f.Waits(pos) || !m.IsErased(f.Message, pos)) {
 			p.Files.Files = p.Files.Files + 1
 			p.Files.Bytes = p.Files.Bytes + f.file.Size
 		}
@@ -157,7 +158,8 @@ func between(least, p, most chat.Preview) bool {
 }
 
 func (s *Server) reportsDifference(q replica.ListReports, got *replica.ReportList, pos uint64) *difference {
-	m, open := s.model, s.model.openReports(pos)
+	m := s.model
+	open := s.model.openReports(pos)
 	page, more := pageOf(filter(open, func(r *report) bool { return r.since > q.After }), 0, 50, 50)
 	next := uint64(0)
 	m.metIf(len(page) > 0, coverage.ReportListed)

@@ -80,7 +80,8 @@ func (m *Model) refuseChallenge(a *Account, p chat.Proof) chat.Code {
 func (m *Model) refuseEnrolment(a *Account, p chat.Proof) chat.Code {
 	key := p.Factor.Passkey.Key != ""
 	codes := p.Factor.Recovery != ""
-	whole := (codes && (key || p.Factor.Seed != "")) || (a.hasFactors(Now) && p.Factor != chat.NewFactor{})
+	standsAlone := codes && (key || p.Factor.Seed != "")
+	whole := standsAlone || (a.hasFactors(Now) && p.Factor != chat.NewFactor{})
 	taken := key && slices.ContainsFunc(m.accounts, func(other *Account) bool {
 		return other.Lives() && slices.ContainsFunc(other.Factors().Passkeys, func(f Factor) bool {
 			return f.Passkey.Credential == p.Factor.Passkey.Credential
@@ -175,7 +176,8 @@ func (m *Model) removeFactor(d *Device, c chat.RemoveFactor) chat.Code {
 	a := d.Account
 	f := d.Account.Factors()
 	had := len(f.all())
-	f.App, f.Passkeys = when(f.App.ID != c.ID, f.App), slices.DeleteFunc(f.Passkeys, func(key Factor) bool { return key.ID == c.ID })
+	f.App = when(f.App.ID != c.ID, f.App)
+	f.Passkeys = slices.DeleteFunc(f.Passkeys, func(key Factor) bool { return key.ID == c.ID })
 	code := cmp.Or(m.refuseUnproved(d), when(len(f.all()) == had, chat.NoSuchFactor), when(had == 1 && m.needsFactor(a, Now), chat.FactorNeeded))
 	if code == chat.OK {
 		a.factors.set(m.at.Index, when(had > 1, &f))

@@ -38,11 +38,14 @@ func (m *Model) finishRestore(c chat.FinishRestore) chat.Result {
 func (m *Model) refuseRestore(v *Conversation, c chat.FinishRestore) chat.Code {
 	former := m.Conversation(c.Former)
 	members := c.Finish.Members
+	firstFits := func() bool {
+		return v.Private && len(c.First) == len(members) && slices.Min(c.First) != 0 && slices.Max(c.First) <= v.Last()+1
+	}
 	switch {
 	case former == nil || !former.Deleted(Now) || former.ID > v.ID:
 		return chat.NoSuchRoom
 	case c.Finish.Name == "", slices.Max(append([]uint64{c.Origin.Messages}, c.Origin.Late...)) > v.Last(),
-		c.First != nil && (!v.Private || len(c.First) != len(members) || slices.Min(c.First) == 0 || slices.Max(c.First) > v.Last()+1):
+		c.First != nil && !firstFits():
 		return chat.BadImport
 	case former.Private && !v.Private:
 		return chat.NotAllowed

@@ -125,7 +125,9 @@ func (m *Model) takeStep(e *Entry, c chat.ImportMessage, got *chat.Outcome) (cod
 
 func (m *Model) presentSubject(msg *Message) *subject {
 	s := &subject{m.Conversation(msg.Conversation), msg, *msg.activityAt(Now)}
-	s.reactions, s.emoji, s.followers = slices.Clone(s.reactions), slices.Clone(s.emoji), slices.Clone(s.followers)
+	s.reactions = slices.Clone(s.reactions)
+	s.emoji = slices.Clone(s.emoji)
+	s.followers = slices.Clone(s.followers)
 	return s
 }
 
@@ -292,11 +294,19 @@ func (m *Model) rematchImport(c chat.RematchImport) chat.Result {
 	}
 	switch old := t.account.now(); {
 	case old == a:
-	case uint64(old.UID) == t.since && ((old.Lives() && m.Unclaimed(old, Now)) || (old.neverLived() && !old.IsProgram() && !old.Erased(Now))):
+	case uint64(old.UID) == t.since && m.isPlaceholder(old):
 		t.account.set(m.at.Index, a)
 		m.want.action = "gave " + a.Name + " the history of"
 	default:
 		return refusal(chat.NotAllowed)
 	}
 	return chat.Result{}
+}
+
+// isPlaceholder says that an account only stands for an imported author: nobody has claimed it, or it never lived.
+func (m *Model) isPlaceholder(a *Account) bool {
+	if a.Lives() && m.Unclaimed(a, Now) {
+		return true
+	}
+	return a.neverLived() && !a.IsProgram() && !a.Erased(Now)
 }

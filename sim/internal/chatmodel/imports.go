@@ -348,7 +348,8 @@ func (m *Model) finishImport(c chat.FinishImport) (r chat.Result) {
 
 func (m *Model) finishRoom(v *Conversation, people []*Account, c chat.FinishImport) chat.Result {
 	old := m.room(chat.Where{Name: c.Name}, Now)
-	replaces := old != nil && old.IsGeneral() && old.Last() == 0 && !v.Private && !c.Archived
+	isEmptyGeneral := old != nil && old.IsGeneral() && old.Last() == 0
+	replaces := isEmptyGeneral && !v.Private && !c.Archived
 	members := filter(m.accounts, func(a *Account) bool {
 		return a.Lives() && (slices.Contains(people, a) || (replaces && old.Member(a, Now) != nil))
 	})
@@ -421,7 +422,8 @@ func (m *Model) finishDirect(v *Conversation) chat.Result {
 		return refusal(chat.NameTaken)
 	}
 	m.observer.Met(coverage.DirectImported)
-	v.Private, m.rooms = false, filter(m.rooms, func(other *Conversation) bool { return other != v })
+	v.Private = false
+	m.rooms = filter(m.rooms, func(other *Conversation) bool { return other != v })
 	v.retention.set(m.at.Index, 0)
 	m.showImported(v, "", false, slices.Compact([]*Account{a, b}))
 	for _, member := range v.Members {

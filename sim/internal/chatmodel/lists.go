@@ -78,7 +78,9 @@ func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []lis
 	}
 	v, _ := m.Find(a, q.In, pos)
 	for _, f := range when(q.Kind == replica.Files && v != nil, m.files) {
-		if msg := f.Message; msg != nil && msg.Conversation == v.ID && msg.files[0] == f && msg.Index <= pos && msg.Seq >= v.FirstFor(a, pos) {
+		msg := f.Message
+		standsForMessage := msg != nil && msg.Conversation == v.ID && msg.files[0] == f
+		if standsForMessage && msg.Index <= pos && msg.Seq >= v.FirstFor(a, pos) {
 			shrunk = shrunk || f.until != 0
 			if f.has(pos) {
 				list = append(list, listed{msg.Seq, msg})

@@ -30,7 +30,11 @@ func (m *Model) activityPush(a *Account, pos uint64) *replica.ActivityChange {
 	}
 	msg := e.subject
 	v := m.Conversation(e.subject.Conversation)
-	if (e.private && a != e.caller) || v.Member(a, pos) == nil || msg.Seq < v.FirstFor(a, pos) || (v.IsDirect() && a.Blocks(e.actor, pos)) {
+	if e.private && a != e.caller {
+		return nil
+	}
+	mayRead := v.Member(a, pos) != nil && msg.Seq >= v.FirstFor(a, pos)
+	if !mayRead || (v.IsDirect() && a.Blocks(e.actor, pos)) {
 		return nil
 	}
 	return &replica.ActivityChange{Conversation: v.ID, Seq: msg.Seq, Activity: *m.shownActivity(a, msg, pos)}
@@ -77,7 +81,8 @@ func (m *Model) typist(t typing, pos uint64) *replica.Typist {
 	}
 	a := d.Account
 	v, code := m.Find(a, t.In, pos)
-	if code != chat.OK || v.Member(a, pos) == nil || v.archived.at(pos) || (v.IsDirect() && a.Blocks(v.Partner(a), pos)) {
+	mayWrite := code == chat.OK && v.Member(a, pos) != nil && !v.archived.at(pos)
+	if !mayWrite || (v.IsDirect() && a.Blocks(v.Partner(a), pos)) {
 		return nil
 	}
 	return &replica.Typist{Conversation: v.ID, Root: t.Root, UID: a.UID, Name: a.Name}
@@ -87,7 +92,10 @@ func (m *Model) typist(t typing, pos uint64) *replica.Typist {
 func (m *Model) hearsTyping(f *subscription, t *replica.Typist, pos uint64) bool {
 	a := f.device.Account
 	v := m.Conversation(t.Conversation)
-	return f.Live && a.UID != t.UID && v.exists(pos) && v.Member(a, pos) != nil && !a.Blocks(m.Account(t.UID), pos)
+	if !f.Live || a.UID == t.UID {
+		return false
+	}
+	return v.exists(pos) && v.Member(a, pos) != nil && !a.Blocks(m.Account(t.UID), pos)
 }
 
 // passesOn demands that a typist of the present step comes from another server, or from a device that may type there.

@@ -185,8 +185,9 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 		m.want.caller = d.Account
 		m.want.actor = d.Account
 	}
+	passesFence := login || logout || unsubscribe
 	switch {
-	case d != nil && d.fenced.now() && !login && !logout && !unsubscribe:
+	case d != nil && d.fenced.now() && !passesFence:
 		return refusal(chat.Fenced)
 	case e.hasWrongWay():
 		r = refusal(chat.BadProof)

@@ -34,7 +34,8 @@ var ann, bob, ops = chat.DeviceID{1}, chat.DeviceID{2}, chat.Where{Name: "#ops"}
 func (l *log) run(by chat.DeviceID, cmd chat.Command, spoil func(*chat.Outcome)) {
 	l.last++
 	e := chatmodel.Entry{Stamp: chat.Stamp{Index: l.last, Level: chat.Teams}, Command: cmd, Numbered: by != chat.DeviceID{}, Device: by}
-	e.Evidence.Activity, e.Show = l.activity, l.state.Activity
+	e.Evidence.Activity = l.activity
+	e.Show = l.state.Activity
 	var out chat.Outcome
 	e.Evidence.Message = &l.said
 	if e.Numbered {

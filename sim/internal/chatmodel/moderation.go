@@ -82,7 +82,8 @@ func (m *Model) removable(by *Account, c chat.RemoveMessage) (*Message, chat.Cod
 	}
 	v := m.Conversation(msg.Conversation)
 	member := v.Member(by, Now)
-	return msg, when(v.IsDirect() || v.IsGroup() || (!by.Admin() && (member == nil || !member.Owner())), chat.NotAllowed)
+	moderates := by.Admin() || (member != nil && member.Owner())
+	return msg, when(v.IsDirect() || v.IsGroup() || !moderates, chat.NotAllowed)
 }
 
 func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.Result {
@@ -182,7 +183,8 @@ func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
 	_, operated := e.Command.(chat.ByOperator)
 	byToken := !e.Numbered && !operated && m.want.caller != nil
 	must, may := m.recorded(e.Command)
-	if m.at.Level < chat.Teams || m.want.result.Code != chat.OK || (!e.Numbered && !operated && !byToken) {
+	hasActor := e.Numbered || operated || byToken
+	if m.at.Level < chat.Teams || m.want.result.Code != chat.OK || !hasActor {
 		must = false
 		may = false
 	}
@@ -204,7 +206,8 @@ func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
 		}
 		quotes := m.MessageOf(read.Index) != nil && a.Text != m.want.action
 		m.actions = append(m.actions, a)
-		if a.Index != m.at.Index || a.By != by || a.Text == "" || !strings.HasPrefix(a.Text, m.want.action) || quotes {
+		hasRightText := a.Text != "" && strings.HasPrefix(a.Text, m.want.action) && !quotes
+		if a.Index != m.at.Index || a.By != by || !hasRightText {
 			wrong(fields(&a))
 		}
 	}

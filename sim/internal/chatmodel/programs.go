@@ -98,7 +98,8 @@ func (m *Model) authorsMeant(reader *Account, name string, pos uint64) (uids []c
 	if len(all) == 0 {
 		return nil
 	}
-	last, others := all[len(all)-1], filter(all[:len(all)-1], (*Account).neverLived)
+	last := all[len(all)-1]
+	others := filter(all[:len(all)-1], (*Account).neverLived)
 	for _, a := range slices.Concat([]*Account{last}, when(!last.has(pos) || last.IsProgram(), others)) {
 		if m.sees(reader, a, pos) || (a.IsProgram() && a.program.Room != nil && a.program.Room.Member(reader, pos) != nil) {
 			uids = append(uids, a.UID)

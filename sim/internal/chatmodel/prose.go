@@ -92,5 +92,7 @@ func isLatin(r rune) bool {
 	within := func(first, last rune) bool { return first <= r && r <= last }
 	isAccent := within(0x300, 0x36f) || within(0x1ab0, 0x1aff) || within(0xfe20, 0xfe2f)
 	isRare := within(0x2c60, 0x2c7f) || within(0xa720, 0xa7ff) || within(0xab30, 0xab6f) || within('ﬀ', 'ﬆ')
-	return (within('À', 'ʻ') && r != '×' && r != '÷') || within('ᴀ', 'ỿ') || r == 'ª' || r == 'º' || isAccent || isRare
+	isCommon := (within('À', 'ʻ') && r != '×' && r != '÷') || within('ᴀ', 'ỿ')
+	isOrdinal := r == 'ª' || r == 'º'
+	return isCommon || isOrdinal || isAccent || isRare
 }

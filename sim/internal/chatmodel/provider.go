@@ -159,10 +159,12 @@ func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invit
 
 // mayBeLeaver says that the account is a suspended person's, has no link, and shares a name with the claims.
 func (m *Model) mayBeLeaver(a *Account, c chat.Claims) bool {
+	if !a.Lives() || !a.Suspended || a.IsProgram() || m.isLinked(a, Now) {
+		return false
+	}
 	names := func(claim string) bool { return strings.HasPrefix(lower(claim)+"@", a.key+"@") }
-	return a.Lives() && a.Suspended && !a.IsProgram() && !m.isLinked(a, Now) &&
-		(names(c.Username) || names(c.Address) || slices.ContainsFunc(c.Aliases, names) ||
-			(c.DisplayName != "" && lower(c.DisplayName) == lower(a.profile.now().displayName)))
+	sharesDisplayName := c.DisplayName != "" && lower(c.DisplayName) == lower(a.profile.now().displayName)
+	return names(c.Username) || names(c.Address) || slices.ContainsFunc(c.Aliases, names) || sharesDisplayName
 }
 
 func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {

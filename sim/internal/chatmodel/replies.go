@@ -55,7 +55,8 @@ func (s *Server) result(c Call, r *replica.Reply) {
 	// The first message has a warning about the partner. Only an older server, or one that does not know the device any more, repeats
 	// a recorded one about the sender.
 	want := e.result
-	if v, d := m.Conversation(want.Conversation), m.devices[chat.DeviceID(c.Device)]; want.Recreated != 0 && want.Seq != 0 && !s.older &&
+	hasWarning := want.Recreated != 0 && want.Seq != 0
+	if v, d := m.Conversation(want.Conversation), m.devices[chat.DeviceID(c.Device)]; hasWarning && !s.older &&
 		(d.has(s.applied) || r.Result != want) {
 		want.Recreated = warning(v, e.caller)
 	}
@@ -87,7 +88,9 @@ func (m *Model) respelled(call Call, pos uint64) string {
 		asked = c.Name
 	}
 	d := m.devices[chat.DeviceID(call.Device)]
-	if a := m.Named(asked, pos); a != nil && a.Name != asked && (d == nil || !d.has(pos) || m.sees(d.Account, a, pos)) {
+	a := m.Named(asked, pos)
+	spelledOtherwise := a != nil && a.Name != asked
+	if spelledOtherwise && (d == nil || !d.has(pos) || m.sees(d.Account, a, pos)) {
 		return a.Name
 	}
 	return ""
@@ -153,7 +156,9 @@ func differ[T comparable](got, want T, text func(*T) string) *difference {
 	if got == want {
 		return nil
 	}
-	a, b := got, want // only now do they go to the heap
+	// Only now do they go to the heap.
+	a := got
+	b := want
 	return contrast(a, b, text(&a), text(&b))
 }
 
@@ -407,7 +412,8 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	var hidden []chat.ConversationID
 	for _, v := range filter(m.rooms, func(v *Conversation) bool {
 		wasPublic := v.madePrivate != 0 && v.privateAt(pos) && !v.Deleted(pos) && v.Member(d.Account, pos) == nil
-		return everywhere && v.exists(pos) && ((v.Importing(pos) && !v.privateAt(pos)) || wasPublic)
+		willBePublic := v.Importing(pos) && !v.privateAt(pos)
+		return everywhere && v.exists(pos) && (willBePublic || wasPublic)
 	}) {
 		hidden = append(hidden, v.ID)
 	}

@@ -27,7 +27,7 @@ func (m *Model) setRoomOption(by *Account, c chat.SetRoomOption) chat.Result {
 		}
 	case v == nil || !v.Active(Now) || (by != nil && !v.readableBy(by, Now)):
 		return refusal(chat.NoSuchRoom)
-	case c.Option != chat.AutoJoin || (by != nil && !by.Admin()) || v.Private || (v.IsGeneral() && !c.On):
+	case c.Option != chat.AutoJoin || (by != nil && !by.Admin()) || !v.allowsAutoJoin(c.On):
 		return refusal(chat.NotAllowed)
 	case !v.IsGeneral() && v.autoJoin.now() != c.On:
 		v.autoJoin.set(m.at.Index, c.On)
@@ -35,6 +35,9 @@ func (m *Model) setRoomOption(by *Account, c chat.SetRoomOption) chat.Result {
 	}
 	return chat.Result{Conversation: v.ID, Seq: v.Last()}
 }
+
+// allowsAutoJoin says that AutoJoin may be set to this value. A private room lacks the option, and #general keeps it on.
+func (v *Conversation) allowsAutoJoin(on bool) bool { return !v.Private && (on || !v.IsGeneral()) }
 
 func (v *Conversation) repliesOnly(a *Account, pos uint64) bool {
 	return v.ownersOnly.at(pos) && !v.ManagedBy(a, pos)

@@ -36,7 +36,8 @@ func (v *Conversation) ManagedBy(a *Account, pos uint64) bool {
 	owners := filter(v.memberships, func(member *Membership) bool {
 		return member.has(pos) && member.owner.at(pos) && !member.Account.ownsNothing.at(pos)
 	})
-	return (len(owners) == 0 && a.admin.at(pos) && !v.IsGroup() && !v.Importing(pos)) || first(owners, func(member *Membership) bool { return member.Account == a }) != nil
+	standsIn := len(owners) == 0 && a.admin.at(pos) && !v.IsGroup() && !v.Importing(pos)
+	return standsIn || first(owners, func(member *Membership) bool { return member.Account == a }) != nil
 }
 
 // KnowsMakers says that servers know who made each room and membership, now and from now on. Below level Teams they do not.
@@ -88,7 +89,8 @@ func (m *Model) joinGeneral(a *Account) { m.joinIfOpen(m.room(chat.Where{Name: g
 
 func (m *Model) joinIfOpen(v *Conversation, a *Account) {
 	full := func(limit string) bool { return m.settings.reached(limit, m.Usage(limit, a, a, v)) }
-	if v != nil && !v.Private && !a.Guest() && !full("max-members") && !full("cluster-memberships") {
+	mayJoin := v != nil && !v.Private && !a.Guest()
+	if mayJoin && !full("max-members") && !full("cluster-memberships") {
 		m.admit(v, a).maker = when(v.autoJoin.now(), a)
 	}
 }
@@ -245,7 +247,8 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 		}
 	}
 	third := first(v.Members, func(member *Membership) bool { return member.Account != by && member.Account != user })
-	if notice != "" && m.at.Level >= chat.Teams && v.Private && v.Active(Now) && third != nil {
+	othersMustKnow := v.Private && v.Active(Now) && third != nil
+	if notice != "" && m.at.Level >= chat.Teams && othersMustKnow {
 		m.announce(v, by, notice)
 		r.Date = m.at.Date
 	} else if notice != "" {
@@ -302,7 +305,9 @@ func (m *Model) endMembership(member *Membership) {
 	v := member.In
 	a := member.Account
 	others := func(other *Membership) bool { return other != member }
-	member.until, v.Members, a.rooms = m.at.Index, filter(v.Members, others), filter(a.rooms, others)
+	member.until = m.at.Index
+	v.Members = filter(v.Members, others)
+	a.rooms = filter(a.rooms, others)
 	if v.Creator == a && m.at.Level < chat.Teams {
 		v.Creator = nil
 		m.olderRooms = true
@@ -367,7 +372,8 @@ func (v *Conversation) createdBy(accounts []*Account) bool {
 	}
 	founder := v.memberships[0].Account
 	end := v.Messages[v.Last()-1]
-	return slices.Contains(accounts, founder) && (v.Last() == 1 || (v.Last() == 2 && end.Author == founder.UID && end.Body == archivedNotice))
+	hasOnlyNotices := v.Last() == 1 || (v.Last() == 2 && end.Author == founder.UID && end.Body == archivedNotice)
+	return slices.Contains(accounts, founder) && hasOnlyNotices
 }
 
 // invitedBy takes the room's creator for the inviter where nobody is known to have made the membership.

@@ -168,7 +168,9 @@ func (s *Server) wrongFeed(f *subscription, rule string, pos uint64, got, want s
 
 // attached demands that a feed begins where it was asked to, unless the servers have dropped those events.
 func (s *Server) attached(a *replica.Attached) {
-	m, f, pos := s.model, s.feed(a.Conn, a.Sub, false), uint64(a.Pos.Index)
+	m := s.model
+	f := s.feed(a.Conn, a.Sub, false)
+	pos := uint64(a.Pos.Index)
 	if f == nil {
 		m.observer.Broken(ofFeed, s.name+" grants a feed that nobody has asked for")
 		return
@@ -256,7 +258,9 @@ func (s *Server) goesOn(f *subscription) {
 }
 
 func (s *Server) pushed(p *replica.Push) {
-	m, f, pos := s.model, s.feed(p.Conn, p.Sub, true), uint64(p.Pos.Index)
+	m := s.model
+	f := s.feed(p.Conn, p.Sub, true)
+	pos := uint64(p.Pos.Index)
 	if f == nil {
 		m.observer.Broken(ofFeed, s.name+" pushes to a feed that is not open")
 		return
@@ -350,7 +354,8 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 		want.author = when(!v.IsDirect(), m.authorName(want.message.Author, pos))
 	}
 	if v.IsDirect() {
-		want.members, want.names = v.pair(), m.shownNames(v.pair(), pos)
+		want.members = v.pair()
+		want.names = m.shownNames(v.pair(), pos)
 		if e.Kind == chat.MessageEvent && e.From == 1 {
 			want.recreated = cmp.Or(warning(v, a), when(s.older, a.recreated))
 		}
@@ -371,8 +376,10 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 	if knowsRooms := f.Rooms || f.Level >= chat.Rooms; !knowsRooms && (!v.IsDirect() || e.Kind == chat.EditEvent) {
 		return m.substitute(a, &want, "to use rooms and edits", pos)
 	}
+	showsNotice := want.message.Notice && want.message.Body != ""
 	// A client of level Rooms knows no renames, so it gets the notice of one under the name that it knows.
-	if said := want.message.Index; f.Level < chat.Teams && want.message.Notice && want.message.Body != "" && v.exists(said-1) && v.name.at(said-1) != v.name.at(said) {
+	if said := want.message.Index; f.Level < chat.Teams && showsNotice && v.exists(said-1) &&
+		v.name.at(said-1) != v.name.at(said) {
 		want.room = v.name.at(said - 1)
 	}
 	return want

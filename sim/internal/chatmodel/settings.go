@@ -319,5 +319,8 @@ func (m *Model) Usage(limit string, by, user *Account, v *Conversation) (n int) 
 // chosen says that a membership counts against the member's own limit.
 func (member *Membership) chosen() bool {
 	v := member.In
-	return v.Active(Now) && (member.maker == member.Account || (member.maker == nil && !v.ofCluster() && member.hasWritten()))
+	if !v.Active(Now) {
+		return false
+	}
+	return member.maker == member.Account || (member.maker == nil && !v.ofCluster() && member.hasWritten())
 }

@@ -233,7 +233,8 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 // grantor finds the account that has a valid grant with this secret, or nil. An empty name fits any account.
 func (m *Model) grantor(name string, way chat.Way, hash chat.InviteHash) *Account {
 	return first(m.accounts, func(a *Account) bool {
-		return a.Lives() && m.hasGrant(a, way) && a.Grant(way) == hash && (name == "" || lower(name) == a.key)
+		holdsSecret := a.Lives() && m.hasGrant(a, way) && a.Grant(way) == hash
+		return holdsSecret && (name == "" || lower(name) == a.key)
 	})
 }
 

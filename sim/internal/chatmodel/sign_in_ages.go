@@ -68,7 +68,9 @@ func (m *Model) isTooOld(d *Device, now int64) bool {
 	if m.isLinked(a, Now) && !a.HasRefreshToken() {
 		most = min(most, day)
 	}
-	return !a.IsProgram() && ((most != 0 && now >= d.signedIn+most) || (idle != 0 && now >= d.seen+idle+m.seenEvery()))
+	signedInTooLong := most != 0 && now >= d.signedIn+most
+	idleTooLong := idle != 0 && now >= d.seen+idle+m.seenEvery()
+	return !a.IsProgram() && (signedInTooLong || idleTooLong)
 }
 
 // OverdueSession names an open device that had reached a time limit by a cluster time, or nothing.

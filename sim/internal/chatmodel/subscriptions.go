@@ -138,7 +138,9 @@ func (m *Model) setNotify(by *Account, c chat.SetNotify) chat.Result {
 	if c.Parts&chat.NotifyText != 0 {
 		n.HideText = given.HideText
 	}
-	if c.Parts > 7 || n.QuietDays > 127 || n.PausedUntil < 0 || min(n.QuietFrom, n.QuietTo) < 0 || max(n.QuietFrom, n.QuietTo) >= minutesOfDay || strings.Contains(n.Zone, " ") {
+	badHours := min(n.QuietFrom, n.QuietTo) < 0 || max(n.QuietFrom, n.QuietTo) >= minutesOfDay
+	badQuietTime := badHours || n.QuietDays > 127 || strings.Contains(n.Zone, " ")
+	if c.Parts > 7 || n.PausedUntil < 0 || badQuietTime {
 		return refusal(chat.BadNotifySetting)
 	}
 	by.notify.set(m.at.Index, n)

@@ -175,9 +175,11 @@ func (m *Model) suffices(member *Membership, counted chat.OwnCount, seq uint64) 
 func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted *Account) {
 	seq := msg.Seq
 	body := msg.At(Now).Body
-	kept, names := m.sizes.KeptMentions, mentioned(prose(body), m.at.Level)
+	kept := m.sizes.KeptMentions
+	names := mentioned(prose(body), m.at.Level)
 	if m.at.Level < chat.Teams {
-		kept, names = m.sizes.KeptNumbers, mentioned(body, m.at.Level)
+		kept = m.sizes.KeptNumbers
+		names = mentioned(body, m.at.Level)
 	}
 	says := func(word string) bool { return m.at.Level >= chat.Teams && slices.Contains(names, word) }
 	everybody := says("channel") || says("everyone")

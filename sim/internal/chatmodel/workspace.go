@@ -80,7 +80,9 @@ func (m *Model) essenceOfExported(ch *Channel, i int, person func(chat.UID) *Acc
 	if x.Body == "" || person(x.Author).Erased(Now) {
 		return e
 	}
-	e.Body, e.Edited, e.PinnedBy = x.Body, x.Edited, person(x.PinnedBy).uid()
+	e.Body = x.Body
+	e.Edited = x.Edited
+	e.PinnedBy = person(x.PinnedBy).uid()
 	if withFile {
 		e.Body += "\n[file: " + x.FileName + "]"
 	} else if x.FileName != "" {
