@@ -155,8 +155,8 @@ func (k *Checks) traceless(s *view.Server, c *OpenCall, r *replica.Reply, was *D
 	a := k.attempts[c.command]
 	a.standing[s.ID]--
 	k.attempts[c.command] = a
-	if was != nil && was.At > c.committed && was.Fingerprint == c.command.fingerprint && a.standing[s.ID] == 0 &&
-		k.raft.leaders[k.Log[was.At-1].Term] == s.ID {
+	tookEffect := was != nil && was.At > c.committed && was.Fingerprint == c.command.fingerprint
+	if tookEffect && a.standing[s.ID] == 0 && k.raft.leaders[k.Log[was.At-1].Term] == s.ID {
 		k.fail(ofAnswers, "n%d says that number %d of device %s left no trace (%s), but has made it entry %d, which took effect",
 			s.ID, c.DSeq, describe.Device(c.Device), r.Code, was.At)
 	}

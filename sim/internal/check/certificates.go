@@ -121,8 +121,13 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 	repeat := c.Order == n.begun.Order
 	spent := len(n.validations) >= 5 && now-n.validations[len(n.validations)-5] < time.Hour
 	pausing := spent && since < time.Duration(c.DateMs-n.have.NotAfterMs)*time.Millisecond/2 // half the time since the certificate ended
+	lastSucceeded := !n.open && n.failed == nil
+	lastFailed := !n.open && n.failed != nil
+	renewalDue := old && lastSucceeded && since > life/2 && !pausing
+	due := n.begun.Order == 0 || renewalDue
+	hasty := slow && !n.excused && since < 2*time.Second
 	switch {
-	case !succeeded && entitled && !repeat && (n.begun.Order == 0 || (old && !n.open && n.failed == nil && since > life/2 && !pausing)):
+	case !succeeded && entitled && !repeat && due:
 		return "the order is due"
 	case !succeeded || (repeat && n.open):
 		return ""
@@ -132,7 +137,7 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 		return fmt.Sprintf("n%d has been ordering for only %v", n.begun.Server, since)
 	case young && !n.asked:
 		return "two thirds of the certificate's life have not passed"
-	case !n.open && n.failed != nil && (since < time.Duration(n.failed.HoldNs) || (slow && !n.excused && since < 2*time.Second)):
+	case lastFailed && (since < time.Duration(n.failed.HoldNs) || hasty):
 		return fmt.Sprintf("the last order has failed only %v before", since)
 	case slow && spent:
 		return "the name has had five validations within an hour"

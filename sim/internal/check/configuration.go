@@ -58,7 +58,8 @@ func (k *Checks) configured(s *view.Server, in replica.Input, st *raft.Status) {
 	was := &k.order.seen[s.ID-1]
 	c := s.InForce()
 	won := s.Leads() != 0 && was.led != s.Leads()
-	if k.found.Failed() || (c == was.members && !won && (!w.MembersMayChange() || st.Last == was.last)) {
+	nothingNew := c == was.members && !won && (!w.MembersMayChange() || st.Last == was.last)
+	if k.found.Failed() || nothingNew {
 		return
 	}
 	k.Looked(ofConfiguration)
@@ -97,8 +98,10 @@ func (k *Checks) backers(s *view.Server) Group {
 	last := s.Status.Raft.Last
 	return k.those(func(o *view.Server) bool {
 		d := o.Disk.Durable()
-		return o.Halted == "" && !o.RolledBack &&
-			(d.Hard.Term <= s.Leads() || d.LastTerm() < last.Term || (d.LastTerm() == last.Term && d.Last() <= last.Index))
+		if o.Halted != "" || o.RolledBack {
+			return false
+		}
+		return d.Hard.Term <= s.Leads() || d.LastTerm() < last.Term || (d.LastTerm() == last.Term && d.Last() <= last.Index)
 	})
 }
 
@@ -188,9 +191,10 @@ func (k *Checks) reconfigured(e *raft.Entry) {
 
 // ChangeAnswered looks at an answer, if it is one that ends a change.
 func (k *Checks) ChangeAnswered(s *view.Server, r *replica.Reply) {
+	isFinal := r.Class == session.Applied || r.Class == session.Rejected
 	for _, call := range k.Calls[s.ID] {
 		c, ok := call.Query.(replica.Change)
-		if ok && call.Conn == r.Conn && call.ID == r.ID && (r.Class == session.Applied || r.Class == session.Rejected) {
+		if ok && call.Conn == r.Conn && call.ID == r.ID && isFinal {
 			k.changeDecided(s, call, &c, r)
 		}
 	}

@@ -41,7 +41,8 @@ func (k *Checks) putsOff(s *view.Server, c *replica.Change, dateMs int64, code r
 	from := s.InForce()
 	applied := s.Status.Applied
 	changing := from != f.members || from.Index > applied || (from.Joint() && c.Kind != replica.Lead)
-	if s.Leads() == 0 || changing || applied < f.leading.first || f.resigning || f.condemned {
+	stepsDown := f.resigning || f.condemned
+	if s.Leads() == 0 || changing || applied < f.leading.first || stepsDown {
 		return
 	}
 	switch r := rule(from, c, dateMs, k.levels.at(applied)); {
@@ -112,7 +113,8 @@ func (k *Checks) obstaclesToLead(s *view.Server, id raft.ID) (list []obstacle) {
 		list = append(list, obstacle{says: saysAway})
 	}
 	triedLately := l.wished[id] != 0 && k.w.LocalTime(s) < l.wished[id]+transferEvery*timing.ElectionBase+clockStep
-	if (id == s.ID && l.transfer != 0) || (id != s.ID && (k.handsTo(s, id) || triedLately)) {
+	handsAway := id == s.ID && l.transfer != 0
+	if handsAway || (id != s.ID && (k.handsTo(s, id) || triedLately)) {
 		list = append(list, obstacle{says: saysNotTaken})
 	}
 	return list

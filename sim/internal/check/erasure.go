@@ -160,7 +160,8 @@ func (k *Checks) purgeStepped(step view.Step) {
 
 // holdsLog says that a server runs, and that no fault has changed what the log has made on its disk.
 func (k *Checks) holdsLog(s *view.Server) bool {
-	return s.Up && !k.w.Damaged(s) && len(s.Disk.Scars) == 0 && s.Status.Quarantine == "" && !k.w.Plan().Beyond && len(k.w.WrongRows()) == 0
+	intact := s.Up && !k.w.Damaged(s) && len(s.Disk.Scars) == 0 && s.Status.Quarantine == ""
+	return intact && !k.w.Plan().Beyond && len(k.w.WrongRows()) == 0
 }
 
 // shortestSearched is the length from which a text is not met by chance, as "2" is in a row that encodes numbers.
@@ -242,7 +243,8 @@ func (k *Checks) Unerased(upTo uint64) string {
 func (k *Checks) mustErase() []*view.Server {
 	halted := len(k.standing()) < len(k.w.Members())
 	return slices.DeleteFunc(k.standing(), func(s *view.Server) bool {
-		return !k.holdsLog(s) || (halted && s.Status.Erasure.Files > 0 && (s.Status.Copy || s.Status.Aside))
+		awaitsConfirmation := s.Status.Erasure.Files > 0 && (s.Status.Copy || s.Status.Aside)
+		return !k.holdsLog(s) || (halted && awaitsConfirmation)
 	})
 }
 

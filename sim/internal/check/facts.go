@@ -99,6 +99,7 @@ func (k *Checks) statusAgrees(step view.Step) {
 	if !mending {
 		k.compares(s, in)
 	}
+	keepsRotten := f.rotten != 0 && st.Durable > f.rotten && st.Raft.Compact.Index < f.rotten
 	switch quarantined := st.Quarantine != ""; {
 	case f.condemned && !quarantined:
 		k.fail(ofQuarantine, "n%d knows that its rows are wrong or missing, and is not in quarantine", s.ID)
@@ -122,7 +123,7 @@ func (k *Checks) statusAgrees(step view.Step) {
 		k.fail(ofLiveness, "n%d waits %v for who is silent; the limit is %v", s.ID, st.Raft.Patience, timing.LongestTimeout)
 	case st.Durable > s.Disk.Applied:
 		k.fail(ofDurableAck, "n%d says that the rows of %d entries are saved; its disk has those of %d", s.ID, st.Durable, s.Disk.Applied)
-	case f.rotten != 0 && f.saving == nil && !f.condemned && st.Durable > f.rotten && st.Raft.Compact.Index < f.rotten:
+	case keepsRotten && f.saving == nil && !f.condemned:
 		k.fail(ofRepair, "n%d keeps entry %d in its log, which it has found damaged and has applied", s.ID, f.rotten)
 	case f.condemned && st.Feeds > 0:
 		k.fail(ofQuarantine, "n%d keeps %d feeds open in quarantine, where they get no events", s.ID, st.Feeds)

@@ -153,7 +153,8 @@ func (k *Checks) deletes(s *view.Server, j *replica.FileJob) {
 	m := k.Ledger.Model
 	facts := &k.facts[s.ID]
 	pos := uint64(s.Status.Applied)
-	f, gone := m.File(j.Key.ID), uint64(j.Key.ID) // from this entry on no row can name it
+	f := m.File(j.Key.ID)
+	gone := uint64(j.Key.ID) // from this entry on no row can name it
 	if f != nil && f.Key() == j.Key {
 		gone = f.Removed()
 	} else {

@@ -46,7 +46,8 @@ type asking struct {
 // proves nothing, and must not replace those that a paused leader will take before it.
 func (k *Checks) Arriving(s *view.Server, m *raft.Message, sent time.Duration) {
 	was := &k.facts[s.ID].reads.followed[m.From]
-	if showsTerm(m) && m.Term <= s.Status.Raft.Role.Term && (m.Term > was.term || (m.Term == was.term && sent > was.at)) {
+	isNewer := m.Term > was.term || (m.Term == was.term && sent > was.at)
+	if showsTerm(m) && m.Term <= s.Status.Raft.Role.Term && isNewer {
 		*was = inTerm{m.Term, sent}
 	}
 }

@@ -26,7 +26,8 @@ func (k *Checks) hanging(s *view.Server) {
 	st := &s.Status
 	saved, written := s.Machine.Raft().Stored()
 	waits := s.Stalled > 0 && s.Disk.InFlight != nil && max(written, st.Raft.Commit) > saved
-	if !waits || s.Leads() == 0 || SoleVoter(s.InForce(), s.ID) || st.Full || st.Quarantine != "" {
+	handsOverAnyway := st.Full || st.Quarantine != ""
+	if !waits || s.Leads() == 0 || SoleVoter(s.InForce(), s.ID) || handsOverAnyway {
 		k.hung[s.ID] = 0
 		return
 	}

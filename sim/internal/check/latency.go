@@ -92,9 +92,11 @@ func (k *Checks) punctual() {
 			// While replicas differ the leader drops what a follower passes on for an operator or a program, and the follower may not know why.
 			_, operator := c.Query.(replica.Operate)
 			_, post := c.Query.(replica.Post)
-			dropped := (operator || post) && healthy[s.ID] && s != lead && k.WritesStopped(lead.ID) && !k.WritesStopped(s.ID)
+			passedOn := (operator || post) && healthy[s.ID] && s != lead
+			dropped := passedOn && k.WritesStopped(lead.ID) && !k.WritesStopped(s.ID)
 			unreached := s.Older && c.Command != nil && s.Status.Applied < k.facts[s.ID].places.earlier
-			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || dropped || unreached || (crowded && c.Query != nil) {
+			mayWait := dropped || unreached || (crowded && c.Query != nil)
+			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || mayWait {
 				c.since = w.Now()
 				continue
 			}
@@ -137,9 +139,9 @@ func (k *Checks) healthy(since time.Duration) (lead *view.Server, are [plan.MaxM
 	st := &lead.Status.Raft
 	for _, s := range w.Servers() {
 		its := &s.Status.Raft
-		are[s.ID] = lead.InForce().Has(s.ID) && k.sound(s, since) && its.Role.Term == st.Role.Term && its.Role.Leader == lead.ID &&
-			min(its.Saved, s.Status.Applied)+backlog >= st.Last.Index && s.Status.Applied >= st.Compact.Index &&
-			(s == lead || (w.LinkClear(lead.ID, s.ID, since) && w.LinkClear(s.ID, lead.ID, since)))
+		follows := lead.InForce().Has(s.ID) && k.sound(s, since) && its.Role.Term == st.Role.Term && its.Role.Leader == lead.ID
+		keepsUp := follows && min(its.Saved, s.Status.Applied)+backlog >= st.Last.Index && s.Status.Applied >= st.Compact.Index
+		are[s.ID] = keepsUp && (s == lead || (w.LinkClear(lead.ID, s.ID, since) && w.LinkClear(s.ID, lead.ID, since)))
 	}
 	if !are[lead.ID] || !k.those(func(s *view.Server) bool { return are[s.ID] }).Decides(lead.InForce()) {
 		clear(are[:])
@@ -150,6 +152,11 @@ func (k *Checks) healthy(since time.Duration) (lead *view.Server, are [plan.MaxM
 // sound says that a server and its disk have worked, in one role, since a time.
 func (k *Checks) sound(s *view.Server, since time.Duration) bool {
 	st := &s.Status
-	return s.Up && !s.Paused && s.Troubled < since && s.Stalled == 0 && !k.w.KeptBroken(s.ID) &&
-		st.Mending == "" && st.Quarantine == "" && !st.Short && !st.Full && !st.Crowded && len(s.Disk.Scars) == 0
+	runs := s.Up && !s.Paused && s.Troubled < since && s.Stalled == 0
+	if !runs || k.w.KeptBroken(s.ID) {
+		return false
+	}
+	intact := st.Mending == "" && st.Quarantine == "" && len(s.Disk.Scars) == 0
+	hasRoom := !st.Short && !st.Full && !st.Crowded
+	return intact && hasRoom
 }

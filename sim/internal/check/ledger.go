@@ -135,7 +135,8 @@ func (k *Checks) run(e *chatmodel.Entry) {
 	} else {
 		l.Chat.ApplyInternal(e.Stamp, e.Command, &l.outcome)
 	}
-	e.Term, e.Show = uint64(k.Log[e.Index-1].Term), l.Chat.Activity
+	e.Term = uint64(k.Log[e.Index-1].Term)
+	e.Show = l.Chat.Activity
 	k.Looked(ofAccounts)
 	if !k.found.Failed() { // after a difference the model may lack a device or an account
 		l.Model.Apply(e, &l.outcome)

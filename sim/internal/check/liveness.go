@@ -47,7 +47,8 @@ func (k *Checks) unmoved(s *view.Server, m *raft.Message, was *raft.Status) {
 // unhindered: who looks for a leader itself does not refuse another as if there were one, or two could hold each
 // other back for good (https://github.com/tikv/raft-rs/issues/84).
 func (k *Checks) unhindered(s *view.Server, m *raft.Message, was *raft.Status) {
-	behind := m.LogTerm < was.Last.Term || (m.LogTerm == was.Last.Term && (m.Index < was.Last.Index || (m.Chain != was.Last.Chain && m.Index == was.Last.Index)))
+	diverges := m.Chain != was.Last.Chain && m.Index == was.Last.Index
+	behind := m.LogTerm < was.Last.Term || (m.LogTerm == was.Last.Term && (m.Index < was.Last.Index || diverges))
 	if was.Role.Kind != raft.PreCandidate || m.Term <= was.Role.Term || behind {
 		return
 	}

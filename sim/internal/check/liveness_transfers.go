@@ -145,7 +145,8 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 	}
 	leaves := c.Joint() && !slices.Contains(c.Voters, s.ID)
 	_, drains := f.in.(replica.Drain)
-	mustGo := drains || f.resigning || f.short || f.condemned || (f.busySince != 0 && now-f.busySince >= timing.ElectionBase)
+	unfit := f.short || f.condemned || (f.busySince != 0 && now-f.busySince >= timing.ElectionBase)
+	mustGo := drains || f.resigning || unfit
 	k.givesUp(s, in, begun || mustGo || leaves)
 	if !begun {
 		return
@@ -203,7 +204,8 @@ func (k *Checks) givesUp(s *view.Server, in replica.Input, mayBeNew bool) {
 	if !l.ordered && slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
 		return p.Raft != nil && p.Raft.Kind == raft.TimeoutNow && p.To == l.transfer
 	}) {
-		l.giveUpAt, l.ordered = now+timing.ElectionBase, !mayBeNew // else it may be an order of the transfer before
+		l.giveUpAt = now + timing.ElectionBase
+		l.ordered = !mayBeNew // else it may be an order of the transfer before
 	}
 }
 

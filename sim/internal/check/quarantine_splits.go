@@ -93,7 +93,10 @@ func (k *Checks) splitStands(s *view.Server) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(k.comparisons.differing, func(split *comparison) bool {
 		return k.maySplit(s, split) && !slices.ContainsFunc(k.facts[s.ID].compared.recent, func(c *comparison) bool {
-			return c.index >= split.index && !c.unclear && (k.decides(s, c) || (!split.unclear && !k.differs(s, c) && k.heardAgain(s, split, c)))
+			if c.index < split.index || c.unclear {
+				return false
+			}
+			return k.decides(s, c) || (!split.unclear && !k.differs(s, c) && k.heardAgain(s, split, c))
 		})
 	})
 }
@@ -103,7 +106,11 @@ func (k *Checks) settled(s *view.Server, since []*comparison) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(since, func(split *comparison) bool {
 		return (split == since[0] || k.maySplit(s, split)) && slices.ContainsFunc(since, func(c *comparison) bool {
-			return c.index >= split.index && (split.unclear || c.unclear || k.decides(s, c) || (!k.differs(s, c) && k.heardAgain(s, split, c)))
+			if c.index < split.index {
+				return false
+			}
+			eitherUnclear := split.unclear || c.unclear
+			return eitherUnclear || k.decides(s, c) || (!k.differs(s, c) && k.heardAgain(s, split, c))
 		})
 	})
 }
@@ -117,7 +124,8 @@ func (k *Checks) SplitAwaits(s *view.Server, away Group) bool {
 		}
 		for _, index := range slices.Sorted(maps.Keys(k.comparisons.at)) {
 			c := k.comparisons.at[index]
-			if c.index > split.index && !c.unclear && !split.unclear && (k.decides(s, c) || k.heardAgain(s, split, c)) {
+			bothClear := !c.unclear && !split.unclear
+			if c.index > split.index && bothClear && (k.decides(s, c) || k.heardAgain(s, split, c)) {
 				return false
 			}
 		}

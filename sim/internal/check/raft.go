@@ -213,8 +213,8 @@ func (k *Checks) committed(s *view.Server, st *raft.Status) {
 		}
 	}
 	// Raft dissertation §3.6.2: a leader commits by counting only entries of its own term.
-	if m, ok := s.Machine.Raft().Mark(st.Commit); ok && st.Commit > was.commit && was.led == st.Role.Term &&
-		st.Role.Kind == raft.Leader && m.Term != st.Role.Term {
+	commitsAsLeader := st.Commit > was.commit && was.led == st.Role.Term && st.Role.Kind == raft.Leader
+	if m, ok := s.Machine.Raft().Mark(st.Commit); ok && commitsAsLeader && m.Term != st.Role.Term {
 		k.fail(ofRaft, "n%d leads term %d and commits up to entry %d of term %d", s.ID, st.Role.Term, st.Commit, m.Term)
 	}
 }

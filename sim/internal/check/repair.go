@@ -84,10 +84,11 @@ func (k *Checks) repairing(s *view.Server, save *replica.Save) {
 			k.fail(ofRepair, "n%d has no rows, and drops its log up to entry %d, though nobody else is known to have entry %d in its rows", s.ID, save.Compact, at)
 		}
 	}
+	givesUpRows := save.Condemn || save.Install != nil
 	switch condemned := s.Disk.RowDamage() != ""; {
 	case save.Condemn && !condemned && len(k.w.WrongRows()) == 0 && !k.w.Plan().Beyond:
 		k.fail(ofRepair, "n%d has its store condemn rows that are as they were saved", s.ID)
-	case s.Status.Quarantine != "" && !s.Joining() && !save.Condemn && !condemned && save.Install == nil:
+	case s.Status.Quarantine != "" && !s.Joining() && !condemned && !givesUpRows:
 		k.fail(ofRepair, "n%d is in quarantine and does not tell its store: after a restart it would serve these rows", s.ID)
 	}
 }

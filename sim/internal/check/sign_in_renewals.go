@@ -127,7 +127,8 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	outages := t.grant.Outages()
 	expired := t.expires != 0 && now >= t.expires
 	alone := t.wasAlone && cmd.Failure != chat.TokenRefused
-	s.demand(t.grant.Denied || overdue || outages > 1 || (outages == 1 && (alone || expired)), "an outage of the provider ends devices")
+	outagesSuffice := outages > 1 || (outages == 1 && (alone || expired))
+	s.demand(t.grant.Denied || overdue || outagesSuffice, "an outage of the provider ends devices")
 	left := s.newestToken(s.k.Ledger.Model.Account(cmd.Account))
 	hasAnother := left != nil
 	s.demand(!hasAnother || left.brought < t.brought, "devices end although the provider has not refused the newest sign-in")
@@ -163,7 +164,8 @@ func (k *Checks) StillSignedIn(now int64, outage bool) string {
 			continue
 		}
 		g := t.grant
-		canTell := (good > 0 && (dead < 3 || dead <= good)) || (good+dead == 1 && g.Person.Refusal != chat.TokenRefused)
+		fewAreDead := good > 0 && (dead < 3 || dead <= good)
+		canTell := fewAreDead || (good+dead == 1 && g.Person.Refusal != chat.TokenRefused)
 		switch {
 		case s.isOverdue(t, now):
 			return fmt.Sprintf("somebody stays in doubt beyond unconfirmed-max\nit is %q", a.Name)
