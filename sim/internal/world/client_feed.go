@@ -124,7 +124,9 @@ func (t *stream) detach(sub uint64) {
 func (c *Client) sendAttach(in replica.Attach) {
 	f := &c.feed
 	t := c.stream(int(in.Conn))
-	in.Conn, in.Device, in.Token = t.id, c.dev.id, c.dev.token
+	in.Conn = t.id
+	in.Device = c.dev.id
+	in.Token = c.dev.token
 	f.asked = in
 	f.stream = t
 	c.World.say(tape.Client(c.Number), "attaches to n%d after %d", t.server.ID, in.After)
@@ -178,7 +180,8 @@ func (c *Client) attached(t *stream, a replica.Attached) {
 func (c *Client) pushed(t *stream, p replica.Push) {
 	c.secondPushed(t, p)
 	current := c.feed.isAt(t, p.Sub)
-	if current && !c.knowsRooms() && (p.Room != "" || !p.IsEvent() || p.Event.Kind > chat.CatchUpEvent) {
+	needsRooms := p.Room != "" || !p.IsEvent() || p.Event.Kind > chat.CatchUpEvent
+	if current && !c.knowsRooms() && needsRooms {
 		c.World.fail("feed", "c%d attached as a released device, and is shown what that cannot read", c.Number)
 	}
 	if current && p.IsEvent() {

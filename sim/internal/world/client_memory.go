@@ -62,7 +62,8 @@ func (c *Client) recalls() bool { return c.World.Recalls() && c.Number < c.World
 // would crowd out all else.
 func (p *people) keep(by *Client, cmd chat.Command) {
 	send, isSend := cmd.(chat.Send)
-	plain := isSend && !chat.IsRoom(send.To) && send.Files == "" && send.ToUID == 0 && send.Placement == chat.InConversation
+	isDirect := isSend && !chat.IsRoom(send.To)
+	plain := isDirect && send.Files == "" && send.ToUID == 0 && send.Placement == chat.InConversation
 	if _, logout := cmd.(chat.Logout); recall.Repeatable(cmd) && !check.NeedsSecret(cmd) && !logout && !plain {
 		p.values.Keep(cmd)
 		p.commands = append(p.commands, givenCommand{by, cmd})

@@ -48,8 +48,9 @@ func raftIndex(i uint64) raft.Index { return raft.Index(i) }
 func (c *Client) next() {
 	c.awake()
 	held := !c.member && c.machine != nil && c.machine.Stopped() != "" // what is left waits for a login
+	awaitsAnswer := len(c.ops) > 0 && !held
 	switch {
-	case !c.up || c.finished || c.asking || c.resting || c.entering || (len(c.ops) > 0 && !held):
+	case !c.up || c.finished || c.isOccupied() || awaitsAnswer:
 	case !c.member:
 		c.enter()
 	case c.Account != c.Number && c.visit == 0:
@@ -70,6 +71,9 @@ func (c *Client) next() {
 		c.finished = true
 	}
 }
+
+// isOccupied says that the person is asking, resting or signing in.
+func (c *Client) isOccupied() bool { return c.asking || c.resting || c.entering }
 
 // awake notices what the answer to a forgotten command has told the machine.
 func (c *Client) awake() {
@@ -144,7 +148,7 @@ func (c *Client) UseReset(account int, code chat.InviteHash) {
 
 // IsIdle says that the person is signed in, and has not gone on to something else.
 func (c *Client) IsIdle() bool {
-	return c.member && !c.finished && !c.asking && !c.resting && !c.entering && len(c.ops) == 0
+	return c.member && !c.finished && !c.isOccupied() && len(c.ops) == 0
 }
 
 // Device returns the id and the token of the client's present device.

@@ -124,7 +124,8 @@ func (c *Client) judgeAck(in *replica.Ack) {
 // keepsFeed says that the client's feed runs on while the cluster is replaced.
 func (c *Client) keepsFeed() bool {
 	sameServers := len(c.streams) == len(c.World.Servers)
-	return c.stall.until > 0 && sameServers && c.follows() && c.member && c.Placed && c.watcher.Subscription(mainFeed).Granted
+	staysConnected := c.stall.until > 0 && sameServers && c.follows()
+	return staysConnected && c.member && c.Placed && c.watcher.Subscription(mainFeed).Granted
 }
 
 // beginWithFeed is begin for such a client. It takes a while to notice that the feed's connection is dead.

@@ -21,7 +21,8 @@ func (w *World) scheduleSends() {
 }
 
 func (c *Client) sendTimed(op plan.Op) {
-	w, why := c.World, c.whyNotSend()
+	w := c.World
+	why := c.whyNotSend()
 	if why == "" {
 		c.finished = false                                                            // the world must wait for the answer
 		c.Submit(chat.Send{To: AccountName(op.To), Body: op.Text}, false, c.Answered) // no stall holds it back

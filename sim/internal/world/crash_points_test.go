@@ -26,7 +26,8 @@ func TestRemainsAreWhatTheyAreCalled(t *testing.T) {
 			d := s.Disk
 			there := d.Seq > before
 			want := r == plan.AllThere || r == plan.OnlyVisible
-			if s.Up || d.InFlight != nil || there != want || d.Torn != (r == plan.HalfThere) || (d.Unsynced != nil) != (r == plan.OnlyVisible) {
+			remainsFit := there == want && d.Torn == (r == plan.HalfThere) && (d.Unsynced != nil) == (r == plan.OnlyVisible)
+			if s.Up || d.InFlight != nil || !remainsFit {
 				t.Fatalf("%+v, %v: up %t, save there %t, torn %t, not synced %t", at, r, s.Up, there, d.Torn, d.Unsynced != nil)
 			}
 			if err := d.Reopen(); err != nil || d.Torn || d.Unsynced != nil {

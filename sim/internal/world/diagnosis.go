@@ -116,7 +116,10 @@ func (w *World) chances(s *Server) string {
 	c := s.InForce()
 	last := s.Status.Raft.Last
 	backers := w.those(func(o *Server) bool {
-		if !c.Votes(o.ID) || w.silenced(o) != "" || (o != s && (!w.open(s.ID, o.ID) || !w.open(o.ID, s.ID))) {
+		if !c.Votes(o.ID) || w.silenced(o) != "" {
+			return false
+		}
+		if cutOff := o != s && (!w.open(s.ID, o.ID) || !w.open(o.ID, s.ID)); cutOff {
 			return false
 		}
 		its := o.Status.Raft.Last

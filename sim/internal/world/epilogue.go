@@ -18,7 +18,8 @@ func (w *World) epilogue() {
 		}
 	}
 	rollback := w.stats.Faults[plan.ClusterRollback] > 0
-	if w.failure != nil || w.Plan.Beyond || w.atlas.excused() || (w.backup == nil && !rollback && len(due) == 0) {
+	nothingToDo := w.backup == nil && !rollback && len(due) == 0
+	if w.failure != nil || w.Plan.Beyond || w.atlas.excused() || nothingToDo {
 		return
 	}
 	w.dismiss()
@@ -96,7 +97,8 @@ func (w *World) calm() bool {
 func (w *World) agreed() bool {
 	lead := w.leader()
 	return lead != nil && len(w.Checks.Calls[lead.ID]) == 0 && !slices.ContainsFunc(w.members(), func(s *Server) bool {
-		return s.Halted == "" && (!s.Up || s.Status.Raft.Role.Leader != lead.ID || s.Status.Applied != lead.Status.Raft.Last.Index || s.Status.Quarantine != "")
+		keepsUp := s.Up && s.Status.Raft.Role.Leader == lead.ID && s.Status.Applied == lead.Status.Raft.Last.Index
+		return s.Halted == "" && (!keepsUp || s.Status.Quarantine != "")
 	})
 }
 

@@ -87,7 +87,9 @@ func planOfJobs(old *plan.Plan, r *plan.Roll) plan.Plan {
 	p.Knobs.Effects = plan.Span(time.Duration(1+19*r.UpTo(2)) * time.Millisecond)
 	p.Knobs.CutWithRows = old.Knobs.CutWithRows
 	p.Knobs.Sizes = old.Knobs.Sizes
-	p.Knobs.Sizes.SweptMessages, p.Knobs.Sizes.SweptRows = 0, 0 // jobs sweep rooms that are long enough for many steps
+	// Jobs sweep rooms that are long enough for many steps.
+	p.Knobs.Sizes.SweptMessages = 0
+	p.Knobs.Sizes.SweptRows = 0
 	return p
 }
 

@@ -143,7 +143,11 @@ func (c *Client) mayFollow() bool { return c.Number%4 != 1 }
 func (c *Client) unsettle() {
 	d := c.World.Checks.Ledger.Devices[c.dev.id]
 	for _, s := range c.settled {
-		if _, send := s.cmd.(chat.Send); send && s.dev == c.dev && d.Decided(s.dseq) != nil && d.Decided(s.dseq+1) == nil && d.Closed == 0 {
+		if _, send := s.cmd.(chat.Send); !send || s.dev != c.dev {
+			continue
+		}
+		isLastInBackup := d.Decided(s.dseq) != nil && d.Decided(s.dseq+1) == nil
+		if isLastInBackup && d.Closed == 0 {
 			c.box.Lines = []session.Line{{DSeq: s.dseq, Command: chat.EncodeCommand(s.cmd)}}
 			c.box.Through = s.dseq - 1
 		}

@@ -39,7 +39,8 @@ func (c signInCluster) CutOffProvider(d time.Duration, loses bool) { c.w.cutOffP
 func (c signInCluster) SettleSignIns() { c.w.settleSignIns() }
 
 func (c signInCluster) Interrupt(orders []crowd.Order, meanwhile func()) {
-	w, lead := c.w, c.leader()
+	w := c.w
+	lead := c.leader()
 	if lead == nil {
 		return
 	}

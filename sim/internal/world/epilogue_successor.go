@@ -206,7 +206,8 @@ func (sc *successorScene) wait(least, most time.Duration) {
 
 // awaitLeader waits until all but the signer follow one leader, and have looked around since.
 func (sc *successorScene) awaitLeader() {
-	w, running := sc.w, sc.signer.peers()
+	w := sc.w
+	running := sc.signer.peers()
 	lacks := func(o *oldServer) bool { return !o.server.Up || o.server.Status.Raft.Role.Leader != w.leader().ID }
 	if !w.runUntil(time.Minute, func() bool { return w.leader() != nil && !slices.ContainsFunc(running, lacks) }) {
 		w.fail("restore", "the servers find no leader within a minute: %s", sc.story)

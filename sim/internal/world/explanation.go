@@ -18,12 +18,14 @@ import (
 
 // explanation returns what the world can add to the text of a failure: whole lines, each with a line break before it.
 func (w *World) explanation(checker, text string) string {
-	switch who := tape.FirstNamed(text); {
+	who := tape.FirstNamed(text)
+	namesServer := who.Kind == 'n' && who.N >= 1 && who.N <= len(w.Servers)
+	switch {
 	case checker == "liveness" && w.healed:
 		return w.diagnosis()
 	case checker == "invariant" && w.acting != nil:
 		return fmt.Sprintf("\nn%d broke it in the middle of a step", w.acting.ID)
-	case (checker == "halt" || checker == "snapshots") && who.Kind == 'n' && who.N >= 1 && who.N <= len(w.Servers):
+	case (checker == "halt" || checker == "snapshots") && namesServer:
 		return w.Checks.StoredRows(w.views[who.N-1])
 	}
 	return ""

@@ -151,7 +151,8 @@ func (w *World) goBack(f plan.Fault, boot bool) {
 		})
 	}
 	w.After(time.Duration(f.For), "back", f.ID, func() {
-		if f.Arg > 0 && (w.healed || s.Halted != "" || !w.mayDamage(s) || !w.atlas.wouldTell(s, was)) {
+		tooLate := w.healed || s.Halted != ""
+		if f.Arg > 0 && (tooLate || !w.mayDamage(s) || !w.atlas.wouldTell(s, was)) {
 			return
 		}
 		w.kill(s, 50*time.Millisecond)

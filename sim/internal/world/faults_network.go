@@ -28,7 +28,11 @@ func NetworkFaults() Feature {
 		{plan.FaultSpec{Kind: plan.CutLink, Aim: aLink, Lasting: 1}, func(w *World, f plan.Fault) {
 			a := w.serverOf(f).ID
 			b := w.otherEnd(f)
-			w.sever(f, func(from, to raft.ID) bool { return (from == a && to == b) || (f.Arg&1 == 1 && from == b && to == a) })
+			bothWays := f.Arg&1 == 1
+			w.sever(f, func(from, to raft.ID) bool {
+				isReverse := from == b && to == a
+				return (from == a && to == b) || (bothWays && isReverse)
+			})
 		}},
 		{plan.FaultSpec{Kind: plan.Flap, Aim: aLink, Shortest: 200 * time.Millisecond}, (*World).flap},
 		{plan.FaultSpec{Kind: plan.Isolate, Aim: theLeader}, func(w *World, f plan.Fault) { w.isolate(w.serverOf(f), f) }},
@@ -57,7 +61,8 @@ func NetworkFaults() Feature {
 // theLeaderEarly leaves time for what takes long.
 func theLeaderEarly(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	theLeader(r, p, f)
-	f.At, f.For = f.At/2, min(f.For, p.Chaos/4)
+	f.At = f.At / 2
+	f.For = min(f.For, p.Chaos/4)
 }
 
 // aLink aims at a server and one of its peers; the lowest bit of Arg says whether both ways.

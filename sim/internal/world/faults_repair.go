@@ -92,7 +92,8 @@ func (w *World) finishRepairs() {
 
 // unrepaired says what is left to do. A copy may stay aside while a member has halted, or the log is shorter than it once was.
 func (w *World) unrepaired() string {
-	k, standing := w.Checks, w.standing()
+	k := w.Checks
+	standing := w.standing()
 	comparable := len(standing) == len(w.members()) && len(standing) > 1 && !k.LogWasLonger()
 	for _, s := range standing {
 		switch d := s.Disk; {

@@ -194,7 +194,8 @@ func (w *World) damageRow(s *Server, victim row.Row, r *plan.Roll) {
 // rotMeanwhile loses a row, and has the snapshot that the disk is busy with take until the scrubber comes by.
 func (w *World) rotMeanwhile(f plan.Fault) bool {
 	s := w.serverOf(f)
-	if !s.Up || s.Status.Quarantine != "" || s.Status.Mending != "" || !w.mayDamage(s) || !disk.LoseRow(s.Disk, w.dice.Roll(diskPurpose, 1<<63|f.ID)) {
+	hasRows := s.Up && s.Status.Quarantine == "" && s.Status.Mending == ""
+	if !hasRows || !w.mayDamage(s) || !disk.LoseRow(s.Disk, w.dice.Roll(diskPurpose, 1<<63|f.ID)) {
 		return false
 	}
 	w.say(tape.Node(s.ID), "a row is gone")

@@ -307,7 +307,9 @@ func (j *fileJob) askPeer(peer *Server) {
 	s.later(max(s.fetchesFrom-w.now, 0)+w.delay(there, j.r), "file-request", func() {
 		lost := !w.healed && j.r.Ppm(w.Plan.Network.LossPpm+there.weather.loss)
 		removed := w.operators.active && peer.Up && peer.view.Removed(s.ID)
-		if lost || !peer.Up || peer.Paused || peer.Stalled > 0 || !w.open(s.ID, peer.ID) || !w.open(peer.ID, s.ID) || removed {
+		silent := !peer.Up || peer.Paused || peer.Stalled > 0
+		cutOff := !w.open(s.ID, peer.ID) || !w.open(peer.ID, s.ID)
+		if lost || silent || cutOff || removed {
 			j.timeOut(string(peer.Name) + " does not answer")
 			return
 		}

@@ -169,7 +169,8 @@ func (t *transfer) move() {
 	t.tries++
 	c.Later(pause+c.stalled()+t.r.Between(0, time.Millisecond), "transfer", func() {
 		reached := slices.DeleteFunc(slices.Clone(w.Servers), func(s *Server) bool {
-			return !s.Up || s.Paused || s.Older || (!w.healed && c.cut[s.ID-1] > 0)
+			servesFiles := s.Up && !s.Paused && !s.Older
+			return !servesFiles || (!w.healed && c.cut[s.ID-1] > 0)
 		})
 		if len(reached) == 0 {
 			t.move()

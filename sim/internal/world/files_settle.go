@@ -110,7 +110,8 @@ func (w *World) filesWork() {
 		f := readable[r.UpTo(len(readable))]
 		w.mustAnswer(r, replica.Call{Device: d.ID, Token: d.Token, Query: replica.OpenFile{ID: f.Key().ID}}, func(s *Server, a *replica.Reply) bool {
 			inCacheOnly := m.InBucket(f, chatmodel.Now, w.epoch) && !w.files.at(m.Bucket(chatmodel.Now).Place()).Seen.HasGood(f.Key())
-			return (a.Class == session.Applied && s.serves(f.Key())) || refused(a) || inCacheOnly || !w.reachable(f)
+			served := a.Class == session.Applied && s.serves(f.Key())
+			return served || refused(a) || inCacheOnly || !w.reachable(f)
 		})
 	}
 	const bytes = "a probe"

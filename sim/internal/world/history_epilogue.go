@@ -120,8 +120,8 @@ func (r *epilogueRecorder) stepped(s *Server, in replica.Input) {
 func (r *epilogueRecorder) commandAnswered(k *check.Checks, c openCall, reply *replica.Reply) {
 	n := commandNumber{c.Device, c.DSeq}
 	was := k.Ledger.Devices[c.Device].Decided(c.DSeq)
-	decided := (reply.Class == session.Applied && reply.Code == "") ||
-		(was != nil && was.At == reply.Pos.Index && reply.Code == string(reply.Result.Code))
+	namesItsEntry := was != nil && was.At == reply.Pos.Index && reply.Code == string(reply.Result.Code)
+	decided := (reply.Class == session.Applied && reply.Code == "") || namesItsEntry
 	if !decided || r.answered[n] != 0 || (was != nil && was.At <= r.base) {
 		return
 	}

@@ -277,7 +277,8 @@ func (im *importer) message(ch *importedChannel, x chatmodel.Exported) chat.Impo
 // upload leaves out a file that is refused. Its key is the same in every run.
 func (im *importer) upload(ch *importedChannel, x chatmodel.Exported) {
 	q := replica.Upload{Key: plan.HashText(x.Mark), Size: int64(len(x.FileBytes)), Sum: disk.SumOf(x.FileBytes), Name: x.FileName, Type: "text/plain", ByOperator: true}
-	im.c.World.files.uploaded[q.Sum], im.doing = x.FileBytes, describe.Query(q)
+	im.c.World.files.uploaded[q.Sum] = x.FileBytes
+	im.doing = describe.Query(q)
 	t := im.newTransfer(func(chat.Result) bool { ch.files[x.Seq] = 0; return true })
 	failed := t.end
 	t.begin = func() { t.upload(q, x.FileBytes) }
@@ -317,7 +318,8 @@ func (im *importer) perhapsAsRestore(cmd chat.FinishImport, ch *importedChannel)
 	k := im.c.World.Checks
 	all := k.Ledger.Model.Conversations()
 	i := slices.IndexFunc(all, func(v *chatmodel.Conversation) bool { return v.Deleted(chatmodel.Now) && v.ID < ch.ID })
-	if i < 0 || k.Level() < chat.Continuity || cmd.Name == "" || !ch.Begin.Private || im.r.UpTo(4) == 0 {
+	mayRestore := i >= 0 && k.Level() >= chat.Continuity && cmd.Name != "" && ch.Begin.Private
+	if !mayRestore || im.r.UpTo(4) == 0 {
 		return cmd
 	}
 	restore := chat.FinishRestore{Finish: cmd, Former: all[i].ID}

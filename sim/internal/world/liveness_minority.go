@@ -45,7 +45,8 @@ func (w *World) banish(exiles []plan.Exile) {
 	for _, e := range exiles {
 		on, ok := w.resolve(e.On)
 		_, id := on.Place()
-		if !ok || x.how[id] != "" || out >= (voters-1)/2 || (e.How.HasPartner() && voters <= 3) || !w.Checks.Members().Votes(raft.ID(id)) {
+		tooFewVoters := out >= (voters-1)/2 || (e.How.HasPartner() && voters <= 3)
+		if !ok || x.how[id] != "" || tooFewVoters || !w.Checks.Members().Votes(raft.ID(id)) {
 			continue
 		}
 		e.On = on
@@ -85,7 +86,8 @@ func (w *World) core() []*Server {
 }
 
 func (w *World) afflict(e plan.Exile) {
-	x, core := &w.exiles, w.core()
+	x := &w.exiles
+	core := w.core()
 	_, n := e.On.Place()
 	s := w.Servers[n-1]
 	partner := core[e.Arg%uint64(len(core))].ID
@@ -94,7 +96,8 @@ func (w *World) afflict(e plan.Exile) {
 	for _, o := range w.Servers {
 		apart := x.holds(o.ID) || (e.How == plan.Bridged && o.ID != partner)
 		x.cut[o.ID][s.ID] = x.cut[o.ID][s.ID] || apart || !hears
-		x.cut[s.ID][o.ID] = x.cut[s.ID][o.ID] || apart || !heard || (e.How == plan.Whispers && o.ID != partner)
+		missesWhisper := e.How == plan.Whispers && o.ID != partner
+		x.cut[s.ID][o.ID] = x.cut[s.ID][o.ID] || apart || !heard || missesWhisper
 	}
 	switch e.How {
 	case plan.Down:

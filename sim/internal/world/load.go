@@ -43,6 +43,7 @@ func (w *World) failUnderLoad(checker, format string, args ...any) {
 	}
 	w.fail(checker, format, args...)
 	if f := w.failure; f != nil {
-		f.Past, f.State = w.underLoad.Story(), w.underLoad.State()
+		f.Past = w.underLoad.Story()
+		f.State = w.underLoad.State()
 	}
 }

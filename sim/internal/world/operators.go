@@ -94,7 +94,8 @@ func (w *World) request(f plan.Fault, c replica.Change, then func(*raft.Members)
 	var again func()
 	again = func() {
 		expired := c.Kind == replica.Invite && timing.WallClockStart+w.now.Milliseconds() >= c.Ticket.UntilMs
-		if expired || (c.Kind == replica.Lead && ((w.healed && !o.timed) || w.now > until)) {
+		givesUp := c.Kind == replica.Lead && ((w.healed && !o.timed) || w.now > until)
+		if expired || givesUp {
 			o.end(q)
 		}
 		if !slices.Contains(o.open, q) {
@@ -102,7 +103,8 @@ func (w *World) request(f plan.Fault, c replica.Change, then func(*raft.Members)
 		}
 		w.After(askChangeEvery, "change", f.ID, again)
 		running := w.those(func(s *Server) bool {
-			return s.Up && !s.Older && !s.Paused && (!o.timed || (s.member() && s.Status.Raft.Role.Leader != 0))
+			takesChanges := s.Up && !s.Older && !s.Paused
+			return takesChanges && (!o.timed || (s.member() && s.Status.Raft.Role.Leader != 0))
 		})
 		if running != 0 && w.living == nil {
 			q.calls = append(q.calls, w.calls+1)
@@ -127,8 +129,11 @@ func (s *Server) askAt(dateMs int64, c replica.Change) {
 
 // askDeposed asks each leader that does not know of its successor yet to go on leading. It must not say that it does.
 func (w *World) askDeposed(successor *Server) {
+	if !w.operators.active || w.healed {
+		return
+	}
 	for _, s := range w.Servers {
-		if w.operators.active && !w.healed && s != successor && s.Up && !s.Older && s.Leads() != 0 {
+		if s != successor && s.Up && !s.Older && s.Leads() != 0 {
 			s.later(0, "change", func() { s.ask(replica.Call{Query: replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}}) })
 		}
 	}
@@ -307,7 +312,8 @@ func (w *World) followConfigs(configs []*raft.Members) {
 			w.admit(to, from.Next)
 		}
 		for _, s := range w.Servers {
-			if s.Joined != nil && from.Has(s.ID) && ((!from.Votes(s.ID) && to.Votes(s.ID)) || !to.Has(s.ID)) {
+			getsVote := !from.Votes(s.ID) && to.Votes(s.ID)
+			if s.Joined != nil && from.Has(s.ID) && (getsVote || !to.Has(s.ID)) {
 				w.join(plan.Fault{}, *s.Joined)
 			}
 		}

@@ -259,7 +259,8 @@ func (s *Server) step(in replica.Input) {
 	w.acting = s
 	s.Machine.Step(s.clock.local(w.now), in, &s.Out)
 	w.acting = nil
-	s.Status, s.deadline = s.Machine.Status(), s.Machine.Deadline()
+	s.Status = s.Machine.Status()
+	s.deadline = s.Machine.Deadline()
 	w.trace.step(s)
 	w.tape.stepped(s, in, step.Was, applied)
 	s.noteInstalls(applied)

@@ -60,7 +60,8 @@ func (s *Server) retire() {
 // finds says that s knows where to dial another.
 func (s *Server) finds(o *Server) bool {
 	// When all heals, a server that has moved is told where its peers are, as by parleyd serve --peer.
-	return (s.Moved && s.w.healed) || s.knows(o.ID).address == o.Self.Address ||
+	toldPeers := s.Moved && s.w.healed
+	return toldPeers || s.knows(o.ID).address == o.Self.Address ||
 		(s.view.Has(o.ID) && cmp.Or(s.view.Server(o.ID).Address, machineNumber(int(o.ID)).Address) == o.Self.Address)
 }
 
@@ -69,13 +70,16 @@ func (w *World) admitted(a, b *Server) bool {
 	if !w.operators.active {
 		return true
 	}
-	if (!a.finds(b) && !b.finds(a)) || (a.Older && b.view.Level > a.knowsLevel()) || (b.Older && a.view.Level > b.knowsLevel()) {
+	tooOldFor := func(s, o *Server) bool { return s.Older && o.view.Level > s.knowsLevel() }
+	if (!a.finds(b) && !b.finds(a)) || tooOldFor(a, b) || tooOldFor(b, a) {
 		return false
 	}
 	apart := func() bool { return a.view.Removed(b.ID) || b.view.Removed(a.ID) }
 	ab := a.knows(b.ID)
 	ba := b.knows(a.ID)
-	if (ab.linked != said{a.Life, b.Life} || apart()) && a.Up && !a.Paused && !b.Paused && w.open(a.ID, b.ID) && w.open(b.ID, a.ID) {
+	needsHandshake := ab.linked != said{a.Life, b.Life} || apart()
+	mayShakeHands := a.Up && !a.Paused && !b.Paused
+	if needsHandshake && mayShakeHands && w.open(a.ID, b.ID) && w.open(b.ID, a.ID) {
 		ab.linked = said{a.Life, b.Life}
 		ab.address = b.Self.Address
 		ba.linked = said{b.Life, a.Life}
@@ -92,7 +96,8 @@ func (s *Server) takes(p *packet) bool {
 	w := s.w
 	if r := m.Change; r != nil && r.Change.Kind != replica.Announce {
 		// A late copy would begin a change while the second phase counts elections. Streams, which production has, carry none.
-		return !w.healed || w.operators.timed || (w.living == nil && p.which != tape.Late && r.Change.Kind != replica.Lead)
+		harmless := w.living == nil && p.which != tape.Late && r.Change.Kind != replica.Lead
+		return !w.healed || w.operators.timed || harmless
 	}
 	if m.Chunk != nil && w.Checks.LevelAt(m.Chunk.Mark.Index) > s.knowsLevel() {
 		return false // a server with that level in force refuses the link

@@ -76,7 +76,8 @@ func (o *oldServer) peers() []*oldServer {
 }
 
 func (o *oldServer) tick() {
-	s, peers := o.server, o.peers()
+	s := o.server
+	peers := o.peers()
 	known := slices.ContainsFunc(peers, func(p *oldServer) bool { return s.knows(p.server.ID).Boot != 0 })
 	if o.step(successor.Tick{Peers: len(peers), Known: known}).Look {
 		if s.Up {

@@ -118,7 +118,8 @@ type said struct{ listener, other int }
 func (s *Server) hearsLevel(from *Server, life int) {
 	k := s.knows(from.ID)
 	now := said{s.Life, life}
-	if (!s.w.upgrades() && k.Level != 0) || s.Older || from.Life != life || k.said == now {
+	knownForGood := !s.w.upgrades() && k.Level != 0
+	if knownForGood || s.Older || from.Life != life || k.said == now {
 		return
 	}
 	k.said = now

@@ -162,7 +162,9 @@ func New(p plan.Plan, o Config) *World {
 		w.budget = min(w.budget, o.Events)
 	}
 	w.history.h.Events = make([]lin.Event, 0, min(100+eventsPerOp*len(p.Ops), 10_000))
-	w.Checks, w.watcher, w.atlas = check.New(observed{w}, findings{w}), coverage.NewWatcher(w.Mark), atlas{w}
+	w.Checks = check.New(observed{w}, findings{w})
+	w.watcher = coverage.NewWatcher(w.Mark)
+	w.atlas = atlas{w}
 	w.still.list(p.Deviations)
 	w.moves = newCrowdMoves(p.Moves)
 	w.beginStep("begin", -1)
