@@ -120,7 +120,8 @@ func TestProductionSettingsAreMostCommon(t *testing.T) {
 	n := 0
 	for seed := range uint64(200) {
 		k := Generate(seed, Lite).Knobs
-		all := k.Distant && k.CutWithRows && k.TakeBursts && k.TrackLost && k.CountQueued
+		avoidsDelays := k.Distant && k.TakeBursts
+		all := avoidsDelays && k.CutWithRows && k.TrackLost && k.CountQueued
 		if all && min(k.SlowSave, k.BusyDelay, k.KeepAway, k.StaleFor, k.ShortDelay, k.DrainEvery) > 0 {
 			n++
 		}

@@ -38,7 +38,9 @@ func TestReadDoesNotWaitForALevelThatNeverComes(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
 	p := withUniqueIdentifiers(1340645488, Std)
-	p.Knobs.CutWithRows, p.Knobs.KeepAway = false, 0 // they would make it another world
+	// These knobs would make it another world.
+	p.Knobs.CutWithRows = false
+	p.Knobs.KeepAway = 0
 	p, _ = p.Without(string(plan.Downgrade), string(plan.FoundedWithRooms), string(plan.RotLog), string(plan.ReadCondemned))
 	if r := Run(p); r.Failure != nil {
 		t.Error(r.Failure)

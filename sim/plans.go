@@ -66,9 +66,12 @@ func Canary(seed uint64) Plan {
 	p.Knobs.DriftPpm = 0
 	p.Knobs.SnapshotChunk = 0
 	p.Liveness = Liveness{}
-	p.Knobs.MaxInflight, p.Knobs.MaxUncommitted, p.Knobs.DigestEvery, p.Prefer = 0, 0, 0, false // a comparison writes rows
-	p.Knobs.Effects = Span(3 * time.Second)                                                     // rows stay in memory, where nobody misses what the disk has not
-	if p.HasErasure() {                                                                         // a purge would miss it, too
+	p.Knobs.MaxInflight = 0
+	p.Knobs.MaxUncommitted = 0
+	p.Knobs.DigestEvery = 0 // a comparison writes rows
+	p.Prefer = false
+	p.Knobs.Effects = Span(3 * time.Second) // rows stay in memory, where nobody misses what the disk has not
+	if p.HasErasure() {                     // a purge would miss it, too
 		p.Knobs.PurgeAfter = Span(5 * time.Second)
 	}
 	p.Network = Network{DelayMin: p.Network.DelayMin, DelayMax: p.Network.DelayMax}

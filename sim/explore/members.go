@@ -33,8 +33,9 @@ func (k *look) backers(n *node) group {
 	st := &n.status
 	return k.those(func(o *node) bool {
 		end, _ := o.disk.mark(raft.Index(len(o.disk.entries)))
-		return (st.Role.Kind == raft.Leader && o.disk.hard.Term <= st.Role.Term) ||
-			end.Term < st.Last.Term || (end.Term == st.Last.Term && end.Index <= st.Last.Index)
+		mayAcknowledge := st.Role.Kind == raft.Leader && o.disk.hard.Term <= st.Role.Term
+		mayElect := end.Term < st.Last.Term || (end.Term == st.Last.Term && end.Index <= st.Last.Index)
+		return mayAcknowledge || mayElect
 	})
 }
 

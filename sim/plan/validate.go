@@ -114,7 +114,7 @@ func (c Catalog) checkOp(p *Plan, o Op) error {
 
 func (k *Knobs) check() error {
 	switch {
-	case k.KeepEntries < 1 || k.MaxAppend < 1 || k.MaxQueue < 1 || k.Window < 1 || k.Page < 1:
+	case min(k.KeepEntries, k.MaxAppend, k.MaxQueue, k.Window, k.Page) < 1:
 		return errors.New("knobs: keep_entries, max_append, max_queue, window and page are at least 1")
 	case k.SnapshotChunk < 0 || k.MaxInflight < 0 || k.MaxUncommitted < 0 || k.DigestEvery < 0:
 		return errors.New("knobs: snapshot_chunk, max_inflight, max_uncommitted and digest_every are not negative")
@@ -191,14 +191,17 @@ func (p *Plan) checkLiveness(l *Liveness) error {
 func (p *Plan) checkDeviation(d Deviation) error {
 	known := []Accident{Lose, Double, Late, Slow, Keep}
 	save := d.Kind == SaveKind
+	unknownSender := d.From < 1 || int(d.From) > p.Voters+p.Spares
+	unknownReceiver := d.To < 1 || int(d.To) > p.Voters+p.Spares
+	befallsSaves := d.Do == Slow || d.Do == Keep
 	switch {
 	case !slices.Contains(known, d.Do):
 		return fmt.Errorf("there is no accident %q; there are %v", d.Do, known)
-	case d.From < 1 || int(d.From) > p.Voters+p.Spares || (!save && (d.To < 1 || int(d.To) > p.Voters+p.Spares)):
+	case unknownSender || (!save && unknownReceiver):
 		return fmt.Errorf("%v: want replicas 1 to %d", d.Saying, p.Voters+p.Spares)
 	case d.Nth < 1:
 		return fmt.Errorf("%v for the %dth time", d.Saying, d.Nth)
-	case (save && d.Do != Slow && d.Do != Keep) || (!save && d.Do == Keep):
+	case (save && !befallsSaves) || (!save && d.Do == Keep):
 		return fmt.Errorf("%v: that cannot be %q", d.Saying, d.Do)
 	}
 	return nil

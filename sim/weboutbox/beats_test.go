@@ -12,7 +12,8 @@ import (
 
 // askForBeats has the socket's server send them for as long as the page stays.
 func (p *page) askForBeats() {
-	socket, everyMs := p.socket, p.due("wantBeats", p.watch, p.visible, 0)
+	socket := p.socket
+	everyMs := p.due("wantBeats", p.watch, p.visible, 0)
 	var send func()
 	send = func() {
 		if p.socket != socket || !p.beats {
@@ -28,7 +29,8 @@ func (p *page) askForBeats() {
 // inquire asks a standby, which confirms the loss of a frozen server.
 func (p *page) inquire() {
 	p.inquiries++
-	socket, address := p.socket, p.call("standby", p.memory, ownNames[p.server], p.random.Float64())
+	socket := p.socket
+	address := p.call("standby", p.memory, ownNames[p.server], p.random.Float64())
 	if goja.IsUndefined(address) || p.cookies[address.String()] != "ada" {
 		p.noStandby = true
 		return

@@ -167,7 +167,8 @@ func (p *page) stepSearch() {
 	}
 	for _, a := range p.call("toAsk", search, p.now).Export().([]any) {
 		address := a.(string)
-		answer, ms := any(nil), p.trips(1+p.random.IntN(3)) // the connection may be a new one
+		var answer any
+		ms := p.trips(1 + p.random.IntN(3)) // the connection may be a new one
 		said := map[string]any{"code": "", "ready": true, "device": p.cookies[address], "servers": p.vm.NewArray(ownNames[0], ownNames[1], ownNames[2])}
 		if p.proxy {
 			said["servers"] = p.vm.NewArray()
@@ -345,7 +346,8 @@ func (p *page) survive() error {
 	if p.writes || p.outage == longFrame {
 		p.ask()
 	}
-	for p.workedAt == never && p.now < began+90_000 && p.wrong == nil && (p.outage != nothing || p.now < began+20_000) {
+	hasTimeLeft := func() bool { return p.now < began+90_000 && (p.outage != nothing || p.now < began+20_000) }
+	for p.workedAt == never && p.wrong == nil && hasTimeLeft() {
 		p.runUntil(p.now + 5000)
 	}
 	return p.judge(p.workedAt - began)

@@ -78,8 +78,8 @@ func (w *world) checkTold(l *line, done bool) error {
 		}
 		return nil
 	}
-	unnoticed := ((w.restore || w.rollback) && !stored) || // the receipts are gone
-		(w.restore && w.rollback) // a restore hides a rollback that came before it
+	receiptsAreGone := (w.restore || w.rollback) && !stored
+	unnoticed := receiptsAreGone || (w.restore && w.rollback) // a restore hides a rollback that came before it
 	switch code := codes[len(codes)-1]; {
 	case code == "E_UNKNOWN":
 		if !w.twoBoxes && !w.endDevices && !w.giveUp && !w.loseStorage {

@@ -224,7 +224,8 @@ func (w *world) write(t *tab, text string, secret bool) {
 
 func (w *world) send(t *tab) {
 	if t.session.Epoch == w.present.Epoch {
-		t.session.Index, t.session.Check = len(w.cluster.log), w.checkAt(len(w.cluster.log)) // its feed has told it
+		t.session.Index = len(w.cluster.log) // its feed has told it
+		t.session.Check = w.checkAt(len(w.cluster.log))
 	}
 	if sent := w.call("attempt", w.boxes[t.box], t.session, w.now, t.passwords); !goja.IsNull(sent) {
 		w.network = append(w.network, packet{from: t, sent: sent})

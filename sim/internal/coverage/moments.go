@@ -37,7 +37,9 @@ func (w *Watcher) lookedAt(s *view.Server, in replica.Input) {
 	out := &s.Out
 	now := &s.Status.Raft
 	if save := out.Save; save != nil {
-		if h := save.Hard; h != nil && h.Vote != 0 && h.Vote != s.ID && (h.Vote != s.Disk.Hard.Vote || h.Term != s.Disk.Hard.Term) {
+		h := save.Hard
+		votesForAnother := h != nil && h.Vote != 0 && h.Vote != s.ID
+		if votesForAnother && (h.Vote != s.Disk.Hard.Vote || h.Term != s.Disk.Hard.Term) {
 			w.mark(VoteUnsaved, s.Name)
 		}
 		if save.Install != nil {

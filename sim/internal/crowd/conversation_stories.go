@@ -36,7 +36,8 @@ func (c *crowd) busyMessage() {
 	if v == nil {
 		return
 	}
-	in, root := chat.Where{ID: v.ID}, c.say(c.names[0], v.Name, 2)
+	in := chat.Where{ID: v.ID}
+	root := c.say(c.names[0], v.Name, 2)
 	c.set("max-reactions", pick(c, "1", "2", "50"))
 	for round := range 4 {
 		c.listen()
@@ -93,7 +94,8 @@ func (c *crowd) newcomer() {
 	if v == nil {
 		return
 	}
-	in, root := chat.Where{ID: v.ID}, c.say(owner, v.Name, 2)
+	in := chat.Where{ID: v.ID}
+	root := c.say(owner, v.Name, 2)
 	c.do(owner, c.reply(v.Name, root), chat.Pin{In: in, Seq: root}, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: late})
 	c.listen()
 	for _, op := range []chat.ConfigureOp{chat.ShareHistory, chat.HideHistory, chat.HideHistory} {
@@ -145,7 +147,8 @@ func (c *crowd) mentions() {
 	if v == nil {
 		return
 	}
-	in, quoted := chat.Where{ID: v.ID}, c.say(reader, v.Name, 1)
+	in := chat.Where{ID: v.ID}
+	quoted := c.say(reader, v.Name, 1)
 	if c.oneIn(2) {
 		c.cluster.Leap(time.Minute)
 	}
@@ -299,7 +302,8 @@ func (c *crowd) renamed() {
 	if v == nil {
 		return
 	}
-	in, last := chat.Where{ID: v.ID}, c.say(owner, v.Name, 1)
+	in := chat.Where{ID: v.ID}
+	last := c.say(owner, v.Name, 1)
 	c.do(owner, c.edit(in, last))
 	c.commit()
 	for _, renames := range []int{1, pick(c, 1, 2, 20)} {

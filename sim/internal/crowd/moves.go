@@ -101,7 +101,11 @@ func (c *crowd) conversation(name string, direct bool) *chatmodel.Conversation {
 	anyOne := c.oneIn(5)
 	var list []*chatmodel.Conversation
 	for _, v := range slices.Backward(c.model.Conversations()) {
-		if v.IsDirect() == direct && (anyOne || (v.Member(a, chatmodel.Now) != nil && (direct || v.Active(chatmodel.Now) || c.oneIn(3)))) {
+		if v.IsDirect() != direct {
+			continue
+		}
+		isLive := direct || v.Active(chatmodel.Now)
+		if anyOne || (v.Member(a, chatmodel.Now) != nil && (isLive || c.oneIn(3))) {
 			if list = append(list, v); len(list) == 6 {
 				break
 			}
@@ -119,7 +123,8 @@ func (c *crowd) roomName() string {
 
 // where names a conversation by its id or by a name. The conversation may be nil.
 func (c *crowd) where(name string, v *chatmodel.Conversation) chat.Where {
-	if v != nil && (c.oneIn(3) || (!v.IsDirect() && !v.Active(chatmodel.Now) && !c.oneIn(4))) {
+	isArchived := v != nil && !v.IsDirect() && !v.Active(chatmodel.Now)
+	if v != nil && (c.oneIn(3) || (isArchived && !c.oneIn(4))) {
 		return chat.Where{ID: v.ID}
 	}
 	return chat.Where{Name: c.address(name, v)}

@@ -60,7 +60,9 @@ func (c *signInCrowd) link(name string) {
 // newcomer signs somebody in whom the cluster does not know, and who may be no employee.
 func (c *signInCrowd) newcomer(name string) Order {
 	who := c.world.Provider().Person(fmt.Sprint("n", c.next()))
-	who.Name, who.Outsider, who.Unverified = name, c.oneIn(3), c.oneIn(4)
+	who.Name = name
+	who.Outsider = c.oneIn(3)
+	who.Unverified = c.oneIn(4)
 	return c.entry(pick(c.crowd, name, ""), c.stranger(), c.world.Provider().Authorize(who, c.model.Provider().Issuer))
 }
 

@@ -69,7 +69,8 @@ func (c *crowd) formerMember() {
 	if v == nil {
 		return
 	}
-	in, last := chat.Where{ID: v.ID}, c.say(writer, v.Name, 3)
+	in := chat.Where{ID: v.ID}
+	last := c.say(writer, v.Name, 3)
 	c.do(writer, c.edit(in, last))
 	c.do(reader, chat.Send{To: v.Name, Body: c.text()})
 	c.ask(reader, c.search(""))
@@ -136,7 +137,8 @@ func (c *crowd) overtakenRead() {
 	if v == nil {
 		return
 	}
-	in, last := chat.Where{ID: v.ID}, c.say(writer, v.Name, 2)
+	in := chat.Where{ID: v.ID}
+	last := c.say(writer, v.Name, 2)
 	remove := chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: reader}
 	invite := chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: reader}
 	c.do(writer, c.edit(in, last))
@@ -218,7 +220,8 @@ func (c *crowd) longFeed() {
 	c.set("max-queue", fmt.Sprint(2*a.Waiting()+1+uint64(c.upTo(5))))
 	for _, v := range []*chatmodel.Conversation{early, c.newRoom(writer, c.oneIn(2), reader)} {
 		if v != nil {
-			in, last := chat.Where{ID: v.ID}, c.say(writer, v.Name, 2)
+			in := chat.Where{ID: v.ID}
+			last := c.say(writer, v.Name, 2)
 			c.do(writer, c.edit(in, last), chat.ChangeRoom{Op: pick(c, chat.SetMemberRole, chat.RemoveMember), Room: in, User: reader, Owner: true})
 		}
 	}
@@ -360,7 +363,8 @@ func (c *crowd) lowLimits() {
 	own := c.newRoom(name, c.oneIn(2))
 	a := c.account(name)
 	b := c.account(other)
-	if foreign == nil || open == nil || own == nil || a == nil || b == nil {
+	hasRooms := foreign != nil && open != nil && own != nil
+	if !hasRooms || a == nil || b == nil {
 		return
 	}
 	c.do(name, chat.Send{To: pick(c, foreign.Name, chat.General), Body: c.text()})
@@ -397,7 +401,8 @@ func (c *crowd) dailyLimit() {
 	if v == nil || foreign == nil || a == nil {
 		return
 	}
-	in, last := chat.Where{ID: v.ID}, c.say(name, v.Name, 1)
+	in := chat.Where{ID: v.ID}
+	last := c.say(name, v.Name, 1)
 	something := func() chat.Command {
 		if c.converses() && c.oneIn(2) {
 			return pick(c, c.attachment(name, v, last), chat.Command(c.configuration(name, v)),

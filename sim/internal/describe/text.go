@@ -9,7 +9,10 @@ import (
 // OneLine makes anything fit to stand in one line of a terminal.
 func OneLine(s string) string {
 	return strings.Map(func(r rune) rune {
-		if r < ' ' || (0x7f <= r && r < 0xa0) || r == 0x2028 || r == 0x2029 || (0x202a <= r && r <= 0x202e) || (0x2066 <= r && r <= 0x2069) {
+		isControl := r < ' ' || (0x7f <= r && r < 0xa0)
+		breaksLine := r == 0x2028 || r == 0x2029
+		setsDirection := (0x202a <= r && r <= 0x202e) || (0x2066 <= r && r <= 0x2069)
+		if isControl || breaksLine || setsDirection {
 			return '·'
 		}
 		return r

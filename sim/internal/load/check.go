@@ -81,7 +81,8 @@ func (k *checker) struck(s *server) {
 
 // healing is called before a fault ends.
 func (k *checker) healing(s *server) {
-	k.changed, k.mayLoseUntil[s.id] = k.now(), k.now()+suspicionLasts
+	k.changed = k.now()
+	k.mayLoseUntil[s.id] = k.now() + suspicionLasts
 	for _, p := range k.pages {
 		if p.feedAt == s {
 			p.absence = absence{}
@@ -91,7 +92,8 @@ func (k *checker) healing(s *server) {
 		return
 	}
 	if k.mayFallApart() {
-		k.elections, k.transfers = k.elections+1, k.transfers+1
+		k.elections++
+		k.transfers++
 		for _, other := range k.servers {
 			k.mayLoseUntil[other.id] = k.now() + suspicionLasts
 		}

@@ -36,7 +36,9 @@ func Next(a *chatmodel.Account, way chat.Way, pos uint64, nth int) *Proof {
 		p.Recovery = own.Recovery[nth%len(own.Recovery)]
 	case way == chat.ByPasskey && len(own.Passkeys) > 0:
 		key := own.Passkeys[nth%len(own.Passkeys)]
-		p.Passkey, p.Counter, p.Challenge = key.Passkey, key.Counter+min(key.Counter, 1), pos // some passkeys always say 0
+		p.Passkey = key.Passkey
+		p.Counter = key.Counter + min(key.Counter, 1) // some passkeys always say 0
+		p.Challenge = pos
 	}
 	return p
 }

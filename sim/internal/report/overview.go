@@ -81,7 +81,9 @@ func (d *picturing) overview() {
 	r := &d.c.Result
 	p := d.p
 	o := tape.OutlineOf(d.c.Tape)
-	p.World, p.Note, p.Verdicts = fmt.Sprintf("seed %d", r.Plan.Seed), r.Plan.Note, verdicts(r)
+	p.World = fmt.Sprintf("seed %d", r.Plan.Seed)
+	p.Note = r.Plan.Note
+	p.Verdicts = verdicts(r)
 	if profile := r.Plan.Profile; profile != "" && profile != plan.Lite {
 		p.World += ", profile " + string(profile)
 	}

@@ -130,7 +130,15 @@ func (c *Case) Story() []Line {
 
 // changesState says that a fact is a fault, a note, the answer to an entry that matters, or how the one who fails got its state.
 func changesState(f *tape.Fact, m matters, hero tape.Who) bool {
-	return f.Kind == tape.FactFault || f.Kind == tape.FactNote || (f.Kind == tape.FactReply && m.entry(f.N, f.N)) || (f.On == hero && f.Kind == tape.FactBorn)
+	switch f.Kind {
+	case tape.FactFault, tape.FactNote:
+		return true
+	case tape.FactReply:
+		return m.entry(f.N, f.N)
+	case tape.FactBorn:
+		return f.On == hero
+	}
+	return false
 }
 
 // matters are the numbers that a failure names, by the word before them.
@@ -347,7 +355,9 @@ func toldFacts(t *tape.Tape, step int) []tape.Fact {
 		case leads && (f.Kind == tape.FactArrived || f.Kind == tape.FactNote), asks && f.Kind == tape.FactAsked:
 			continue
 		}
-		if n := len(out); n > 0 && f.Kind == tape.FactSent && out[n-1].Kind == tape.FactSent && out[n-1].Packet() == f.Packet() && f.N == 0 {
+		n := len(out)
+		bothSent := n > 0 && f.Kind == tape.FactSent && out[n-1].Kind == tape.FactSent
+		if bothSent && out[n-1].Packet() == f.Packet() && f.N == 0 {
 			out[n-1].Text = strings.TrimSuffix(out[n-1].Text, f.Text) + " " + f.To.String() + f.Text // before a remark
 			continue
 		}

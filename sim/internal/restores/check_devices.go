@@ -134,7 +134,8 @@ func (d *device) checkNote(st *step, n session.ClientNote) {
 		s.say(d, "%v stops with %s", d, n.Code)
 		unknown := n.Code == string(session.NoSession) && st.from != nil && st.from.numbers[d.id] == 0
 		s.markIf(unknown, unknownAfterCrossing)
-		if !unknown && n.Code != string(chat.Fenced) && (d.follows || d.resumed || len(s.histories) == 1) {
+		shouldGoOn := d.follows || d.resumed || len(s.histories) == 1
+		if !unknown && n.Code != string(chat.Fenced) && shouldGoOn {
 			s.fail(d, "%v stops with %s, and should go on with %v", d, n.Code, s.newest)
 		}
 	}
@@ -190,7 +191,8 @@ func (d *device) crossedWithLostPosition(st *step) bool {
 	p := d.shown
 	to := st.from
 	answer := st.in.(session.Answered).Reply.Pos
-	return p.in != nil && p.in.epoch == to.epoch && p.in.number < to.number && d.machine.Pos().Index == uint64(p.index) && uint64(p.index) > answer.Index
+	shownBeforeRollback := p.in != nil && p.in.epoch == to.epoch && p.in.number < to.number
+	return shownBeforeRollback && d.machine.Pos().Index == uint64(p.index) && uint64(p.index) > answer.Index
 }
 
 // checkHeldBack demands that a fenced device which has just crossed lets nobody wait for what it will not send.
@@ -210,7 +212,10 @@ func (d *device) checkHeldBack() {
 func (d *device) checkOrder() {
 	k := &d.knows
 	knownFalse := func(h *history) bool {
-		return h.falseEpoch && (h.epoch > uint64(d.s.date()) || h.epoch == k.history.epoch || (h.epoch == k.left && h.epoch > k.history.epoch))
+		if !h.falseEpoch {
+			return false
+		}
+		return h.epoch > uint64(d.s.date()) || h.epoch == k.history.epoch || (h.epoch == k.left && h.epoch > k.history.epoch)
 	}
 	for _, a := range d.s.histories {
 		for _, b := range d.s.histories {
@@ -323,7 +328,9 @@ var classWords = [...]string{session.Unknown: "unknown", session.Applied: "appli
 
 // checkOutcome looks at what a caller is told.
 func (d *device) checkOutcome(st *step, o *session.Outcome) {
-	s, c, r := d.s, d.commandOf(o.Command), &o.Reply
+	s := d.s
+	c := d.commandOf(o.Command)
+	r := &o.Reply
 	decided := r.Class == session.Applied || r.Class == session.Rejected
 	if decided {
 		d.checkServed(st.from, r)
@@ -384,7 +391,9 @@ func (d *device) checkSave(box *session.ClientRecovered) {
 		return slices.DeleteFunc(lines, func(l session.Line) bool { return l.Void })
 	}
 	same := func(a, b session.Line) bool { return a.DSeq == b.DSeq && bytes.Equal(a.Command, b.Command) }
-	switch stored, pending, k := commands(slices.Clone(box.Lines)), commands(d.machine.Outbox()), &d.knows; {
+	stored := commands(slices.Clone(box.Lines))
+	pending := commands(d.machine.Outbox())
+	switch k := &d.knows; {
 	case !slices.EqualFunc(stored, pending, same):
 		d.s.fail(d, "%v has %v pending, and its outbox would hold %v", d, d.describe(pending), d.describe(stored))
 	case box.History.Crossings != k.crossings:

@@ -201,12 +201,15 @@ func (v *server) checkRefused(a asked) (reports int) {
 func (v *server) checkDeclined(a asked, c replica.Closing) (reports int) {
 	sameEpoch := a.pos.Epoch == v.epoch
 	p := v.anchored(a)
+	knowsLeader := func() bool {
+		return a.role.Leader != 0 && a.role == v.machine.Raft().Status().Role && v.lag < 10*time.Millisecond
+	}
 	switch {
 	case c.WentBack != (sameEpoch && c.Why == replica.OtherHistory), !sameEpoch && c.Why != replica.OtherHistory:
 		v.s.fail(a.by, "%v, of epoch %d, declines a feed of epoch %d for reason %d, and went back in time: %t", v, v.epoch, a.pos.Epoch, c.Why, c.WentBack)
 	case c.WentBack:
 		return v.checkRefused(a)
-	case c.Why == replica.Resume && (v.lacks(p) || int(a.pos.Index) > len(v.log)) && a.role.Leader != 0 && a.role == v.machine.Raft().Status().Role && v.lag < 10*time.Millisecond:
+	case c.Why == replica.Resume && (v.lacks(p) || int(a.pos.Index) > len(v.log)) && knowsLeader():
 		v.s.fail(a.by, "%v lets a feed wait in vain that has seen entries %d and %d, and does not tell it of the loss", v, p.index, a.pos.Index)
 	}
 	return 0

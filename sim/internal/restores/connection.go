@@ -36,7 +36,8 @@ func (d *device) connect(address int) *connection {
 		conn := &connection{device: d, address: address, id: s.conns, attempts: map[uint64]attempt{}}
 		d.conns[address] = conn
 		c := s.clusters[address/s.voters]
-		if c == nil || s.now < d.cutUntil || (c.onlyLeavers && (d.saved.left != c.epoch || d.saved.history.epoch != s.newest.epoch)) {
+		hasLeftIt := func() bool { return d.saved.left == c.epoch && d.saved.history.epoch == s.newest.epoch }
+		if c == nil || s.now < d.cutUntil || (c.onlyLeavers && !hasLeftIt()) {
 			conn.close()
 			return conn
 		}

@@ -242,7 +242,9 @@ func (d *device) submit(in session.Submit, with func(text string) chat.Command) 
 	if in.Timeout > 0 {
 		c.deadline = d.s.now + in.Timeout
 	}
-	in.ID, in.Persist, in.Command = d.lastID, true, chat.EncodeCommand(with(c.text))
+	in.ID = d.lastID
+	in.Persist = true
+	in.Command = chat.EncodeCommand(with(c.text))
 	d.s.commands[c.text] = c
 	d.commands = append(d.commands, c)
 	d.s.say(d, "%v gives %s, with a time limit of %v", d, c.text, in.Timeout)
@@ -263,7 +265,8 @@ func (d *device) void(l session.Line) {
 // retryAll asks after the commands for which nobody waits, with little patience.
 func (d *device) retryAll() {
 	for _, l := range d.machine.Outbox() {
-		if c := d.commandOf(l.Command); c != nil && !c.waiting && !c.voided && !l.First && !l.Alone {
+		isOrdinary := !l.First && !l.Alone
+		if c := d.commandOf(l.Command); c != nil && !c.waiting && !c.voided && isOrdinary {
 			d.lastID++
 			timeout := d.s.roll.Between(time.Millisecond, silence/2)
 			d.s.say(d, "%v asks after %s, with a time limit of %v", d, c.text, timeout)

@@ -219,7 +219,10 @@ func (s *scenario) restore(backup *replica.Held) {
 	// A device cannot tell the order of a false epoch and another one, unless it has left one for the other.
 	confusing := h.falseEpoch || old.falseEpoch
 	for _, c := range s.clusters {
-		if c != nil && (c.onlyLeavers || (confusing && c != old) || s.oneIn(5)) {
+		if c == nil {
+			continue
+		}
+		if c.onlyLeavers || (confusing && c != old) || s.oneIn(5) {
 			s.stop(c)
 		}
 	}

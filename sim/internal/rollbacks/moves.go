@@ -95,7 +95,8 @@ func (s *state) moves(list []move) []move {
 
 // quiet reports whether the client will get no input unless time passes or its user acts.
 func (s *state) quiet() bool {
-	return len(s.requests)+len(s.replies)+len(s.late) == 0 && s.saving == nil && !s.cut && !s.broken(0) && !s.broken(1)
+	nothingUnderWay := len(s.requests)+len(s.replies)+len(s.late) == 0 && s.saving == nil
+	return nothingUnderWay && !s.cut && !s.broken(0) && !s.broken(1)
 }
 
 func (s *step) do(m move) {
@@ -173,7 +174,9 @@ func (s *step) crash() {
 // endConnection loses the replies in a connection. Its late requests may still arrive.
 func (s *state) endConnection(link int) {
 	lost := func(p packet) bool { return p.link == link && p.answer != nil }
-	s.links[link], s.replies, s.late = 0, without(s.replies, lost), without(s.late, lost)
+	s.links[link] = 0
+	s.replies = without(s.replies, lost)
+	s.late = without(s.late, lost)
 	for i, p := range s.late {
 		if p.link == link {
 			s.late[i] = packet{request: p.request}
@@ -203,7 +206,8 @@ func (s *step) changeCluster(m move) {
 	}
 	s.cluster = s.servers.after(c)
 	lost := func(p packet) bool { return p.answer == nil && p.id != 0 && s.broken(p.link) }
-	s.requests, s.late = without(s.requests, lost), without(s.late, lost)
+	s.requests = without(s.requests, lost)
+	s.late = without(s.late, lost)
 }
 
 func (s *step) movePacket(m move) {

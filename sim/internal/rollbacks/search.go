@@ -74,7 +74,9 @@ func Run(scope Scope, maxStates int) (r Result) {
 	}()
 	var moves []move
 	var s step
-	for queue, number, layerEnd := []*state{first}, 0, 1; len(queue) > 0; number++ {
+	queue := []*state{first}
+	layerEnd := 1
+	for number := 0; len(queue) > 0; number++ {
 		if len(seen) >= maxStates {
 			return r
 		}

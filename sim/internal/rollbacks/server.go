@@ -200,7 +200,10 @@ func (v *server) pos() session.Pos { return session.Pos{Epoch: v.epoch, Index: u
 
 func (v *server) clone() *server {
 	w := *v
-	w.earlier, w.machine, w.disk, w.log = v, v.machine.Clone(), v.disk.Clone(), slices.Clone(v.log)
+	w.earlier = v
+	w.machine = v.machine.Clone()
+	w.disk = v.disk.Clone()
+	w.log = slices.Clone(v.log)
 	return &w
 }
 

@@ -168,7 +168,9 @@ func TestTheAccidentsOfARunAreFound(t *testing.T) {
 		count[d.Do]++
 	}
 	s := &r.Stats
-	if count[plan.Lose] != s.Lost || count[plan.Double] != s.Doubled || count[plan.Late] != s.Late || s.Lost == 0 || s.Doubled == 0 || s.Late == 0 {
+	foundAll := count[plan.Lose] == s.Lost && count[plan.Double] == s.Doubled && count[plan.Late] == s.Late
+	hadEachKind := s.Lost != 0 && s.Doubled != 0 && s.Late != 0
+	if !foundAll || !hadEachKind {
 		t.Errorf("found %v, there were %d lost, %d doubled, %d late", count, s.Lost, s.Doubled, s.Late)
 	}
 }

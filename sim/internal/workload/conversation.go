@@ -82,8 +82,8 @@ func meetingPlace(c *world.Client, r *plan.Roll) (*chatmodel.Conversation, uint6
 		return v, theMessage(v)
 	}
 	for _, other := range conversations(c) {
-		if member(c, other) != nil && other.Active(chatmodel.Now) && other.Last() > 0 &&
-			((kind < 2 && len(other.Members) > len(v.Members)) || (kind == 2 && other.Private)) {
+		isPreferred := (kind < 2 && len(other.Members) > len(v.Members)) || (kind == 2 && other.Private)
+		if isPreferred && member(c, other) != nil && other.Active(chatmodel.Now) && other.Last() > 0 {
 			v = other
 		}
 	}

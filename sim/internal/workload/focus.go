@@ -11,7 +11,8 @@ import (
 // theRoom is the oldest open room that somebody has created and that has members, or nil.
 func theRoom(c *world.Client) *chatmodel.Conversation {
 	for _, v := range conversations(c) {
-		if chat.IsRoom(v.Name) && !v.IsGeneral() && v.Active(chatmodel.Now) && len(v.Members) > 0 && (!v.Private || v.WasMember(account(c))) {
+		isInUse := chat.IsRoom(v.Name) && !v.IsGeneral() && v.Active(chatmodel.Now) && len(v.Members) > 0
+		if isInUse && (!v.Private || v.WasMember(account(c))) {
 			return v
 		}
 	}

@@ -56,7 +56,8 @@ func setRoomOption(c *world.Client, r *plan.Roll) {
 	}
 	for _, other := range conversations(c) {
 		m := member(c, other)
-		fits := (option == chat.OwnersOnly && m != nil && m.Owner()) || (option == chat.AutoJoin && !other.Private)
+		owns := m != nil && m.Owner()
+		fits := (option == chat.OwnersOnly && owns) || (option == chat.AutoJoin && !other.Private)
 		if fits && other.Active(chatmodel.Now) && r.UpTo(4) > 0 {
 			v = other
 		}

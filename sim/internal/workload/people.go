@@ -89,7 +89,8 @@ func beGuest(c *world.Client, r *plan.Roll, op plan.Op) {
 // hostGuest adds a guest to a room that the person does not manage, and removes it again. It says false if there is no such pair.
 func hostGuest(c *world.Client, r *plan.Roll) bool {
 	for _, v := range conversations(c) {
-		if v.IsDirect() || v.IsGroup() || !v.Active(chatmodel.Now) || member(c, v) == nil || v.ManagedBy(account(c), chatmodel.Now) {
+		isLiveRoom := !v.IsDirect() && !v.IsGroup() && v.Active(chatmodel.Now)
+		if !isLiveRoom || member(c, v) == nil || v.ManagedBy(account(c), chatmodel.Now) {
 			continue
 		}
 		for _, guest := range model(c).Accounts() {

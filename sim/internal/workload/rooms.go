@@ -74,7 +74,8 @@ func someConversation(c *world.Client, r *plan.Roll, direct bool) *chatmodel.Con
 	}
 	anyRoom := r.UpTo(6) == 0
 	list := slices.DeleteFunc(slices.Clone(conversations(c)), func(v *chatmodel.Conversation) bool {
-		return v.IsDirect() != direct || (!anyRoom && ((!direct && !v.Active(chatmodel.Now)) || member(c, v) == nil))
+		isArchived := !v.IsDirect() && !v.Active(chatmodel.Now)
+		return v.IsDirect() != direct || (!anyRoom && (isArchived || member(c, v) == nil))
 	})
 	if len(list) == 0 {
 		return &chatmodel.Conversation{Name: drawRoomName(r)}
