@@ -108,8 +108,12 @@ func (m *Machine) mayChange() bool {
 
 // Answers says that a member has just answered this leader, follows its log, and has room for more.
 func (m *Machine) Answers(id ID) bool {
+	if id == m.cfg.ID {
+		return true
+	}
 	p := m.peer(id)
-	return id == m.cfg.ID || (p != nil && m.alive(p) && p.state == stream && p.match >= m.leading.first && !p.full)
+	followsLog := p != nil && m.alive(p) && p.state == stream && p.match >= m.leading.first
+	return followsLog && !p.full
 }
 
 // towards is the configuration that follows c on the way to another.
@@ -145,8 +149,9 @@ func (m *Machine) putConfig(c *Members) {
 func (m *Machine) leaveJoint(out *Output) {
 	c := m.Members()
 	l := &m.leading
+	mustWait := l.transfer.to != 0 || m.unfit || m.full
 	switch {
-	case !c.Joint() || !m.mayChange() || l.transfer.to != 0 || m.unfit || m.full:
+	case !c.Joint() || !m.mayChange() || mustWait:
 	case slices.Contains(c.Voters, m.cfg.ID):
 		m.putConfig(c.final())
 		m.advanceCommit() // fewer may be needed now

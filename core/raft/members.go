@@ -142,7 +142,8 @@ func (c *Members) Check() error {
 	}
 	for _, ids := range [][]ID{c.IDs(), c.Voters, c.Old} {
 		for i, id := range ids {
-			if id == 0 || id >= c.Next || !c.Has(id) || (i > 0 && ids[i-1] >= id) {
+			inOrder := i == 0 || ids[i-1] < id
+			if id == 0 || id >= c.Next || !c.Has(id) || !inOrder {
 				return fmt.Errorf("%v are not distinct members in order, below %v", ids, c.Next)
 			}
 		}

@@ -415,7 +415,8 @@ func TestOlderClientsAndNewFeatures(t *testing.T) {
 		a.wantBodies(a.pushedMessages(), bodies)
 		want(t, "what the reply quotes", a.pushedMessages()[1].ReplyTo, 1)
 		for _, p := range a.pushes {
-			if p.Activity != nil || p.Typist != nil || (level < chat.Teams && (p.Room != "" || (p.Read != nil && p.Read.Group))) {
+			needsTeams := p.Room != "" || (p.Read != nil && p.Read.Group)
+			if p.Activity != nil || p.Typist != nil || (level < chat.Teams && needsTeams) {
 				t.Errorf("level %d gets %+v", level, p)
 			}
 		}

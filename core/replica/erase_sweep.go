@@ -36,7 +36,8 @@ const (
 // sweeps says that this replica has rows to sweep, and is doing nothing about that at the moment.
 func (w *sweeper) sweeps(m *Machine) bool {
 	toDelete, walking := m.chat.Sweeps()
-	return (toDelete > 0 || walking) && m.decides() && w.read.id == 0 && w.entry == 0
+	isIdle := w.read.id == 0 && w.entry == 0
+	return (toDelete > 0 || walking) && m.decides() && isIdle
 }
 
 func (w *sweeper) sweep(m *Machine, out *Output) {

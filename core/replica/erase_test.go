@@ -129,7 +129,9 @@ func TestRemoveAndReport(t *testing.T) {
 	a.apply(ada, chat.ReportMessage{In: direct, Seq: 1, Reason: "scary"}, chat.ReportMessage{In: ops, Seq: 3})
 	a.want(a.ask(bob, replica.ListReports{}), session.Rejected, "E_NOT_ADMIN")
 	list := a.ask(cat, replica.ListReports{}).Reports
-	if r := list.Reports[0]; list.Open != 2 || r.Message.Body != "threat" || r.In != "ada,bob" || r.By != "ada" || r.Reason != "scary" {
+	report := list.Reports[0]
+	showsThreat := report.Message.Body == "threat" && report.In == "ada,bob"
+	if list.Open != 2 || !showsThreat || report.By != "ada" || report.Reason != "scary" {
 		t.Errorf("the reports are %+v", list)
 	}
 	if n := len(a.wholeHistory(cat, chat.WarningRoom).Messages); n != 2 {

@@ -253,7 +253,9 @@ func (fs *files) indexFiles(m *Machine) {
 // indexFile puts a file into the lists that it belongs in now.
 func (fs *files) indexFile(m *Machine, id chat.FileID) {
 	f := m.chat.File(id)
-	stored, held, inBucket := f != nil && f.State == chat.FileStored, f != nil && fs.holds(f), f != nil && inBucket(m, f)
+	stored := f != nil && f.State == chat.FileStored
+	held := f != nil && fs.holds(f)
+	inBucket := f != nil && inBucket(m, f)
 	if len(fs.lacking) == 0 || (held && fs.lacking.has(id)) {
 		fs.fetchedAt = m.now
 	}

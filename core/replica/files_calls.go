@@ -323,7 +323,8 @@ func (fs *files) proposeReservation(m *Machine, c *chat.ReserveFile, out *Output
 	rs := &fs.reports
 	rs.reserving = slices.DeleteFunc(rs.reserving, func(p proposedUpload) bool { return p.index <= m.applied })
 	underWay := slices.ContainsFunc(rs.reserving, func(p proposedUpload) bool { return p.Upload == c.Upload })
-	if !m.decides() || m.room.short || underWay || len(rs.reserving) >= maxReserving || m.chat.Uploaded(c.Upload) != nil {
+	hasRoom := !m.room.short && len(rs.reserving) < maxReserving
+	if !m.decides() || !hasRoom || underWay || m.chat.Uploaded(c.Upload) != nil {
 		return
 	}
 	m.proposeOwn(m.now, *c, out)

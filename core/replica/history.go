@@ -110,7 +110,9 @@ func (m *Machine) page(f fetch, c *Call, q History, t *Thread, out *Output) {
 	r.Conn = c.Conn
 	r.ID = c.ID
 	call := *c
-	f.call, f.reply, f.places = &call, &r, m.chat.Places(id, from, to)
+	f.call = &call
+	f.reply = &r
+	f.places = m.chat.Places(id, from, to)
 	if stored := to - uint64(len(f.places)); stored >= from {
 		f.from, f.to = from, stored
 		m.fetch(f, []row.Range{chat.ThreadRange(id, from, stored)}, out)

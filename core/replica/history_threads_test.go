@@ -32,7 +32,8 @@ func (a *alone) pages(p *person, q replica.History) (all []uint64) {
 		} else {
 			all = append(all, page...)
 		}
-		if len(page) > q.Limit || (thread.More && len(page) < q.Limit) || (len(page) == 0 && len(all) > 0) {
+		endsEarly := thread.More && len(page) < q.Limit
+		if len(page) > q.Limit || endsEarly || (len(page) == 0 && len(all) > 0) {
 			a.t.Fatalf("%+v gives %v, more: %t", q, page, thread.More)
 		}
 		switch {
@@ -70,9 +71,13 @@ func TestHistoryWithoutReplies(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("pages ", seed), func(t *testing.T) {
 			a, people := inTeam(t, "ada", "bob")
-			ada, with, draw := people[0], []string{chat.General, "bob"}[seed%2], rand.New(rand.NewPCG(seed, 1)).IntN
+			ada := people[0]
+			with := []string{chat.General, "bob"}[seed%2]
+			draw := rand.New(rand.NewPCG(seed, 1)).IntN
 			roots := []uint64{a.apply(ada, chat.Send{To: with, Body: "first"}).Seq}
-			for replies, stored, i := false, draw(90), 0; i < 80; i++ {
+			replies := false
+			stored := draw(90)
+			for i := range 80 {
 				if i == stored { // the rest stays in memory
 					a.settle()
 				}

@@ -185,7 +185,8 @@ func (m *Machine) tickChanges(out *Output) {
 // log: the first one puts a feature level in force.
 func (m *Machine) hasNews() bool {
 	c := m.raft.Members()
-	if (c.Level == 0 && !m.cfg.Moved) || m.role.Leader == 0 || m.resigning || !m.knowsChanges(m.role.Leader) {
+	awaitsConfig := c.Level == 0 && !m.cfg.Moved
+	if awaitsConfig || m.role.Leader == 0 || m.resigning || !m.knowsChanges(m.role.Leader) {
 		return false
 	}
 	s := c.Server(m.cfg.Raft.ID)

@@ -44,7 +44,9 @@ func (q ListReports) answer(m *Machine, a asking) {
 		return
 	}
 	f := a.fetch
-	f.call, f.step, f.places = new(*a.call), readsReports, q.messages(m)
+	f.call = new(*a.call)
+	f.step = readsReports
+	f.places = q.messages(m)
 	m.fetchMessages(f, f.places, a.out)
 }
 

@@ -288,7 +288,8 @@ func (n *notifier) commitNotified(m *Machine, out *Output) {
 			items = append(items, chat.NotifiedItem{Account: t.account, Subscription: t.subscription, Through: t.through, Gone: t.gone})
 			return false
 		}
-		return i < 0 || (t.request == 0 && m.now >= t.sendAt && (len(alerts) == 0 || alerts[len(alerts)-1].Message <= t.through))
+		caughtUp := len(alerts) == 0 || alerts[len(alerts)-1].Message <= t.through
+		return i < 0 || (t.request == 0 && m.now >= t.sendAt && caughtUp)
 	})
 	n.commitAt = m.now + commitEvery
 	for part := range slices.Chunk(items, chat.MaxItems) {

@@ -58,7 +58,8 @@ func (p *Push) namesDirectMessages() bool {
 // asDirectMessage gives the words for an event as a message that every client can show.
 func (m *Machine) asDirectMessage(p Push, words string) Push {
 	e := p.Event
-	from, name := chat.UID(e.Conversation), cmp.Or(p.Room, "system") // no account has a conversation's id, or such a name
+	from := chat.UID(e.Conversation) // no account has a conversation's id …
+	name := cmp.Or(p.Room, "system") // … or such a name
 	msg := chat.Message{Index: e.Index, Seq: e.N, Author: from, Date: m.date, Body: words}
 	if p.Message != nil {
 		msg.Time = p.Message.Time
@@ -96,7 +97,8 @@ func (m *Machine) inWords(p *Push) string {
 	if p.Message == nil {
 		return "something happened that this program cannot show"
 	}
-	msg, author := p.Message, m.chat.ShownName(p.Message.Author)
+	msg := p.Message
+	author := m.chat.ShownName(msg.Author)
 	switch {
 	case msg.RemovedBy != "":
 		return msg.RemovedBy + " removed a message of " + author

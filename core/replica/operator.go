@@ -70,7 +70,7 @@ func (m *Machine) forwardOperations(now time.Duration, out *Output) {
 		return
 	}
 	m.operations = slices.DeleteFunc(m.operations, func(o operation) bool {
-		over := now >= o.until || m.resigning || m.unfit() || m.comparing.split || o.command.Seq <= m.chat.OperatorSeq()
+		over := now >= o.until || m.isOutOfService() || o.command.Seq <= m.chat.OperatorSeq()
 		if over {
 			m.deliver(Reply{Conn: o.caller.conn, ID: o.caller.id, Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, out)
 		}
@@ -89,13 +89,16 @@ func (m *Machine) forwardOperations(now time.Duration, out *Output) {
 	}
 }
 
+// isOutOfService says that this replica is resigning, or that its state cannot be trusted.
+func (m *Machine) isOutOfService() bool { return m.resigning || m.unfit() || m.comparing.split }
+
 // proposeOperation is the leader's part. What it cannot take now is sent again.
 func (m *Machine) proposeOperation(now time.Duration, cmd chat.ByOperator, out *Output) {
 	m.operatorEntries = slices.DeleteFunc(m.operatorEntries, func(i raft.Index) bool { return i <= m.applied })
 	if len(m.operatorEntries) >= maxOperatorEntries {
 		return
 	}
-	if m.leads() && m.ready && !m.resigning && !m.unfit() && !m.comparing.split && chat.LevelOf(cmd) <= m.chat.Level() {
+	if m.leads() && m.ready && !m.isOutOfService() && chat.LevelOf(cmd) <= m.chat.Level() {
 		m.askForBallast(cmd.Command, out)
 		m.proposeOwn(now, cmd, out)
 		m.operatorEntries = append(m.operatorEntries, m.raft.Status().Last.Index)

@@ -172,7 +172,8 @@ func TestTypingEntersNoLog(t *testing.T) {
 			c.step(at, p.watching(replica.Conn(10+i)))
 		}
 	}
-	follower, last := (c.leader+1)%3, c.machines[c.leader].Status().Raft.Last.Index
+	follower := (c.leader + 1) % 3
+	last := c.machines[c.leader].Status().Raft.Last.Index
 	heard := func(p *person, q replica.Typing) (list []string) {
 		c.pushes = [3][]replica.Push{}
 		want(t, "answer", c.call(follower, p.query(q))[0].Code, "")

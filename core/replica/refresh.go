@@ -86,7 +86,7 @@ func compareJobs(a, b refreshJob) int {
 func (j *refreshJob) isOpen() bool { return j.id != 0 || j.answer != nil }
 
 func (r *refresher) deadline(m *Machine) time.Duration {
-	if !m.leads() || !m.ready || m.resigning || m.unfit() || m.comparing.split {
+	if !m.leads() || !m.ready || m.isOutOfService() {
 		return never
 	}
 	switch p := m.chat.Provider(); {

@@ -107,7 +107,7 @@ func (rs *relays) tend(m *Machine, out *Output) {
 		return
 	}
 	rs.waiting = slices.DeleteFunc(rs.waiting, func(w relayWaiter) bool {
-		over := m.now >= w.until || m.resigning || m.unfit() || m.comparing.split || w.becameRepeat(m)
+		over := m.now >= w.until || m.isOutOfService() || w.becameRepeat(m)
 		if over {
 			m.deliver(Reply{Conn: w.call.Conn, ID: w.call.ID, Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, out)
 		}
@@ -136,8 +136,10 @@ func (rs *relays) tend(m *Machine, out *Output) {
 // propose is the leader's part. What it cannot take now is sent again.
 func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	rs.proposed = slices.DeleteFunc(rs.proposed, func(p proposedRelay) bool { return p.index <= m.applied })
-	if (r.Post == nil && len(r.Messages) == 0) || !m.decides() || m.room.short || len(rs.proposed) >= maxRelays ||
-		slices.ContainsFunc(rs.proposed, func(p proposedRelay) bool { return p.name == r.name() }) {
+	isEmpty := r.Post == nil && len(r.Messages) == 0
+	hasRoom := !m.room.short && len(rs.proposed) < maxRelays
+	hasSameName := func(p proposedRelay) bool { return p.name == r.name() }
+	if isEmpty || !m.decides() || !hasRoom || slices.ContainsFunc(rs.proposed, hasSameName) {
 		return
 	}
 	if r.Post != nil && r.Post.Command != "" {

@@ -54,7 +54,8 @@ func TestPostIsRelayedOnce(t *testing.T) {
 	post := replica.Post{Hash: hookHash, Key: chat.PostKey{1}, To: "u0", Body: strings.Repeat("long ", 10_000)}
 	first := c.shellAsks((leader+1)%3, post)
 	again := c.shellAsks((leader+2)%3, post)
-	if first.Code != "" || first.Replayed || lost != 2 || !again.Replayed || again.Pos != first.Pos || again.Result.Seq != 1 {
+	repeatsFirst := again.Replayed && again.Pos == first.Pos && again.Result.Seq == 1
+	if first.Code != "" || first.Replayed || lost != 2 || !repeatsFirst {
 		t.Errorf("after %d relays: %+v, then %+v", lost, first, again)
 	}
 	c.loses = func(m *replica.PeerMessage) bool { return m.Relay != nil }

@@ -61,7 +61,9 @@ func TestEndedDeviceIsToldWhy(t *testing.T) {
 	a.step(replica.Attach{Conn: 5, Sub: 1, Device: bob.dev, Token: bob.tok})
 	a.want(a.do(ada, chat.EndDevices{Name: "bob", All: true}), session.Applied, "")
 	a.step(replica.Attach{Conn: 5, Sub: 2, Device: bob.dev, Token: bob.tok})
-	if c := a.closed; len(c) != 2 || c[0].Why != replica.DeviceClosed || c[0].By != why || c[1].Why != replica.NoSession || c[1].By != why {
+	c := a.closed
+	toldAtOnce := len(c) == 2 && c[0].Why == replica.DeviceClosed && c[0].By == why
+	if !toldAtOnce || c[1].Why != replica.NoSession || c[1].By != why {
 		t.Errorf("the feeds end with %+v", c)
 	}
 	bob.next = 2

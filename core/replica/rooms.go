@@ -122,7 +122,11 @@ const perEvent = 16
 // fanOut is what a command counts for beside its own bytes.
 func (m *Machine) fanOut(uid chat.UID, info *chat.Info) int {
 	mayAnnounce := info.Name == "changeroom" && m.chat.Level() >= chat.Teams
-	if (info.Quiet && !mayAnnounce) || (info.In.ID == 0 && !chat.IsRoom(info.In.Name) && !chat.IsGroup(info.In.Name)) {
+	if info.Quiet && !mayAnnounce {
+		return 0
+	}
+	mayNameRoom := info.In.ID != 0 || chat.IsRoom(info.In.Name) || chat.IsGroup(info.In.Name)
+	if !mayNameRoom {
 		return 0
 	}
 	room, _ := m.chat.Find(uid, info.In)

@@ -108,7 +108,9 @@ func (f Filter) allowsTraits(m *chat.Message) bool {
 }
 
 func (f Filter) passes(m *chat.Message, namesakes []chat.UID) bool {
-	return (f.Author == 0 || m.Author == f.Author || slices.Contains(namesakes, m.Author)) && (f.Since == 0 || m.Date >= f.Since) && (f.Until == 0 || m.Date < f.Until)
+	byAuthor := f.Author == 0 || m.Author == f.Author || slices.Contains(namesakes, m.Author)
+	inPeriod := (f.Since == 0 || m.Date >= f.Since) && (f.Until == 0 || m.Date < f.Until)
+	return byAuthor && inPeriod
 }
 
 // Matched answers a Match.

@@ -78,7 +78,8 @@ func (m *Machine) charge(p *person, kind work, cost time.Duration) {
 	s := &m.shares
 	u := usage{p.who.uid, kind}
 	small := cost < smallCost && p.open <= 1 && len(p.line) == 0
-	if m.cfg.Share <= 0 || m.cfg.Share >= 100 || u.uid == 0 || small || s.alone(u.uid, m.now) {
+	isUnlimited := m.cfg.Share <= 0 || m.cfg.Share >= 100
+	if isUnlimited || u.uid == 0 || small || s.alone(u.uid, m.now) {
 		return
 	}
 	if s.full == nil || len(s.full) >= maxBuckets {

@@ -119,12 +119,16 @@ func (t *turns) person(w who) int {
 // leave gives a place back when nothing is open there.
 func (t *turns) leave(i int) {
 	p := &t.people[i]
-	if at, ok := t.places[p.who]; ok && at == i && p.open == 0 && len(p.line) == 0 && p.loading == 0 && p.owed == 0 && !p.waiting {
+	isIdle := p.open == 0 && len(p.line) == 0 && !p.hasReadUnderWay() && !p.waiting
+	if at, ok := t.places[p.who]; ok && at == i && isIdle {
 		delete(t.places, p.who)
 		t.people[i] = person{}
 		t.free = append(t.free, i)
 	}
 }
+
+// hasReadUnderWay says that the store is reading for p, or that p's client has yet to take a long answer.
+func (p *person) hasReadUnderWay() bool { return p.loading != 0 || p.owed != 0 }
 
 // asks counts a call in. why: there are too many already; known: it is open, and one answer will do.
 func (t *turns) asks(w who, k key, bytes int, cfg *Config) (why string, known bool) {
@@ -258,7 +262,8 @@ func (m *Machine) who(c *Call) who {
 // a turn if that needs none: what has begun must end, as it holds some.
 func (m *Machine) takeTurns(now time.Duration, out *Output) {
 	t := &m.turns
-	short, at := false, 0 // those before at wait for memory
+	short := false
+	at := 0 // those before at wait for memory
 	for effort := 0; !t.stuck && m.fatal == ""; {
 		if at == len(t.ring) {
 			t.stuck = short
@@ -577,14 +582,15 @@ func (t *turns) check() error {
 		if p.waiting {
 			waiting++
 		}
-		if len(p.line) > 0 && !p.waiting && !p.paused && p.loading == 0 && p.owed == 0 {
+		if len(p.line) > 0 && !p.waiting && !p.paused && !p.hasReadUnderWay() {
 			return fmt.Errorf("replica: %d reads of person %d wait for nothing", len(p.line), i)
 		}
 	}
 	if len(t.places)+len(t.free) != len(t.people) {
 		return fmt.Errorf("replica: %d people and %d free places of %d", len(t.places), len(t.free), len(t.people))
 	}
-	if open != t.open || said != t.said || loading != t.loading || owed != t.owed || waiting != len(t.ring) || open != len(t.tickets) {
+	sumsAgree := open == t.open && said == t.said && loading == t.loading && owed == t.owed
+	if !sumsAgree || waiting != len(t.ring) || open != len(t.tickets) {
 		return fmt.Errorf("replica: people have %d calls, %d bytes, %d messages, %d bytes owed and %d turns; counted were %d, %d, %d, %d and %d",
 			open, said, loading, owed, waiting, t.open, t.said, t.loading, t.owed, len(t.ring))
 	}

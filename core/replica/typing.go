@@ -33,7 +33,8 @@ func (Typing) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (q Typing) answer(m *Machine, a asking) {
 	in, code := m.chat.Find(a.uid, q.In)
-	if code == chat.OK && in.Member && !in.Archived && !m.chat.Blocks(a.uid, in.Partner) && m.door.spend(m.now, usage{a.uid, typing}, time.Second, typingBurst) == 0 {
+	isHeard := code == chat.OK && in.Member && !in.Archived && !m.chat.Blocks(a.uid, in.Partner)
+	if isHeard && m.door.spend(m.now, usage{a.uid, typing}, time.Second, typingBurst) == 0 {
 		t := &Typist{Conversation: in.ID, Root: q.Root, UID: a.uid, Name: m.chat.ShownName(a.uid)}
 		m.pushTypist(t, a.out)
 		for _, s := range m.raft.Members().Servers {

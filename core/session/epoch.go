@@ -131,9 +131,11 @@ func (c *Client) inFuture(epoch uint64) bool {
 func (c *Client) Supersedes(a, b uint64) bool {
 	h := &c.history
 	isFalse := func(e uint64) bool {
-		return c.inFuture(e) || (e == c.pos.Epoch && h.FalseEpoch) || (e == h.Left && e > c.pos.Epoch)
+		layInFuture := (e == c.pos.Epoch && h.FalseEpoch) || (e == h.Left && e > c.pos.Epoch)
+		return c.inFuture(e) || layInFuture
 	}
-	if a <= 1 || a == b || (a == h.Left && a != c.pos.Epoch && (b == c.pos.Epoch || a > c.pos.Epoch)) {
+	wouldReturn := a == h.Left && a != c.pos.Epoch && (b == c.pos.Epoch || a > c.pos.Epoch)
+	if a <= 1 || a == b || wouldReturn {
 		return false
 	}
 	return a > b || (isFalse(b) && !isFalse(a))
@@ -143,7 +145,8 @@ func (c *Client) Supersedes(a, b uint64) bool {
 func (c *Client) otherHistory(from int, r Reply, out *ClientOutput) bool {
 	shown, _ := c.Shown()
 	late := r.ID <= c.parted
-	if !late && r.Code != otherHistory && (shown.Epoch == 0 || r.Pos.Epoch == 0 || r.Pos.Epoch == shown.Epoch) {
+	mayBeSameEpoch := shown.Epoch == 0 || r.Pos.Epoch == 0 || r.Pos.Epoch == shown.Epoch
+	if !late && r.Code != otherHistory && mayBeSameEpoch {
 		return false
 	}
 	wentBack := !late && r.Pos.Epoch == shown.Epoch && shown.Epoch != 0

@@ -290,7 +290,9 @@ func TestCommandOnItsWayKeepsItsNumberAcrossARollback(t *testing.T) {
 	r.do(quick(3, "c"))
 	r.do(r.answer(7, NotApplied, otherHistory, there))
 	r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
-	if l := r.c.Outbox(); len(l) != 3 || l[0].DSeq != 5 || !l[0].Void || l[1].DSeq != 6 || string(l[1].Command) != "b" {
+	l := r.c.Outbox()
+	voidIsFirst := len(l) == 3 && l[0].DSeq == 5 && l[0].Void
+	if !voidIsFirst || l[1].DSeq != 6 || string(l[1].Command) != "b" {
 		t.Errorf("the outbox is %v, want a Void as number 5 and \"b\" as number 6", l)
 	}
 }
@@ -316,7 +318,9 @@ func TestAnsweredNumberIsNotGivenAgainAfterARollback(t *testing.T) {
 	r.do(quick(3, "c"))
 	r.do(r.answer(6, NotApplied, otherHistory, there))
 	r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
-	if l := r.c.Outbox(); len(l) != 3 || l[0].DSeq != 5 || !l[0].Void || l[1].DSeq != 6 || string(l[1].Command) != "b" {
+	l := r.c.Outbox()
+	voidIsFirst := len(l) == 3 && l[0].DSeq == 5 && l[0].Void
+	if !voidIsFirst || l[1].DSeq != 6 || string(l[1].Command) != "b" {
 		t.Errorf("the outbox is %v, want a Void as number 5 and \"b\" as number 6", l)
 	}
 }
@@ -351,7 +355,9 @@ func TestRecoveredCommandKeepsItsNumberAcrossARollback(t *testing.T) {
 	r.do(Tick{})
 	r.do(r.answer(6, NotApplied, otherHistory, there))
 	r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
-	if l := r.c.Outbox(); len(l) != 2 || l[0].DSeq != 5 || !l[0].Void || l[1].DSeq != 6 || string(l[1].Command) != "b" {
+	l := r.c.Outbox()
+	voidIsFirst := len(l) == 2 && l[0].DSeq == 5 && l[0].Void
+	if !voidIsFirst || l[1].DSeq != 6 || string(l[1].Command) != "b" {
 		t.Errorf("the outbox is %v, want a Void as number 5 and \"b\" as number 6", l)
 	}
 }

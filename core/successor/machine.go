@@ -135,7 +135,8 @@ func (m *Machine) checkIsOver(waited time.Duration) bool {
 		}
 	}
 	allAsked := len(m.met) >= m.tick.Peers
-	return !m.tick.Known || running || waited >= checkWithin || (allAsked && (present == len(m.met) || checked || waited >= awaitCall))
+	heardEnough := allAsked && (present == len(m.met) || checked || waited >= awaitCall)
+	return !m.tick.Known || running || waited >= checkWithin || heardEnough
 }
 
 // wouldStop judges a proof. One that is not dismissed is judged anew when it comes again.
