@@ -155,7 +155,8 @@ func startGuarded(t *testing.T) *guarded {
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	t.Cleanup(cancel)
 	g.ctx = ctx
-	g.root, g.victim = g.member("root"), g.member("victim")
+	g.root = g.member("root")
+	g.victim = g.member("victim")
 	return g
 }
 
@@ -224,7 +225,7 @@ func (g *guarded) refusesAll(p *realnettest.Person, code string, but ...string) 
 		default:
 			for _, stale := range []bool{false, true} {
 				r, _, err := stream.Ask(g.ctx, replica.Call{Device: p.Device, Query: c.query, Stale: stale}, p.Secrets)
-				if err != nil || r.Code != code || r.Page != nil || r.Thread != nil || r.Identity != nil || r.Listing != nil || r.Found != nil || r.People != nil || r.Notify != nil || r.Erased != nil || hasAdminList(r) {
+				if err != nil || r.Code != code || hasContent(r) || hasAdminList(r) {
 					g.t.Fatalf("%s: %s: %+v, %v; want %s", p.Name, kind, r, err, code)
 				}
 			}
@@ -232,9 +233,17 @@ func (g *guarded) refusesAll(p *realnettest.Person, code string, but ...string) 
 	}
 }
 
+func hasContent(r replica.Reply) bool {
+	ofConversations := r.Page != nil || r.Thread != nil || r.Listing != nil || r.Found != nil
+	ofPeople := r.Identity != nil || r.People != nil || r.Notify != nil
+	return ofConversations || ofPeople || r.Erased != nil
+}
+
 func hasAdminList(r replica.Reply) bool {
-	return r.Invites != nil || r.Devices != nil || r.Accounts != nil || r.Rooms != nil || r.Settings != nil ||
-		r.Preview != nil || r.Reports != nil || r.Actions != nil || r.Hooks != nil || r.Belongings != nil
+	ofAccounts := r.Invites != nil || r.Devices != nil || r.Accounts != nil || r.Belongings != nil
+	ofCluster := r.Rooms != nil || r.Settings != nil || r.Hooks != nil
+	ofModeration := r.Preview != nil || r.Reports != nil || r.Actions != nil
+	return ofAccounts || ofCluster || ofModeration
 }
 
 // wantList demands that a query of administrators has this code, and a list only without one.

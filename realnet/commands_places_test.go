@@ -99,7 +99,9 @@ func sourceIn(t *testing.T, paths string) string {
 	module := os.DirFS("..")
 	for root := range strings.FieldsSeq(paths) {
 		err := fs.WalkDir(module, root, func(path string, _ fs.DirEntry, err error) error {
-			if ext := filepath.Ext(path); err != nil || (ext != ".go" && ext != ".js") || (path != root && strings.HasSuffix(path, "_test.go")) {
+			ext := filepath.Ext(path)
+			isCode := ext == ".go" || ext == ".js"
+			if err != nil || !isCode || (path != root && strings.HasSuffix(path, "_test.go")) {
 				return err
 			}
 			text, err := fs.ReadFile(module, path)

@@ -317,7 +317,9 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 			c.Settings.QuietDays = 0
 			older = append(older, c)
 		case chat.Refreshed:
-			c.Claims.TokenLifeSec, c.Claims.Aliases, c.Date = 0, nil, c.Date-2 // the sample numbers its fields in turn
+			c.Claims.TokenLifeSec = 0
+			c.Claims.Aliases = nil
+			c.Date -= 2 // the sample numbers its fields in turn
 			older = append(older, c)
 			c.Claims.OldSession = false
 			older = append(older, c)

@@ -21,7 +21,8 @@ func (s *Server) recallContact(cfg *replica.Config) {
 	if err != nil {
 		s.log.Warn("the limit on stale reads counts from this start", "err", err)
 	}
-	cfg.StaleFor, cfg.CutOff = s.staleFor(), r.CutOff(s.cfg.WallDate())
+	cfg.StaleFor = s.staleFor()
+	cfg.CutOff = r.CutOff(s.cfg.WallDate())
 }
 
 func (s *Server) staleFor() time.Duration { return cmp.Or(s.cfg.Tuning.StaleFor, defaultStaleFor) }

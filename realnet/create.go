@@ -155,8 +155,9 @@ const foundingName = "founding.json"
 // comesBeforeServer is true of lost+found, the secrets for the provider and for buckets, and the files of a join or a
 // founding that has not finished.
 func comesBeforeServer(name string) bool {
-	return name == datadir.LostAndFound || name == bucketKeyName || name == openid.SecretFile ||
-		strings.HasPrefix(name, joinKeyName) || strings.HasPrefix(name, foundingName)
+	isSecret := name == bucketKeyName || name == openid.SecretFile
+	isUnfinished := strings.HasPrefix(name, joinKeyName) || strings.HasPrefix(name, foundingName)
+	return name == datadir.LostAndFound || isSecret || isUnfinished
 }
 
 // mustBeEmpty allows an empty folder of files, and what comes before a server.

@@ -52,7 +52,9 @@ func newErasureScene(t *testing.T) *erasureScene {
 	s := &erasureScene{rooms: map[string]chat.ConversationID{}, before: map[int]finding{}}
 	s.sweepGoesOn = make(chan struct{})
 	s.fileCluster = &fileCluster{Cluster: realnettest.Start(t, realnettest.Options{Tuning: soonPurged, OpenStore: s.openStore}), t: t}
-	s.ada, s.bob, s.eve = s.person("ada"), s.person("bob"), s.person("eve")
+	s.ada = s.person("ada")
+	s.bob = s.person("bob")
+	s.eve = s.person("eve")
 	s.Until("level 7", func() bool { return s.Status(0).GetLevel() >= uint32(chat.Teams) })
 	s.operate(chat.SetRole{Name: "ada", Admin: true})
 	for _, name := range []string{"#stays", "#expires", "#deleted"} {
@@ -220,7 +222,8 @@ func (s *erasureScene) findAll() {
 // adaAt is ada, who asks only one server.
 func (s *erasureScene) adaAt(i int) *realnettest.Person {
 	p := realnettest.NewPerson("ada", "", s.Addresses()[i:i+1])
-	p.Device, p.Secrets = s.ada.Device, s.ada.Secrets
+	p.Device = s.ada.Device
+	p.Secrets = s.ada.Secrets
 	s.t.Cleanup(p.Close)
 	return p
 }

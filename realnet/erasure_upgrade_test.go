@@ -134,7 +134,8 @@ func serveReleased(t *testing.T, dirs []string, profile string) (p releasedPerso
 	if err := errors.Join(err, json.Unmarshal(files["device"], &device), json.Unmarshal(files["keys"], &keys)); err != nil {
 		t.Fatal(err)
 	}
-	p.keys, p.keys.StatusKey = keys.Clusters[0], wire.StatusKey(home.Secret)
+	p.keys = keys.Clusters[0]
+	p.keys.StatusKey = wire.StatusKey(home.Secret)
 	cfg := realnet.ClientConfig{Servers: p.addresses, Keys: realnet.NewKeyring(keys.Clusters[0], nil), Timeout: realnettest.Patience}
 	_, _ = hex.Decode(cfg.Device[:], []byte(device.Device)) // else it has no session
 	_, _ = hex.Decode(cfg.Secret[:], []byte(device.Secret))

@@ -88,7 +88,8 @@ func (c *fileCluster) wantFile(p *realnettest.Person, i int, file chat.File, dat
 	c.t.Helper()
 	c.Until("the download", func() bool {
 		got, err := p.Download(patient(c.t), c.Addresses()[i], file.Key(), 0)
-		if !bytes.HasPrefix(data, got) || (err == nil && len(got) < len(data)) || (err != nil && !mayRepeat(err)) {
+		endsEarly := err == nil && len(got) < len(data)
+		if !bytes.HasPrefix(data, got) || endsEarly || (err != nil && !mayRepeat(err)) {
 			c.t.Fatalf("n%d gives %d bytes of %d, right ones: %v; then %v", i+1, len(got), len(data), bytes.HasPrefix(data, got), err)
 		}
 		return err == nil

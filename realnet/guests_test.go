@@ -78,8 +78,9 @@ func TestFullServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	answer, err := p.Stream.Recv()
-	if r := answer.GetReplies(); len(r) != 1 || r[0].GetId() != 1 || r[0].GetClass() != wire.Class_CLASS_NOT_APPLIED ||
-		r[0].GetCode() != string(replica.Busy) || !strings.Contains(r[0].GetWhy(), "--max-") {
+	r := answer.GetReplies()
+	isNotApplied := len(r) == 1 && r[0].GetId() == 1 && r[0].GetClass() == wire.Class_CLASS_NOT_APPLIED
+	if !isNotApplied || r[0].GetCode() != string(replica.Busy) || !strings.Contains(r[0].GetWhy(), "--max-") {
 		t.Errorf("it was told %v, %v", r, err)
 	}
 	other := (leader + 1) % 3

@@ -18,8 +18,9 @@ func TestLimitsFollowDescriptors(t *testing.T) {
 		{"more than there are", Limits{Connections: 5000, OfOne: 5000}, 1024, 784, 784},
 	} {
 		got, knocks := c.want.within(c.files, 2)
-		if got.Connections != c.conns || got.OfOne != c.ofOne || min(knocks, got.Uploads, got.Downloads) < 1 ||
-			(c.files > 0 && got.Connections+knocks+got.Uploads+got.Downloads > c.files-40) { // a server at rest has 27
+		// A server at rest has 27 descriptors.
+		leavesTooFew := c.files > 0 && got.Connections+knocks+got.Uploads+got.Downloads > c.files-40
+		if got.Connections != c.conns || got.OfOne != c.ofOne || min(knocks, got.Uploads, got.Downloads) < 1 || leavesTooFew {
 			t.Errorf("%s: %d connections, %d of one address, %d knock", c.name, got.Connections, got.OfOne, knocks)
 		}
 	}

@@ -102,7 +102,8 @@ func TestReportAndRemoveThroughTheClient(t *testing.T) {
 		t.Fatalf("the reports are %+v", list)
 	}
 	first := list.Reports[0]
-	if first.Message.Body != "rude" || first.Author != "eve" || first.In != "ada,eve" || first.By != "ada" || first.Reason != "an insult" || first.Date == 0 {
+	showsMessage := first.Message.Body == "rude" && first.Author == "eve" && first.In == "ada,eve"
+	if !showsMessage || first.By != "ada" || first.Reason != "an insult" || first.Date == 0 {
 		t.Errorf("the first report is %+v", first)
 	}
 	in := chat.Where{ID: first.Message.Conversation}

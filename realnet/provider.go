@@ -179,7 +179,8 @@ func (w *providerWorkers) refresh(job replica.Refresh) replica.RefreshDone {
 		person, err = w.clientFor(job.Provider).Refresh(ctx, secret, job.Token)
 	}
 	if person.Gap != nil && person.Gap.MayAdmit && w.checkGap(ctx, person) != nil {
-		person.Subject, err = "", person.Gap.Cause // a missing claim must not count as a lost group
+		person.Subject = "" // a missing claim must not count as a lost group
+		err = person.Gap.Cause
 	}
 	done := replica.RefreshDone{ID: job.ID, Claims: person.Claims, Date: w.server.cfg.WallDate()}
 	if err == nil {

@@ -109,7 +109,8 @@ func (w *providerWorkers) tryRenewal(ctx context.Context, client *openid.Client,
 		err = w.checkGap(ctx, renewed)
 	}
 	if err != nil {
-		reply.Failure, reply.Reason = uint32(openid.FailureOf(err)), err.Error()
+		reply.Failure = uint32(openid.FailureOf(err))
+		reply.Reason = err.Error()
 		return nil
 	}
 	reply.Refresh, err = w.judge(ctx, renewed)

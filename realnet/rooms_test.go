@@ -56,7 +56,9 @@ func TestRoomSurvivesCrashes(t *testing.T) {
 
 	l := bob.ask(replica.ListMembers{Room: ops}).Listing
 	room := l.Conversations[0]
-	if room.Topic != "on call" || room.First != 2 || room.Unread != 2 || room.Mentions != 1 || len(l.Members) != 2 || !l.Members[0].Owner {
+	keptMarks := room.First == 2 && room.Unread == 2 && room.Mentions == 1
+	keptMembers := len(l.Members) == 2 && l.Members[0].Owner
+	if room.Topic != "on call" || !keptMarks || !keptMembers {
 		t.Errorf("listed: %+v", l)
 	}
 	if msg, author, err := bob.Quote(ctx, room.ID, 2); err != nil || msg.Body != "hello @bob" || msg.Edited == 0 || author != "ada" {

@@ -30,8 +30,9 @@ func TestStatusDetailsNeedADirectory(t *testing.T) {
 		"with the directory": {own, 2}, "the same in clear text": {realnet.ClusterKeys{StatusKey: own.StatusKey}, 2},
 	} {
 		r, err := c.keys.AskStatus(g.ctx, address)
-		if hidden := c.accounts == 0; err != nil || r.GetAccounts() != c.accounts || r.GetDetailsHidden() != hidden ||
-			(r.GetVersion() == wire.Hidden) != hidden || r.GetLeader() != 1 {
+		hidden := c.accounts == 0
+		hidesRightly := r.GetDetailsHidden() == hidden && (r.GetVersion() == wire.Hidden) == hidden
+		if err != nil || r.GetAccounts() != c.accounts || !hidesRightly || r.GetLeader() != 1 {
 			t.Errorf("%s: %v, %v", name, r, err)
 		}
 	}

@@ -521,8 +521,9 @@ func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succ
 func (l *lineage) warningOf(ancestor string, old succession.Server, m met, proved bool) string {
 	topic := topicOf(ancestor, old.ID)
 	related := m.cluster == l.home.id() || l.home.ancestor(m.cluster) != nil
+	keepsRunning := m.err == nil && (m.reply == nil || m.reply.GetObjects() || !proved)
 	switch {
-	case m.cluster == ancestor && m.err == nil && (m.reply == nil || m.reply.GetObjects() || !proved):
+	case m.cluster == ancestor && keepsRunning:
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		delete(l.returned, topic) // the warning ends as soon as it is stopped

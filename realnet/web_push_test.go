@@ -53,7 +53,8 @@ func startPush(t *testing.T, o realnettest.Options) *pushCluster {
 	c.Until("the level is in force", func() bool { return c.Status(0).GetLevel() >= uint32(chat.Teams) })
 	c.operate(0, chat.Set{Name: "push-hosts", Value: c.service.Origin})
 	c.operate(0, chat.Set{Name: "push-delay", Value: "1h"})
-	c.ada, c.bob = c.device(chat.Signup{Name: "ada"}, "ada"), c.device(chat.Signup{Name: "bob"}, "bob")
+	c.ada = c.device(chat.Signup{Name: "ada"}, "ada")
+	c.bob = c.device(chat.Signup{Name: "bob"}, "bob")
 	return c
 }
 
@@ -178,9 +179,12 @@ func TestPushFailuresShowNoSecrets(t *testing.T) {
 	c.ask(c.bob, replica.TryNotify{}, string(replica.PushFailed))
 	why := c.ask(c.bob, replica.TryNotify{}, string(replica.PushFailed)).Why
 	status := c.Status(0)
-	if s := status.GetWebPush().GetServices(); len(s) != 1 || s[0].Name != c.service.Origin || s[0].Subscriptions != 1 || s[0].Failed < 2 ||
-		s[0].Failure != why || !strings.Contains(why, "307") || other.Connections() != 0 {
-		t.Errorf("the test says %q, and the status %v. The redirect's target has %d connections", why, s, other.Connections())
+	services := status.GetWebPush().GetServices()
+	listsService := len(services) == 1 && services[0].Name == c.service.Origin && services[0].Subscriptions == 1
+	showsFailures := listsService && services[0].Failed >= 2 && services[0].Failure == why
+	if !showsFailures || !strings.Contains(why, "307") || other.Connections() != 0 {
+		t.Errorf("the test says %q, and the status %v. The redirect's target has %d connections",
+			why, services, other.Connections())
 	}
 	c.service.AnswerAll(pushtest.Answer{})
 	c.ask(c.bob, replica.TryNotify{}, "")
@@ -258,8 +262,8 @@ func TestPushOfAMention(t *testing.T) {
 	p := d.Next(t)
 	c.settle()
 	link := fmt.Sprintf("%s/?account=%d#/c/%d/%d", pageOrigin, c.ask(c.bob, replica.Whoami{}, "").Identity.UID, sent.Conversation, sent.Seq)
-	if p.Title != "ada in #general" || p.Navigate != link ||
-		!strings.HasPrefix(p.Body, text[:105]) || len(p.Body) >= len(text) || p.Badge != 2 || d.Requests() != 2 {
+	isShortenedMention := p.Title == "ada in #general" && strings.HasPrefix(p.Body, text[:105]) && len(p.Body) < len(text)
+	if !isShortenedMention || p.Navigate != link || p.Badge != 2 || d.Requests() != 2 {
 		t.Errorf("the second of %d requests is %+v; want the mention, shortened, with %s and the badge 2", d.Requests(), p, link)
 	}
 	if s := c.Status(0).GetWebPush().GetServices(); len(s) != 1 || s[0].Accepted != 1 || s[0].Failed != 1 || s[0].Failure != "" {

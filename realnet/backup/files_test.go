@@ -141,7 +141,9 @@ func TestDamageToABackupWithFiles(t *testing.T) {
 			t.Errorf("byte %d is another; files begin at %d: %v", i, files, err)
 		}
 		text[i] ^= 1
-		if b, err = read(text[:i]); (err == nil) != (i >= files) || (err == nil && (b.Contents != backup.CutShort || (i >= files+5 && held(b)[0] != "first"))) {
+		b, err = read(text[:i])
+		misreadsCut := err == nil && (b.Contents != backup.CutShort || (i >= files+5 && held(b)[0] != "first"))
+		if (err == nil) != (i >= files) || misreadsCut {
 			t.Errorf("cut to %d bytes; files begin at %d: %v", i, files, err)
 		}
 	}

@@ -62,7 +62,9 @@ func TestRestoreDuringAnImport(t *testing.T) {
 		b, err := read(text.Bytes())
 		check(err)
 		restore(t, b, c)
-		origin.Snapshot, origin.Load, origin.Anew = b.Snapshot, b.Load, true
+		origin.Snapshot = b.Snapshot
+		origin.Load = b.Load
+		origin.Anew = true
 		c.Restart(0)
 		im, err = realnet.OpenImport(ctx, c.Dir(0))
 		check(err)

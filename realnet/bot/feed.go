@@ -217,7 +217,8 @@ func (r *reader) catchUp(ctx context.Context, p *replica.Push) error {
 
 // offer yields a message if it is for the bot, and commits the answer with the place behind the message.
 func (r *reader) offer(ctx context.Context, m *chat.Message, room, author string, behind place) error {
-	if m.Author == r.account.UID || m.Notice || m.Unsent() || (m.Program && !r.hearPrograms) {
+	fromIgnoredProgram := m.Program && !r.hearPrograms
+	if m.Author == r.account.UID || m.Notice || m.Unsent() || fromIgnoredProgram {
 		return nil
 	}
 	if err := ctx.Err(); err != nil { // the feed gives what it has even then

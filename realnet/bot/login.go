@@ -27,7 +27,9 @@ func (b *Bot) start(ctx context.Context, cfg Config) (err error) {
 	}
 	name := cmp.Or(cfg.Name, known)
 	token := strings.TrimSpace(cfg.Token)
-	if (known == "" && (name == "" || token == "")) || (b.state.Device == nil && token == "") {
+	lacksAccount := known == "" && (name == "" || token == "")
+	lacksLogin := b.state.Device == nil && token == ""
+	if lacksAccount || lacksLogin {
 		return fmt.Errorf("%w: it needs Config.Name and Config.Token; an administrator gets a token from parley bot create NAME", ErrLoggedOut)
 	}
 	servers, err := b.dir.findServers(ctx, cfg.Server)

@@ -81,7 +81,10 @@ func TestFeedStaysIfAllAreSilent(t *testing.T) {
 				}
 			}}), WatchFrom{}))
 	}
-	if a, b, c := <-probed, <-probed, <-probed; a == b || a == c || b == c {
+	a := <-probed
+	b := <-probed
+	c := <-probed
+	if a == b || a == c || b == c {
 		t.Errorf("probes went to the servers %d, %d and %d", a, b, c)
 	}
 	cluster.say("1")

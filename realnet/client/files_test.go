@@ -147,7 +147,8 @@ func TestUploadMovesToAnotherServer(t *testing.T) {
 		sent := int64(0)
 		u.Progress = func(n int64) { sent = n }
 		file, err := c.Upload(t.Context(), u)
-		if err != nil || file != *fileOf(f.content) || sent != u.Size || len(f.keys) != 2 || f.keys[0] != f.keys[1] || f.keys[0] == 0 {
+		keptKey := len(f.keys) == 2 && f.keys[0] == f.keys[1] && f.keys[0] != 0
+		if err != nil || file != *fileOf(f.content) || sent != u.Size || !keptKey {
 			t.Errorf("file %+v, error %v, %d bytes sent, keys %v", file, err, sent, f.keys)
 		}
 	})

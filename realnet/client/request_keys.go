@@ -212,7 +212,8 @@ func (s *OutboxFile) InheritKeys(path string) error {
 			if _, taken := s.box.keys[k.key]; taken {
 				continue
 			}
-			k.place, k.dseq = s.box.freePlace(k.key), 0 // the number was the other device's
+			k.place = s.box.freePlace(k.key)
+			k.dseq = 0 // the number was the other device's
 			p = append(p, s.box.keep(k)...)
 		}
 		if len(p) == 0 {

@@ -76,7 +76,9 @@ func (b *outboxState) stepHistory(p []byte, s *session.Save) []byte {
 	h := b.currentHistory()
 	switch {
 	case s.Pos.Epoch != b.pos.Epoch && (s.Pos.Epoch > b.pos.Epoch || s.History.Crossings > h.Crossings):
-		b.pos, b.through, h = s.Pos, 0, storedHistory{History: s.History, epoch: s.Pos.Epoch} // numbers go back
+		b.pos = s.Pos
+		b.through = 0 // numbers go back
+		h = storedHistory{History: s.History, epoch: s.Pos.Epoch}
 	case s.History.Crossings > h.Crossings:
 		b.pos = s.Pos
 		b.through = 0

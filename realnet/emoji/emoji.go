@@ -53,7 +53,9 @@ var theTable = sync.OnceValue(func() table {
 	for name, emoji := range t.byName {
 		t.byName[name] = fullest[bare(emoji)]
 	}
-	t.byName["pencil"], t.byName["m"] = "📝", "Ⓜ"+asPicture // the module has other ones than Slack
+	// For these two names, the module has other emoji than Slack.
+	t.byName["pencil"] = "📝"
+	t.byName["m"] = "Ⓜ" + asPicture
 	for pair := range strings.FieldsSeq(slackAliases) {
 		alias, name, _ := strings.Cut(pair, "=")
 		t.byName[alias] = t.byName[name]

@@ -72,7 +72,8 @@ func compareScript(t *testing.T, r release, run func(*script) []answer, varying 
 			answers := run(newScript(t, pair[0], pair[1], settings...))
 			for i, got := range answers[:min(len(answers), len(want))] {
 				// Only who proves a directory is told the number of accounts, and the commands of 0.1 and 0.2 cannot.
-				if r.Level < chat.Teams && pair[1] == today && (got.command == "parleyd status" || (got.command == "parleyd members --json" && pair[0] != today)) {
+				lacksProof := got.command == "parleyd status" || (got.command == "parleyd members --json" && pair[0] != today)
+				if r.Level < chat.Teams && pair[1] == today && lacksProof {
 					got.compare(t, want[i], append(slices.Clone(varying), "accounts"))
 					continue
 				}

@@ -88,7 +88,8 @@ func (f *fixture) rows(ranges []row.Range) (replica.Rows, error) {
 	for i, r := range ranges {
 		for _, v := range f.tables[r.Table] {
 			n := v.Values[r.Table.Key-1].Int
-			if r.From <= n && n <= r.To && (r.Table.Key == 1 || v.Values[0].Int == r.Eq) && (r.Limit == 0 || len(view.Sets[i]) < r.Limit) {
+			inRange := r.From <= n && n <= r.To && (r.Table.Key == 1 || v.Values[0].Int == r.Eq)
+			if inRange && (r.Limit == 0 || len(view.Sets[i]) < r.Limit) {
 				view.Sets[i] = append(view.Sets[i], v)
 			}
 		}

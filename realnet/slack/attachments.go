@@ -82,7 +82,8 @@ func (n Names) attachment(a node) string {
 // beginsBlock says whether a text begins with a mark that counts only at the beginning of a line.
 func beginsBlock(text string) bool {
 	first, _, _ := strings.Cut(strings.TrimLeft(text, " "), " ")
-	return strings.HasPrefix(first, ">") || first == "-" || first == "*" || first == "•" || first == "1."
+	beginsList := first == "-" || first == "*" || first == "•" || first == "1."
+	return strings.HasPrefix(first, ">") || beginsList
 }
 
 func (n Names) link(label, url string) string { return link(n.unformatted(label), unescape(url)) }

@@ -107,7 +107,11 @@ func styled(mark, text string, before, after rune) string {
 		left, right, _ := strings.Cut(line, words)
 		opens := (i > 0 || left != "" || isEdge(before, "([{")) && !strings.ContainsRune(")]},;./", firstRune(words))
 		closes := i < len(all)-1 || right != "" || isEdge(after, ")]}.,;:!?-")
-		if words != "" && ((opens && closes && mark != "`") || (mark == "`" && !strings.Contains(words, mark))) {
+		showsStyle := opens && closes
+		if mark == "`" {
+			showsStyle = !strings.Contains(words, mark)
+		}
+		if words != "" && showsStyle {
 			all[i] = left + mark + words + mark + right
 		}
 	}

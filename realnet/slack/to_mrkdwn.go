@@ -94,10 +94,15 @@ func piece(s string, before rune, userID, channelID func(string) string) (string
 // addressLength measures an address with the punctuation behind it.
 func addressLength(s string) int {
 	n := 1
-	for n < len(s) && s[n] > ' ' && strings.IndexByte("<>\"`", s[n]) < 0 && (s[n] != '@' || s[n-1] < 0x80) {
+	for n < len(s) && continuesAddress(s[n-1], s[n]) {
 		n++
 	}
 	return n
+}
+
+// continuesAddress says whether c belongs to the address that has come as far as previous.
+func continuesAddress(previous, c byte) bool {
+	return c > ' ' && strings.IndexByte("<>\"`", c) < 0 && (c != '@' || previous < 0x80)
 }
 
 // findID looks up a name with its @ or #. A name may end in a full stop, and so may a sentence.

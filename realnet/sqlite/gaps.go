@@ -75,7 +75,8 @@ func gapOf(page uint32, b []byte) []byte {
 	n.kind = b[n.head]
 	n.cells = int(binary.BigEndian.Uint16(b[n.head+3:]))
 	from, to := n.begin()+2*n.cells, int(binary.BigEndian.Uint16(b[n.head+5:]))
-	if (n.kind != interiorIndex && n.kind != interiorTable && !n.leaf()) || from > to || to > len(b) {
+	isTreePage := n.kind == interiorIndex || n.kind == interiorTable || n.leaf()
+	if !isTreePage || from > to || to > len(b) {
 		return nil
 	}
 	for at := n.begin(); at < from; at += 2 {

@@ -78,7 +78,8 @@ func ParseInvitation(text string) (in Invitation, err error) {
 	keysText, codeText, coded := strings.Cut(rest, ".")
 	keys, badKeys := base64.RawURLEncoding.DecodeString(keysText)
 	code, badCode := base64.RawURLEncoding.DecodeString(codeText)
-	if badKeys != nil || len(keys) == 0 || len(keys)%len(Key{}) != 0 || badCode != nil || (coded && len(code) != wire.InviteLen) {
+	hasWholeKeys := badKeys == nil && len(keys) > 0 && len(keys)%len(Key{}) == 0
+	if !hasWholeKeys || badCode != nil || (coded && len(code) != wire.InviteLen) {
 		return in, errDamagedInvitation
 	}
 	if in.Servers, err = hostport.Complete(strings.Split(strings.TrimSuffix(servers, "/"), ",")); err != nil {

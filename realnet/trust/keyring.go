@@ -92,7 +92,8 @@ func (r *Keyring) dial(ctx context.Context, address string, insecure bool) (_ *t
 	want := known.Servers[address]
 	mayClear := !known.Required && (insecure || hostport.IsLoopback(address)) // until all have keys, one may go back to a version without
 	conn, err := socket.Dial(ctx, address)
-	if err != nil || (hostport.IsLoopback(address) && ((mayClear && !fingerprint.Known(want)) || r.clearHere)) {
+	prefersClear := (mayClear && !fingerprint.Known(want)) || r.clearHere
+	if err != nil || (hostport.IsLoopback(address) && prefersClear) {
 		return &transport.Conn{Conn: conn}, err
 	}
 	noTLS := &TLSError{Server: address, Problem: NoTLS, Want: want}
@@ -177,9 +178,13 @@ func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
 	k := &r.keys
 	before := r.saved
 	age := cmp.Or(cmp.Compare(told.Epoch, k.Epoch), cmp.Compare(told.Index, k.Index))
-	recovered := fingerprint.Known(shown) && told.Epoch > max(k.Epoch, 1)                 // the same key in a new cluster
-	if (fingerprint.Known(shown) && (!k.Has(shown) || shown != told.Servers[address])) || // a proxy, behind which the keys are never seen
-		(!fingerprint.Known(shown) && k.Required) || (k.Cluster != "" && k.Cluster != told.Cluster && !recovered) || (told.Epoch != 0 && age < 0) {
+	recovered := fingerprint.Known(shown) && told.Epoch > max(k.Epoch, 1) // the same key in a new cluster
+	// Behind a proxy, the keys are never seen.
+	isProxy := fingerprint.Known(shown) && (!k.Has(shown) || shown != told.Servers[address])
+	lacksRequiredTLS := !fingerprint.Known(shown) && k.Required
+	isOtherCluster := k.Cluster != "" && k.Cluster != told.Cluster && !recovered
+	isOutdated := told.Epoch != 0 && age < 0
+	if isProxy || lacksRequiredTLS || isOtherCluster || isOutdated {
 		return
 	}
 	if age > 0 && told.Required && fingerprint.Known(shown) { // a server that was removed is not trusted any more
@@ -194,7 +199,9 @@ func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
 	}
 	k.Cluster = told.Cluster
 	k.Required = k.Required || told.Required
-	if r.save != nil && (k.Cluster != before.Cluster || k.Index != before.Index || k.Required != before.Required || !maps.Equal(k.Servers, before.Servers)) {
+	hasChanged := k.Cluster != before.Cluster || k.Index != before.Index || k.Required != before.Required ||
+		!maps.Equal(k.Servers, before.Servers)
+	if r.save != nil && hasChanged {
 		r.saved = k.clone()
 		r.save(k.clone())
 	}

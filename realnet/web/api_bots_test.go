@@ -24,7 +24,9 @@ func TestAPIRepeatWindow(t *testing.T) {
 	if again := post(b, "channel", id); again != first {
 		t.Errorf("the repeat of %s is %s", first, again)
 	}
-	seen[post(b.keyed("k"))], seen[post(b, "thread_ts", first)], seen[post(b, "text", "ho")] = true, true, true
+	seen[post(b.keyed("k"))] = true
+	seen[post(b, "thread_ts", first)] = true
+	seen[post(b, "text", "ho")] = true
 	if len(seen) != 5 {
 		t.Errorf("five messages have become %v", seen)
 	}

@@ -68,7 +68,8 @@ func TestSocketModeEvents(t *testing.T) {
 // What a program has not acknowledged comes again at another server, with the same id. A socket outlasts an election.
 func TestSocketModeRepeatsWhatIsNotAcknowledged(t *testing.T) {
 	room, b := botInOps(t, 3)
-	c, leader := room.c, room.c.Leader()
+	c := room.c
+	leader := c.Leader()
 	atLeader := b.at(c, leader).connect()
 	atFollower := b.at(c, (leader+1)%3).connect()
 	room.do(chat.Send{To: "echo", Body: "one"})

@@ -244,7 +244,9 @@ func describeFile(header http.Header, name, kind, etag string, inline bool) {
 // fileNameParameters writes a name as RFC 6266 advises: in plain ASCII for old clients, and then whole.
 func fileNameParameters(name string) string {
 	isPlain := func(r rune) bool {
-		return ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') || ('0' <= r && r <= '9') || r == '.' || r == '-' || r == '_'
+		isLetter := ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z')
+		isDigit := '0' <= r && r <= '9'
+		return isLetter || isDigit || strings.ContainsRune(".-_", r)
 	}
 	var plain, whole strings.Builder
 	for _, r := range name {

@@ -40,7 +40,7 @@ func ParseDomain(name, directory, rootFile string) (chat.SetDomain, error) {
 		return cmd, errors.New("name the domain, such as chat.example.com: --acme-directory and --acme-root need one, too")
 	case directory == "" && rootFile != "":
 		return cmd, errors.New("--acme-root needs --acme-directory URL: it is for a private CA")
-	case directory != "" && (err != nil || u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.String() != directory):
+	case directory != "" && (err != nil || !isPlainHTTPS(u) || u.String() != directory):
 		return cmd, fmt.Errorf("--acme-directory is %q, want a URL such as https://ca.example.com/acme/directory", directory)
 	case rootFile != "":
 		if cmd.Root, err = readRoots(rootFile); err != nil {
@@ -49,6 +49,9 @@ func ParseDomain(name, directory, rootFile string) (chat.SetDomain, error) {
 	}
 	return cmd, cmd.Check()
 }
+
+// isPlainHTTPS says that u names a host for HTTPS, and no user.
+func isPlainHTTPS(u *url.URL) bool { return u.Scheme == "https" && u.Hostname() != "" && u.User == nil }
 
 // readRoots gives the certificates in a file as PEM, and nothing else that it may hold.
 func readRoots(path string) (roots string, err error) {

@@ -90,7 +90,8 @@ func (r *plainJSON) message(b []byte, fields plainFields) []byte {
 	r.want(r.skip("{"))
 	for seen := uint64(0); r.more(seen == 0, "}"); {
 		f, known := fields[string(r.text())]
-		r.want(known && seen&(1<<f.place) == 0 && r.skip(":") && (!f.list || r.skip("[")))
+		isNewField := known && seen&(1<<f.place) == 0
+		r.want(isNewField && r.skip(":") && (!f.list || r.skip("[")))
 		seen |= 1 << f.place
 		if !f.list {
 			b = r.value(b, &f)

@@ -41,8 +41,9 @@ func (d declarations) mismatches(path, kind string, value any) (list []string) {
 	case float64:
 		fits = kind == "number" || strings.Contains(d[kind], "| number;")
 	case string:
-		fits = (kind == "string" && (v == "text" || v == "")) ||
-			(strings.HasPrefix(kind, "Base64") && v == "dGV4dA==") || strings.Contains(d[kind], "'"+v+"'")
+		isText := kind == "string" && (v == "text" || v == "")
+		isBytes := strings.HasPrefix(kind, "Base64") && v == "dGV4dA=="
+		fits = isText || isBytes || strings.Contains(d[kind], "'"+v+"'")
 	case []any:
 		kind, fits = strings.CutPrefix(kind, "Array<")
 		for _, item := range v {

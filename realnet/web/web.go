@@ -113,7 +113,8 @@ func (s *Site) takeName() error {
 	host, port, hasPort := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(strings.ToLower(s.cfg.Name), "https://"), "/"), ":")
 	labels, under := strings.CutSuffix(host, domain)
 	n, err := strconv.ParseUint(port, 10, 16)
-	if !under || !nameLabels.MatchString(labels) || (hasPort && (err != nil || n == 0)) {
+	hasBadPort := hasPort && (err != nil || n == 0)
+	if !under || !nameLabels.MatchString(labels) || hasBadPort {
 		return fmt.Errorf("--web-name is %q, want a name under that of --web-url, such as n1.%s or n1.%[2]s:8443", s.cfg.Name, domain)
 	}
 	s.ownName = strings.Replace(s.cfg.URL, "https://"+domain, "https://"+host, 1)

@@ -13,7 +13,9 @@ func searchLevel(query any) uint8 {
 	switch q := query.(replica.Search); {
 	case q.Forgiving || q.With|q.Without != 0:
 		return chat.Continuity
-	case q.From != "" || q.Since != 0 || q.Until != 0 || (q.Words == "" && q.In != ""):
+	case q.From != "" || q.Since != 0 || q.Until != 0: // it would ignore these
+		return chat.Teams
+	case q.Words == "" && q.In != "": // it would demand words
 		return chat.Teams
 	}
 	return chat.Rooms

@@ -53,7 +53,8 @@ func TestFailuresOfTheCA(t *testing.T) {
 		_, err := obtain(t.Context(), d, "chat.example.test", nil)
 		ca.Close()
 		got := explain(err, d.Directory, "chat.example.test")
-		if !strings.Contains(got.Error, c.want) || strings.Contains(got.Error, "%!") || len(got.Error) > 600 || got.Away != c.away || got.HoldNs != int64(c.hold) {
+		explainsBriefly := strings.Contains(got.Error, c.want) && !strings.Contains(got.Error, "%!") && len(got.Error) <= 600
+		if !explainsBriefly || got.Away != c.away || got.HoldNs != int64(c.hold) {
 			t.Errorf("%d: got %+v", c.status, got)
 		}
 	}

@@ -29,8 +29,10 @@ func jpegBitsPerPixel(file *io.SectionReader) int64 {
 	const baseline, extended, progressive, worst = 0xc0, 0xc1, 0xc2, 8 * (4*5 + 4)
 	for at := int64(2); at < headerBytes; {
 		b := bytesAt(file, at, 19)
-		switch marker := b[1]; {
-		case b[0] != 0xff || marker < baseline || (marker >= 0xd0 && marker <= 0xda) || marker == 0xff: // the decoder may read these otherwise
+		marker := b[1]
+		startsSegment := b[0] == 0xff && marker >= baseline && marker != 0xff
+		switch {
+		case !startsSegment || (marker >= 0xd0 && marker <= 0xda): // the decoder may read these otherwise
 			return worst
 		case marker != baseline && marker != extended && marker != progressive:
 			at += 2 + int64(binary.BigEndian.Uint16(b[2:]))
@@ -38,8 +40,9 @@ func jpegBitsPerPixel(file *io.SectionReader) int64 {
 		}
 		bits := int64(8)
 		converted := int64(0)
+		is420 := b[11] == 0x22 && b[14] == 0x11 && b[17] == 0x11 // chroma subsampling 4:2:0, as from most cameras
 		switch components := b[9]; {
-		case components == 3 && b[10] == 1 && b[11] == 0x22 && b[14] == 0x11 && b[17] == 0x11: // 4:2:0, as from most cameras
+		case components == 3 && b[10] == 1 && is420:
 			bits = 12
 		case components == 3 && b[10] == 1:
 			bits = 24

@@ -28,8 +28,9 @@ func TestDirectoryAcrossRemovalAndRestart(t *testing.T) {
 	}
 	d, err := Open(dir, 1)
 	v := d.View()
-	if err != nil || len(v.Notes) != 1 || v.Own().GetAddress() != "https://n1.chat.test" || v.Own().GetTicketKey() != nil ||
-		!slices.Equal(v.LoopbackOrigins, []string{"http://[::1]:9", "http://127.0.0.1:2"}) {
+	keptOnlyAddress := v.Own().GetAddress() == "https://n1.chat.test" && v.Own().GetTicketKey() == nil
+	keptOrigins := slices.Equal(v.LoopbackOrigins, []string{"http://[::1]:9", "http://127.0.0.1:2"})
+	if err != nil || len(v.Notes) != 1 || !keptOnlyAddress || !keptOrigins {
 		t.Errorf("got %+v, %v", v, err)
 	}
 }
@@ -63,7 +64,9 @@ func TestLoopbackOfAnotherMachine(t *testing.T) {
 	d.Hear(2, FromAfar(&wire.PageNote{Address: "http://127.0.0.1:2", LoopbackOrigins: []string{"http://localhost:9"}}))
 	d.Hear(3, FromAfar(&wire.PageNote{Address: "https://n3.chat.test", Shared: "https://chat.test", TicketKey: []byte("key")}))
 	v := d.View()
-	if n3 := v.Notes[3]; len(v.LoopbackOrigins) > 0 || v.Notes[2].GetAddress() != "" || n3.GetAddress() == "" || n3.GetShared() == "" || n3.GetTicketKey() == nil {
+	n3 := v.Notes[3]
+	keptPublicNote := n3.GetAddress() != "" && n3.GetShared() != "" && n3.GetTicketKey() != nil
+	if len(v.LoopbackOrigins) > 0 || v.Notes[2].GetAddress() != "" || !keptPublicNote {
 		t.Errorf("got %+v", v)
 	}
 }

@@ -110,7 +110,11 @@ func (j joined) tokenAt(offset int, rest string) (string, State) {
 	// After a single line end the token may go on, and be damaged there.
 	stops := func(n int) bool {
 		gap := j.gaps[offset+n]
-		return n == len(rest) || (gap != "" && rest[n] != '#' && rest[n] != '.' && (gap[0] == '>' || strings.Count(gap, "\n") != 1))
+		if n == len(rest) {
+			return true
+		}
+		mayGoOn := gap == "" || rest[n] == '#' || rest[n] == '.'
+		return !mayGoOn && (gap[0] == '>' || strings.Count(gap, "\n") != 1)
 	}
 	for _, n := range slices.Backward(codelessLens(rest)) {
 		if stops(n) || stops(len(rest)-len(strings.TrimLeft(rest[n:], ".,;!?]"))) {
@@ -154,5 +158,7 @@ func completeLen(text string) int {
 }
 
 func isBase64(c byte) bool {
-	return c == '-' || c == '_' || ('0' <= c && c <= '9') || ('a' <= c|0x20 && c|0x20 <= 'z')
+	isDigit := '0' <= c && c <= '9'
+	isLetter := 'a' <= c|0x20 && c|0x20 <= 'z'
+	return c == '-' || c == '_' || isDigit || isLetter
 }

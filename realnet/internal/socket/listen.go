@@ -109,7 +109,8 @@ func (l *nameListener) bind(ctx context.Context) error {
 func (l *nameListener) add(ip netip.Addr, one net.Listener) {
 	l.bound = append(l.bound, ip)
 	if l.addr == nil {
-		l.addr, l.port = one.Addr(), strconv.Itoa(one.Addr().(*net.TCPAddr).Port)
+		l.addr = one.Addr()
+		l.port = strconv.Itoa(one.Addr().(*net.TCPAddr).Port)
 	}
 	l.running.Go(func() {
 		<-l.open.Done()

@@ -42,7 +42,8 @@ func Raw(conn net.Conn) net.Conn {
 		return conn
 	}
 	c := &rawConn{Conn: conn, socket: socket}
-	c.in.try, c.out.try = c.in.read, c.out.write
+	c.in.try = c.in.read
+	c.out.try = c.out.write
 	return c
 }
 

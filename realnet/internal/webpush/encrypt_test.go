@@ -82,7 +82,8 @@ func TestHTTPECEDecrypts(t *testing.T) {
 		if done := s.Send(t.Context(), n); len(arrived) == 0 {
 			t.Fatal(done.Why)
 		}
-		bodies, want = append(bodies, <-arrived), append(want, string(must(payload(n))))
+		bodies = append(bodies, <-arrived)
+		want = append(want, string(must(payload(n))))
 	}
 	node := exec.Command("node", "-e", script, library, rfcBrowserPrivate, rfcAuth)
 	node.Stdin = bytes.NewReader(marshal(bodies))

@@ -161,7 +161,9 @@ func name(s string) string {
 
 // isRightToLeft covers the blocks that Unicode reserves for such scripts.
 func isRightToLeft(r rune) bool {
-	return (0x590 <= r && r <= 0x8ff) || (0xfb1d <= r && r <= 0xfdff) || (0xfe70 <= r && r <= 0xfefc) || (0x10800 <= r && r <= 0x10fff) || (0x1e800 <= r && r <= 0x1efff)
+	isPresentationForm := (0xfb1d <= r && r <= 0xfdff) || (0xfe70 <= r && r <= 0xfefc)
+	isSupplementary := (0x10800 <= r && r <= 0x10fff) || (0x1e800 <= r && r <= 0x1efff)
+	return (0x590 <= r && r <= 0x8ff) || isPresentationForm || isSupplementary
 }
 
 // readable returns valid UTF-8 without control characters, except for line ends and tabs.
@@ -202,9 +204,12 @@ func characterStart(s string, cut int) int {
 	for i := cut; i > cut-longest; {
 		before, size := utf8.DecodeLastRuneInString(s[:i])
 		after, _ := utf8.DecodeRuneInString(s[i:])
-		modifies := unicode.IsMark(after) || (0x1f3fb <= after && after <= 0x1f3ff) || (0xe0020 <= after && after <= 0xe007f) // skin tones, tags
+		isSkinTone := 0x1f3fb <= after && after <= 0x1f3ff
+		isTag := 0xe0020 <= after && after <= 0xe007f
+		modifies := unicode.IsMark(after) || isSkinTone || isTag
 		endsFlag := isFlagHalf(after) && utf8.RuneCountInString(s[len(strings.TrimRightFunc(s[:i], isFlagHalf)):i])%2 == 1
-		if i == 0 || (!modifies && !endsFlag && before != joiner && after != joiner) {
+		isJoined := before == joiner || after == joiner
+		if i == 0 || (!modifies && !endsFlag && !isJoined) {
 			return i
 		}
 		i -= size

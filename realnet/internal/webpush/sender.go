@@ -125,7 +125,8 @@ func (s *Sender) transport(req *http.Request, trusted bool) (*http.Transport, er
 // request returns errors that do not show the endpoint, which is a secret of its device.
 func (s *Sender) request(ctx context.Context, n replica.Notification) (*http.Request, error) {
 	endpoint, err := url.Parse(n.Endpoint)
-	if err != nil || endpoint.Hostname() == "" || endpoint.User != nil || (endpoint.Scheme != "https" && endpoint.Scheme != "http") {
+	isHTTP := err == nil && (endpoint.Scheme == "https" || endpoint.Scheme == "http")
+	if !isHTTP || endpoint.Hostname() == "" || endpoint.User != nil {
 		return nil, errBadEndpoint
 	}
 	plain, err := payload(n)

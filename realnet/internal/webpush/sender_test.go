@@ -148,7 +148,8 @@ func TestStatuses(t *testing.T) {
 	} {
 		d.Answer(c.answer)
 		got := s.Send(t.Context(), mention(d))
-		if got.ID != 9 || got.Outcome != c.want.Outcome || got.RetryAfter != c.want.RetryAfter || !strings.Contains(got.Why, c.want.Why) || strings.Contains(got.Why, path) {
+		reasonFits := strings.Contains(got.Why, c.want.Why) && !strings.Contains(got.Why, path)
+		if got.ID != 9 || got.Outcome != c.want.Outcome || got.RetryAfter != c.want.RetryAfter || !reasonFits {
 			t.Errorf("status %d: got %+v, want %+v", c.answer.Status, got, c.want)
 		}
 	}

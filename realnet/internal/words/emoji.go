@@ -17,7 +17,10 @@ var (
 // namedEmoji lists the emoji that a text has by their names. As in messages, 12:100:5 and a::b::c have none.
 func namedEmoji(text string) (list []term) {
 	touches := func(i int) bool {
-		return 0 <= i && i < len(text) && (('0' <= text[i] && text[i] <= ':') || ('a' <= text[i]|' ' && text[i]|' ' <= 'z'))
+		if i < 0 || i >= len(text) {
+			return false
+		}
+		return ('0' <= text[i] && text[i] <= ':') || ('a' <= text[i]|' ' && text[i]|' ' <= 'z')
 	}
 	if strings.Count(text, ":") < 2 {
 		return nil

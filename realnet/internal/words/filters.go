@@ -183,7 +183,8 @@ func period(text string, now time.Time) (first, next time.Time, ok bool) {
 	for back := range 12 {
 		day := today.AddDate(0, 0, -back)
 		month := today.AddDate(0, -back, 1-today.Day())
-		if isCalled(day.Weekday().String()) || (back == 0 && text == "today") || (back == 1 && text == "yesterday") {
+		isRelativeName := (back == 0 && text == "today") || (back == 1 && text == "yesterday")
+		if isCalled(day.Weekday().String()) || isRelativeName {
 			return day, day.AddDate(0, 0, 1), true
 		}
 		if isCalled(month.Month().String()) {

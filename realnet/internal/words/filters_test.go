@@ -100,7 +100,9 @@ func FuzzCutFilters(f *testing.F) {
 	f.Add(`during:2026 after:2026/3 -has:link`)
 	f.Fuzz(func(t *testing.T, text string) {
 		got, err := CutFilters(text, "eve", time.UnixMilli(1.8e12).UTC(), true)
-		if err == nil && ((got == Filters{Words: got.Words} && got.Words != text) || (got.Until != 0 && got.Since >= got.Until)) {
+		changedWithoutFilter := got == Filters{Words: got.Words} && got.Words != text
+		hasEmptyRange := got.Until != 0 && got.Since >= got.Until
+		if err == nil && (changedWithoutFilter || hasEmptyRange) {
 			t.Errorf("%q gives %+v", text, got)
 		}
 	})

@@ -54,7 +54,9 @@ func foldCached(r rune) []char {
 func fold(r rune) (chars []char) {
 	// Decomposing would turn ‼ into punctuation, ™ into letters, and ㅋㅠ into a syllable.
 	c := classOf(r)
-	if c == trademark || c == apostrophe || c == accent || isEmoji(r) || (c == unspaced && 0x3131 <= r && r <= 0xd7a3 && unicode.Is(unicode.Hangul, r)) {
+	isSign := c == trademark || c == apostrophe || c == accent
+	isHangul := c == unspaced && 0x3131 <= r && r <= 0xd7a3 && unicode.Is(unicode.Hangul, r)
+	if isSign || isEmoji(r) || isHangul {
 		return []char{{r, c}}
 	}
 	for _, part := range norm.NFKD.String(string(r)) {
@@ -68,7 +70,8 @@ func fold(r rune) (chars []char) {
 			}
 		}
 	}
-	if isSuperscript := r == '¹' || r == '²' || r == '³' || ('⁰' <= r && r <= '⁹'); isSuperscript { // m² is m2, and note¹ is a note
+	isSuperscript := strings.ContainsRune("¹²³", r) || ('⁰' <= r && r <= '⁹')
+	if isSuperscript { // m² is m2, and note¹ is a note
 		return append([]char{{r, joiner}}, chars...)
 	}
 	return chars
@@ -156,6 +159,7 @@ func isAccent(r rune) bool {
 // emoji that are punctuation or have a decomposition.
 func isEmoji(r rune) bool {
 	const squaredLetters, lastSquaredLetter = 0x1f100, 0x1f16f
-	return (0x1f000 <= r && r <= 0x1faff && (r < squaredLetters || r > lastSquaredLetter)) || (0x1fc00 <= r && r <= 0x1fffd) ||
-		strings.ContainsRune("‼⁉ℹ↔Ⓜ◻◼◽◾⤴⤵〰〽㊗㊙", r)
+	isSquaredLetter := squaredLetters <= r && r <= lastSquaredLetter
+	inEmojiBlock := (0x1f000 <= r && r <= 0x1faff) || (0x1fc00 <= r && r <= 0x1fffd)
+	return (inEmojiBlock && !isSquaredLetter) || strings.ContainsRune("‼⁉ℹ↔Ⓜ◻◼◽◾⤴⤵〰〽㊗㊙", r)
 }

@@ -86,7 +86,8 @@ func issueCertificate(t testing.TB, dir string) *x509.CertPool {
 			parent = c
 			parentKey = key
 		}
-		c.NotBefore, c.NotAfter = time.Now().Add(-time.Hour), time.Now().AddDate(0, 0, 90)
+		c.NotBefore = time.Now().Add(-time.Hour)
+		c.NotAfter = time.Now().AddDate(0, 0, 90)
 		der, err := x509.CreateCertificate(rand.Reader, c, parent, key.Public(), parentKey)
 		check(t, err)
 		c, err = x509.ParseCertificate(der)

@@ -37,7 +37,8 @@ type outageTimes struct {
 func beginOutage(s *site, b *browser) *outage {
 	b.quit()
 	o := &outage{site: s, bob: s.person(chat.Signup{Name: "bob"})}
-	o.ada, o.cleo = b.open(s.t, s.url).signUp("ada"), b.open(s.t, s.url).signUp("cleo")
+	o.ada = b.open(s.t, s.url).signUp("ada")
+	o.cleo = b.open(s.t, s.url).signUp("cleo")
 	for _, p := range []*tab{o.ada, o.cleo} {
 		p.until("(await navigator.serviceWorker.getRegistration())?.active && await caches.match('/')") // for the reload
 	}

@@ -90,7 +90,8 @@ type object = map[string]any
 // CallsMethod says whether a request is for the Web API. No route of the page has a dot there.
 func CallsMethod(r *http.Request) bool {
 	name, ok := strings.CutPrefix(r.URL.Path, "/api/")
-	return ok && strings.Contains(name, ".") && !strings.Contains(name, "/") && (r.Method == http.MethodGet || r.Method == http.MethodPost)
+	namesMethod := ok && strings.Contains(name, ".") && !strings.Contains(name, "/")
+	return namesMethod && (r.Method == http.MethodGet || r.Method == http.MethodPost)
 }
 
 // apiCall is one request of a bot.
@@ -237,7 +238,10 @@ func (c *apiCall) look(read func(botView)) error { return c.lookAt(false, read) 
 
 func (c *apiCall) lookAt(current bool, read func(botView)) error {
 	code := c.cfg.Gateway.LookAsBot(c.ctx, httpbase.ConnOf(c.r), c.hash, current, func(m *replica.Machine, bot chat.UID) {
-		c.bot, c.botName, c.maxBody, c.current = bot, m.Chat().ShownName(bot), m.Settings().MaxBody, c.current || current
+		c.bot = bot
+		c.botName = m.Chat().ShownName(bot)
+		c.maxBody = m.Settings().MaxBody
+		c.current = c.current || current
 		c.level = m.Chat().Level()
 		c.maxPage = m.Settings().PageMessages
 		c.legacy = m.Chat().BotOptions(bot).LegacyAPI

@@ -116,7 +116,12 @@ func (args apiArguments) hasList(name string) bool {
 // content returns what a message says.
 func (args apiArguments) content() (slack.Content, error) {
 	for _, name := range []string{"blocks", "attachments"} {
-		if list := []byte(strings.TrimSpace(args[name])); len(list) > 0 && ((list[0] != '[' && list[0] != 'n') || nestsTooDeeply(list) || !json.Valid(list)) {
+		list := []byte(strings.TrimSpace(args[name]))
+		if len(list) == 0 {
+			continue
+		}
+		mayBeListOrNull := list[0] == '[' || list[0] == 'n'
+		if !mayBeListOrNull || nestsTooDeeply(list) || !json.Valid(list) {
 			return slack.Content{}, refusedAs("invalid_"+name, fmt.Sprintf("want a JSON list that is nested at most %d deep", maxNesting))
 		}
 	}
@@ -141,7 +146,8 @@ func (args apiArguments) page(list string, usualLimit int) (apiPage, error) {
 	}
 	cursor, err := base64.RawURLEncoding.DecodeString(args["cursor"])
 	after, ok := strings.CutPrefix(string(cursor), list+":")
-	if args["cursor"] != "" && (err != nil || !ok || after == "" || len(after) > maxNameBytes) {
+	isValid := err == nil && ok && after != "" && len(after) <= maxNameBytes
+	if args["cursor"] != "" && !isValid {
 		return apiPage{}, errBadCursor
 	}
 	return apiPage{list, after, min(cmp.Or(int(limit), usualLimit), 1000)}, nil

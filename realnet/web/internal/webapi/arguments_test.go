@@ -73,7 +73,9 @@ func FuzzAPINames(f *testing.F) {
 		if s, n, ok := parseTS(tsOf(int64(seconds*1000), number+tsNumbers)); !ok || s != seconds || n != number {
 			t.Errorf("%d.%d comes back as %d.%d", seconds, number, s, n)
 		}
-		if in, err := v.channel(text); (err == nil && in.Partner != v.bot && in.Name != chat.General) || (text == "UA2" && err != nil) {
+		in, err := v.channel(text)
+		namesOther := err == nil && in.Partner != v.bot && in.Name != chat.General
+		if namesOther || (text == "UA2" && err != nil) {
 			t.Errorf("it names %+v, %v", in, err)
 		}
 		if _, ok := openAPITicket(key, text, time.Time{}); ok {

@@ -40,8 +40,10 @@ func (c *apiCall) events(m chat.Message, edit uint64, opened opening) ([]apiEven
 	if lost != nil { // the bot has lost the room since
 		in = apiChannel{Summary: chat.Summary{ID: m.Conversation, Private: true}}
 	}
-	textIsGone := (m.Unsent() && (edit == 0 || edit != m.Edited)) || (edit != 0 && m.Body == chat.ReplacedBody)
-	if err != nil || m.Author == c.bot || m.Notice || textIsGone || opened.skips(options, &m, edit) {
+	wasUnsentLater := m.Unsent() && (edit == 0 || edit != m.Edited)
+	textIsGone := wasUnsentLater || (edit != 0 && m.Body == chat.ReplacedBody)
+	isForBot := m.Author != c.bot && !m.Notice
+	if err != nil || !isForBot || textIsGone || opened.skips(options, &m, edit) {
 		return nil, err
 	}
 	m.Activity = nil // so that an event is the same from the feed and from the history

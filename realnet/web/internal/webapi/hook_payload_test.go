@@ -79,7 +79,8 @@ func FuzzHookPayload(f *testing.F) {
 	f.Fuzz(func(t *testing.T, contentType string, body []byte) {
 		to, read, err := readPayload(contentType, body, slack.Names{})
 		text := read.Text
-		if !utf8.ValidString(to) || !utf8.ValidString(text) || strings.Contains(to+text, "\x00") || (err != nil && to+text != "") {
+		isAcceptable := utf8.ValidString(to) && utf8.ValidString(text) && !strings.Contains(to+text, "\x00")
+		if !isAcceptable || (err != nil && to+text != "") {
 			t.Errorf("%q to %q: %v", text, to, err)
 		}
 		if len(body) > 0 && body[0] == '{' {
