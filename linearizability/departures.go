@@ -34,7 +34,9 @@ func (ev *evidence) mayFollowSuspension(o *operation) bool {
 	}
 	return !slices.ContainsFunc(ev.ops, func(p *operation) bool {
 		changesOwners := p.is(RoomPromote, RoomDemote) || (p.is(RoomLeave) && p.device == created.device)
-		return p.ok() && ((changesOwners && p.ans.Room == o.ans.Room && before(p, o)) || (p.device == created.device && before(o, p)))
+		changesOwnersBefore := changesOwners && p.ans.Room == o.ans.Room && before(p, o)
+		creatorActsAfter := p.device == created.device && before(o, p)
+		return p.ok() && (changesOwnersBefore || creatorActsAfter)
 	})
 }
 
@@ -76,7 +78,8 @@ func (sp *spec) offboard(s *state, st *step) outcome {
 // takesOver is the account that To names, or nobody if that cannot take over.
 func (sp *spec) takesOver(s *state, st *step) int32 {
 	for i, a := range s.accounts {
-		if a.life == alive && fold(sp.signups[i].userName()) == fold(st.text()) && !a.suspended && a.role != guest && !sp.isBot(int32(i)) {
+		isNamed := a.life == alive && fold(sp.signups[i].userName()) == fold(st.text())
+		if isNamed && !a.suspended && a.role != guest && !sp.isBot(int32(i)) {
 			return int32(i)
 		}
 	}

@@ -67,8 +67,9 @@ func (sp *spec) manageRoom(s *state, st *step) outcome {
 	appoints := st.userName() != ""
 	live := found && r.isLive(s)
 	m, isMember := r.member(s.names[st.key])
+	isRoom := found && !r.isDirect() && !r.isGroup()
 	switch {
-	case !found || r.isDirect() || r.isGroup() || (appoints && !live):
+	case !isRoom || (appoints && !live):
 		return outcome{code: codeNoSuchRoom}
 	case appoints && s.names[st.key] == nobody:
 		return outcome{code: codeNoSuchUser}

@@ -95,7 +95,7 @@ func (x *roomStep) moderate() string {
 		return code
 	case !r.has(x.me, st.seq):
 		return codeNoSuchMessage
-	case st.verb == RoomRemoveMessage && (r.isDirect() || r.isGroup() || (!x.admin && !x.me.owner)):
+	case st.verb == RoomRemoveMessage && !x.mayRemoveMessages():
 		return codeNotAllowed
 	}
 	switch m := r.last.at(st.seq); {
@@ -110,6 +110,11 @@ func (x *roomStep) moderate() string {
 		r.addReport(report{st.seq, m.author, x.me.account})
 	}
 	return ""
+}
+
+// mayRemoveMessages says that the caller may remove messages that nobody has reported.
+func (x *roomStep) mayRemoveMessages() bool {
+	return !x.room.isDirect() && !x.room.isGroup() && (x.admin || x.me.owner)
 }
 
 // findReported looks among all conversations for the one with the call's id, if the call's message is reported there.

@@ -29,7 +29,8 @@ func (c *feedCheck) mayBeDeleted(id, t uint64) bool {
 // mayBeErased says whether the account with that uid may have been erased by a time.
 func (c *feedCheck) mayBeErased(uid, t uint64) bool {
 	return c.anyErasure(t, func(o *operation) bool {
-		return (o.erase && (c.deviceUID[o.device] == uid || c.deviceUID[o.device] == 0)) || (o.adminKind() == AdminErase && o.uid == uid)
+		mayEraseItself := o.erase && (c.deviceUID[o.device] == uid || c.deviceUID[o.device] == 0)
+		return mayEraseItself || (o.adminKind() == AdminErase && o.uid == uid)
 	})
 }
 

@@ -39,7 +39,9 @@ func (c *feedCheck) hears(uid uint64, o *operation) (must, mustNot bool) {
 	switch {
 	case from == uid:
 		return true, false
-	case c.unsure[uid] || c.unsure[0] || (len(list) > 0 && o.place() == 0) || (o.posted && from == 0):
+	case c.unsure[uid] || c.unsure[0]: // nobody knows when the blocks were in force
+		return false, false
+	case (len(list) > 0 && o.place() == 0) || (o.posted && from == 0): // nobody knows when it was said, or by whom
 		return false, false
 	}
 	on := false

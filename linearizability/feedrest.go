@@ -53,7 +53,8 @@ func (c *feedCheck) mayEndSession(o *operation) bool {
 	}
 	switch o.op {
 	case opLogin:
-		return c.mayBe(LoginExclusive) || o.usesReset() || o.replaces() || (o.mayReplace() && c.mayBeAtLimit(o))
+		closesOthers := c.mayBe(LoginExclusive) || o.usesReset()
+		return closesOthers || o.replaces() || (o.mayReplace() && c.mayBeAtLimit(o))
 	case opAdmin:
 		return o.closesNamed() || o.endsDevices() || o.adminKind() == AdminSet
 	case opLogout, opDelete, opPasswd:
@@ -77,8 +78,9 @@ func (w *follower) unshown(t uint64, underWay bool) (*operation, string) {
 		if at.round != w.round {
 			at.seq = 0
 		}
-		if (o.ret < t || (underWay && o.call < t)) && o.ans.Seq > at.seq && (at.round == w.round || w.whole) && !w.mayYetCome(o) &&
-			w.nextDue(w.convs[o.ans.conv], o.ans.Seq) == o.ans.Seq {
+		isSent := o.ret < t || (underWay && o.call < t)
+		isUnshown := o.ans.Seq > at.seq && (at.round == w.round || w.whole)
+		if isSent && isUnshown && !w.mayYetCome(o) && w.nextDue(w.convs[o.ans.conv], o.ans.Seq) == o.ans.Seq {
 			return o, quoted(o.text())
 		}
 	}

@@ -33,8 +33,9 @@ func (x *roomStep) isGuest() bool { return x.s.accounts[x.me.account].role == gu
 
 // removesOwnGuest says that the caller removes a guest whom it has added. That takes feature level 8, so a refusal is believed.
 func (x *roomStep) removesOwnGuest(m member) bool {
-	return x.st.is(RoomRemove) && x.st.code() != codeNotAllowed && m.invited && m.inviter == x.me.account && !m.owner &&
-		x.s.accounts[m.account].role != noGuest
+	mayRemove := x.st.is(RoomRemove) && x.st.code() != codeNotAllowed
+	addedByCaller := m.invited && m.inviter == x.me.account
+	return mayRemove && addedByCaller && !m.owner && x.s.accounts[m.account].role != noGuest
 }
 
 // seen is the account that has the name with that key, or nobody if the caller sees none.
@@ -123,7 +124,8 @@ func (d doubt) settle(s *state, yes bool) {
 // roomDoubts are the open questions about an account's place in #general, and in the room that a step may name.
 func (s *state) roomDoubts(acct int32, st *step) (list []doubt) {
 	for r := range s.eachRoom {
-		if r.name == general || r.isCalled(st.where) || (st.roomID != 0 && (r.id == st.roomID || r.id == 0)) {
+		mayHaveID := st.roomID != 0 && (r.id == st.roomID || r.id == 0)
+		if r.name == general || r.isCalled(st.where) || mayHaveID {
 			if m, _ := r.member(acct); m.doubted {
 				list = append(list, doubt{acct, r.no})
 			}

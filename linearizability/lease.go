@@ -42,7 +42,8 @@ func (o *operation) renews() bool {
 	if o.op == opSend && (o.code() == codeNoSuchUser || o.code() == "E_QUEUE_FULL") {
 		return true
 	}
-	return o.ok() && !o.isRead() && o.op != opLogout && o.op != opDelete && !o.unsubscribes()
+	endsSession := o.op == opLogout || o.op == opDelete
+	return o.ok() && !o.isRead() && !endsSession && !o.unsubscribes()
 }
 
 // earlyExpiry demands a whole lease of cluster time between the end of a lease in the log and its last renewal.

@@ -68,7 +68,8 @@ func (o *operation) joinsGeneral() bool {
 
 // withoutDevice says that o is about accounts or messages that no device has made.
 func (o *operation) withoutDevice() bool {
-	return o.posted || o.givesToken() || o.isKind(AdminRevokeHook, AdminOffboard) || o.importsAccount() || o.importsConversation()
+	isImport := o.importsAccount() || o.importsConversation()
+	return o.posted || o.givesToken() || o.isKind(AdminRevokeHook, AdminOffboard) || isImport
 }
 
 // modelsProgram says that o was refused with a code about programs. The specification knows when it is.
@@ -225,7 +226,7 @@ func (r *record) foldPosts() {
 			keys[o.device]++
 			firsts[o.request()] = first{o, keys[o.device]}
 			return false
-		case o.ok() && f.ok() && (o.ans.Seq != f.ans.Seq || o.ans.Room != f.ans.Room || o.ans.conv != f.ans.conv):
+		case o.ok() && f.ok() && !o.hasSameMessageAs(f.operation):
 			r.twice = append(r.twice, [2]*operation{f.operation, o})
 			return false
 		case o.ok() && o.ret < f.ret:
@@ -236,6 +237,11 @@ func (r *record) foldPosts() {
 		delete(r.process, f.operation) // it may have been answered to another
 		return true
 	})
+}
+
+// hasSameMessageAs says that the answers to o and p name the same message.
+func (o *operation) hasSameMessageAs(p *operation) bool {
+	return o.ans.Seq == p.ans.Seq && o.ans.Room == p.ans.Room && o.ans.conv == p.ans.conv
 }
 
 // onceForKey: posts with one token and key are one message.
@@ -273,7 +279,10 @@ func (ev *evidence) noteTokens() {
 	for o, device := range ev.tokenDevices {
 		uids := []uint64{ev.deviceUID[device], o.uid}
 		for _, made := range ev.ops {
-			if made.makesAccount() && made.code() == "" && (made == o || (!o.makesAccount() && made.createsBot() && made.key == o.key)) {
+			if !made.makesAccount() || made.code() != "" {
+				continue
+			}
+			if made == o || (!o.makesAccount() && made.createsBot() && made.key == o.key) {
 				doubted[device] = doubted[device] || !made.ok()
 				if made.ok() {
 					uids = append(uids, made.ans.UID)

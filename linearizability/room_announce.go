@@ -43,7 +43,8 @@ func (f *roomFacts) mayBePrivate(o *operation) bool {
 func (x *roomStep) announce() {
 	r := &x.room
 	isThird := func(m member) bool { return m.account != x.me.account && m.account != x.concerned }
-	if !r.private || !r.isLive(x.s) || !slices.ContainsFunc(r.living(x.s), isThird) || (!r.announces && !x.st.announced()) {
+	isSilent := !r.announces && !x.st.announced()
+	if !r.private || !r.isLive(x.s) || !slices.ContainsFunc(r.living(x.s), isThird) || isSilent {
 		return
 	}
 	for _, m := range r.living(x.s) {

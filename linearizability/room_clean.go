@@ -23,8 +23,11 @@ func (o *operation) administersRooms() bool {
 
 // cleansRooms says that o is an OpAdmin that archives rooms, or changes their members.
 func (o *operation) cleansRooms() bool {
-	kind := o.adminKind()
-	return kind == AdminClean || kind == AdminCleanDeleted || kind == AdminLeaveRooms || kind == AdminManageRoom || kind == AdminOffboard
+	switch o.adminKind() {
+	case AdminClean, AdminCleanDeleted, AdminLeaveRooms, AdminManageRoom, AdminOffboard:
+		return true
+	}
+	return false
 }
 
 // eachRoom gives a copy of each room, archived ones too.
@@ -51,7 +54,8 @@ func (sp *spec) meant(s *state, st *step) (list []int32) {
 		return []int32{living}
 	}
 	for acct, a := range s.accounts {
-		if sp.signups[acct].key == st.key && !sp.signups[acct].makesLabel() && (a.life == dead || (a.life == alive && st.adminKind() == AdminLeaveRooms)) {
+		hasName := sp.signups[acct].key == st.key && !sp.signups[acct].makesLabel()
+		if hasName && (a.life == dead || (a.life == alive && st.adminKind() == AdminLeaveRooms)) {
 			list = append(list, int32(acct))
 		}
 	}

@@ -56,15 +56,19 @@ func (x *roomStep) refusesName() bool {
 		}
 		return !unicode.In(r, unicode.L, unicode.N) && !strings.ContainsRune("._-", r)
 	}
-	if !isRoom || length == 0 || length > maxRoomName || strings.ContainsAny(name[:1], "._-") || strings.ContainsFunc(name, bad) ||
-		name == "parley" || name == "system" {
+	hasRoomForm := isRoom && length > 0 && length <= maxRoomName
+	isReserved := name == "parley" || name == "system"
+	if !hasRoomForm || strings.ContainsAny(name[:1], "._-") || strings.ContainsFunc(name, bad) || isReserved {
 		return true
 	}
 	doubtful := func(r rune) bool {
 		return beyondASCII(r) && (!unicode.In(r, unicode.L, unicode.N) || unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r))
 	}
 	needsTeams := length > maxOldRoomName || strings.ContainsFunc(name, beyondASCII)
-	return x.st.code() == codeBadName && (strings.ContainsFunc(name, doubtful) || (needsTeams && x.st.creates() && x.sp.mayBeOlder(x.st)))
+	if x.st.code() != codeBadName {
+		return false
+	}
+	return strings.ContainsFunc(name, doubtful) || (needsTeams && x.st.creates() && x.sp.mayBeOlder(x.st))
 }
 
 // isCalled says that a folded name leads to the room while it is not archived.
@@ -152,13 +156,17 @@ func (x *roomStep) unarchive() string {
 
 // mayNameOne says whether two folded names may lead to the same conversation, each at some time.
 func (f *roomFacts) mayNameOne(a, b string) bool {
-	return a == b || (isGroupName(a) && isGroupName(b)) || (isRoomName(a) && isRoomName(b) && (f.renamed[a] || f.renamed[b]))
+	if a == b || (isGroupName(a) && isGroupName(b)) {
+		return true
+	}
+	return isRoomName(a) && isRoomName(b) && (f.renamed[a] || f.renamed[b])
 }
 
 // mayShowPast says that a shared history may explain the push of an edit to a member who joined after the message. The history must
 // have been shared when the edit was made, and not hidden for good before the edit whose text the push has.
 func (w *follower) mayShowPast(f *feed, e *push) bool {
-	event, text := false, !e.Edited || e.body == 0 || w.withholds(f, e) // taking a message back removes its text for everybody
+	event := false
+	text := !e.Edited || e.body == 0 || w.withholds(f, e) // taking a message back removes its text for everybody
 	for _, o := range w.commands.edits[e.Seq] {
 		if !w.mayBeIn(o, e.Room) || o.call > w.later(e.T) {
 			continue

@@ -172,7 +172,8 @@ func (w *follower) mayBeFounder(id uint64) bool {
 }
 
 func (w *follower) mayBeGeneral(id uint64) bool {
-	return (w.rooms.names[id] == general || w.rooms.names[id] == "" || w.mayBeAutoJoined(id)) && !w.isPrivate(id) && !w.isOutsider()
+	mayTakeNewcomers := w.rooms.names[id] == general || w.rooms.names[id] == "" || w.mayBeAutoJoined(id)
+	return mayTakeNewcomers && !w.isPrivate(id) && !w.isOutsider()
 }
 
 func (w *follower) isPrivate(id uint64) bool {
@@ -234,7 +235,8 @@ func (w *follower) memberAt(f *feed, e *push, seq uint64) {
 		}
 	}
 	joined := slices.ContainsFunc(w.membership(e.Room), func(o *operation) bool {
-		return o.joins() && o.ans.Seq < seq && (left == nil || (o.ans.Seq >= left.ans.Seq && !w.precedes(o, left)))
+		joinsBefore := o.joins() && o.ans.Seq < seq
+		return joinsBefore && (left == nil || (o.ans.Seq >= left.ans.Seq && !w.precedes(o, left)))
 	})
 	switch {
 	case joined || w.mayHave(roomCall.joins, e.Room):
@@ -248,7 +250,9 @@ func (w *follower) memberAt(f *feed, e *push, seq uint64) {
 // roomMessage demands that message seq was sent, and is the same for everybody.
 func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 	late := w.rooms.late.inRoom[roomPlace{e.Room, seq}]
-	if c := w.rooms.imports[e.Room]; (e.Seq <= c.last && !e.isEdit() && !e.isErased()) || (late && e.Kind == PushRoomMessage) {
+	c := w.rooms.imports[e.Room]
+	showsImportAsNew := e.Seq <= c.last && !e.isEdit() && !e.isErased()
+	if showsImportAsNew || (late && e.Kind == PushRoomMessage) {
 		w.wrong(RuleFeedAgreement, f, e, c.finish, "event %d has message %d of %s, which was imported", e.N, e.Seq, w.roomName(e.Room))
 		return
 	} else if seq <= c.last || late {
@@ -257,7 +261,8 @@ func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 	at := roomPlace{e.Room, seq}
 	hasText := e.Kind != PushRoomCatchUp && !e.Edited && !e.isErased()
 	sent := func(o *operation) bool {
-		return o.mayHaveSaid() && w.mayBeIn(o, e.Room) && w.mayBeBy(o, e.From) && (!hasText || o.said(e.body))
+		mayBeSource := o.mayHaveSaid() && w.mayBeIn(o, e.Room) && w.mayBeBy(o, e.From)
+		return mayBeSource && (!hasText || o.said(e.body))
 	}
 	sentBefore := func(o *operation) bool { return sent(o) && o.call <= w.later(e.T) }
 	mayBeNotice := func(o *operation) bool {
@@ -286,13 +291,18 @@ func (w *follower) editShown(f *feed, e *push) {
 		return
 	}
 	for _, o := range w.commands.edits[e.Seq] {
-		if (e.Edited && !withheld && o.body != e.body) || (o.edits() && !w.mayBeBy(o, e.From)) || o.call > w.later(e.T) || (e.Room != 0 && !w.mayBeIn(o, e.Room)) {
+		hasOtherText := e.Edited && !withheld && o.body != e.body
+		if hasOtherText || (o.edits() && !w.mayBeBy(o, e.From)) {
+			continue
+		}
+		if o.call > w.later(e.T) || (e.Room != 0 && !w.mayBeIn(o, e.Room)) {
 			continue
 		}
 		i := slices.IndexFunc(w.membership(e.Room), func(l *operation) bool {
 			return l.leaves() && l.ans.Seq >= e.Seq && w.precedes(l, o) && !w.mayBeBack(e, l, o)
 		})
-		if i < 0 || o.verb != RoomEdit || (withheld && !e.isEdit()) || !w.isPrivate(e.Room) {
+		revealsNoEdit := withheld && !e.isEdit()
+		if i < 0 || o.verb != RoomEdit || revealsNoEdit || !w.isPrivate(e.Room) {
 			return
 		}
 		left = w.membership(e.Room)[i]
@@ -364,10 +374,14 @@ func (w *follower) progressIn(id uint64) (at roomProgress, known bool) {
 // owedSinceSignup says that o sent a message to the first #general which this feed must have, unless it says that the account left.
 func (w *follower) owedSinceSignup(o *operation) bool {
 	signup := w.signupOf[w.uid]
-	return o != nil && !o.mayNotify() && signup != nil && signup.joinsGeneral() && w.whole && !w.mayBeGuest(w.uid) &&
-		w.precedes(signup, o) && w.keys <= maxMembers && !w.commands.limited &&
-		w.rooms.names[o.ans.Room] == general && w.rooms.began[o.ans.Room] == nil &&
-		!slices.ContainsFunc(w.commands.unanswered, func(c *operation) bool { return c.creates() && c.where == general })
+	if o == nil || o.mayNotify() || signup == nil || !w.whole {
+		return false
+	}
+	joinedBefore := signup.joinsGeneral() && !w.mayBeGuest(w.uid) && w.precedes(signup, o)
+	foundPlace := w.keys <= maxMembers && !w.commands.limited
+	isFirstGeneral := w.rooms.names[o.ans.Room] == general && w.rooms.began[o.ans.Room] == nil
+	createsGeneral := func(c *operation) bool { return c.creates() && c.where == general }
+	return joinedBefore && foundPlace && isFirstGeneral && !slices.ContainsFunc(w.commands.unanswered, createsGeneral)
 }
 
 // roomsComplete demands that a feed at rest has the last message of each room that the account is in.
@@ -380,7 +394,11 @@ func (w *follower) roomsComplete() {
 		at, known := w.progressIn(id)
 		behind := w.rooms.late.past(id, at.seq) < last.saidSeq()
 		known = known && !at.vague
-		if behind && ((known && (at.member || w.stays(id, last.saidSeq()))) || (!known && w.owedSinceSignup(last))) {
+		if !behind {
+			continue
+		}
+		owedAsMember := known && (at.member || w.stays(id, last.saidSeq()))
+		if owedAsMember || (!known && w.owedSinceSignup(last)) {
 			w.wrong(RuleFeedComplete, w.rest, nil, last, "message %d of %s never came, nor a word that the account is out", last.saidSeq(), w.roomName(id))
 		}
 	}
@@ -391,7 +409,8 @@ func (w *follower) stays(id, seq uint64) bool {
 	list := w.membership(id)
 	blocks := w.commands.blocks[w.uid] || w.commands.blocks[0]
 	return !w.mayHave(roomCall.leaves, id) && !w.mayBeDeleted(id, forever) && slices.ContainsFunc(list, func(o *operation) bool {
-		return o.ans.Seq < seq && (o.verb == RoomJoin || (o.verb == RoomInvite && !blocks)) &&
+		surelyJoins := o.verb == RoomJoin || (o.verb == RoomInvite && !blocks)
+		return o.ans.Seq < seq && surelyJoins &&
 			!slices.ContainsFunc(list, func(l *operation) bool { return l.leaves() && l.ans.Seq >= o.ans.Seq })
 	})
 }

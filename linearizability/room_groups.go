@@ -21,8 +21,11 @@ func (r *room) isGroup() bool       { return isGroupName(r.name) }
 
 // mayOpenGroup says that o may be the first message of a group.
 func (o *operation) mayOpenGroup() bool {
-	return o.verb == RoomSend && o.namesGroup() && o.root == 0 && (o.unknown() || (o.ok() && o.ans.Seq == 1))
+	isPlainSend := o.sendsToGroup() && o.root == 0
+	return isPlainSend && (o.unknown() || (o.ok() && o.ans.Seq == 1))
 }
+
+func (o *operation) sendsToGroup() bool { return o.verb == RoomSend && o.namesGroup() }
 
 // findGroup looks up the group that a call names. If its people have none yet, a plain message makes it.
 func (x *roomStep) findGroup() string {
@@ -30,8 +33,9 @@ func (x *roomStep) findGroup() string {
 	people, code := x.people()
 	name := x.sp.groupName(people)
 	group := x.s.roomNamed(name)
+	missedByOrder := st.verb != RoomMembers && name != st.where && st.code() == codeNoSuchRoom
 	switch {
-	case st.verb != RoomSend && !st.worksInDirect() && (group == nil || (st.verb != RoomMembers && name != st.where && st.code() == codeNoSuchRoom)):
+	case st.verb != RoomSend && !st.worksInDirect() && (group == nil || missedByOrder):
 		return codeNoSuchRoom // a change, which no group allows, need not find it by the names in any order
 	case st.code() == codeNoSuchUser && x.sp.mayBeOlder(st): // below level 7 the names are taken for one
 		return codeNoSuchUser

@@ -103,11 +103,13 @@ func (c roomCall) manages() bool {
 
 // mayHaveSaid says that o has made a message, or may have and no answer says so.
 func (o *operation) mayHaveSaid() bool {
-	return ((o.makesMessage() || o.mayNotify()) && o.code() == "") || o.announced() || (o.mayAnnounce() && o.unknown())
+	mayHavePosted := (o.makesMessage() || o.mayNotify()) && o.code() == ""
+	return mayHavePosted || o.announced() || (o.mayAnnounce() && o.unknown())
 }
 
 func (c roomCall) worksInDirect() bool {
-	return c.edits() || c.marks() || c.readsPage() || c.is(RoomSummary, RoomNotifyLevel) || c.attaches() || c.moderates()
+	touchesMessage := c.edits() || c.attaches() || c.moderates()
+	return touchesMessage || c.marks() || c.readsPage() || c.is(RoomSummary, RoomNotifyLevel)
 }
 
 func (c roomCall) namesPartner() bool {
@@ -260,15 +262,19 @@ func (f *roomFacts) noteCertain(o *operation) {
 }
 
 func (o *operation) needsRooms() bool {
-	return o.op == opRoom || o.administersRooms() || o.makesGuests() || o.root != 0 || o.erasesInBulk() || o.withoutDevice()
+	worksInRoom := o.op == opRoom || o.administersRooms() || o.root != 0
+	return worksInRoom || o.makesGuests() || o.erasesInBulk() || o.withoutDevice()
 }
 
 // rewrites says that a command changes the text of one message, or erases it.
 func (c roomCall) rewrites() bool { return c.edits() || c.verb == RoomRemoveMessage }
 
 func (o *operation) needsTeams() bool {
-	return o.moderates() || o.erasesInBulk() || o.withoutDevice() ||
-		o.replies() || o.attaches() || o.configures() || o.namesGroup() || o.announced() || o.makesGuests() || o.verb == RoomNotifyLevel
+	concernsRemoval := o.moderates() || o.erasesInBulk()
+	addsToMessage := o.replies() || o.attaches()
+	usesNewRoomFeature := o.configures() || o.namesGroup() || o.announced() || o.verb == RoomNotifyLevel
+	needsNewAccountKind := o.withoutDevice() || o.makesGuests()
+	return concernsRemoval || addsToMessage || usesNewRoomFeature || needsNewAccountKind
 }
 
 // mayBeOlder says that feature level 7 may not have been in force for a call.
@@ -356,9 +362,9 @@ func (c *roomCensus) missingInCall(o *operation) string {
 // meetsStranger says that a call or its answer has a name that nobody signed up.
 func (c *roomCensus) meetsStranger(o *operation) bool {
 	stranger := func(name string) bool { return !c.made[fold(strings.TrimPrefix(name, "@"))] } // "@" marks an owner
-	return (o.key != nobody && stranger(o.userName())) ||
-		slices.ContainsFunc(o.ans.Names, stranger) ||
+	namesStranger := (o.key != nobody && stranger(o.userName())) ||
 		(o.namesGroup() && slices.ContainsFunc(strings.Split(o.where, ","), stranger))
+	return namesStranger || slices.ContainsFunc(o.ans.Names, stranger)
 }
 
 func (r *record) roomName(id uint64) string {

@@ -61,7 +61,12 @@ func (o *operation) setsLimit(places ...int) bool {
 
 // modelsLimit says that o was refused by a limit, in a history that sets limits. Other histories may be of an older level.
 func (o *operation) modelsLimit() bool {
-	return o.ans.Code == codeTooManyRooms && (o.creates() || o.joins() || o.verb == RoomUnarchive || (o.verb == RoomSend && o.namesGroup())) && o.in.setsLimits
+	return o.ans.Code == codeTooManyRooms && o.takesPlace() && o.in.setsLimits
+}
+
+// takesPlace says that o may add a room or a membership, which the limits count.
+func (o *operation) takesPlace() bool {
+	return o.creates() || o.joins() || o.verb == RoomUnarchive || o.sendsToGroup()
 }
 
 // refusedByLimit says that the call was refused for putting acct into its room, and that a limit explains it. For an
@@ -84,7 +89,9 @@ func (x *roomStep) refusedByLimit(acct int32) bool {
 	}
 	have := x.s.countFor(caller, acct, x.room.no)
 	if x.sp.rooms.warns { // the warningRoom counts, and anybody may be in it
-		have[ofClusterRooms], have[ofJoined], have[ofMemberships] = have[ofClusterRooms]+1, have[ofJoined]+1, have[ofMemberships]+len(x.s.accounts)
+		have[ofClusterRooms]++
+		have[ofJoined]++
+		have[ofMemberships] += len(x.s.accounts)
 	}
 	if x.room.isGroup() { // it is not in the state yet, and has its first people
 		have[ofMemberships] += len(x.room.members)

@@ -231,7 +231,9 @@ func (sp *spec) joinIfOpen(s *state, named *room, acct int32) {
 	if named == nil || named.private || named.isFull(s, false) || s.hasAllMemberships(false) {
 		return
 	}
-	r, last, mayBeFull := *named, named.last.count(), named.isFull(s, true) || s.hasAllMemberships(true)
+	r := *named
+	last := named.last.count()
+	mayBeFull := named.isFull(s, true) || s.hasAllMemberships(true)
 	mayBeFull = mayBeFull || (sp.rooms.warns && s.settings.limits[ofMemberships] != 0) // those of the warningRoom count
 	r.put(member{account: acct, inviter: acct, joined: last, mark: last, doubted: s.accounts[acct].role == maybeGuest || mayBeFull, vague: mayBeFull})
 	s.setRoom(r)

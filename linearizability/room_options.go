@@ -25,7 +25,8 @@ func (x *roomStep) setOwnersOnly(on bool) {
 
 // needsOwner says that a member begins a message where only managers may.
 func (x *roomStep) needsOwner() bool {
-	return x.room.ownersOnly && x.isMember && x.st.verb == RoomSend && (x.st.root == 0 || x.st.both)
+	showsInRoom := x.st.root == 0 || x.st.both
+	return x.room.ownersOnly && x.isMember && x.st.verb == RoomSend && showsInRoom
 }
 
 func (x *roomStep) setAutoJoin(on bool) string {
@@ -72,10 +73,10 @@ func (w *follower) mayBeAutoJoined(id uint64) bool {
 	signup := w.signupOf[w.uid]
 	return slices.ContainsFunc(w.commands.autoJoins, func(on *operation) bool {
 		undoes := func(off *operation) bool {
-			turnsOff := off.is(RoomNoAutoJoin) || off.isKind(RoomNoAutoJoin)
-			return turnsOff && off.ok() && w.mayBeIn(off, id) && w.precedes(on, off) && w.precedes(off, signup)
+			turnsOff := (off.is(RoomNoAutoJoin) || off.isKind(RoomNoAutoJoin)) && off.ok()
+			return turnsOff && w.mayBeIn(off, id) && w.precedes(on, off) && w.precedes(off, signup)
 		}
-		return (on.is(RoomAutoJoin) || on.isKind(RoomAutoJoin)) && w.mayBeIn(on, id) &&
-			(signup == nil || (!w.precedes(signup, on) && !slices.ContainsFunc(w.commands.autoJoins, undoes)))
+		mayTurnOn := (on.is(RoomAutoJoin) || on.isKind(RoomAutoJoin)) && w.mayBeIn(on, id)
+		return mayTurnOn && (signup == nil || (!w.precedes(signup, on) && !slices.ContainsFunc(w.commands.autoJoins, undoes)))
 	})
 }

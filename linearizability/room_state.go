@@ -87,7 +87,8 @@ func (r *room) put(m member) {
 
 func (r *room) remove(acct int32) {
 	if i, found := r.find(acct); found {
-		r.members, r.details = slices.Concat(r.members[:i], r.members[i+1:]), r.details.xor(r.members[i].hash())
+		r.details = r.details.xor(r.members[i].hash())
+		r.members = slices.Concat(r.members[:i], r.members[i+1:])
 	}
 }
 
@@ -101,7 +102,10 @@ func (r *room) isLive(s *state) bool {
 	has := func(life life) bool {
 		return slices.ContainsFunc(r.members, func(m member) bool { return s.accounts[m.account].life == life })
 	}
-	return !r.archived && (!r.private || (has(alive) && !(r.isGroup() && has(dead))))
+	if r.archived {
+		return false
+	}
+	return !r.private || (has(alive) && !(r.isGroup() && has(dead)))
 }
 
 // hidden is the last number that a member may not read.

@@ -71,7 +71,8 @@ func (ev *evidence) missingSignIns() string {
 		}
 		mayEnd := func(cause *operation) bool { return ev.mayEndDevice(cause, login, o) }
 		hasClosed := func(c *operation) bool {
-			return before(login, c) && before(c, o) && ((c.op != opAdmin && c.device == o.device) || (c.op == opAdmin && c.key == login.key))
+			closesDevice := (c.op != opAdmin && c.device == o.device) || (c.op == opAdmin && c.key == login.key)
+			return before(login, c) && before(c, o) && closesDevice
 		}
 		if slices.ContainsFunc(causes, mayEnd) && !slices.ContainsFunc(closings, hasClosed) {
 			return fmt.Sprintf("device %s has ended, perhaps by the company's provider or a time limit", o.who())

@@ -122,14 +122,15 @@ func (a *accounts) partner(c *call) (uid uint64) {
 
 // mayBeBetween says whether a call may come from one account, and name the other.
 func (a *accounts) mayBeBetween(c *call, caller, other uint64) bool {
-	return (a.uids[c.Dev] == 0 || a.uids[c.Dev] == caller || c.inRoom(lin.RoomRemoveMessage)) &&
-		(c.To == "" || a.names[other] == "" || a.names[other] == lower(c.To))
+	mayBeFromCaller := a.uids[c.Dev] == 0 || a.uids[c.Dev] == caller || c.inRoom(lin.RoomRemoveMessage)
+	return mayBeFromCaller && (c.To == "" || a.names[other] == "" || a.names[other] == lower(c.To))
 }
 
 // mayBeErased says whether anybody had asked to erase the account by that time.
 func (a *accounts) mayBeErased(uid uint64, at int64) bool {
 	return slices.ContainsFunc(a.erasures, func(c *call) bool {
-		return c.from <= at && (c.UID == uid || (c.Erase && (a.uids[c.Dev] == uid || a.uids[c.Dev] == 0)))
+		mayEraseItself := c.Erase && (a.uids[c.Dev] == uid || a.uids[c.Dev] == 0)
+		return c.from <= at && (c.UID == uid || mayEraseItself)
 	})
 }
 

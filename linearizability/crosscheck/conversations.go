@@ -100,10 +100,11 @@ func (v *conversations) of(c *call) object {
 // mayBeIn says whether a command whose conversation is not known may have changed this one.
 func (v *conversations) mayBeIn(c *call, k kind, o object) bool {
 	if o.room != 0 { // by any name, because rooms are renamed
-		return c.Op == lin.OpRoom && c.unknown() && c.Room == 0 && (c.To == "" || c.namesRoom())
+		mayNameRoom := c.Op == lin.OpRoom && c.Room == 0 && (c.To == "" || c.namesRoom())
+		return mayNameRoom && c.unknown()
 	}
-	return o.low != 0 && (c.Op == lin.OpSend || (k == edit && !c.namesRoom())) &&
-		(v.mayBeBetween(c, o.low, o.high) || v.mayBeBetween(c, o.high, o.low))
+	mayBeDirect := c.Op == lin.OpSend || (k == edit && !c.namesRoom())
+	return o.low != 0 && mayBeDirect && (v.mayBeBetween(c, o.low, o.high) || v.mayBeBetween(c, o.high, o.low))
 }
 
 // sort gives each call to the partition of its conversation. If that is not known, a command may take effect in each one that it may be in.

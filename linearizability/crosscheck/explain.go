@@ -151,7 +151,9 @@ func (r Report) HTML(w io.Writer) error {
 	lanes := 0
 	for _, p := range list {
 		if ops := p.history(); len(ops) > 0 && (drawn+len(ops) <= mostDrawn || (drawn == 0 && len(r.failed) > 0)) {
-			histories, drawn, lanes = append(histories, ops), drawn+len(ops), lanes+assignLanes(ops, lanes)
+			histories = append(histories, ops)
+			drawn += len(ops)
+			lanes += assignLanes(ops, lanes)
 		}
 	}
 	// Porcupine's page shows descriptions both as text and as HTML, so escapes would not do.

@@ -155,8 +155,9 @@ func (s state) current(m message) message {
 
 // matches compares a message on a page with the one that should be there.
 func (m message) matches(want message) bool {
-	return (want.author == 0 || m.author == want.author) &&
-		(m.anyText || (m.edited == want.edited && (want.anyText || m.text == want.text)))
+	authorFits := want.author == 0 || m.author == want.author
+	textFits := m.anyText || (m.edited == want.edited && (want.anyText || m.text == want.text))
+	return authorFits && textFits
 }
 
 func (s state) equal(t state) bool {

@@ -71,7 +71,13 @@ func (p *partition) hasGaps() bool { return uint64(len(p.given)) < p.highest }
 
 // isUnseen says that no answer needs an optional operation. If there is an order with it, there is one without it.
 func (p *partition) isUnseen(e *entry) bool {
-	return e.optional && ((e.kind == send && !p.hasGaps()) || (e.kind == edit && !p.edited[message{number: e.number, text: e.messages[0].text}]))
+	if !e.optional {
+		return false
+	}
+	if e.kind == send {
+		return !p.hasGaps()
+	}
+	return e.kind == edit && !p.edited[message{number: e.number, text: e.messages[0].text}]
 }
 
 // mayGet says whether the answers leave a number to an optional send.
