@@ -101,13 +101,18 @@ func (p *parser) piece(at int) int {
 		return 1 + len(word)
 	case scheme(rest) > 0 || (hasPrefix(rest, "www.") && !isOneOf(before, "./-")):
 		n := 1
-		for n < len(rest) && rest[n] > ' ' && !isOneOf(rest[n], "<>\"`") && (rest[n] != '@' || rest[n-1] < 0x80) {
+		for n < len(rest) && continuesAddress(rest[n-1], rest[n]) {
 			n++
 		}
 		p.links(at, rest[:n])
 		return n
 	}
 	return 1
+}
+
+// continuesAddress says whether c belongs to the address that has come as far as previous.
+func continuesAddress(previous, c byte) bool {
+	return c > ' ' && !isOneOf(c, "<>\"`") && (c != '@' || previous < 0x80)
 }
 
 // code reads what begins with backticks. One or two need as many in the same line; three or more need three or more anywhere.

@@ -71,9 +71,11 @@ func meansItself(before, mark, after string) bool {
 		return restOfFileName.MatchString(after[:min(len(after), 42*utf8.UTFMax)])
 	case len(mark) == 1 && endsInAmount.MatchString(tail) && endsInAmount.MatchString(string(right)):
 		return true
+	case mark != "~":
+		return false
 	}
 	betweenDays := strings.ContainsRune(weekdays, left) && strings.ContainsRune(weekdays, right)
-	return mark == "~" && (betweenDays || endsInTime.MatchString(tail) || endsInParticle.MatchString(tail) || endsPhrases(after))
+	return betweenDays || endsInTime.MatchString(tail) || endsInParticle.MatchString(tail) || endsPhrases(after)
 }
 
 // endsPhrases says whether the tildes that follow one in its line set a friendly tone: 好的~谢谢~再见~. Then no word

@@ -120,8 +120,9 @@ func (c *Client) needsUserInfo(all claimSet) bool {
 	if c.vendor == entra { // its UserInfo has less than its ID token
 		return false
 	}
-	return all["email"] == nil || all["email_verified"] == nil || (all["name"] == nil && all["preferred_username"] == nil) ||
-		(len(c.provider.Groups) > 0 && all.find(c.groupsClaim()) == nil)
+	lacksEmail := all["email"] == nil || all["email_verified"] == nil
+	lacksName := all["name"] == nil && all["preferred_username"] == nil
+	return lacksEmail || lacksName || (len(c.provider.Groups) > 0 && all.find(c.groupsClaim()) == nil)
 }
 
 // withUserInfo adds the claims that the ID token lacks. ofToken is nil if there was no ID token.

@@ -489,7 +489,9 @@ func FuzzTexts(f *testing.F) {
 		_, asLogout := x.VerifyLogout(t.Context(), text)
 		var all claimSet
 		json.Unmarshal([]byte(text), &all)
-		if p := x.personOf(all); asProof == nil || asLogout == nil || p.IssuedAt < 0 || (p.Address+p.Domain != "" && !all.isTrue("email_verified")) {
+		p := x.personOf(all)
+		hasUnverifiedAddress := p.Address+p.Domain != "" && !all.isTrue("email_verified")
+		if asProof == nil || asLogout == nil || p.IssuedAt < 0 || hasUnverifiedAddress {
 			t.Errorf("%v, %v, %+v", asProof, asLogout, p)
 		}
 		if page, err := ParsePage(text); err == nil && strings.Count(page, "/") != 2 {

@@ -106,7 +106,8 @@ func isSecure(address string, allowsLoopback bool) bool {
 		return false
 	}
 	ip, _ := netip.ParseAddr(u.Hostname())
-	return u.Scheme == "https" || (u.Scheme == "http" && allowsLoopback && (ip.IsLoopback() || u.Hostname() == "localhost"))
+	isLoopback := ip.IsLoopback() || u.Hostname() == "localhost"
+	return u.Scheme == "https" || (u.Scheme == "http" && allowsLoopback && isLoopback)
 }
 
 // SecretFile is the name of the file with the client secret, in a server's directory.

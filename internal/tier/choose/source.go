@@ -72,12 +72,14 @@ func (s *source) readFile(name string) error {
 	inOtherModule := slices.ContainsFunc(s.modules, func(dir string) bool { return strings.HasPrefix(name, dir+"/") })
 	for _, decl := range file.Decls {
 		f, ok := decl.(*ast.FuncDecl)
-		if !ok || !isTestFile || f.Recv != nil || !testName.MatchString(f.Name.Name) || f.Name.Name == "TestMain" {
+		namedLikeTest := ok && f.Recv == nil && testName.MatchString(f.Name.Name)
+		if !isTestFile || !namedLikeTest || f.Name.Name == "TestMain" {
 			s.findHiddenSkips(decl)
 			continue
 		}
 		t := s.readTest(f, test{dir: path.Dir(name), name: f.Name.Name, part: part})
-		if !isBuilt || (!inOtherModule && part == "" && (t.part == "" || t.part == slow)) {
+		isLeftOut := !inOtherModule && part == "" && (t.part == "" || t.part == slow)
+		if !isBuilt || isLeftOut {
 			s.fault(f, "the file's build constraint keeps %s out of its tier", t.name)
 		}
 		if !inOtherModule {
