@@ -63,7 +63,8 @@ func load(dir string) (*apidiff.Module, error) {
 			return nil, p.Errors[0]
 		}
 		if p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
-			module.Path, module.Packages = p.Module.Path, append(module.Packages, p.Types)
+			module.Path = p.Module.Path
+			module.Packages = append(module.Packages, p.Types)
 		}
 	}
 	if len(module.Packages) == 0 {

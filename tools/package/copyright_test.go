@@ -42,7 +42,9 @@ func TestLicencesOfLinkedModules(t *testing.T) {
 	}
 	for _, m := range []string{"a", "b", "c", "unused"} {
 		files["go.mod"] += "require x.test/" + m + " v1.0.0\nreplace x.test/" + m + " => ./" + m + "\n"
-		files[m+"/go.mod"], files[m+"/code.go"], files[m+"/LICENSE"] = "module x.test/"+m, "package "+m, "terms of "+m
+		files[m+"/go.mod"] = "module x.test/" + m
+		files[m+"/code.go"] = "package " + m
+		files[m+"/LICENSE"] = "terms of " + m
 	}
 	must(t, os.CopyFS(".", tree(files)))
 	_, err := output("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", "bin/", "./client", "./server")

@@ -142,14 +142,17 @@ func (e *engine) start(name string) {
 		args = e.image.Cmd
 	}
 	c := &container{cmd: e.command(name, slices.Concat(e.image.Entrypoint, args), "--info-fd", "3"), ended: make(chan struct{})}
-	c.cmd.Stdout, c.cmd.Stderr, c.cmd.ExtraFiles = log, log, []*os.File{tell}
+	c.cmd.Stdout = log
+	c.cmd.Stderr = log
+	c.cmd.ExtraFiles = []*os.File{tell}
 	must(e.t, c.cmd.Start())
 	tell.Close()
 	var told struct {
 		PID int `json:"child-pid"`
 	}
 	must(e.t, json.NewDecoder(info).Decode(&told))
-	c.pid, e.running[name] = told.PID, c
+	c.pid = told.PID
+	e.running[name] = c
 	go func() { // ends with the container, which stop waits for
 		_ = c.cmd.Wait()
 		close(c.ended)

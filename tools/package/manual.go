@@ -37,7 +37,8 @@ func (r *release) addManual(command []string, summary string) error {
 	}
 	page += ".SH DESCRIPTION\n" + prose(description)
 	for _, s := range section.FindAllStringSubmatch(reference+"\n", -1) {
-		heading, body := s[1], strings.TrimRight(s[2], "\n")
+		heading := s[1]
+		body := strings.TrimRight(s[2], "\n")
 		page += ".SH " + strings.ToUpper(heading) + "\n"
 		if heading == "Examples" || heading == "Aliases" {
 			page += verbatim(body)
@@ -45,7 +46,8 @@ func (r *release) addManual(command []string, summary string) error {
 		}
 		for line := range strings.Lines(body) {
 			line = strings.TrimPrefix(strings.TrimSpace(line), strings.Join(command, " ")+" ")
-			isFlag, gap := strings.HasSuffix(heading, "Flags"), " "
+			isFlag := strings.HasSuffix(heading, "Flags")
+			gap := " "
 			if isFlag {
 				gap = "  "
 			}

@@ -41,7 +41,8 @@ func writeFieldJSON(b *strings.Builder, f protoreflect.FieldDescriptor) error {
 	if call == "" || f.IsMap() || f.ContainingOneof() != nil {
 		return fmt.Errorf("%s is of a kind that no frame for a page has yet: teach it to tools/protogen", f.FullName())
 	}
-	get, key := "m.Get"+strings.ToUpper(f.JSONName()[:1])+f.JSONName()[1:]+"()", fmt.Sprintf("`%q:", f.JSONName())
+	get := "m.Get" + strings.ToUpper(f.JSONName()[:1]) + f.JSONName()[1:] + "()"
+	key := fmt.Sprintf("`%q:", f.JSONName())
 	member := func(to, value string) string { return "b = append(" + fmt.Sprintf(call, to, value) + ", ',')\n" }
 	switch {
 	case f.IsList():

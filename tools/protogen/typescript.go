@@ -116,7 +116,8 @@ func (d direction) writeEnum(b *strings.Builder, e protoreflect.EnumDescriptor) 
 }
 
 func (d direction) field(f protoreflect.FieldDescriptor, optional bool) string {
-	name, kind := f.JSONName(), d.typeOf(f)
+	name := f.JSONName()
+	kind := d.typeOf(f)
 	if optional {
 		name += "?"
 	}

@@ -15,7 +15,8 @@ import (
 
 func main() {
 	log.SetFlags(log.Lshortfile)
-	url, token := os.Getenv("PAGE")+"/api/", os.Getenv("TOKEN")
+	url := os.Getenv("PAGE") + "/api/"
+	token := os.Getenv("TOKEN")
 	want(strings.HasPrefix(url, "http://127.0.0.1:"), errors.New("PAGE must be on loopback"))
 	api := slack.New(token, slack.OptionAPIURL(url), slack.OptionAppLevelToken(token))
 	tryMessages(api, tryDirectory(api))

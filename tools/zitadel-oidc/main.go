@@ -21,7 +21,9 @@ func main() {
 	if len(os.Args) != 4 {
 		log.Fatal("usage: zitadel-oidc CLIENT-ID CLIENT-SECRET REDIRECT-URI")
 	}
-	clientID, secret, redirect := os.Args[1], os.Args[2], os.Args[3]
+	clientID := os.Args[1]
+	secret := os.Args[2]
+	redirect := os.Args[3]
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		log.Fatal(err)
