@@ -30,7 +30,8 @@ func (Block) decode(r *reader) Command { return Block{Name: r.text()} }
 func (c Block) apply(s *State, x execution) { s.block(x.device, c.Name, x.out) }
 
 func (s *State) block(d *device, name string, out *Outcome) {
-	a, other := d.owner, s.seen(d.owner, name)
+	a := d.owner
+	other := s.seen(a, name)
 	switch {
 	case other == nil:
 		out.Result.Code = NoSuchUser
@@ -172,7 +173,7 @@ func (s *State) loadBlocks(rows []row.Row) error {
 		switch {
 		case !slices.Equal(r.Values, blockRow(UID(pair[0]), UID(pair[1])).Values) || (i > 0 && rows[i-1].Values[0].Str >= r.Values[0].Str):
 			return fmt.Errorf("block %q of %d is not in its form or place", r.Values[0].Str, r.Values[1].Int)
-		case a == nil || other == nil || a == other || a.ended != 0 || other.ended != 0:
+		case !a.isLiving() || !other.isLiving() || a == other:
 			return fmt.Errorf("block %q is not between two living accounts", r.Values[0].Str)
 		}
 		s.addBlock(a, other)

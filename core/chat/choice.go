@@ -136,7 +136,8 @@ func (c *storedChoice) row(uid UID) row.Row {
 func (s *State) loadChoice(v []row.Value) error {
 	a := s.byUID(UID(v[0].Int))
 	c := Choice{v[2].Str, v[3].Str}
-	if a == nil || a.ended != 0 || v[1].Int <= 0 || !c.wellFormed() || c.Value == "" || a.choice(c.Key).entry != 0 {
+	isChoice := v[1].Int > 0 && c.wellFormed() && c.Value != ""
+	if !a.isLiving() || !isChoice || a.choice(c.Key).entry != 0 {
 		return fmt.Errorf("account %d cannot have the choice of entry %d", v[0].Int, v[1].Int)
 	}
 	a.putChoice(uint64(v[1].Int), c)

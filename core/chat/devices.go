@@ -209,7 +209,7 @@ func (e *endedDevice) row() row.Row {
 func (s *State) loadEnded(v []row.Value) error {
 	e := endedDevice{key: rowKey{uint64(v[0].Int), uint64(v[1].Int)}, owner: UID(v[2].Int), time: v[3].Int, by: strings.Clone(v[5].Str)}
 	i, found := slices.BinarySearchFunc(s.ended, e.key, compareEnded)
-	if a := s.byUID(e.owner); found || a == nil || a.ended != 0 || len(v[4].Str) != len(e.id) || len(e.by) > 2*maxLabel {
+	if found || !s.byUID(e.owner).isLiving() || len(v[4].Str) != len(e.id) || len(e.by) > 2*maxLabel {
 		return fmt.Errorf("no living account %d whose device entry %d can have ended", v[2].Int, v[0].Int)
 	}
 	copy(e.id[:], v[4].Str)

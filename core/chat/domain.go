@@ -187,7 +187,8 @@ func (s *State) domainRow(rowKey) (row.Row, bool) {
 
 func (s *State) loadDomain(v []row.Value) error {
 	d := &Domain{Name: v[1].Str, Directory: v[2].Str, Root: v[3].Str, AccountKey: v[4].Str, Since: uint64(v[5].Int)}
-	if v[0].Int != 0 || d.Name == "" || d.Directory == "" || d.AccountKey == "" || (SetDomain{Name: d.Name}).Check() != nil {
+	isComplete := d.Name != "" && d.Directory != "" && d.AccountKey != ""
+	if v[0].Int != 0 || !isComplete || (SetDomain{Name: d.Name}).Check() != nil {
 		return fmt.Errorf("row %d is no domain with a CA and a key", v[0].Int)
 	}
 	s.domain = d

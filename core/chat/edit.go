@@ -225,7 +225,11 @@ func (s *State) tellEdit(v view, msg *Message, out *Outcome) {
 	if v.viewer.ended == 0 && s.feedOpen(v.viewer) {
 		s.tell(v.viewer, e, out)
 	}
-	if p := v.thread.partner(v.viewer); p != v.viewer && p.ended == 0 && s.feedOpen(p) && (!p.blocks(v.viewer) || msg.RemovedBy != "") {
+	p := v.thread.partner(v.viewer)
+	if p == v.viewer || p.ended != 0 || !s.feedOpen(p) {
+		return
+	}
+	if !p.blocks(v.viewer) || msg.RemovedBy != "" {
 		s.tell(p, e, out)
 	}
 }

@@ -240,7 +240,9 @@ func (s *State) loadErased(v []row.Value) error {
 
 func (s *State) fitsErased(c *conversation, p erasedPart) bool {
 	r := s.roomByID(c.id)
-	return p.swept <= p.through && p.through <= c.last && (!p.deleted || (r != nil && r.archived && len(r.members) == 0 && p.through == c.last))
+	inOrder := p.swept <= p.through && p.through <= c.last
+	isEmptiedRoom := r != nil && r.archived && len(r.members) == 0 && p.through == c.last
+	return inOrder && (!p.deleted || isEmptiedRoom)
 }
 
 func (s *State) checkErased() error {

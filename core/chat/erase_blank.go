@@ -134,7 +134,8 @@ func (c BlankErased) apply(s *State, x execution) {
 }
 
 func (s *State) blank(b *Blanked, out *Outcome) {
-	msg, c := b.Message, s.threadOf(b.Message.Conversation)
+	msg := b.Message
+	c := s.threadOf(msg.Conversation)
 	if c == nil || msg.Seq <= c.erasedPart().through || msg.Seq > c.last {
 		return
 	}

@@ -8,7 +8,8 @@ func TestBlankingARemovedMessage(t *testing.T) {
 	w := withFiles(t)
 	w.operated(SetRole{Name: "ada", Admin: true}, OK)
 	w.send("bob", General, "rude")
-	read, bob := *w.out.Message, w.uid("bob")
+	read := *w.out.Message
+	bob := w.uid("bob")
 	w.must(dev("ada"), RemoveMessage{In: Where{Name: General}, Seq: read.Seq})
 	w.operated(EraseUser{"bob", bob}, OK)
 	read.Body = ""

@@ -114,7 +114,11 @@ func (DeleteErased) decode(r *reader) Command {
 
 func (c DeleteErased) apply(s *State, x execution) {
 	t := s.threadOf(c.Conversation)
-	if t == nil || t.erased == nil || c.From != t.erased.swept+1 || c.To < c.From-1 || c.To > t.erased.through {
+	if t == nil || t.erased == nil {
+		return
+	}
+	continuesSweep := c.From == t.erased.swept+1 && c.To >= c.From-1 && c.To <= t.erased.through
+	if !continuesSweep {
 		return
 	}
 	for _, k := range c.Rows {

@@ -36,8 +36,10 @@ type Passkey struct {
 }
 
 func (k Passkey) wellFormed() bool {
-	return k.Credential != "" && len(k.Credential) <= 1023 && k.Key != "" && len(k.Key) <= 4096 &&
-		k.Host != "" && len(k.Host) <= 253 && printableASCII(k.Host)
+	validCredential := k.Credential != "" && len(k.Credential) <= 1023
+	validKey := k.Key != "" && len(k.Key) <= 4096
+	validHost := k.Host != "" && len(k.Host) <= 253 && printableASCII(k.Host)
+	return validCredential && validKey && validHost
 }
 
 func validSeed(seed string) bool { return 16 <= len(seed) && len(seed) <= 64 }

@@ -44,7 +44,9 @@ func sharing(to, name string, id FileID) Send {
 func TestMessageNamesOwnStoredFiles(t *testing.T) {
 	w := withFiles(t)
 	w.internal(w.reservation("ada", "early.png", 1))
-	early, a, b := FileID(w.at.Index), w.upload("ada", "a.png", 1), w.upload("ada", "@bob`.png", 2)
+	early := FileID(w.at.Index)
+	a := w.upload("ada", "a.png", 1)
+	b := w.upload("ada", "@bob`.png", 2)
 	both := Send{To: General, Body: WithFiles("", "@bob`.png", "a.png"), Files: FileIDsOf(b, a)}
 
 	w.refused(dev("ada"), sharing("bob", "early.png", early), NoSuchFile)
@@ -226,7 +228,8 @@ func FuzzFileName(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, raw string) {
 		name := FileName(raw)
-		if FileName(name) != name || len(name) > maxFileName || !utf8.ValidString(name) || strings.ContainsAny(name, `/\`) || strings.ContainsFunc(name, hidden.has) {
+		isShortLine := len(name) <= maxFileName && utf8.ValidString(name) && !strings.ContainsFunc(name, hidden.has)
+		if FileName(name) != name || !isShortLine || strings.ContainsAny(name, `/\`) {
 			t.Fatalf("%q becomes %q, and then %q", raw, name, FileName(name))
 		}
 		for who := range mentioned(WithFiles("", name), Teams) {

@@ -95,7 +95,9 @@ func (c ReserveFile) apply(s *State, x execution) {
 func expiry(at Stamp, lifeNs int64) int64 { return at.Time + min(max(lifeNs, 0), maxFileWaitNs) }
 
 func (f *File) wellFormed() bool {
-	return f.Size > 0 && f.Size <= maxFileSize && f.Name == FileName(f.Name) && len(f.Type) <= maxFileType && printableASCII(f.Type)
+	validSize := f.Size > 0 && f.Size <= maxFileSize
+	validType := len(f.Type) <= maxFileType && printableASCII(f.Type)
+	return validSize && validType && f.Name == FileName(f.Name)
 }
 
 // Uploaded finds the file of an upload, as long as it waits. nil: there is none.

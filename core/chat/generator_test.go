@@ -36,7 +36,10 @@ func seeded(seed uint64) func(int) int { return rand.New(rand.NewPCG(seed, 37)).
 
 // newGenerator begins at level Rooms, and upgrades after some commands.
 func newGenerator(t *testing.T, draw func(int) int, erases bool) *generator {
-	w := newWorld(t, func(s *Settings) { s.MultiLogin, s.MaxQueue = draw(2) == 0, []int{20, 1000, 1000}[draw(3)] })
+	w := newWorld(t, func(s *Settings) {
+		s.MultiLogin = draw(2) == 0
+		s.MaxQueue = []int{20, 1000, 1000}[draw(3)]
+	})
 	g := &generator{world: w, t: t, draw: draw, leader: testLeader{w: w, draw: draw}, erases: erases, said: map[uint64]Said{}}
 	g.every = 16
 	g.edited = map[uint64]uint64{}
@@ -201,7 +204,10 @@ func (g *generator) nextOfImport() Command {
 	msg := ImportMessage{Conversation: to.id, Seq: to.messages + 1, Author: cmp.Or(to.pair[0], g.anyUID()), Body: g.text("Body"), OpensThread: true,
 		Edited: g.draw(4) == 0, PinnedBy: pick(g, 0, g.anyUID()), Reactions: pick(g, nil, []ImportedReaction{{":party:", []UID{g.anyUID()}}})}
 	if len(to.threads) > 0 && g.draw(3) > 0 {
-		msg.Root, msg.Placement, msg.OpensThread, msg.EndsThread = to.threads[0].root.Seq, InThread, false, g.draw(2) == 0
+		msg.Root = to.threads[0].root.Seq
+		msg.Placement = InThread
+		msg.OpensThread = false
+		msg.EndsThread = g.draw(2) == 0
 	}
 	return g.s.WithoutErased(msg)
 }

@@ -29,7 +29,10 @@ func (s *State) checkGuests() error {
 
 // isGuestOf says that an account has added this guest, and so may remove it again. m may be nil.
 func (m *membership) isGuestOf(a *account, level uint8) bool {
-	return level >= Upkeep && m != nil && m.account.isGuest() && !m.owner && m.inviter() == a.uid
+	if level < Upkeep || m == nil {
+		return false
+	}
+	return m.account.isGuest() && !m.owner && m.inviter() == a.uid
 }
 
 // showGuests has the room's summary pushed to its members when a guest has come or gone. A public room has no notice for that, and

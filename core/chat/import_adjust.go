@@ -188,5 +188,8 @@ func (c RematchImport) audit(out *Outcome) string { return ImportAccount{Source:
 
 func (s *State) mayRematch(known importedAccount) bool {
 	a := s.byUID(known.uid)
-	return known.entry == uint64(a.uid) && (s.isUnclaimed(a) || (a.neverLived() && !a.program && !s.IsErased(a.uid)))
+	if known.entry != uint64(a.uid) { // the import has not made this account
+		return false
+	}
+	return s.isUnclaimed(a) || (a.neverLived() && !a.program && !s.IsErased(a.uid))
 }

@@ -67,7 +67,8 @@ func (s *State) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) Resu
 		return Result{Code: code}
 	}
 	old := s.room(Where{Name: c.Name})
-	replaces := old != nil && old.key == General && old.thread.last == 0 && !r.private && !c.Archived
+	isEmptyGeneral := old != nil && old.key == General && old.thread.last == 0
+	replaces := isEmptyGeneral && !r.private && !c.Archived
 	for i := 0; replaces && i < len(old.members); i++ {
 		c.Members = append(slices.Clip(c.Members), old.members[i].account.uid)
 	}

@@ -62,7 +62,8 @@ const (
 // ValidImportedEmoji says whether a text is one emoji, or the name of a custom one between colons. Those have no pictures here.
 func ValidImportedEmoji(emoji string) bool {
 	name := strings.TrimSuffix(strings.TrimPrefix(emoji, ":"), ":")
-	custom := name != "" && len(name) == len(emoji)-2 && len(emoji) <= maxEmoji && validLine(name) &&
+	betweenColons := name != "" && len(name) == len(emoji)-2
+	custom := betweenColons && len(emoji) <= maxEmoji && validLine(name) &&
 		!strings.ContainsFunc(name, func(r rune) bool { return !visible(r) || r == ':' })
 	return custom || validEmoji(emoji)
 }
@@ -115,7 +116,9 @@ func (ImportMessage) decode(r *reader) Command {
 		Reactions: importedReactions(r.reactions()), PinnedBy: UID(r.number()), Files: FileIDs(r.text()),
 	}
 	if r.later(1) != 0 {
-		c.Note, c.Time, c.Late = r.text(), unzigzag(r.number()), r.lateImport()
+		c.Note = r.text()
+		c.Time = unzigzag(r.number())
+		c.Late = r.lateImport()
 		if !c.hasLaterFields() {
 			r.fail(errCanonical)
 		}
@@ -172,7 +175,10 @@ func (c ImportMessage) apply(s *State, x execution) {
 		x.out.Result.Code = Retry
 	default:
 		code := s.importMessage(x, to, s.WithoutErased(c))
-		x.out.Result, x.out.Message, x.out.Activity = Result{Code: code}, nil, nil // nobody is to hear of it
+		x.out.Result = Result{Code: code}
+		// Nobody is to hear of it.
+		x.out.Message = nil
+		x.out.Activity = nil
 	}
 	x.out.Result.Conversation = c.Conversation
 	x.out.Result.Seq = c.Seq

@@ -36,7 +36,9 @@ func (c NoteImport) appendTo(b []byte) []byte { return appendText(appendText(b, 
 func (NoteImport) decode(r *reader) Command { return NoteImport{r.text(), r.text()} }
 
 func (c NoteImport) apply(s *State, x execution) {
-	if c.Key == "" || len(c.Key) > 2*maxSource || len(c.Note) > maxImportNote || !validText(c.Key) || !validText(c.Note) {
+	validKey := c.Key != "" && len(c.Key) <= 2*maxSource && validText(c.Key)
+	validNote := len(c.Note) <= maxImportNote && validText(c.Note)
+	if !validKey || !validNote {
 		x.out.Result.Code = BadImport
 		return
 	}

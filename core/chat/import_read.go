@@ -53,7 +53,9 @@ func (r *importReader) plan(s *State, ordinals []uint64) {
 	if c == nil {
 		return
 	}
-	r.first, r.stored, r.places = c.messages, placesStart(t.last), s.Places(r.id, 1, t.last)
+	r.first = c.messages
+	r.stored = placesStart(t.last)
+	r.places = s.Places(r.id, 1, t.last)
 	r.list = make([]ImportedMessage, 0, len(ordinals))
 	for _, ordinal := range ordinals {
 		switch seq, n := c.numberOf(ordinal), len(r.spans); {

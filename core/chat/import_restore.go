@@ -109,7 +109,9 @@ func (c FinishRestore) refuse(s *State, r *room) Code {
 }
 
 func (o ImportOrigin) fits(last uint64) bool {
-	if (o.Source != "" && !validSource(o.Source)) || (o.Mark != "" && !validSource(o.Mark)) || len(o.Late)%2 != 0 {
+	badSource := o.Source != "" && !validSource(o.Source)
+	badMark := o.Mark != "" && !validSource(o.Mark)
+	if badSource || badMark || len(o.Late)%2 != 0 {
 		return false
 	}
 	before := o.Messages
@@ -275,7 +277,8 @@ func (s *State) loadRestoredMember(v []row.Value) error {
 	m := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)})
 	earlier := uint64(v[3].Int)
 	isRestored := lookup(s.imports.restored, ConversationID(v[0].Int), compareRestored) != nil
-	if m == nil || !isRestored || !m.room.private || m.joined != uint64(v[2].Int) || earlier > m.joined {
+	isPrivateMember := m != nil && m.room.private
+	if !isRestored || !isPrivateMember || m.joined != uint64(v[2].Int) || earlier > m.joined {
 		return fmt.Errorf("account %d cannot read %d earlier messages of room %d", v[1].Int, earlier, v[0].Int)
 	}
 	m.earlier = earlier

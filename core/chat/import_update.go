@@ -117,7 +117,8 @@ type LateImport struct {
 }
 
 func (l *LateImport) isZero() bool {
-	return l.Update|l.Step == 0 && !l.Amends && len(l.Withdrawn) == 0 && !l.Unpins && l.Basis == ImportBasis{} && !l.Shows
+	changesNothing := !l.Amends && len(l.Withdrawn) == 0 && !l.Unpins && !l.Shows
+	return l.Update == 0 && l.Step == 0 && changesNothing && l.Basis == ImportBasis{}
 }
 
 // ImportBasis is what a step needs of a stored message. It must have been read after the update was opened.

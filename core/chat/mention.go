@@ -113,7 +113,10 @@ func labelledLinkLength(s string) int {
 // because Chinese and Japanese put no space between an address and the words after it.
 func addressLength(s string) int {
 	n := 1
-	for n < len(s) && s[n] > ' ' && !oneOf(s[n], "<>\"`") && (s[n] != '@' || s[n-1] < 0x80) {
+	for n < len(s) && s[n] > ' ' && !oneOf(s[n], "<>\"`") {
+		if s[n] == '@' && s[n-1] >= 0x80 {
+			break
+		}
 		n++
 	}
 	return n

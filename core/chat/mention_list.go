@@ -63,7 +63,11 @@ func (s *State) reachedMembers(out *Outcome) int {
 func (s *State) mentionQuoted(x execution) {
 	msg := x.out.Message
 	quoted := x.evidence.Message
-	if x.at.Level < Teams || msg == nil || quoted == nil || quoted.Notice || quoted.Conversation != msg.Conversation || quoted.Seq != msg.ReplyTo {
+	if x.at.Level < Teams || msg == nil || quoted == nil {
+		return
+	}
+	answersQuoted := quoted.Conversation == msg.Conversation && quoted.Seq == msg.ReplyTo
+	if !answersQuoted || quoted.Notice {
 		return
 	}
 	m := s.membership(rowKey{uint64(msg.Conversation), uint64(quoted.Author)})

@@ -132,7 +132,8 @@ func (src *mentionSource) row(uid UID) row.Row {
 func (s *State) loadMentionSource(v []row.Value) error {
 	a := s.byUID(UID(v[0].Int))
 	src := mentionSource{ConversationID(v[1].Int), uint64(v[2].Int), uint64(v[3].Int)}
-	if a == nil || a.ended != 0 || s.roomByID(src.room) == nil || a.mentionSource(src.room) != nil || v[2].Int < 1 || v[3].Int < v[2].Int {
+	validEntries := 1 <= v[2].Int && v[2].Int <= v[3].Int
+	if !a.isLiving() || s.roomByID(src.room) == nil || a.mentionSource(src.room) != nil || !validEntries {
 		return fmt.Errorf("room %d cannot have mentioned account %d in entries %d to %d", v[1].Int, v[0].Int, v[2].Int, v[3].Int)
 	}
 	a.addMentionSource(src)

@@ -8,7 +8,7 @@ package chat
 func (s *State) Namesake(viewer, account UID) int64 {
 	a := s.byUID(viewer)
 	other := s.byUID(account)
-	if a == nil || other == nil || other.recreated == 0 || other.ended != 0 || viewer >= account {
+	if a == nil || !other.isLiving() || other.recreated == 0 || viewer >= account {
 		return 0
 	}
 	if c := s.pairs[pairOf(viewer, account)]; c != nil && c.mayHaveWritten(a) {

@@ -98,13 +98,16 @@ func (s *State) refuseOffboard(by UID, a, to *account, c Offboard) Code {
 		return NoSuchUser
 	case a.uid == by, bot != nil && bot.isHeldBy(a): // whoever leaves could act as that bot
 		return Yourself
-	case c.To != "" && (to == nil || to == a || to.suspended || to.program || to.isGuest()):
+	case c.To != "" && (to == a || !to.mayTakeOver()):
 		return BadHandover
 	case c.CheckAddresses() != nil, c.Refuse != "" && a.ended != 0:
 		return BadText
 	}
 	return OK
 }
+
+// mayTakeOver says whether an account may get what a leaver hands over. a may be nil.
+func (a *account) mayTakeOver() bool { return a != nil && !a.suspended && !a.program && !a.isGuest() }
 
 // isLeftBy says that a suspended account owns an active room which has no other owner.
 func (s *State) isLeftBy(a *account, r *room) bool {

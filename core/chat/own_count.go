@@ -37,7 +37,8 @@ func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCoun
 		m.older = 0
 		return true
 	}
-	if ev.Conversation != v.thread.id || ev.After < seq || ev.To < ev.After || ev.To > last || !s.keptSince(v, m, ev.To) {
+	inRange := seq <= ev.After && ev.After <= ev.To && ev.To <= last
+	if ev.Conversation != v.thread.id || !inRange || !s.keptSince(v, m, ev.To) {
 		return false
 	}
 	kept := m.own.countAfter(ev.After) - m.own.countAfter(ev.To)
@@ -58,7 +59,8 @@ func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCoun
 // before there were read marks, and nothing says where they end.
 func (s *State) keepsOwnAfter(v view, m *readMark, seq uint64) bool {
 	own := m.own.list()
-	return seq == v.thread.last || (len(own) > 0 && own[0] <= seq+1) || (v.room != nil && s.keptSince(v, m, seq))
+	keptReachBack := len(own) > 0 && own[0] <= seq+1
+	return seq == v.thread.last || keptReachBack || (v.room != nil && s.keptSince(v, m, seq))
 }
 
 // keptSince is keepsOwnAfter for a seq that was the last number while there were read marks.

@@ -28,7 +28,9 @@ func (w *world) counted(name string, c MarkRead, mine []bool) Evidence {
 // join, and before there were read marks.
 func TestOwnMessagesAreNeverUnread(t *testing.T) {
 	for _, to := range [][2]string{{General, General}, {"bob", "ada"}} {
-		w, in, draw := newWorld(t), Where{Name: to[0]}, rand.New(rand.NewPCG(3, 4)).IntN
+		w := newWorld(t)
+		in := Where{Name: to[0]}
+		draw := rand.New(rand.NewPCG(3, 4)).IntN
 		w.signup(people...)
 		var mine []bool
 		if !IsRoom(to[0]) {

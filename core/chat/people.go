@@ -27,6 +27,9 @@ func (a *account) profile() profile {
 
 func (a *account) isGuest() bool { return a.profile().guest }
 
+// isLiving says that an account exists, and is not deleted. a may be nil.
+func (a *account) isLiving() bool { return a != nil && a.ended == 0 }
+
 func (s *State) putProfile(a *account, p profile) {
 	if p != a.profile() {
 		a.setProfile(p)

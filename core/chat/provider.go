@@ -312,7 +312,8 @@ func (r *reader) claims() Claims {
 	if hasAliases {
 		c.Aliases = readList(r, 1, r.text)
 	}
-	if flags > 15 || (hasLife && c.TokenLifeSec == 0) || (hasAliases && len(c.Aliases) == 0) {
+	flagsEmptyField := (hasLife && c.TokenLifeSec == 0) || (hasAliases && len(c.Aliases) == 0)
+	if flags > 15 || flagsEmptyField {
 		r.fail(errCanonical)
 	}
 	c.Username = r.text()

@@ -309,7 +309,8 @@ func (s *State) showThread(viewer UID, t *threadOfReplies, shown *Activity) {
 	var repliers []UID
 	for _, r := range slices.Backward(t.recent) {
 		if len(repliers) < s.sizes.ShownRepliers && !slices.Contains(repliers, r.author) {
-			repliers, shown.Repliers = append(repliers, r.author), append(shown.Repliers, s.ShownName(r.author))
+			repliers = append(repliers, r.author)
+			shown.Repliers = append(shown.Repliers, s.ShownName(r.author))
 		}
 	}
 	if f := t.follower(viewer); f != nil && !f.stopped {

@@ -189,7 +189,9 @@ func (c ExpireMessages) apply(s *State, x execution) {
 	for _, e := range c.Items {
 		t := s.threadOf(e.Conversation)
 		seconds := s.retentionIn(s.roomByID(e.Conversation))
-		if t != nil && t.erasedPart().through < e.Through && e.Through <= t.last && seconds > 0 && e.Time <= x.at.Time-seconds*second {
+		isKept := t != nil && t.erasedPart().through < e.Through && e.Through <= t.last
+		hasExpired := seconds > 0 && e.Time <= x.at.Time-seconds*second
+		if isKept && hasExpired {
 			s.eraseThrough(x.at, t, e.Through, x.out)
 		}
 	}

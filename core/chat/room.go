@@ -102,7 +102,10 @@ func (r *room) readableBy(a *account) bool {
 
 // manages says that an account owns a room, or is an administrator while the room has no owner.
 func (s *State) manages(a *account, r *room) bool {
-	return r.ownedBy(a) || (a.admin && !r.isGroup() && !r.importing && !s.hasOwner(r))
+	if r.ownedBy(a) {
+		return true
+	}
+	return a.admin && !r.isGroup() && !r.importing && !s.hasOwner(r)
 }
 
 func (s *State) hasOwner(r *room) bool { return slices.ContainsFunc(r.members, s.countsAsOwner) }
@@ -365,8 +368,8 @@ func (s *State) joinGeneral(a *account) { s.joinIfOpen(s.room(Where{Name: Genera
 
 // joinIfOpen makes a membership without an event, unless a limit or the account's role forbids it. r may be nil.
 func (s *State) joinIfOpen(r *room, a *account) {
-	if r != nil && r.readableBy(a) && r.member(a) == nil &&
-		!s.reached(limitMembers, len(r.members)) && !s.reached(limitClusterMemberships, s.rooms.memberships) {
+	mayJoin := r != nil && r.readableBy(a) && r.member(a) == nil
+	if mayJoin && !s.reached(limitMembers, len(r.members)) && !s.reached(limitClusterMemberships, s.rooms.memberships) {
 		s.join(r, a)
 	}
 }

@@ -97,7 +97,10 @@ func (m *membership) hasWritten() bool { return m.own != "" }
 // chosen says that a membership counts against the member's own limit. Where no row says who made it, it counts once the member
 // has written in the room, as every creator has.
 func (m *membership) chosen() bool {
-	return !m.room.archived && (m.by == m.account.uid || (m.by == 0 && !m.room.isClusters() && m.hasWritten()))
+	if m.room.archived {
+		return false
+	}
+	return m.by == m.account.uid || (m.by == 0 && !m.room.isClusters() && m.hasWritten())
 }
 
 // A room's creator is the member who joined before its first message. So a room needs a row only once its creator has left, and

@@ -33,7 +33,8 @@ func validRoomName(name string, level uint8) bool {
 	foreign := func(r rune) bool {
 		return !visible(r) || (r < utf8.RuneSelf && !alphanumeric(byte(r)) && !oneOf(byte(r), "._-"))
 	}
-	return name != "" && !oneOf(name[0], "._-") && utf8.RuneCountInString(name) <= MaxRoomName &&
+	beginsWell := name != "" && !oneOf(name[0], "._-")
+	return beginsWell && utf8.RuneCountInString(name) <= MaxRoomName &&
 		!strings.ContainsFunc(name, foreign) && !reservedName(name)
 }
 

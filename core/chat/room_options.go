@@ -145,7 +145,9 @@ var roomOptionState = &table{
 func (s *State) loadRoomOption(v []row.Value) error {
 	r := s.roomByID(ConversationID(v[0].Int))
 	o := RoomOption(v[1].Int)
-	if r == nil || r.importing || r.isGroup() || int64(o) != v[1].Int || !o.known() || (o == AutoJoin && r.private) {
+	takesOptions := r != nil && !r.importing && !r.isGroup()
+	isOption := int64(o) == v[1].Int && o.known()
+	if !takesOptions || !isOption || (o == AutoJoin && r.private) {
 		return fmt.Errorf("room %d cannot have the option %d", v[0].Int, v[1].Int)
 	}
 	r.options[o] = true

@@ -170,7 +170,9 @@ func TestListsOfConversations(t *testing.T) {
 // the mark moves it to the oldest.
 func TestUnreadCounts(t *testing.T) {
 	for _, to := range [][2]string{{General, General}, {"bob", "ada"}} {
-		w, in, draw := withRooms(t), Where{Name: to[0]}, rand.New(rand.NewPCG(1, 2)).IntN
+		w := withRooms(t)
+		in := Where{Name: to[0]}
+		draw := rand.New(rand.NewPCG(1, 2)).IntN
 		var read uint64
 		var own []uint64 // behind the mark
 		for last := uint64(1); last <= 400; last++ {

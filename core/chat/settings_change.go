@@ -165,7 +165,11 @@ func (o *option) set(value string) bool {
 	} else if o.size {
 		n, err = parseSize(value)
 	}
-	if o.words != nil || err != nil || (n < o.number.min/o.unit && !(o.period && n == 0 && o.unset == 0)) || n > o.number.max/o.unit {
+	if o.words != nil || err != nil {
+		return false
+	}
+	turnsOff := o.period && n == 0 && o.unset == 0
+	if (n < o.number.min/o.unit && !turnsOff) || n > o.number.max/o.unit {
 		return false
 	}
 	o.number.set(n * o.unit)

@@ -52,7 +52,9 @@ func textSettingNamed(name string) *textSetting {
 func (t *textSetting) check(text string) error {
 	// It is shown at terminals, also by parleyd set: so no control characters, nor those that end a line or turn its direction.
 	controls := func(r rune) bool {
-		return r < ' ' || (0x7f <= r && r < 0xa0) || (0x2028 <= r && r <= 0x202e) || (0x2066 <= r && r <= 0x2069)
+		isControl := r < ' ' || (0x7f <= r && r < 0xa0)
+		endsOrTurnsLine := (0x2028 <= r && r <= 0x202e) || (0x2066 <= r && r <= 0x2069)
+		return isControl || endsOrTurnsLine
 	}
 	if len(text) > t.maxBytes || !utf8.ValidString(text) || strings.ContainsFunc(text, controls) {
 		return fmt.Errorf("%s cannot be %.40q, want one line of at most %d bytes", t.name, text, t.maxBytes)

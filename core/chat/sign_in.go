@@ -203,7 +203,7 @@ func (s *State) nameFor(wish string, c Claims) string {
 func nameIn(text string) string {
 	var name []byte
 	for i := 0; i < len(text) && text[i] != '@' && len(name) < maxName; i++ {
-		if c := text[i]; alphanumeric(c) || (len(name) > 0 && (c == '.' || c == '_' || c == '-')) {
+		if c := text[i]; alphanumeric(c) || (len(name) > 0 && oneOf(c, "._-")) {
 			name = append(name, c)
 		}
 	}

@@ -552,8 +552,11 @@ func (m *mender) again(c *conversation, msg Message, before Chain, next *Message
 		for _, a := range authors {
 			msg.Author = a.uid
 			msg.Chain = before.Next(msg.Seq, a.uid, msg.Body)
-			if d := m.s.devices[said.Device]; (d != nil && d.owner == a) ||
-				(next != nil && next.Chain == msg.Chain.Next(next.Seq, next.Author, next.Body)) || (next == nil && msg.Chain == end) {
+			d := m.s.devices[said.Device]
+			ownsDevice := d != nil && d.owner == a
+			fitsNext := next != nil && next.Chain == msg.Chain.Next(next.Seq, next.Author, next.Body)
+			fitsEnd := next == nil && msg.Chain == end
+			if ownsDevice || fitsNext || fitsEnd {
 				return &msg
 			}
 		}

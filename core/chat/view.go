@@ -95,7 +95,9 @@ func (s *State) summary(v view) Summary {
 		sum.Archived = r.archived
 		sum.Group = r.isGroup()
 		sum.SharedHistory = r.shared
-		sum.OwnersOnly, sum.AutoJoin, sum.RepliesOnly = r.options[OwnersOnly], r.options[AutoJoin], s.repliesOnly(v.viewer, r)
+		sum.OwnersOnly = r.options[OwnersOnly]
+		sum.AutoJoin = r.options[AutoJoin]
+		sum.RepliesOnly = s.repliesOnly(v.viewer, r)
 		sum.Guests = r.guests
 		if v.member != nil {
 			sum.Owner = v.member.owner

@@ -94,7 +94,8 @@ func (s *State) refuseNewcomer(x execution) Code {
 }
 
 func (s *State) mustLink(a *account) bool {
-	return s.settings.RequireProvider && s.provider.isOn() && !a.program && !a.isGuest() && !s.isLinked(a)
+	isRequired := s.settings.RequireProvider && s.provider.isOn()
+	return isRequired && !a.program && !a.isGuest() && !s.isLinked(a)
 }
 
 // noPassword stands in place of the hash of an account that somebody holds without a password. No password fits it, and the account
