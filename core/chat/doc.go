@@ -21,6 +21,7 @@
 // Storage: turns the state into rows and back. It reaches the tables of later features through the list in tables.go.
 //
 //	tables.go schema.go rows.go state_rows.go flush.go load.go clone.go check.go stretch.go row_set.go
+//	columns.go
 //
 // Salvage: makes a state of what a damaged store has left. It may use the rows of every part. No command uses it.
 //

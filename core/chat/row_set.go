@@ -7,14 +7,16 @@ import (
 	"parley/core/row"
 )
 
-// accountRow is a value that is stored as one row. The first number of its key is a living account.
-type accountRow interface {
+// keyedRow is a value that is stored as one row, under a key of one or two numbers.
+type keyedRow interface {
 	key() rowKey
 	row() row.Row
 }
 
 // rowSet holds the values of one table, by key. Its methods note their changes for the next Flush.
-type rowSet[T accountRow] []T
+// If the first number of the key is an account that owns the row, rowSetTable describes the table. Otherwise
+// unownedRowSetTable does.
+type rowSet[T keyedRow] []T
 
 func (l rowSet[T]) search(key rowKey) (int, bool) {
 	return slices.BinarySearchFunc(l, key, func(v T, key rowKey) int {
@@ -31,12 +33,15 @@ func (l rowSet[T]) find(key rowKey) (v T, found bool) {
 	return v, found
 }
 
-// of gives the values of one account. They are good until the next change.
-func (l rowSet[T]) of(a *account) []T {
-	from, _ := l.search(rowKey{uint64(a.uid)})
-	to, _ := l.search(rowKey{uint64(a.uid) + 1})
+// under returns the values whose key begins with a number. They are good until the next change.
+func (l rowSet[T]) under(first uint64) []T {
+	from, _ := l.search(rowKey{first})
+	to, _ := l.search(rowKey{first + 1})
 	return l[from:to]
 }
+
+// of gives the values of one account. They are good until the next change.
+func (l rowSet[T]) of(a *account) []T { return l.under(uint64(a.uid)) }
 
 func (l *rowSet[T]) set(v T) {
 	if i, found := l.search(v.key()); found {
@@ -65,20 +70,37 @@ func (l *rowSet[T]) removeAll(s *State, a *account) {
 }
 
 // rowSetTable describes a table of level Upkeep whose rows end with their account. read says whether a row can stand.
-func rowSetTable[T accountRow](t *row.Table, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool)) *table {
-	load := func(s *State, values []row.Value) error {
-		if a := s.byUID(UID(values[0].Int)); a != nil && a.ended == 0 {
-			if v, ok := read(s, values); ok {
-				set(s).set(v)
-				return nil
-			}
+func rowSetTable[T keyedRow](t *row.Table, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool)) *table {
+	owned := unownedRowSetTable(t, Upkeep, set, read)
+	load := owned.loadRow
+	owned.loadRow = func(s *State, values []row.Value) error {
+		owner := values[0].Int
+		if !s.byUID(UID(owner)).isLiving() || load(s, values) != nil {
+			return fmt.Errorf("account %d cannot have this row of %s", owner, t.Name)
 		}
-		return fmt.Errorf("account %d cannot have this row of %s", values[0].Int, t.Name)
+		return nil
+	}
+	owned.salvage = salvagedAt(Upkeep, owned.loadRow)
+	owned.forget = func(s *State, d deletion) { set(s).removeAll(s, d.account) }
+	return owned
+}
+
+// unownedRowSetTable describes a table whose rows stay when an account goes. level is the feature level that has
+// brought the table. read says whether a row can stand.
+func unownedRowSetTable[T keyedRow](
+	t *row.Table, level uint8, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool),
+) *table {
+	load := func(s *State, values []row.Value) error {
+		v, ok := read(s, values)
+		if !ok {
+			return fmt.Errorf("the row of %s under %d is not valid", t.Name, values[0].Int)
+		}
+		set(s).set(v)
+		return nil
 	}
 	return &table{
 		Table: t, check: checkedElsewhere, // when they are loaded
-		loadRow: load, salvage: salvagedAt(Upkeep, load),
-		forget: func(s *State, d deletion) { set(s).removeAll(s, d.account) },
+		loadRow: load, salvage: salvagedAt(level, load), forget: outlivesAccounts,
 		rowAt: func(s *State, key rowKey) (row.Row, bool) {
 			v, found := set(s).find(key)
 			return v.row(), found

@@ -1,0 +1,149 @@
+package chat
+
+import (
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// columns is one pass over the fields of a stored value, in the order of its table's columns. The same pass describes
+// the table, writes a row and reads one, so the three cannot disagree.
+//
+// To store a type, give it a method that names each column once, the key first:
+//
+//	func (r *report) columns(c *columns) {
+//		numberColumn(c, "entry", &r.index)
+//		c.text("reason", &r.reason)
+//	}
+//
+// Then declare the table with Columns: columnsOf(new(report)), write a row with rowOf(reportTable, r), and read one
+// with readRow(values, r). A rowSet reads with readIf, and a salvage picks rows with rowsWhere.
+//
+// The method only lists columns: it has no conditions, and computes and checks nothing. If a row holds more than the
+// value, such as its owner, wrap both in a struct: see storedAlert. Once a table is released, its list never changes.
+type columns struct {
+	pass   columnPass
+	list   []row.Column // the columns that were described so far
+	values []row.Value  // those not yet written or read
+	misfit bool         // an array was read from a value of another length
+}
+
+type columnPass uint8
+
+const (
+	describingColumns columnPass = iota
+	writingColumns               // never stores into a field, so others may read the value meanwhile
+	readingColumns
+)
+
+// storedValue is a pointer to a value that is kept as one row.
+type storedValue interface{ columns(*columns) }
+
+// storedPointer is a storedValue that points at a T.
+type storedPointer[T any] interface {
+	*T
+	storedValue
+}
+
+// columnsOf returns the columns of the table that stores values like v.
+func columnsOf(v storedValue) []row.Column {
+	c := columns{pass: describingColumns}
+	v.columns(&c)
+	return c.list
+}
+
+// rowOf returns v as a row of its table.
+func rowOf(t *row.Table, v storedValue) row.Row {
+	values := make([]row.Value, len(t.Columns))
+	v.columns(&columns{pass: writingColumns, values: values})
+	return row.Row{Table: t, Values: values}
+}
+
+// readRow sets the stored fields of v, which then shares no memory with the row. It reports whether each array had a
+// value of its own length. If not, the array has as much of the value as fits.
+func readRow(values []row.Value, v storedValue) (arraysFit bool) {
+	c := columns{pass: readingColumns, values: values}
+	v.columns(&c)
+	return !c.misfit
+}
+
+// readIf returns the reader of a rowSet's rows. canStand says whether a state can have the value.
+func readIf[T any, P storedPointer[T]](canStand func(*State, T) bool) func(*State, []row.Value) (T, bool) {
+	return func(s *State, values []row.Value) (T, bool) {
+		var v T
+		readRow(values, P(&v)) // Load notices an array that does not fit, because the row then differs
+		return v, canStand(s, v)
+	}
+}
+
+// rowsWhere returns the rows whose values keep accepts.
+func rowsWhere[T any, P storedPointer[T]](rows []row.Row, keep func(T) bool) []row.Row {
+	return slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
+		var v T
+		readRow(r.Values, P(&v))
+		return !keep(v)
+	})
+}
+
+// next moves on to a column, and returns its value. While the table is described, nobody reads that value.
+func (c *columns) next(name string, kind row.Kind) *row.Value {
+	if c.pass == describingColumns {
+		c.list = append(c.list, row.Column{Name: name, Kind: kind})
+		return new(row.Value)
+	}
+	v := &c.values[0]
+	c.values = c.values[1:]
+	return v
+}
+
+// numberColumn is a column for an integer. It is a function, because a method cannot have a type parameter.
+func numberColumn[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](c *columns, name string, field *N) {
+	if v := c.next(name, row.Int); c.pass == readingColumns {
+		*field = N(v.Int)
+	} else {
+		v.Int = int64(*field)
+	}
+}
+
+// flag is a column that holds 0 or 1.
+func (c *columns) flag(name string, field *bool) {
+	if v := c.next(name, row.Int); c.pass == readingColumns {
+		*field = v.Int != 0
+	} else {
+		v.Int = int64(bit(*field))
+	}
+}
+
+// text is a column for valid UTF-8.
+func (c *columns) text(name string, field *string) { c.stringColumn(name, row.Text, field) }
+
+// blob is a column for any bytes.
+func (c *columns) blob(name string, field *string) { c.stringColumn(name, row.Blob, field) }
+
+func (c *columns) stringColumn(name string, kind row.Kind, field *string) {
+	if v := c.next(name, kind); c.pass == readingColumns {
+		*field = strings.Clone(v.Str) // it may be part of a large block: see texts
+	} else {
+		v.Str = *field
+	}
+}
+
+// bytes is a blob that is kept in a slice.
+func (c *columns) bytes(name string, field *[]byte) {
+	if v := c.next(name, row.Blob); c.pass == readingColumns {
+		*field = []byte(v.Str)
+	} else {
+		v.Str = string(*field)
+	}
+}
+
+// array is a blob of a fixed length, such as a hash. Pass all of the array: f.Sum[:].
+func (c *columns) array(name string, field []byte) {
+	if v := c.next(name, row.Blob); c.pass == readingColumns {
+		copy(field, v.Str)
+		c.misfit = c.misfit || len(v.Str) != len(field)
+	} else {
+		v.Str = string(field)
+	}
+}
