@@ -254,10 +254,7 @@ func (s *State) touchAlert(a *account, message uint64) {
 }
 
 // alertTable has the alerts that are not shared: see alert_shared.go.
-var alertTable = &row.Table{
-	Name: "alert", Key: 2, Hot: true, Later: true,
-	Columns: numberColumns("message", "account", "time", "conversation", "seq", "root", "author", "mentioned", "followed", "in_thread"),
-}
+var alertTable = &row.Table{Name: "alert", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedAlert))}
 
 var alertState = &table{
 	Table: alertTable, loadRow: (*State).loadAlert, salvage: (*mender).alerts,
@@ -280,19 +277,40 @@ var alertState = &table{
 	},
 }
 
-func (alert *Alert) row(uid UID) row.Row {
-	r := alert.Reasons
-	return numberRow(alertTable, alert.Message, uint64(uid), uint64(alert.Time), uint64(alert.Conversation), alert.Seq, alert.Root, uint64(alert.Author),
-		bit(r.Mentioned), bit(r.Followed), bit(r.InThread))
+// storedAlert is an alert with the account that waits for it.
+type storedAlert struct {
+	account UID
+	Alert
 }
 
+func (a *storedAlert) columns(c *columns) {
+	numberColumn(c, "message", &a.Message)
+	numberColumn(c, "account", &a.account)
+	numberColumn(c, "time", &a.Time)
+	numberColumn(c, "conversation", &a.Conversation)
+	numberColumn(c, "seq", &a.Seq)
+	numberColumn(c, "root", &a.Root)
+	numberColumn(c, "author", &a.Author)
+	c.flag("mentioned", &a.Reasons.Mentioned)
+	c.flag("followed", &a.Reasons.Followed)
+	c.flag("in_thread", &a.Reasons.InThread)
+}
+
+func (alert *Alert) row(uid UID) row.Row { return rowOf(alertTable, &storedAlert{uid, *alert}) }
+
 func (s *State) loadAlert(v []row.Value) error {
-	alert := Alert{Message: uint64(v[0].Int), Time: v[2].Int, Conversation: ConversationID(v[3].Int), Seq: uint64(v[4].Int), Root: uint64(v[5].Int), Author: UID(v[6].Int)}
-	in, ok := s.livingMember(UID(v[1].Int), alert.Conversation)
-	if !ok || alert.Seq == 0 || alert.Seq > in.thread.last || len(in.viewer.notifying().subscriptions) == 0 || in.viewer.alert(alert.Message) != nil {
-		return fmt.Errorf("account %d cannot wait for message %d of conversation %d", v[1].Int, v[4].Int, v[3].Int)
+	var stored storedAlert
+	readRow(v, &stored)
+	return s.loadAlertOf(stored.account, stored.Alert)
+}
+
+func (s *State) loadAlertOf(uid UID, alert Alert) error {
+	in, isMember := s.livingMember(uid, alert.Conversation)
+	hasMessage := isMember && alert.Seq != 0 && alert.Seq <= in.thread.last
+	if !hasMessage || len(in.viewer.notifying().subscriptions) == 0 || in.viewer.alert(alert.Message) != nil {
+		return fmt.Errorf("account %d cannot wait for message %d of conversation %d", uid, alert.Seq, alert.Conversation)
 	}
-	alert.Reasons = Reasons{InRoom: in.inRoom(), Mentioned: v[7].Int != 0, Followed: v[8].Int != 0, InThread: v[9].Int != 0}
+	alert.Reasons.InRoom = in.inRoom()
 	n := in.viewer.editNotifying()
 	n.alerts = insert(n.alerts, alert, alert.Message, compareAlert)
 	s.alertCount++
@@ -300,14 +318,12 @@ func (s *State) loadAlert(v []row.Value) error {
 }
 
 func (m *mender) alerts(rows []row.Row) {
-	salvagedAtTeams((*State).loadAlert)(m, m.standingAlerts(rows, 3))
+	standing := rowsWhere(rows, func(a storedAlert) bool { return m.hasMessageOf(a.Alert) })
+	salvagedAtTeams((*State).loadAlert)(m, standing)
 }
 
-// standingAlerts keeps the rows whose messages stand, because the leader reads them. The message's number follows the column of its conversation.
-func (m *mender) standingAlerts(rows []row.Row, conversation int) []row.Row {
-	return slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
-		msg := m.standing(uint64(r.Values[0].Int))
-		v := r.Values[conversation:]
-		return msg == nil || msg.Unsent() || msg.Conversation != ConversationID(v[0].Int) || msg.Seq != uint64(v[1].Int)
-	})
+// hasMessageOf says whether the message of an alert stands. It must, because the leader reads it.
+func (m *mender) hasMessageOf(alert Alert) bool {
+	msg := m.standing(alert.Message)
+	return msg != nil && !msg.Unsent() && msg.Conversation == alert.Conversation && msg.Seq == alert.Seq
 }

@@ -36,10 +36,27 @@ func (s *State) unshareAlert(uid UID, message uint64) {
 	}
 }
 
-// Each account stands in "accounts" as four times its uid, plus 2 if the message mentions it, plus 1 if it follows the thread.
+// storedSharedAlert is what the alerts of a message have in common, and who has them.
+type storedSharedAlert struct {
+	Alert
+	// accounts is a numberSet. Each account stands in it as four times its uid, plus 2 if the message mentions it,
+	// plus 1 if it follows the thread.
+	accounts string
+}
+
+func (a *storedSharedAlert) columns(c *columns) {
+	numberColumn(c, "message", &a.Message)
+	numberColumn(c, "time", &a.Time)
+	numberColumn(c, "conversation", &a.Conversation)
+	numberColumn(c, "seq", &a.Seq)
+	numberColumn(c, "root", &a.Root)
+	numberColumn(c, "author", &a.Author)
+	c.flag("in_thread", &a.Reasons.InThread)
+	c.blob("accounts", &a.accounts)
+}
+
 var sharedAlertTable = &row.Table{
-	Name: "shared_alert", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("message", "time", "conversation", "seq", "root", "author", "in_thread"), blobColumns("accounts")...),
+	Name: "shared_alert", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedSharedAlert)),
 }
 
 var sharedAlertState = &table{
@@ -66,17 +83,19 @@ func (s *State) sharedAlertRow(shared *sharedAlert) row.Row {
 		alert = s.byUID(uid).alert(shared.message)
 		list[i] = uint64(uid)<<2 | bit(alert.Reasons.Mentioned)<<1 | bit(alert.Reasons.Followed)
 	}
-	r := numberRow(sharedAlertTable, alert.Message, uint64(alert.Time), uint64(alert.Conversation), alert.Seq, alert.Root, uint64(alert.Author), bit(alert.Reasons.InThread))
-	return withTexts(r, string(setOf(list, len(list))))
+	return rowOf(sharedAlertTable, &storedSharedAlert{*alert, string(setOf(list, len(list)))})
 }
 
 // loadSharedAlert leaves out the accounts that cannot have the alert. Load notices that, because the row then differs.
 func (s *State) loadSharedAlert(v []row.Value) error {
-	alert := Alert{Message: uint64(v[0].Int), Time: v[1].Int, Conversation: ConversationID(v[2].Int), Seq: uint64(v[3].Int), Root: uint64(v[4].Int), Author: UID(v[5].Int)}
+	var stored storedSharedAlert
+	readRow(v, &stored)
+	alert := stored.Alert
 	var accounts []UID
-	for _, n := range numberSet(v[7].Str).list() {
-		alert.Reasons = Reasons{Mentioned: n&2 != 0, Followed: n&1 != 0, InThread: v[6].Int != 0}
-		if uid := UID(n >> 2); s.loadAlert(alert.row(uid).Values) == nil {
+	for _, n := range numberSet(stored.accounts).list() {
+		alert.Reasons.Mentioned = n&2 != 0
+		alert.Reasons.Followed = n&1 != 0
+		if uid := UID(n >> 2); s.loadAlertOf(uid, alert) == nil {
 			accounts = insert(accounts, uid, uid, cmp.Compare)
 		}
 	}
@@ -88,5 +107,6 @@ func (s *State) loadSharedAlert(v []row.Value) error {
 }
 
 func (m *mender) sharedAlerts(rows []row.Row) {
-	salvagedAt(Upkeep, (*State).loadSharedAlert)(m, m.standingAlerts(rows, 2))
+	standing := rowsWhere(rows, func(a storedSharedAlert) bool { return m.hasMessageOf(a.Alert) })
+	salvagedAt(Upkeep, (*State).loadSharedAlert)(m, standing)
 }

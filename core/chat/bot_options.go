@@ -155,30 +155,30 @@ func (s *State) botRecord(uid UID) botRecord {
 	return b
 }
 
-var botTable = &row.Table{
-	Name: "bot", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "repeat_sec", "backlog_sec", "edit_events", "refusal_date"),
-		blobColumns("refusal", "method", "channel")...),
-}
+var botTable = &row.Table{Name: "bot", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(botRecord))}
 
 var botState = func() *table {
-	t := rowSetTable(botTable, func(s *State) *rowSet[botRecord] { return &s.bots }, (*State).readBotRecord)
+	t := rowSetTable(botTable, func(s *State) *rowSet[botRecord] { return &s.bots }, readIf((*State).canHaveBotRecord))
 	t.salvage = salvagedAt(Continuity, t.loadRow)
 	return t
 }()
 
 func (b botRecord) key() rowKey { return rowKey{uint64(b.account)} }
 
-func (b botRecord) row() row.Row {
-	o := b.options
-	r := b.refusal
-	numbers := numberRow(botTable, uint64(b.account), o.RepeatSec, o.BacklogSec, bit(o.EditEvents), uint64(r.Date))
-	return withTexts(numbers, r.Error, r.Method, r.Channel)
+func (b *botRecord) columns(c *columns) {
+	numberColumn(c, "account", &b.account)
+	numberColumn(c, "repeat_sec", &b.options.RepeatSec)
+	numberColumn(c, "backlog_sec", &b.options.BacklogSec)
+	c.flag("edit_events", &b.options.EditEvents)
+	numberColumn(c, "refusal_date", &b.refusal.Date)
+	c.blob("refusal", &b.refusal.Error)
+	c.blob("method", &b.refusal.Method)
+	c.blob("channel", &b.refusal.Channel)
 }
 
-func (s *State) readBotRecord(v []row.Value) (botRecord, bool) {
-	o := BotOptions{RepeatSec: uint64(v[1].Int), BacklogSec: uint64(v[2].Int), EditEvents: v[3].Int != 0}
-	b := botRecord{UID(v[0].Int), o, BotRefusal{v[5].Str, v[6].Str, v[7].Str, v[4].Int}.clone()}
-	inRange := o.RepeatSec <= BotRepeatWindow.Max() && o.BacklogSec <= BotBacklog.Max()
-	return b, s.IsProgram(b.account) && inRange && b.refusal.isValid()
+func (b botRecord) row() row.Row { return rowOf(botTable, &b) }
+
+func (s *State) canHaveBotRecord(b botRecord) bool {
+	inRange := b.options.RepeatSec <= BotRepeatWindow.Max() && b.options.BacklogSec <= BotBacklog.Max()
+	return s.IsProgram(b.account) && inRange && b.refusal.isValid()
 }

@@ -341,60 +341,45 @@ func (RenewCertificates) apply(s *State, x execution) {
 }
 
 var certificateTable = &row.Table{
-	Name: "certificate", Key: 1, Hot: true, Later: true,
-	Columns: slices.Concat(
-		numberColumns("id", "last_order", "server", "up", "failures"),
-		numberColumns("not_before", "not_after", "time", "hold", "validation1", "validation2", "validation3", "validation4", "validation5"),
-		numberColumns("wanted", "open", "away"),
-		blobColumns("name", "chain", "private_key", "directory", "proven", "addresses", "token", "error")),
+	Name: "certificate", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(Certificate)),
 }
 
-// columns points at the fields, in the order of the table.
-func (c *Certificate) columns() []any {
-	v := &c.validations
-	return []any{
-		&c.id, &c.Order, &c.Server, &c.Up, &c.Failures,
-		&c.NotBeforeMs, &c.NotAfterMs, &c.Time, &c.HoldNs, &v[0], &v[1], &v[2], &v[3], &v[4],
-		&c.Wanted, &c.Open, &c.Away,
-		&c.Name, &c.Chain, &c.Key, &c.Directory, &c.Proven, &c.Addresses, &c.Token, &c.Error,
-	}
+func (cert *Certificate) columns(c *columns) {
+	numberColumn(c, "id", &cert.id)
+	numberColumn(c, "last_order", &cert.Order)
+	numberColumn(c, "server", &cert.Server)
+	numberColumn(c, "up", &cert.Up)
+	numberColumn(c, "failures", &cert.Failures)
+	numberColumn(c, "not_before", &cert.NotBeforeMs)
+	numberColumn(c, "not_after", &cert.NotAfterMs)
+	numberColumn(c, "time", &cert.Time)
+	numberColumn(c, "hold", &cert.HoldNs)
+	numberColumn(c, "validation1", &cert.validations[0])
+	numberColumn(c, "validation2", &cert.validations[1])
+	numberColumn(c, "validation3", &cert.validations[2])
+	numberColumn(c, "validation4", &cert.validations[3])
+	numberColumn(c, "validation5", &cert.validations[4])
+	c.flag("wanted", &cert.Wanted)
+	c.flag("open", &cert.Open)
+	c.flag("away", &cert.Away)
+	c.blob("name", &cert.Name)
+	c.blob("chain", &cert.Chain)
+	c.blob("private_key", &cert.Key)
+	c.blob("directory", &cert.Directory)
+	c.blob("proven", &cert.Proven)
+	c.blob("addresses", &cert.Addresses)
+	c.blob("token", &cert.Token)
+	c.blob("error", &cert.Error)
 }
 
-func (c Certificate) row() row.Row {
-	values := make([]row.Value, len(certificateTable.Columns))
-	for i, field := range c.columns() {
-		switch field := field.(type) {
-		case *uint64:
-			values[i].Int = int64(*field)
-		case *int64:
-			values[i].Int = *field
-		case *bool:
-			if *field {
-				values[i].Int = 1
-			}
-		case *string:
-			values[i].Str = *field
-		}
-	}
-	return row.Row{Table: certificateTable, Values: values}
-}
+func (c Certificate) row() row.Row { return rowOf(certificateTable, &c) }
 
 func (s *State) loadCertificate(values []row.Value) error {
 	var c Certificate
-	for i, field := range c.columns() {
-		switch field := field.(type) {
-		case *uint64:
-			*field = uint64(values[i].Int)
-		case *int64:
-			*field = values[i].Int
-		case *bool:
-			*field = values[i].Int != 0
-		case *string:
-			*field = values[i].Str
-		}
-	}
+	readRow(values, &c)
 	d := s.domain
-	if d == nil || c.Name == "" || values[0].Int < 0 || slices.ContainsFunc(d.Certificates, func(o Certificate) bool { return o.Name == c.Name || o.id >= c.id }) {
+	conflicts := func(o Certificate) bool { return o.Name == c.Name || o.id >= c.id }
+	if d == nil || c.Name == "" || c.id > maxKey || slices.ContainsFunc(d.Certificates, conflicts) {
 		return fmt.Errorf("certificate %d has no domain, no name of its own, or is out of order", c.id)
 	}
 	d.Certificates = append(d.Certificates, c) // nobody else has the domain yet

@@ -2,17 +2,13 @@ package chat
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 
 	"parley/core/row"
 )
 
-// factorTable has a row for each account with second factors. Its columns entry to step, and seed, are those of the app.
+// factorTable has a row for each account with second factors.
 var factorTable = &row.Table{
-	Name: "second_factor", Key: 1, Hot: true, Later: true,
-	Columns: slices.Concat(numberColumns("account", "entry", "added", "used", "step", "failures", "locked_until", "challenged"),
-		blobColumns("seed", "recovery")),
+	Name: "second_factor", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedFactors)),
 }
 
 var factorState = &table{
@@ -29,41 +25,44 @@ var factorState = &table{
 	},
 }
 
-// row fills the five columns with which both tables begin.
-func (u factorUse) row(t *row.Table, owner UID) row.Row {
-	return numberRow(t, uint64(owner), u.id, uint64(u.added), uint64(u.used), u.counter)
+// storedFactors is an account with its second factors. The passkeys have rows of their own.
+type storedFactors struct {
+	account UID
+	factors
 }
 
-func factorUseOf(v []row.Value) factorUse {
-	return factorUse{uint64(v[1].Int), v[2].Int, v[3].Int, uint64(v[4].Int)}
+func (f *storedFactors) columns(c *columns) {
+	numberColumn(c, "account", &f.account)
+	numberColumn(c, "entry", &f.app.id)
+	numberColumn(c, "added", &f.app.added)
+	numberColumn(c, "used", &f.app.used)
+	numberColumn(c, "step", &f.app.counter)
+	numberColumn(c, "failures", &f.failures)
+	numberColumn(c, "locked_until", &f.lockedUntil)
+	numberColumn(c, "challenged", &f.challenged)
+	c.blob("seed", &f.app.seed)
+	c.blob("recovery", &f.recovery)
 }
 
 func (s *State) factorRow(key rowKey) (row.Row, bool) {
 	a := s.byUID(UID(key[0]))
-	f := a.factors()
-	r := f.app.row(factorTable, a.uid)
-	copy(r.Values[5:], []row.Value{row.I(int64(f.failures)), row.I(f.lockedUntil), row.I(int64(f.challenged)), row.S(f.app.seed), row.S(f.recovery)})
-	return r, a.hasFactors()
+	return rowOf(factorTable, &storedFactors{a.uid, a.factors()}), a.hasFactors()
 }
 
 func (s *State) loadFactors(v []row.Value) error {
-	a := s.byUID(UID(v[0].Int))
-	f := &factors{
-		app: authenticator{factorUseOf(v), strings.Clone(v[8].Str)}, recovery: strings.Clone(v[9].Str),
-		failures: uint64(v[5].Int), lockedUntil: v[6].Int, challenged: uint64(v[7].Int),
-	}
+	var stored storedFactors
+	readRow(v, &stored)
+	a := s.byUID(stored.account)
+	f := &stored.factors
 	badApp := f.app != authenticator{} && (f.app.id == 0 || !validSeed(f.app.seed))
-	if a == nil || a.ended != 0 || a.hasFactors() || badApp || len(f.recovery)%recoveryHashLen != 0 {
-		return fmt.Errorf("account %d cannot have these second factors", v[0].Int)
+	if !a.isLiving() || a.hasFactors() || badApp || len(f.recovery)%recoveryHashLen != 0 {
+		return fmt.Errorf("account %d cannot have these second factors", stored.account)
 	}
 	a.editExtras().factors = f
 	return nil
 }
 
-var passkeyTable = &row.Table{
-	Name: "passkey", Key: 2, Hot: true, Later: true,
-	Columns: slices.Concat(numberColumns("account", "entry", "added", "used", "counter"), blobColumns("credential", "public_key", "host", "name")),
-}
+var passkeyTable = &row.Table{Name: "passkey", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(ownedPasskey))}
 
 var passkeyState = &table{
 	Table: passkeyTable, check: checkedElsewhere, // when they are added or loaded
@@ -84,26 +83,44 @@ var passkeyState = &table{
 	},
 }
 
-func (k *storedPasskey) row(owner UID) row.Row {
-	r := k.factorUse.row(passkeyTable, owner)
-	copy(r.Values[5:], []row.Value{row.S(k.Credential), row.S(k.Key), row.S(k.Host), row.S(k.Name)})
-	return r
+// ownedPasskey is a passkey with its account.
+type ownedPasskey struct {
+	account UID
+	storedPasskey
 }
 
+func (k *ownedPasskey) columns(c *columns) {
+	numberColumn(c, "account", &k.account)
+	numberColumn(c, "entry", &k.id)
+	numberColumn(c, "added", &k.added)
+	numberColumn(c, "used", &k.used)
+	numberColumn(c, "counter", &k.counter)
+	c.blob("credential", &k.Credential)
+	c.blob("public_key", &k.Key)
+	c.blob("host", &k.Host)
+	c.blob("name", &k.Name)
+}
+
+func (k *storedPasskey) row(owner UID) row.Row { return rowOf(passkeyTable, &ownedPasskey{owner, *k}) }
+
 func (s *State) loadPasskey(v []row.Value) error {
-	a := s.byUID(UID(v[0].Int))
-	k := Passkey{v[5].Str, v[6].Str, v[7].Str, v[8].Str}
-	if a == nil || !a.hasFactors() || v[1].Int <= 0 || !k.wellFormed() || s.passkeyOwners[k.Credential] != nil {
-		return fmt.Errorf("account %d cannot have the passkey of entry %d", v[0].Int, v[1].Int)
+	var k ownedPasskey
+	readRow(v, &k)
+	a := s.byUID(k.account)
+	isPasskey := k.id > 0 && k.id <= maxKey && k.wellFormed()
+	if a == nil || !a.hasFactors() || !isPasskey || s.passkeyOwners[k.Credential] != nil {
+		return fmt.Errorf("account %d cannot have the passkey of entry %d", k.account, k.id)
 	}
-	s.putPasskey(a, factorUseOf(v), k)
+	s.putPasskey(a, k.factorUse, k.Passkey)
 	return nil
 }
 
 // passkeys also keeps those whose account has lost its row of factorTable. Otherwise the password alone would open it.
 func (m *mender) passkeys(rows []row.Row) {
 	for _, r := range rows {
-		factorState.salvage(m, []row.Row{numberRow(factorTable, uint64(r.Values[0].Int))})
+		var k ownedPasskey
+		readRow(r.Values, &k)
+		factorState.salvage(m, []row.Row{rowOf(factorTable, &storedFactors{account: k.account})})
 	}
 	salvagedAt(Upkeep, (*State).loadPasskey)(m, rows)
 }

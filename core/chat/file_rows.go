@@ -3,18 +3,12 @@ package chat
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"parley/core/row"
 )
 
 var (
-	fileTable = &row.Table{
-		Name: "file", Key: 1, Hot: true, Later: true,
-		Columns: slices.Concat(
-			numberColumns("id", "size", "width", "height", "state", "changed", "bucket", "owner", "use", "upload", "until", "conversation", "seq", "message", "place", "given_up"),
-			blobColumns("sha256"), []row.Column{{Name: "name", Kind: row.Text}, {Name: "type", Kind: row.Text}}),
-	}
+	fileTable = &row.Table{Name: "file", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(file))}
 	// sharedFileTable lists the messages of a conversation that have files.
 	sharedFileTable = &row.Table{Name: "shared_file", Key: 2, Later: true, Columns: numberColumns("conversation", "seq", "message")}
 
@@ -37,27 +31,40 @@ var fileState = &table{
 	},
 }
 
-func (f *file) row() row.Row {
-	r := numberRow(fileTable, uint64(f.ID), uint64(f.Size), uint64(f.Width), uint64(f.Height), uint64(f.State), f.Changed, f.Bucket,
-		uint64(f.owner), uint64(f.use), f.upload, uint64(f.until), uint64(f.conversation), f.seq, f.message, f.place, bit(f.givenUp))
-	r.Values[16].Str = string(f.Sum[:])
-	r.Values[17].Str = f.Name
-	r.Values[18].Str = f.Type
-	return r
+func (f *file) columns(c *columns) {
+	numberColumn(c, "id", &f.ID)
+	numberColumn(c, "size", &f.Size)
+	numberColumn(c, "width", &f.Width)
+	numberColumn(c, "height", &f.Height)
+	numberColumn(c, "state", &f.State)
+	numberColumn(c, "changed", &f.Changed)
+	numberColumn(c, "bucket", &f.Bucket)
+	numberColumn(c, "owner", &f.owner)
+	numberColumn(c, "use", &f.use)
+	numberColumn(c, "upload", &f.upload)
+	numberColumn(c, "until", &f.until)
+	numberColumn(c, "conversation", &f.conversation)
+	numberColumn(c, "seq", &f.seq)
+	numberColumn(c, "message", &f.message)
+	numberColumn(c, "place", &f.place)
+	c.flag("given_up", &f.givenUp)
+	c.array("sha256", f.Sum[:])
+	c.text("name", &f.Name)
+	c.text("type", &f.Type)
 }
+
+func (f *file) row() row.Row { return rowOf(fileTable, f) }
 
 func (f *file) listRow() row.Row {
 	return numberRow(sharedFileTable, uint64(f.conversation), f.seq, f.message)
 }
 
 func fileOf(v []row.Value) (*file, error) {
-	n := func(i int) uint64 { return uint64(v[i].Int) }
-	f := &file{owner: UID(n(7)), use: fileUse(n(8)), upload: n(9), until: v[10].Int, conversation: ConversationID(n(11)), seq: n(12), message: n(13), place: n(14)}
-	f.File = File{ID: FileID(n(0)), Size: v[1].Int, Width: uint32(n(2)), Height: uint32(n(3)), State: FileState(n(4))}
-	f.Changed, f.Bucket, f.Name, f.Type = n(5), n(6), strings.Clone(v[17].Str), strings.Clone(v[18].Str)
-	f.givenUp = n(15) != 0
-	copy(f.Sum[:], v[16].Str)
-	if len(v[16].Str) != len(f.Sum) || !f.wellFormed() || f.State < FileReserved || f.State > FileLost || f.use > isPhoto || (f.use != waits && f.State == FileReserved) {
+	f := new(file)
+	sumFits := readRow(v, f)
+	validState := FileReserved <= f.State && f.State <= FileLost
+	validUse := f.use <= isPhoto && (f.use == waits || f.State != FileReserved)
+	if !sumFits || !f.wellFormed() || !validState || !validUse {
 		return nil, fmt.Errorf("file %d has a bad size, name, sum or state", f.ID)
 	}
 	return f, nil

@@ -166,9 +166,7 @@ func (s *State) dropOpenThreads(c *imported) {
 }
 
 var importedTable = &row.Table{
-	Name: "imported_conversation", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("conversation", "done", "messages", "low", "high"),
-		row.Column{Name: "source", Kind: row.Text}, row.Column{Name: "mark", Kind: row.Text}),
+	Name: "imported_conversation", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(imported)),
 }
 
 var importedState = &table{
@@ -189,20 +187,25 @@ var importedState = &table{
 
 func (s *State) touchImported(id ConversationID) { s.touchRow(importedTable, rowKey{uint64(id)}) }
 
-func (c *imported) row() row.Row {
-	r := numberRow(importedTable, uint64(c.id), bit(c.done), c.messages, uint64(c.pair[0]), uint64(c.pair[1]))
-	r.Values[5].Str = c.source
-	r.Values[6].Str = c.mark
-	return r
+func (im *imported) columns(c *columns) {
+	numberColumn(c, "conversation", &im.id)
+	c.flag("done", &im.done)
+	numberColumn(c, "messages", &im.messages)
+	numberColumn(c, "low", &im.pair[0])
+	numberColumn(c, "high", &im.pair[1])
+	c.text("source", &im.source)
+	c.text("mark", &im.mark)
 }
 
+func (c *imported) row() row.Row { return rowOf(importedTable, c) }
+
 func (s *State) loadImported(v []row.Value) error {
-	c := &imported{
-		id: ConversationID(v[0].Int), done: v[1].Int != 0, messages: uint64(v[2].Int), pair: [2]UID{UID(v[3].Int), UID(v[4].Int)},
-		source: strings.Clone(v[5].Str), mark: strings.Clone(v[6].Str),
-	}
+	c := new(imported)
+	readRow(v, c)
 	r := s.roomByID(c.id)
-	hidden := r != nil && r.archived && len(r.members) == 0 && r.thread.last == c.messages && (c.pair == [2]UID{} || s.canTalk(c.pair[:]...))
+	isClosedRoom := r != nil && r.archived && len(r.members) == 0
+	validPair := c.pair == [2]UID{} || s.canTalk(c.pair[:]...)
+	hidden := isClosedRoom && r.thread.last == c.messages && validPair
 	if s.threadOf(c.id) == nil || (!c.done && !hidden) || s.imports.conversationOf[c.source] != nil {
 		return fmt.Errorf("no conversation %d with %d imported messages, or its source %q has another", c.id, c.messages, c.source)
 	}
@@ -212,5 +215,5 @@ func (s *State) loadImported(v []row.Value) error {
 
 // imports gives up those that were not finished: their threads may have lost replies. Their rooms stay, archived.
 func (m *mender) imports(rows []row.Row) {
-	salvagedAtTeams((*State).loadImported)(m, slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool { return r.Values[1].Int == 0 }))
+	salvagedAtTeams((*State).loadImported)(m, rowsWhere(rows, func(c imported) bool { return c.done }))
 }

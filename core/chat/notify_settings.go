@@ -76,10 +76,11 @@ func (n NotifySettings) Silent(dateMs int64, offsetMin int) bool {
 
 func (n NotifySettings) wellFormed() bool {
 	inZone := func(r rune) bool { return r < 0x80 && (alphanumeric(byte(r)) || oneOf(byte(r), "/_+-")) }
-	return 0 <= n.PausedUntil && n.PausedUntil <= PausedForEver &&
-		0 <= min(n.QuietFrom, n.QuietTo) && max(n.QuietFrom, n.QuietTo) < dayMin &&
-		-maxOffsetMin <= n.OffsetMin && n.OffsetMin <= maxOffsetMin && n.QuietDays <= allDays &&
-		len(n.Zone) <= maxZone && strings.TrimFunc(n.Zone, inZone) == ""
+	validPause := 0 <= n.PausedUntil && n.PausedUntil <= PausedForEver
+	validQuietTimes := 0 <= min(n.QuietFrom, n.QuietTo) && max(n.QuietFrom, n.QuietTo) < dayMin && n.QuietDays <= allDays
+	validOffset := -maxOffsetMin <= n.OffsetMin && n.OffsetMin <= maxOffsetMin
+	validZone := len(n.Zone) <= maxZone && strings.TrimFunc(n.Zone, inZone) == ""
+	return validPause && validQuietTimes && validOffset && validZone
 }
 
 // BadNotifySetting means that a notification setting has a time, a time zone or a level that is not valid.
@@ -190,7 +191,8 @@ type Reasons struct {
 // Notifies is the rule for a message of somebody else that is no notice, and whose author the reader does not block.
 func (l NotifyLevel) Notifies(r Reasons) bool {
 	everything := l == NotifyEverything || (l == NotifyDefault && !r.InRoom)
-	return l != NotifyNothing && (r.Mentioned || r.Followed || (everything && !r.InThread))
+	concernsReader := r.Mentioned || r.Followed
+	return l != NotifyNothing && (concernsReader || (everything && !r.InThread))
 }
 
 // ConversationLevel is an account's choice for one conversation.
@@ -291,8 +293,7 @@ func (v view) inRoom() bool { return v.room != nil && !v.room.isGroup() }
 
 // notifySettingTable has a row for each living account whose settings are not zero.
 var notifySettingTable = &row.Table{
-	Name: "notify_setting", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "paused_until", "quiet_from", "quiet_to", "offset_min", "hide_text"), row.Column{Name: "zone", Kind: row.Text}),
+	Name: "notify_setting", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedNotifySettings)),
 }
 
 var notifySettingState = &table{
@@ -309,23 +310,38 @@ var notifySettingState = &table{
 	},
 }
 
+// storedNotifySettings is an account with its settings.
+type storedNotifySettings struct {
+	account UID
+	NotifySettings
+}
+
+func (n *storedNotifySettings) columns(c *columns) {
+	numberColumn(c, "account", &n.account)
+	numberColumn(c, "paused_until", &n.PausedUntil)
+	numberColumn(c, "quiet_from", &n.QuietFrom)
+	numberColumn(c, "quiet_to", &n.QuietTo)
+	numberColumn(c, "offset_min", &n.OffsetMin)
+	c.flag("hide_text", &n.HideText)
+	c.text("zone", &n.Zone)
+}
+
 func (a *account) notifySettingRow() (row.Row, bool) {
 	n := a.notifying().settings
 	if n == (NotifySettings{QuietDays: n.QuietDays}) { // those have their own table
 		return row.Row{}, false
 	}
-	r := numberRow(notifySettingTable, uint64(a.uid), uint64(n.PausedUntil), uint64(n.QuietFrom), uint64(n.QuietTo), uint64(n.OffsetMin), bit(n.HideText))
-	r.Values[6].Str = n.Zone
-	return r, true
+	return rowOf(notifySettingTable, &storedNotifySettings{a.uid, n}), true
 }
 
 func (s *State) loadNotifySettings(v []row.Value) error {
-	a := s.byUID(UID(v[0].Int))
-	n := NotifySettings{v[1].Int, int(v[2].Int), int(v[3].Int), strings.Clone(v[6].Str), int(v[4].Int), v[5].Int != 0, 0}
-	if a == nil || a.ended != 0 || !n.wellFormed() {
-		return fmt.Errorf("no living account %d, or a bad value in its settings for notifications", v[0].Int)
+	var n storedNotifySettings
+	readRow(v, &n)
+	a := s.byUID(n.account)
+	if !a.isLiving() || !n.wellFormed() {
+		return fmt.Errorf("no living account %d, or a bad value in its settings for notifications", n.account)
 	}
-	a.editNotifying().settings = n
+	a.editNotifying().settings = n.NotifySettings
 	return nil
 }
 

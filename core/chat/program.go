@@ -118,10 +118,7 @@ func (s *State) endProgram(a *account) {
 	}
 }
 
-var programTable = &row.Table{
-	Name: "program", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "room", "maker", "date", "last_date", "forgotten"), blobColumns("hash")...),
-}
+var programTable = &row.Table{Name: "program", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedProgram))}
 
 var programState = &table{
 	Table: programTable, check: checkedElsewhere, // when they are loaded
@@ -137,20 +134,31 @@ var programState = &table{
 
 func (s *State) touchProgram(p *program) { s.touchRow(programTable, rowKey{uint64(p.account.uid)}) }
 
-func (p *program) row() row.Row {
-	r := numberRow(programTable, uint64(p.account.uid), uint64(p.room), uint64(p.maker), uint64(p.date), uint64(p.lastDate), p.forgotten)
-	r.Values[6].Str = string(p.hash[:])
-	return r
+// storedProgram is a program with the uid that stands for its account in a row.
+type storedProgram struct {
+	uid UID
+	program
 }
 
+func (p *storedProgram) columns(c *columns) {
+	numberColumn(c, "account", &p.uid)
+	numberColumn(c, "room", &p.room)
+	numberColumn(c, "maker", &p.maker)
+	numberColumn(c, "date", &p.date)
+	numberColumn(c, "last_date", &p.lastDate)
+	numberColumn(c, "forgotten", &p.forgotten)
+	c.array("hash", p.hash[:])
+}
+
+func (p *program) row() row.Row { return rowOf(programTable, &storedProgram{p.account.uid, *p}) }
+
 func (s *State) loadProgram(v []row.Value) error {
-	p := &program{
-		account: s.byUID(UID(v[0].Int)), room: ConversationID(v[1].Int), maker: UID(v[2].Int),
-		date: v[3].Int, lastDate: v[4].Int, forgotten: uint64(v[5].Int),
-	}
-	copy(p.hash[:], v[6].Str)
-	if p.account == nil || len(v[6].Str) != len(p.hash) || (p.hasToken() && !s.mayHaveToken(p)) {
-		return fmt.Errorf("no account %d, or it cannot have this token", v[0].Int)
+	var stored storedProgram
+	hashFits := readRow(v, &stored)
+	p := &stored.program
+	p.account = s.byUID(stored.uid)
+	if p.account == nil || !hashFits || (p.hasToken() && !s.mayHaveToken(p)) {
+		return fmt.Errorf("no account %d, or it cannot have this token", stored.uid)
 	}
 	s.addProgram(p)
 	return nil
@@ -169,6 +177,9 @@ func (m *mender) programs(rows []row.Row) {
 		if s.loadProgram(v) == nil {
 			return nil
 		}
-		return s.loadProgram(append(v[:6:6], row.S(string(make([]byte, len(InviteHash{}))))))
+		var stored storedProgram
+		readRow(v, &stored)
+		stored.hash = InviteHash{}
+		return s.loadProgram(rowOf(programTable, &stored).Values)
 	})(m, rows)
 }

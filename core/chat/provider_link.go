@@ -155,21 +155,23 @@ func (Unlink) audit(out *Outcome) string {
 }
 
 var providerLinkTable = &row.Table{
-	Name: "provider_link", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "rule_matched", "removed", "version", "checked"), blobColumns("issuer", "subject", "token")...),
+	Name: "provider_link", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(providerLink)),
 }
 
 var providerLinkState = rowSetTable(providerLinkTable, func(s *State) *rowSet[providerLink] { return &s.links },
-	func(_ *State, v []row.Value) (providerLink, bool) {
-		return providerLink{
-			account: UID(v[0].Int), matched: v[1].Int != 0, removed: v[2].Int != 0, version: uint64(v[3].Int), checked: v[4].Int,
-			issuer: strings.Clone(v[5].Str), subject: strings.Clone(v[6].Str), token: strings.Clone(v[7].Str),
-		}, v[5].Str != "" && v[6].Str != ""
-	})
+	readIf(func(_ *State, l providerLink) bool { return l.issuer != "" && l.subject != "" }))
 
 func (l providerLink) key() rowKey { return rowKey{uint64(l.account)} }
 
-func (l providerLink) row() row.Row {
-	r := numberRow(providerLinkTable, uint64(l.account), bit(l.matched), bit(l.removed), l.version, uint64(l.checked))
-	return withTexts(r, l.issuer, l.subject, l.token)
+func (l *providerLink) columns(c *columns) {
+	numberColumn(c, "account", &l.account)
+	c.flag("rule_matched", &l.matched)
+	c.flag("removed", &l.removed)
+	numberColumn(c, "version", &l.version)
+	numberColumn(c, "checked", &l.checked)
+	c.blob("issuer", &l.issuer)
+	c.blob("subject", &l.subject)
+	c.blob("token", &l.token)
 }
+
+func (l providerLink) row() row.Row { return rowOf(providerLinkTable, &l) }

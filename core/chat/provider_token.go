@@ -207,30 +207,36 @@ func (s *State) logOutToken(at Stamp, a *account, ends func(origin) bool) {
 }
 
 var sessionTokenTable = &row.Table{
-	Name: "provider_token", Key: 2, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "place", "version", "issued_at", "logged_out", "checked", "renew_by",
-		"expires", "doubt_since", "refused_since"), blobColumns("session", "token")...),
+	Name: "provider_token", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(sessionToken)),
 }
 
 var sessionTokenState = func() *table {
-	t := rowSetTable(sessionTokenTable, func(s *State) *rowSet[sessionToken] { return &s.tokens }, readSessionToken)
+	t := rowSetTable(sessionTokenTable, func(s *State) *rowSet[sessionToken] { return &s.tokens },
+		readIf((*State).canHaveSessionToken))
 	t.salvage = salvagedAt(Continuity, t.loadRow)
 	return t
 }()
 
-func readSessionToken(s *State, v []row.Value) (sessionToken, bool) {
-	l, linked := s.links.find(rowKey{uint64(v[0].Int)})
-	return sessionToken{
-		account: UID(v[0].Int), place: uint64(v[1].Int), version: uint64(v[2].Int), issuedAt: v[3].Int,
-		loggedOut: v[4].Int != 0, checked: v[5].Int, renewBy: v[6].Int, expires: v[7].Int,
-		doubtSince: v[8].Int, refusedSince: v[9].Int, session: strings.Clone(v[10].Str), text: strings.Clone(v[11].Str),
-	}, linked && l.token == "" && v[11].Str != ""
+func (s *State) canHaveSessionToken(t sessionToken) bool {
+	l, linked := s.links.find(rowKey{uint64(t.account)})
+	return linked && l.token == "" && t.text != ""
 }
 
 func (t sessionToken) key() rowKey { return rowKey{uint64(t.account), t.place} }
 
-func (t sessionToken) row() row.Row {
-	r := numberRow(sessionTokenTable, uint64(t.account), t.place, t.version, uint64(t.issuedAt), bit(t.loggedOut),
-		uint64(t.checked), uint64(t.renewBy), uint64(t.expires), uint64(t.doubtSince), uint64(t.refusedSince))
-	return withTexts(r, t.session, t.text)
+func (t *sessionToken) columns(c *columns) {
+	numberColumn(c, "account", &t.account)
+	numberColumn(c, "place", &t.place)
+	numberColumn(c, "version", &t.version)
+	numberColumn(c, "issued_at", &t.issuedAt)
+	c.flag("logged_out", &t.loggedOut)
+	numberColumn(c, "checked", &t.checked)
+	numberColumn(c, "renew_by", &t.renewBy)
+	numberColumn(c, "expires", &t.expires)
+	numberColumn(c, "doubt_since", &t.doubtSince)
+	numberColumn(c, "refused_since", &t.refusedSince)
+	c.blob("session", &t.session)
+	c.blob("token", &t.text)
 }
+
+func (t sessionToken) row() row.Row { return rowOf(sessionTokenTable, &t) }

@@ -125,7 +125,8 @@ func (c DismissReport) apply(s *State, x execution) {
 		return
 	}
 	s.closeReports(func(r *report) bool { return r.message == first.message })
-	x.out.Result, x.out.Name = Result{Conversation: first.conversation, Seq: c.Seq}, s.describeMessage(first.conversation, c.Seq, first.author)
+	x.out.Result = Result{Conversation: first.conversation, Seq: c.Seq}
+	x.out.Name = s.describeMessage(first.conversation, c.Seq, first.author)
 }
 
 func (DismissReport) audit(out *Outcome) string { return "dismissed the reports on " + out.Name }
@@ -183,15 +184,11 @@ func (s *State) Reports(after uint64, limit int) (list []Report, more bool) {
 // OpenReports is how many there are.
 func (s *State) OpenReports() int { return len(s.reports) }
 
-var reportTable = &row.Table{
-	Name: "report", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("entry", "conversation", "seq", "message", "author", "account", "date"), row.Column{Name: "reason", Kind: row.Text}),
-}
+var reportTable = &row.Table{Name: "report", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(report))}
 
 var reportState = &table{
 	Table: reportTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
-	loadRow: (*State).loadReport,
-	salvage: func(m *mender, rows []row.Row) { salvagedAtTeams((*State).loadReport)(m, m.withStanding(rows, 3)) },
+	loadRow: (*State).loadReport, salvage: (*mender).reports,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if r := lookup(s.reports, key[0], compareReport); r != nil {
 			return r.row(), true
@@ -205,18 +202,31 @@ var reportState = &table{
 	},
 }
 
-func (r *report) row() row.Row {
-	made := numberRow(reportTable, r.index, uint64(r.conversation), r.seq, r.message, uint64(r.author), uint64(r.by), uint64(r.date))
-	made.Values[7].Str = r.reason
-	return made
+func (r *report) columns(c *columns) {
+	numberColumn(c, "entry", &r.index)
+	numberColumn(c, "conversation", &r.conversation)
+	numberColumn(c, "seq", &r.seq)
+	numberColumn(c, "message", &r.message)
+	numberColumn(c, "author", &r.author)
+	numberColumn(c, "account", &r.by)
+	numberColumn(c, "date", &r.date)
+	c.text("reason", &r.reason)
 }
 
+func (r *report) row() row.Row { return rowOf(reportTable, r) }
+
 func (s *State) loadReport(v []row.Value) error {
-	n := func(i int) uint64 { return uint64(v[i].Int) }
-	r := &report{n(0), ConversationID(n(1)), n(2), n(3), UID(n(4)), UID(n(5)), v[6].Int, strings.Clone(v[7].Str)}
+	r := new(report)
+	readRow(v, r)
 	if c := s.threadOf(r.conversation); c == nil || r.seq <= c.erasedPart().through || r.seq > c.last || refuseReason(r.reason) != OK {
 		return fmt.Errorf("no message %d in conversation %d, or a bad reason", r.seq, r.conversation)
 	}
 	s.reports = append(s.reports, r)
 	return nil
+}
+
+// reports keeps those whose message stands.
+func (m *mender) reports(rows []row.Row) {
+	standing := rowsWhere(rows, func(r report) bool { return m.standing(r.message) != nil })
+	salvagedAtTeams((*State).loadReport)(m, standing)
 }

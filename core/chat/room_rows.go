@@ -7,12 +7,7 @@ import (
 	"parley/core/row"
 )
 
-var roomTable = &row.Table{
-	Name: "room", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("id", "last", "private", "archived", "edited"),
-		row.Column{Name: "name", Kind: row.Text}, row.Column{Name: "topic", Kind: row.Text},
-		row.Column{Name: "chain", Kind: row.Blob}, row.Column{Name: "places", Kind: row.Blob}),
-}
+var roomTable = &row.Table{Name: "room", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(room))}
 
 var roomState = &table{
 	Table: roomTable, rows: (*State).roomRows, rowAt: (*State).roomAt, loadRow: (*State).loadRoom,
@@ -74,16 +69,19 @@ func (s *State) membershipAt(key rowKey) (row.Row, bool) {
 	return row.Row{}, false
 }
 
-func (r *room) row() row.Row {
-	t := &r.thread
-	made := numberRow(roomTable, uint64(t.id), t.last, bit(r.private), bit(r.archived), bit(t.edited))
-	v := made.Values
-	v[5].Str = r.name
-	v[6].Str = r.topic
-	v[7].Str = string(t.chain[:])
-	v[8].Str = string(t.places)
-	return made
+func (r *room) columns(c *columns) {
+	numberColumn(c, "id", &r.thread.id)
+	numberColumn(c, "last", &r.thread.last)
+	c.flag("private", &r.private)
+	c.flag("archived", &r.archived)
+	c.flag("edited", &r.thread.edited)
+	c.text("name", &r.name)
+	c.text("topic", &r.topic)
+	c.array("chain", r.thread.chain[:])
+	c.bytes("places", &r.thread.places)
 }
+
+func (r *room) row() row.Row { return rowOf(roomTable, r) }
 
 func (m *membership) row() row.Row {
 	return numberRow(membershipTable, uint64(m.room.thread.id), uint64(m.account.uid), m.joined, m.deferred, bit(m.unannounced), bit(m.owner))
@@ -99,11 +97,9 @@ func (s *State) loadRoom(v []row.Value) error {
 }
 
 func roomOf(v []row.Value) *room {
-	r := &room{
-		thread:  conversation{id: ConversationID(v[0].Int), last: uint64(v[1].Int), edited: v[4].Int != 0, places: []byte(v[8].Str)},
-		private: v[2].Int != 0, archived: v[3].Int != 0, name: v[5].Str, key: fold(v[5].Str), topic: v[6].Str,
-	}
-	copy(r.thread.chain[:], v[7].Str)
+	r := new(room)
+	readRow(v, r) // Load notices a chain that does not fit, because the row then differs
+	r.key = fold(r.name)
 	return r
 }
 
@@ -125,7 +121,8 @@ func (s *State) checkRooms() error {
 	memberships := 0
 	for i, r := range s.rooms.all {
 		id := r.thread.id
-		if (i > 0 && s.rooms.all[i-1].thread.id >= id) || s.byID[id] != nil || (!r.archived && s.room(Where{Name: r.key}) != r) {
+		foundByID := (i == 0 || s.rooms.all[i-1].thread.id < id) && s.byID[id] == nil
+		if !foundByID || (!r.archived && s.room(Where{Name: r.key}) != r) {
 			return fmt.Errorf("room %d (%s) is not found by its id or name", id, r.name)
 		}
 		if err := r.check(); err != nil {
@@ -154,8 +151,9 @@ func (s *State) checkRooms() error {
 
 func (r *room) check() error {
 	t := &r.thread
+	hasValidName := validRoomName(r.name, Teams) || r.name == WarningRoom || (r.private && validGroupName(r.name))
 	switch {
-	case (!validRoomName(r.name, Teams) && r.name != WarningRoom && !(r.private && validGroupName(r.name))) || refuseTopic(r.topic) != OK:
+	case !hasValidName || refuseTopic(r.topic) != OK:
 		return errors.New("bad name or topic")
 	case (t.last == 0) != (t.chain == Chain{}):
 		return fmt.Errorf("last %d, chain %x", t.last, t.chain)

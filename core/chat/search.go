@@ -38,7 +38,8 @@ func AudienceRanges(ids []ConversationID) (ranges []row.Range) {
 func AudienceOf(r row.Row) (ConversationID, Audience) {
 	v := r.Values
 	if r.Table == roomTable {
-		return ConversationID(v[0].Int), Audience{Public: v[2].Int == 0}
+		stored := roomOf(v)
+		return stored.thread.id, Audience{Public: !stored.private}
 	}
 	return ConversationID(v[0].Int), Audience{Pair: [2]UID{UID(v[1].Int), UID(v[2].Int)}}
 }

@@ -172,25 +172,29 @@ func (s *State) NextSessionEnd() int64 {
 }
 
 var deviceSignInTable = &row.Table{
-	Name: "device_sign_in", Key: 2, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "place", "since", "fresh_until", "way", "issued_at"), blobColumns("session", "device")...),
+	Name: "device_sign_in", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(deviceSignIn)),
 }
 
 var deviceSignInState = rowSetTable(deviceSignInTable, func(s *State) *rowSet[deviceSignIn] { return &s.signIns },
-	func(s *State, v []row.Value) (deviceSignIn, bool) {
-		in := deviceSignIn{account: UID(v[0].Int), place: uint64(v[1].Int), since: v[2].Int, origin: readOrigin(v[3:])}
-		copy(in.device[:], v[7].Str)
-		d := s.devices[in.device]
-		if d == nil || d.owner.uid != in.account {
-			return in, false
-		}
-		_, twice := s.signInOf(d)
-		return in, !twice
-	})
+	readIf((*State).canHaveSignIn))
+
+func (s *State) canHaveSignIn(in deviceSignIn) bool {
+	d := s.devices[in.device]
+	if d == nil || d.owner.uid != in.account {
+		return false
+	}
+	_, twice := s.signInOf(d)
+	return !twice
+}
 
 func (in deviceSignIn) key() rowKey { return rowKey{uint64(in.account), in.place} }
 
-func (in deviceSignIn) row() row.Row {
-	r := numberRow(deviceSignInTable, uint64(in.account), in.place, uint64(in.since), uint64(in.freshUntil), uint64(in.way), uint64(in.issuedAt))
-	return withTexts(r, in.session, string(in.device[:]))
+func (in *deviceSignIn) columns(c *columns) {
+	numberColumn(c, "account", &in.account)
+	numberColumn(c, "place", &in.place)
+	numberColumn(c, "since", &in.since)
+	in.originColumns(c)
+	c.array("device", in.device[:])
 }
+
+func (in deviceSignIn) row() row.Row { return rowOf(deviceSignInTable, &in) }

@@ -30,7 +30,8 @@ func (s *State) grantOf(a *account, kind Way, now int64) (signInGrant, bool) {
 // grantor finds the account that has a grant with this hash. It must have the name, unless that is empty.
 func (s *State) grantor(name string, kind Way, hash InviteHash, now int64) *account {
 	for _, g := range s.grants {
-		if g.kind == kind && g.hash == hash && now < g.expires && (name == "" || s.byUID(g.account).key == fold(name)) {
+		isValid := g.kind == kind && g.hash == hash && now < g.expires
+		if isValid && (name == "" || s.byUID(g.account).key == fold(name)) {
 			return s.byUID(g.account)
 		}
 	}
@@ -174,24 +175,31 @@ func (s *State) rescued(x execution, a *account) {
 }
 
 var signInGrantTable = &row.Table{
-	Name: "sign_in_grant", Key: 2, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "kind", "entry", "expires", "fresh_until", "way", "issued_at"), blobColumns("session", "hash")...),
+	Name: "sign_in_grant", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(signInGrant)),
 }
 
 var signInGrantState = rowSetTable(signInGrantTable, func(s *State) *rowSet[signInGrant] { return &s.grants },
-	func(_ *State, v []row.Value) (signInGrant, bool) {
-		g := signInGrant{account: UID(v[0].Int), kind: Way(v[1].Int), entry: uint64(v[2].Int), expires: v[3].Int, origin: readOrigin(v[4:])}
-		copy(g.hash[:], v[8].Str)
-		return g, g.hash != InviteHash{} && waysOf(ByApproval, ByRescue, BySinglePassword).Has(g.kind)
-	})
+	readIf(func(_ *State, g signInGrant) bool {
+		return g.hash != InviteHash{} && waysOf(ByApproval, ByRescue, BySinglePassword).Has(g.kind)
+	}))
 
-func readOrigin(v []row.Value) origin {
-	return origin{Way(v[1].Int), strings.Clone(v[3].Str), v[2].Int, v[0].Int}
+// originColumns lists the columns that signInGrantTable and deviceSignInTable share.
+func (o *origin) originColumns(c *columns) {
+	numberColumn(c, "fresh_until", &o.freshUntil)
+	numberColumn(c, "way", &o.way)
+	numberColumn(c, "issued_at", &o.issuedAt)
+	c.blob("session", &o.session)
 }
 
 func (g signInGrant) key() rowKey { return grantKey(g.account, g.kind) }
 
-func (g signInGrant) row() row.Row {
-	r := numberRow(signInGrantTable, uint64(g.account), uint64(g.kind), g.entry, uint64(g.expires), uint64(g.freshUntil), uint64(g.way), uint64(g.issuedAt))
-	return withTexts(r, g.session, string(g.hash[:]))
+func (g *signInGrant) columns(c *columns) {
+	numberColumn(c, "account", &g.account)
+	numberColumn(c, "kind", &g.kind)
+	numberColumn(c, "entry", &g.entry)
+	numberColumn(c, "expires", &g.expires)
+	g.originColumns(c)
+	c.array("hash", g.hash[:])
 }
+
+func (g signInGrant) row() row.Row { return rowOf(signInGrantTable, &g) }

@@ -102,7 +102,9 @@ func (s *State) refuseSubscription(sub *Subscription) Result {
 
 func validOrigin(page string) bool {
 	scheme, host, _ := strings.Cut(page, "://")
-	return (scheme == "https" || scheme == "http") && host != "" && len(page) <= maxPage && printableASCII(host) && !strings.ContainsAny(host, `/\?#@"<>`)
+	isHTTP := scheme == "https" || scheme == "http"
+	isOnlyHost := host != "" && printableASCII(host) && !strings.ContainsAny(host, `/\?#@"<>`)
+	return isHTTP && isOnlyHost && len(page) <= maxPage
 }
 
 func (s *State) subscribe(a *account, sub Subscription, out *Outcome) {
@@ -238,8 +240,7 @@ func (s *State) Subscribers() []UID {
 }
 
 var subscriptionTable = &row.Table{
-	Name: "subscription", Key: 2, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "entry", "through"), blobColumns("device", "endpoint", "public_key", "auth", "page")...),
+	Name: "subscription", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedSubscription)),
 }
 
 var subscriptionState = &table{
@@ -263,25 +264,38 @@ var subscriptionState = &table{
 	},
 }
 
+// storedSubscription is a subscription with its account.
+type storedSubscription struct {
+	account UID
+	Subscription
+}
+
+func (sub *storedSubscription) columns(c *columns) {
+	numberColumn(c, "account", &sub.account)
+	numberColumn(c, "entry", &sub.ID)
+	numberColumn(c, "through", &sub.Through)
+	c.array("device", sub.Device[:])
+	c.blob("endpoint", &sub.Endpoint)
+	c.blob("public_key", &sub.PublicKey)
+	c.blob("auth", &sub.Auth)
+	c.blob("page", &sub.Page)
+}
+
 func (sub *Subscription) row(uid UID) row.Row {
-	r := numberRow(subscriptionTable, uint64(uid), sub.ID, sub.Through)
-	for i, text := range [...]string{string(sub.Device[:]), sub.Endpoint, sub.PublicKey, sub.Auth, sub.Page} {
-		r.Values[3+i].Str = text
-	}
-	return r
+	return rowOf(subscriptionTable, &storedSubscription{uid, *sub})
 }
 
 func (s *State) loadSubscription(v []row.Value) error {
-	text := func(i int) string { return strings.Clone(v[i].Str) }
-	sub := Subscription{ID: uint64(v[1].Int), Through: uint64(v[2].Int), Endpoint: text(4), PublicKey: text(5), Auth: text(6), Page: text(7)}
-	copy(sub.Device[:], v[3].Str)
+	var stored storedSubscription
+	deviceFits := readRow(v, &stored)
+	sub := stored.Subscription
 	sub.Service = s.webPush.service(sub.Endpoint)
 	d := s.devices[sub.Device]
-	if _, has := s.SubscriptionOf(sub.Device); d == nil || has || d.owner.uid != UID(v[0].Int) || len(v[3].Str) != len(sub.Device) {
-		return fmt.Errorf("account %d has no device for the subscription of entry %d", v[0].Int, v[1].Int)
+	if _, has := s.SubscriptionOf(sub.Device); d == nil || has || d.owner.uid != stored.account || !deviceFits {
+		return fmt.Errorf("account %d has no device for the subscription of entry %d", stored.account, sub.ID)
 	}
 	if refusal := s.refuseSubscription(&sub); refusal.Code != OK {
-		return fmt.Errorf("the subscription of entry %d is refused: %s %s", v[1].Int, refusal.Code, refusal.Label)
+		return fmt.Errorf("the subscription of entry %d is refused: %s %s", sub.ID, refusal.Code, refusal.Label)
 	}
 	s.addSubscription(d.owner, sub)
 	return nil

@@ -162,8 +162,9 @@ func pushHostOf(endpoint string) (host string, ok bool) {
 	} else {
 		host = strings.TrimSuffix(host, ":443")
 	}
-	return host, (scheme == "https" || scheme == "http") && hasPath && len(endpoint) <= maxEndpoint &&
-		printableASCII(endpoint) && !strings.ContainsAny(endpoint, `\#`) && validPushHost(host)
+	isHTTP := scheme == "https" || scheme == "http"
+	isUnambiguous := hasPath && printableASCII(endpoint) && !strings.ContainsAny(endpoint, `\#`)
+	return host, isHTTP && isUnambiguous && len(endpoint) <= maxEndpoint && validPushHost(host)
 }
 
 // validPushHost takes a name or an IPv4 address in lower case, perhaps with a port.
@@ -173,8 +174,8 @@ func validPushHost(host string) bool {
 	}
 	name, port, hasPort := strings.Cut(host, ":")
 	n, err := strconv.ParseUint(port, 10, 16)
-	return len(name) <= maxDomainName && !slices.ContainsFunc(strings.Split(name, "."), badLabel) &&
-		(!hasPort || (err == nil && n != 0 && n != 443 && port[0] != '0'))
+	validPort := err == nil && n != 0 && n != 443 && port[0] != '0'
+	return len(name) <= maxDomainName && !slices.ContainsFunc(strings.Split(name, "."), badLabel) && (!hasPort || validPort)
 }
 
 // The names of the settings.
@@ -254,10 +255,7 @@ func (s *State) setWebPush(x execution, c Set) Code {
 }
 
 // webPushTable has one row, unless all of it is zero.
-var webPushTable = &row.Table{
-	Name: "web_push", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("id", "epoch", "turned_off", "delay_sec"), blobColumns("hosts", "private_key", "public_key")...),
-}
+var webPushTable = &row.Table{Name: "web_push", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedWebPush))}
 
 var webPushState = &table{
 	Table: webPushTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
@@ -265,21 +263,36 @@ var webPushState = &table{
 	rows: singleRow((*State).webPushRow),
 }
 
+// storedWebPush is the table's only row.
+type storedWebPush struct {
+	id int64 // always 0
+	WebPush
+}
+
+func (w *storedWebPush) columns(c *columns) {
+	numberColumn(c, "id", &w.id)
+	numberColumn(c, "epoch", &w.Epoch)
+	c.flag("turned_off", &w.Off)
+	numberColumn(c, "delay_sec", &w.delaySec)
+	c.blob("hosts", &w.hosts)
+	c.blob("private_key", &w.Key.Private)
+	c.blob("public_key", &w.Key.Public)
+}
+
 func (s *State) webPushRow(rowKey) (row.Row, bool) {
-	w := &s.webPush
-	r := numberRow(webPushTable, 0, w.Epoch, bit(w.Off), uint64(w.delaySec))
-	r.Values[4].Str = w.hosts
-	r.Values[5].Str = w.Key.Private
-	r.Values[6].Str = w.Key.Public
-	return r, *w != WebPush{}
+	return rowOf(webPushTable, &storedWebPush{WebPush: s.webPush}), s.webPush != WebPush{}
 }
 
 func (s *State) loadWebPush(v []row.Value) error {
-	hosts, err := parsePushHosts(v[4].Str)
-	w := WebPush{PushKey{strings.Clone(v[5].Str), strings.Clone(v[6].Str)}, uint64(v[1].Int), v[2].Int != 0, v[3].Int, hosts}
-	if err != nil || v[0].Int != 0 || w.delaySec < 0 || w.delaySec > maxPushDelaySec || (w.Key != (PushKey{}) && !w.Key.wellFormed()) {
-		return fmt.Errorf("row %d has no key and settings for Web Push", v[0].Int)
+	var w storedWebPush
+	readRow(v, &w)
+	hosts, err := parsePushHosts(w.hosts)
+	validDelay := 0 <= w.delaySec && w.delaySec <= maxPushDelaySec
+	validKey := w.Key == PushKey{} || w.Key.wellFormed()
+	if err != nil || w.id != 0 || !validDelay || !validKey {
+		return fmt.Errorf("row %d has no key and settings for Web Push", w.id)
 	}
-	s.webPush = w
+	w.hosts = hosts
+	s.webPush = w.WebPush
 	return nil
 }
