@@ -19,7 +19,8 @@ func TestRemarksGoOnlyToATerminal(t *testing.T) {
 	t.Parallel()
 	for _, atTerminal := range []bool{false, true} {
 		c := oneLevelBehind(t)
-		data, backup := " --data "+c.Dir(0), t.TempDir()+"/backup"
+		data := " --data " + c.Dir(0)
+		backup := t.TempDir() + "/backup"
 		levelOfBackup := fmt.Sprintf("the backup has feature level %d:", chat.NewestLevel-1)
 		for _, step := range []struct{ line, remark string }{
 			{"backup create " + backup + data, levelOfBackup},

@@ -16,7 +16,9 @@ import (
 
 // peopleOf05 looks at the team of 0.4, as 0.5 has stored it, and at all that 0.5 has added.
 func peopleOf05(t *testing.T, s *servers, dir string, who func(home string) person) {
-	ada, bob, cleo := who("home-ada2"), who("home-bob"), who("home-cleo")
+	ada := who("home-ada2")
+	bob := who("home-bob")
+	cleo := who("home-cleo")
 	storedUpkeep(t, s, dir, who)
 	storedCodes(t, dir, who, time.Date(2027, 1, 1, 16, 15, 0, 0, time.UTC))
 	s.hasSettings(map[string]string{"unconfirmed-max": "20d"})

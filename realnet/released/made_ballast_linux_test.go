@@ -25,7 +25,8 @@ func TestReleasedServerWithAReleasedBallast(t *testing.T) {
 		const whole = 8 << 20
 		old := r.commands(t)
 		r.promised(t, dataOpens)
-		disk, logs := proctest.SmallDisk(t, "64m"), t.TempDir()
+		disk := proctest.SmallDisk(t, "64m")
+		logs := t.TempDir()
 		s := newServers(t, []string{filepath.Join(disk, "n1")}, realnettest.FreeAddresses(t, 1))
 		s.expectedError = "the disk is full"
 		old.operate(t, "init", "--auth", "open", "--name", "n1", "--data", s.dirs[0], "--peers", "n1="+s.addresses[0])
