@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package backup_test
 
 import (
@@ -9,7 +11,6 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -87,7 +88,6 @@ func TestABackupIsWholeOrNone(t *testing.T) {
 
 // Whatever bit of a file turns, it is no backup any more.
 func TestEveryFlippedBitIsFound(t *testing.T) {
-	tier.Slow(t)
 	h, s := newborn(t)
 	text := file(t, h, s)
 	for i := range len(text) * 8 {

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package backup_test
 
 import (
@@ -12,7 +14,6 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/realnettest"
@@ -22,7 +23,6 @@ import (
 // An import that is backed up inside a thread goes on in the restored cluster. Half done and done, the rows are what the log makes of
 // its beginning, as parleyd verify --deep demands. Tokens outlast a restore.
 func TestRestoreDuringAnImport(t *testing.T) {
-	tier.Slow(t)
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package bot
 
 import (
@@ -13,7 +15,6 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -124,7 +125,6 @@ func TestRefusalDoesNotStopTheBot(t *testing.T) {
 
 // Open says what is wrong, and a failed attempt does not spoil the directory.
 func TestOpenRefuses(t *testing.T) {
-	tier.Slow(t)
 	w := newTeam(t, 1)
 	refuses := func(dir string, cfg Config, want string) {
 		t.Helper()
@@ -230,7 +230,6 @@ func TestTakenOverBotEnds(t *testing.T) {
 
 // After a long absence one event names many messages. Each is yielded once, also if the bot stops among them.
 func TestCatchUpIsExpanded(t *testing.T) {
-	tier.Slow(t)
 	w := newTeam(t, 1)
 	var want, got []string
 	for i := range chat.RoomQueue + catchUpPage + 20 {

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package bot
 
 import (
@@ -11,14 +13,12 @@ import (
 	"time"
 
 	"parley/core/replica"
-	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
 
 // After a restore or a rollback, a message whose answer is lost is answered again, and no other. An answer to a lost message is not sent.
 func TestBotFollowsAnotherHistory(t *testing.T) {
-	tier.Slow(t)
 	for name, keep := range map[string]func(*team) func(){"restore": (*team).backUp, "rollback": (*team).copyServer} {
 		for _, running := range []bool{true, false} {
 			t.Run(fmt.Sprint(name, ",running=", running), func(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package diary
 
 import (
@@ -17,7 +19,6 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -85,7 +86,6 @@ func relive(file []byte, after func(p *Player)) (*Player, error) {
 // The lives of real servers can be had again: every output is what it was. Who does something else is found out,
 // a changed byte is noticed, and a diary that breaks off is good up to there.
 func TestALifeCanBeHadAgain(t *testing.T) {
-	tier.Slow(t)
 	furthest, found := replica.Status{}, 0
 	for i, file := range diaries(t) {
 		p, err := relive(file, nil)

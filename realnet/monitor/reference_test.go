@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package monitor
 
 import (
@@ -89,7 +91,7 @@ func TestMetricsReference(t *testing.T) {
 	for _, fault := range faults {
 		t.Error(fault)
 	}
-	refpage.Check(t, "../../docs/reference/metrics.md", "go test ./realnet/monitor -run Reference -rewrite", table, *rewrite)
+	refpage.Check(t, "../../docs/reference/metrics.md", "go test -tags slow ./realnet/monitor -run Reference -rewrite", table, *rewrite)
 }
 
 // A metric without a help text is found, and so is one that the test's status does not cause.

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package profile
 
 import (
@@ -17,7 +19,6 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
 	"parley/core/session"
-	"parley/internal/tier"
 )
 
 func reopen(t *testing.T, path string) *Inbox {
@@ -91,7 +92,6 @@ func TestInboxKeepsWhatWasNotShown(t *testing.T) {
 // A crash leaves any prefix of the file. What is found then was stored in order, and the cursor says
 // how far.
 func TestInboxAfterACrash(t *testing.T) {
-	tier.Slow(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "inbox")
 	in := reopen(t, path)

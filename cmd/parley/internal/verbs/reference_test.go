@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package verbs
 
 import (
@@ -27,5 +29,5 @@ func TestParleyReference(t *testing.T) {
 	for _, name := range helppage.MissingExitCodes(t, tree, exit.Help, "cmd/parley/internal/exit/exit.go", "") {
 		t.Errorf("exit.Help does not explain %s", name)
 	}
-	refpage.Check(t, repository+"/docs/reference/parley.md", "go test ./cmd/parley/internal/verbs -run Reference -rewrite", page, *rewrite)
+	refpage.Check(t, repository+"/docs/reference/parley.md", "go test -tags slow ./cmd/parley/internal/verbs -run Reference -rewrite", page, *rewrite)
 }

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package serve
 
 import (
@@ -8,12 +10,10 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/servertest"
 	"parley/cmd/parleyd/internal/setup"
-	"parley/internal/tier"
 )
 
 // Each row is a series of starts: their flags, and what each runs with. @ is the directory of the certificate.
 func TestRememberedFlagsOfEachStart(t *testing.T) {
-	tier.Slow(t)
 	t.Parallel()
 	const (
 		tls     = "--web :443 --web-cert @/cert --web-key @/key --web-url https://example.com --web-name n1.example.com"
