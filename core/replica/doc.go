@@ -137,7 +137,7 @@
 //
 // Entry points: tend, deadline, applied, clone, summary, done, warning, signedIn.
 //
-// Uses: comparing, raft, ready, resigning, room.
+// Uses: comparing, raft, ready, room.
 //
 // # Relayed posts
 //
@@ -151,5 +151,5 @@
 // Entry points: tend, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied, updating,
 // entryOf, answer, needsNoRead, layoutFetched.
 //
-// Uses: comparing, date, door, raft, resigning, role, room, store, turns.
+// Uses: comparing, date, door, raft, role, room, store, turns.
 package replica
