@@ -9,21 +9,32 @@ import (
 // pairs are the names of two values that a reader takes as one thing.
 var pairs = [][2]string{{"from", "to"}, {"lo", "hi"}, {"i", "j"}, {"x", "y"}, {"width", "height"}, {"got", "want"}}
 
-// joinedAssignments returns the statements that assign several values at once.
-// Two values may share a statement if they are swapped, if they are one of the pairs, or if a head has room for only one statement.
+// joinedAssignments returns the statements and declarations that give several values at once.
+// Two values may share a line if they are swapped, if they are one of the pairs, or if a head has room for only one statement.
 func joinedAssignments(root ast.Node) (found []ast.Node) {
 	ast.PreorderStack(root, nil, func(n ast.Node, parents []ast.Node) bool {
-		s, ok := n.(*ast.AssignStmt)
-		if !ok || len(s.Rhs) == 1 {
-			return true
-		}
-		mayStay := isSwap(s) || isPair(s) || belongsInHead(s, parents[len(parents)-1])
-		if len(s.Rhs) > 2 || !mayStay {
-			found = append(found, s)
+		if isJoined(n, parents) {
+			found = append(found, n)
 		}
 		return true
 	})
 	return found
+}
+
+func isJoined(n ast.Node, parents []ast.Node) bool {
+	switch n := n.(type) {
+	case *ast.AssignStmt:
+		if len(n.Rhs) == 2 {
+			return !isSwap(n) && !isPair(n.Lhs[0], n.Lhs[1]) && !belongsInHead(n, parents[len(parents)-1])
+		}
+		return len(n.Rhs) > 2
+	case *ast.ValueSpec:
+		if len(n.Values) == 2 {
+			return !isPair(n.Names[0], n.Names[1])
+		}
+		return len(n.Values) > 2
+	}
+	return false
 }
 
 // isSwap reports whether each of the first two values reads the other's target, so that neither can be assigned first.
@@ -31,8 +42,8 @@ func isSwap(s *ast.AssignStmt) bool {
 	return names([]ast.Node{s.Rhs[0]}, s.Lhs[1]) && names([]ast.Node{s.Rhs[1]}, s.Lhs[0])
 }
 
-func isPair(s *ast.AssignStmt) bool {
-	return slices.Contains(pairs, [2]string{lastName(s.Lhs[0]), lastName(s.Lhs[1])})
+func isPair(first, second ast.Expr) bool {
+	return slices.Contains(pairs, [2]string{lastName(first), lastName(second)})
 }
 
 // lastName returns "to" for both to and span.to, and "" for a target without a name.
