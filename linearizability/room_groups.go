@@ -9,7 +9,8 @@ import (
 // folded names of all its members, in order.
 
 const (
-	minGroup, maxGroup = 3, 9
+	minGroup = 3
+	maxGroup = 9
 
 	codeBadGroup = "E_BAD_GROUP"
 )

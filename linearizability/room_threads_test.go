@@ -6,7 +6,11 @@ const (
 	// Ann answers her m1 before Bob comes into the private room, and twice after. Her second reply is shown in the room too.
 	repliedToM1 = privateRoom + `d1 room send #ops body=r1 root=2 = 13#3 @15; d1 room invite #ops name=bob = 13#3 uid=12 @16
 		d1 room send #ops body=r2 root=2 both = 13#4 @17; d1 room send #ops body=r3 root=2 = 13#5 @18; d1 room send #ops body=m2 = 13#6 @19;`
-	rowM1, rowR1, rowR2, rowR3, rowM2 = " 2:11:m1", " 3:11:r1:2", " 4:11:r2:2+", " 5:11:r3:2", " 6:11:m2"
+	rowM1 = " 2:11:m1"
+	rowR1 = " 3:11:r1:2"
+	rowR2 = " 4:11:r2:2+"
+	rowR3 = " 5:11:r3:2"
+	rowM2 = " 6:11:m2"
 
 	ofSix = "= room=13 last=6"
 )

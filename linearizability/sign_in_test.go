@@ -15,7 +15,10 @@ func TestSignInAnswers(t *testing.T) {
 
 // No client records that the provider or a time limit has ended a device. That excuses only the refusals that it can explain.
 func TestDeviceEndedWithoutACall(t *testing.T) {
-	const linked, refused = "d2 admin link - = @13;", "d2 send ann m ! E_NO_SESSION @15;"
+	const (
+		linked  = "d2 admin link - = @13;"
+		refused = "d2 send ann m ! E_NO_SESSION @15;"
+	)
 	for _, cause := range []string{linked, "d1 admin unlink bob = @13;", "d1 admin set session-max=1m = @13;"} {
 		judgeBothWays(t, cause+refused, Unknown, RulePart)
 	}

@@ -66,7 +66,10 @@ func (c factorCluster) killLeader() {
 	c.Restart(old)
 }
 
-var signupAda, loginAda = chat.Signup{Name: "ada"}, chat.Login{Name: "ada"}
+var (
+	signupAda = chat.Signup{Name: "ada"}
+	loginAda  = chat.Login{Name: "ada"}
+)
 
 // Of several devices with one code, exactly one gets in, although the leader dies among them. Wrong codes add up across leaders.
 func TestCodeWorksOnceWhicheverServerDies(t *testing.T) {

@@ -15,7 +15,11 @@ import (
 func TestMoreThanTheServerKeeps(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	const pages, messages, size = 40, 64, 16 << 10
+	const (
+		pages    = 40
+		messages = 64
+		size     = 16 << 10
+	)
 	tuning := replica.Config{Raft: realnettest.Patient.Raft, HoldCalls: realnettest.Patience, AnswerBytes: 8 << 20, Share: 100}
 	c := realnettest.Start(t, memory(realnettest.Options{Tuning: tuning}))
 	ada := realnettest.NewPerson("ada", "pass", c.Addresses())

@@ -105,7 +105,10 @@ func (im *Import) Read(ctx context.Context, id chat.ConversationID, ordinals []u
 
 // ReadImported implements the wire's Admin.
 func (a *admin) ReadImported(ctx context.Context, w *wire.ReadImportedRequest) (*wire.ReadImportedReply, error) {
-	const attempts, most = 20, 4096
+	const (
+		attempts = 20
+		most     = 4096
+	)
 	s := a.server
 	id := chat.ConversationID(w.GetConversation())
 	if n := len(w.GetOrdinals()); n > most {

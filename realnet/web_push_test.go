@@ -216,7 +216,10 @@ func TestNotifyChangedReachesOnlyLiveFeeds(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stream.Close()
-	const live, released = 1, 2
+	const (
+		live     = 1
+		released = 2
+	)
 	err = errors.Join(stream.Send(&wire.ClientFrame{Attaches: []*wire.Attach{
 		wire.EncodeAttach(&replica.Attach{Sub: live, Device: c.bob.Device, Level: chat.Teams, Live: true}, c.bob.Secrets.Device),
 		wire.EncodeAttach(&replica.Attach{Sub: released, Device: c.bob.Device, Rooms: true, Reads: true}, c.bob.Secrets.Device),

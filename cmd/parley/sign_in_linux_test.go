@@ -67,7 +67,10 @@ func (s *sitter) answer(prompt, line string) {
 	s.press(line + "\r")
 }
 
-var seedText, codeText = regexp.MustCompile(`[A-Z2-7]{32}`), regexp.MustCompile(`(?:[A-Z2-7]{4}-){3}[A-Z2-7]{4}`)
+var (
+	seedText = regexp.MustCompile(`[A-Z2-7]{32}`)
+	codeText = regexp.MustCompile(`(?:[A-Z2-7]{4}-){3}[A-Z2-7]{4}`)
+)
 
 // scan takes the key from the screen, and mistypes its code once.
 func (s *sitter) scan() (seed string) {

@@ -17,7 +17,10 @@ import (
 	"parley/realnet/realnettest"
 )
 
-const benchRooms, benchMessages = 500, 100_000
+const (
+	benchRooms    = 500
+	benchMessages = 100_000
+)
 
 // BenchmarkTUI runs the program at a terminal of 120 × 36, for an account that has all these messages unread.
 // A time ends when the terminal has the text. Each round starts anew, visits 50 rooms, and types 200 keys.

@@ -283,7 +283,11 @@ func (w window) worksWithMessages() {
 
 // followsMouseAndFocus types what a terminal sends for them.
 func (w window) followsMouseAndFocus() {
-	const clickOnFirstRow, focusOut, focusIn = "\x1b[<0;3;1M\x1b[<0;3;1m", "\x1b[O", "\x1b[I"
+	const (
+		clickOnFirstRow = "\x1b[<0;3;1M\x1b[<0;3;1m"
+		focusOut        = "\x1b[O"
+		focusIn         = "\x1b[I"
+	)
 	unread := regexp.MustCompile(`(?m)^ bob +1 │`).MatchString
 	w.press("-l", focusOut+clickOnFirstRow)
 	w.see("Nobody has mentioned you")

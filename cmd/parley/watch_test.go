@@ -30,9 +30,11 @@ func TestWatchOwnMessages(t *testing.T) {
 	}
 	as("bob", "signup", "bob")
 	as("ada", "signup", "ada")
-	const received, mine, self = `"conv":"@ada","seq":N,"from":"ada","at":"T","body":"one\ntwo"}`,
-		`"conv":"@ada","seq":N,"from":"bob","at":"T","body":"three","mine":true}`,
-		`"conv":"@bob","seq":N,"from":"bob","at":"T","body":"note","mine":true}`
+	const (
+		received = `"conv":"@ada","seq":N,"from":"ada","at":"T","body":"one\ntwo"}`
+		mine     = `"conv":"@ada","seq":N,"from":"bob","at":"T","body":"three","mine":true}`
+		self     = `"conv":"@bob","seq":N,"from":"bob","at":"T","body":"note","mine":true}`
+	)
 	for _, c := range []struct {
 		flags string
 		want  []string

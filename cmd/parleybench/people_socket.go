@@ -70,7 +70,11 @@ func dialSocket(ctx context.Context, url string, header http.Header) (*pageSocke
 }
 
 // The first byte of a frame that is not split.
-const textFrame, pingFrame, pongFrame = 0x81, 0x89, 0x8a
+const (
+	textFrame = 0x81
+	pingFrame = 0x89
+	pongFrame = 0x8a
+)
 
 var frameBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 

@@ -142,7 +142,10 @@ func TestAPIUploadWithBolt(t *testing.T) {
 // and a repeat window makes up for the key.
 func TestAPIWithBolt(t *testing.T) {
 	tier.Nightly(t, "api")
-	const rounds, each = 8, 25
+	const (
+		rounds = 8
+		each   = 25
+	)
 	c := startAPI(t, "bolt-js")
 	source := apiExample(t, "js")
 	proctest.Start(t, c.asBot("keyed", "bolt-js", "-e", source))

@@ -78,7 +78,10 @@ func TestManualRestore(t *testing.T) {
 	}
 }
 
-const oldMachine, restoredMachine = 0, 1
+const (
+	oldMachine      = 0
+	restoredMachine = 1
+)
 
 // restorer is an operator who follows the page.
 type restorer struct {

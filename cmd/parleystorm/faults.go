@@ -25,7 +25,10 @@ type fault struct {
 	level  uint8 // the feature level that it needs
 }
 
-const addFault, removeFault = "add", "remove"
+const (
+	addFault    = "add"
+	removeFault = "remove"
+)
 
 var faults = []fault{
 	{name: "kill", begin: func(s *storm, r *round) (func() error, error) { return s.down(syscall.SIGKILL, r.victim) }},

@@ -14,7 +14,10 @@ func DerivedKey(sum, random uint64, dateMs int64) (key PostKey) {
 	return key
 }
 
-const keySumBytes, keySecondAt = 6, 12
+const (
+	keySumBytes = 6
+	keySecondAt = 12
+)
 
 func (k PostKey) second() uint64 { return uint64(binary.LittleEndian.Uint32(k[keySecondAt:])) }
 

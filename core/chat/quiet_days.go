@@ -24,7 +24,10 @@ func quietDaysAfter(days uint8, given *NotifySettings) uint8 {
 
 // isQuietDay takes the local time in minutes since 1970, which began on a Thursday.
 func (n NotifySettings) isQuietDay(minute int64) bool {
-	const week, thursday = 7 * dayMin, 4 * dayMin
+	const (
+		week     = 7 * dayMin
+		thursday = 4 * dayMin
+	)
 	weekday := (minute%week + week + thursday) % week / dayMin
 	return n.QuietDays>>weekday&1 != 0
 }

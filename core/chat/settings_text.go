@@ -30,7 +30,8 @@ var (
 		table: &row.Table{Name: "team_name", Key: 1, Hot: true, Later: true, Columns: textColumns},
 	}
 
-	contactState, teamNameState = contactSetting.state(), teamNameSetting.state()
+	contactState  = contactSetting.state()
+	teamNameState = teamNameSetting.state()
 )
 
 // Contact is the value of the setting contact. It may be empty.

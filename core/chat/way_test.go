@@ -11,7 +11,12 @@ import (
 	"testing"
 )
 
-var linkCode, inviteCode, rescueCode, guestCode = InviteHash{1}, InviteHash{2}, InviteHash{3}, InviteHash{4}
+var (
+	linkCode   = InviteHash{1}
+	inviteCode = InviteHash{2}
+	rescueCode = InviteHash{3}
+	guestCode  = InviteHash{4}
+)
 
 // demands are the columns of waysIn. Each begins with a member ada who has only a password, and who has got every link and grant with it.
 var demands = []struct {

@@ -9,7 +9,10 @@ import (
 
 // A clock that was 30 years ahead dates no message once it is corrected.
 func TestDatesFollowACorrectedClock(t *testing.T) {
-	const right, wrong = 1000, 950_000_000_000 // the first is that of a.call
+	const (
+		right = 1000 // that of a.call
+		wrong = 950_000_000_000
+	)
 	a := start(t, nil)
 	p := device(1)
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})

@@ -118,7 +118,10 @@ func (m *Machine) noteGuess(kind NoteKind, c *Call, out *Output) {
 }
 
 // What a device and an address are called; neither is empty.
-const ownDevice, address = "device ", "address "
+const (
+	ownDevice = "device "
+	address   = "address "
+)
 
 func (m *Machine) guesser(c *Call) (who guesser, stranger bool) {
 	dev := chat.DeviceID(c.Device)

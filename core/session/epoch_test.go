@@ -83,7 +83,11 @@ func TestUnrelatedClusterDoesNotMoveTheOutbox(t *testing.T) {
 
 // The later of two restores wins, also if the clock of the earlier one was a year ahead. Nothing leads back to a cluster that was left.
 func TestLaterRestoreWins(t *testing.T) {
-	const now, hour, year = 1_800_000_000_000, 3600_000, 365 * 24 * 3600_000
+	const (
+		now  = 1_800_000_000_000
+		hour = 3600_000
+		year = 365 * 24 * 3600_000
+	)
 	for _, c := range []struct {
 		name       string
 		at, other  uint64

@@ -33,7 +33,10 @@ func Files() []File {
 }
 
 // Place is in every piece of metadata that tells a location, and Harmless in those that must stay.
-const Place, Harmless = "48.8584N", "Acme One"
+const (
+	Place    = "48.8584N"
+	Harmless = "Acme One"
+)
 
 const xmpWithLocation = `<x:xmpmeta><rdf:RDF><rdf:Description exif:GPSLatitude="` + Place + `" tiff:Model="` + Harmless + `">` +
 	`<photoshop:City>` + Place + `</photoshop:City></rdf:Description></rdf:RDF></x:xmpmeta>`

@@ -117,7 +117,10 @@ func wantError(t *testing.T, err error, code chat.Code, cause string) {
 
 // Each row is a way in which a real provider is reported to answer.
 func TestQuirksOfProviders(t *testing.T) {
-	const whole, noAddress = "id-ada ada@example.com example.com [staff] false", "id-ada   [staff] false"
+	const (
+		whole     = "id-ada ada@example.com example.com [staff] false"
+		noAddress = "id-ada   [staff] false"
+	)
 	for _, row := range []struct {
 		name, issuer, groupsClaim string
 		behavior

@@ -15,7 +15,10 @@ import (
 
 // Each history passes with its first ending, and is illegal with its second.
 func TestRules(t *testing.T) {
-	const one, two = "ann send bob a = 1; ", "ann send bob a = 1; ann send bob b = 2; "
+	const (
+		one = "ann send bob a = 1; "
+		two = "ann send bob a = 1; ann send bob b = 2; "
+	)
 	for _, c := range []struct{ name, history, right, wrong string }{
 		{"a name is taken", "cat signup ANN", " ! E_NAME_TAKEN", " = 3"},
 		{"deleting frees a name", "ann delete =; cat signup ann", " = 3", " ! E_NAME_TAKEN"},

@@ -60,7 +60,15 @@ func TestBackupsAroundAnErasure(t *testing.T) {
 		}
 		return r.Result
 	}
-	const takenBack, edited, inRoom, ofEve, reason, title, kept = "TAKEN-BACK", "EDITED-AWAY", "IN-THE-ROOM", "OF-EVE", "A-REASON", "A-TITLE", "KEPT-TEXT"
+	const (
+		takenBack = "TAKEN-BACK"
+		edited    = "EDITED-AWAY"
+		inRoom    = "IN-THE-ROOM"
+		ofEve     = "OF-EVE"
+		reason    = "A-REASON"
+		title     = "A-TITLE"
+		kept      = "KEPT-TEXT"
+	)
 	all := []string{takenBack, edited, inRoom, ofEve, reason, title, kept}
 	take := func(want ...string) *backup.Backup {
 		t.Helper()

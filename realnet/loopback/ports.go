@@ -9,7 +9,10 @@ import (
 )
 
 // The ports lie above those of pages, and below those that the system gives to outgoing connections.
-const firstPort, ports = 27000, 5000
+const (
+	firstPort = 27000
+	ports     = 5000
+)
 
 // Reserve finds n addresses that nobody listens on. Until release is called, no other call in any process gets one of them,
 // also while its server is down: the UDP port of the same number is held.

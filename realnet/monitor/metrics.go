@@ -134,7 +134,10 @@ func collectErasure(e *wire.ErasureStatus, gauge func(name, help string, value f
 }
 
 func collectPush(p *wire.WebPushStatus, put func(kind prometheus.ValueType, name, help string, value float64, labels prometheus.Labels)) {
-	const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
+	const (
+		gauge   = prometheus.GaugeValue
+		counter = prometheus.CounterValue
+	)
 	put(gauge, "push_off", "1 if an operator has turned Web Push off.", one(p.GetOff()), nil)
 	put(gauge, "push_unconfirmed", "1 if a restored cluster sends no notifications until parleyd confirm-restore.", one(p.GetUnconfirmed()), nil)
 	put(gauge, "push_waiting", "Unread messages whose notification has not reached all devices yet, counted once for each account.", float64(p.GetWaiting()), nil)

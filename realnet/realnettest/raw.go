@@ -21,8 +21,11 @@ type Raw struct {
 
 // Types and flags of frames, from RFC 9113.
 const (
-	dataFrame, headersFrame, settingsFrame = 0, 1, 4
-	endStream, endHeaders                  = 1, 4
+	dataFrame     = 0
+	headersFrame  = 1
+	settingsFrame = 4
+	endStream     = 1
+	endHeaders    = 4
 )
 
 // DialRaw connects to a server with TLS, whatever its key.

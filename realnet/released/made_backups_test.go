@@ -68,7 +68,10 @@ func TestReleasedBackupDatedAhead(t *testing.T) {
 // redateBackup replaces a scheduled backup without files by the one that a clock at date would have made, and returns its name.
 // A test cannot set the clock of a released program. Package backup describes the layout.
 func redateBackup(t *testing.T, folder, name string, date time.Time) string {
-	const lengthAt, headAt = 9, 13
+	const (
+		lengthAt = 9
+		headAt   = 13
+	)
 	file := []byte(textOf(t, folder, name))
 	headEnd := headAt + binary.BigEndian.Uint32(file[lengthAt:])
 	taken := fmt.Appendf(nil, `"taken":%q`, date.Format(time.RFC3339))

@@ -101,9 +101,11 @@ func TestSearchInImportedConversations(t *testing.T) {
 	operate(chat.FinishImport{Conversation: group, Members: []chat.UID{uid["ada"], uid["bob"], uid["cy"]}})
 	operate(chat.FinishImport{Conversation: direct})
 	const (
-		ofGone, ofLabels   = "#public gone (deleted): word edited", "#public ci (bot): word two; #public ci (bot): word one"
-		inPrivate, inGroup = "#private ada: word; ", "ada,bob,cy cy: word; "
-		forAll             = ofLabels + "; " + ofGone + "; " + before
+		ofGone    = "#public gone (deleted): word edited"
+		ofLabels  = "#public ci (bot): word two; #public ci (bot): word one"
+		inPrivate = "#private ada: word; "
+		inGroup   = "ada,bob,cy cy: word; "
+		forAll    = ofLabels + "; " + ofGone + "; " + before
 	)
 	check := func() {
 		t.Helper()

@@ -140,9 +140,10 @@ func (x *Index) Run(ctx context.Context) {
 
 func (x *Index) follow(ctx context.Context) {
 	var (
-		pause, wake = followEvery, x.wake
-		backoff     time.Duration // after the next failure
-		log         = growth{at: time.Now()}
+		pause   = followEvery
+		wake    = x.wake
+		backoff time.Duration // after the next failure
+		log     = growth{at: time.Now()}
 	)
 	for {
 		select {

@@ -224,7 +224,10 @@ func BenchmarkHardTexts(b *testing.B) {
 
 // Wherever Slack takes an @ literally, it changes only if it would mention somebody.
 func TestLiteralAtSigns(t *testing.T) {
-	const sent, disarmed = "@acme/widgets |@here", "@acme/widgets |＠here"
+	const (
+		sent     = "@acme/widgets |@here"
+		disarmed = "@acme/widgets |＠here"
+	)
 	rich := func(runs string) string { return `{"type": "rich_text", "elements": [{"elements": [` + runs + `]}]}` }
 	for _, c := range []struct{ block, want string }{
 		{`{"type": "plain_text", "text": "TEXT"}`, disarmed},

@@ -55,7 +55,10 @@ func BenchmarkPostMessage(b *testing.B) {
 	bot := newAPIBot(b, c, "echo")
 	client := floodClient(b)
 	bot.ok("conversations.join", "channel", "general")
-	const body, each = `{"channel": "#general", "text": "The backup is *done*."}`, 20
+	const (
+		body = `{"channel": "#general", "text": "The backup is *done*."}`
+		each = 20
+	)
 	for i, role := range []string{"leader", "follower"} {
 		for _, connections := range []int{1, 16} {
 			b.Run(fmt.Sprint(role, "/", connections), func(b *testing.B) {

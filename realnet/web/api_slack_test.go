@@ -204,7 +204,10 @@ func counting(from, to int) (text string) {
 func TestAPIHistoryGoesByDates(t *testing.T) {
 	room, b := botInOps(t, 1)
 	mixedRoom(t, room)
-	const texts, method = "messages.*.text", "conversations.history"
+	const (
+		texts  = "messages.*.text"
+		method = "conversations.history"
+	)
 	history := func(args ...string) apiJSON { return b.ok(method, append(args, "channel", "old")...) }
 	history("oldest", "5000").has(texts, "1201|1200|")
 	history("oldest", "1002", "limit", "5").has(texts, counting(1006, 1002), "has_more", "true")

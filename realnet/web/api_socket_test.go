@@ -42,7 +42,10 @@ func (s apiSocket) ack(envelope apiJSON) apiJSON {
 	return envelope
 }
 
-const eventText, eventID = "payload.event.text", "payload.event_id"
+const (
+	eventText = "payload.event.text"
+	eventID   = "payload.event_id"
+)
 
 // A socket brings messages and mentions, but not the bot's own, and ends with its token.
 func TestSocketModeEvents(t *testing.T) {

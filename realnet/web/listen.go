@@ -15,7 +15,10 @@ import (
 )
 
 // The ports of ListenLoopback lie below those that systems hand out, and those that tests choose.
-const firstPort, ports = 12000, 8000
+const (
+	firstPort = 12000
+	ports     = 8000
+)
 
 // ListenLoopback listens on a free port that is none of the servers'. The same seed leads to the same port whenever that is free:
 // browsers store unsent messages by port, and open pages wait for their server to come back.

@@ -12,7 +12,10 @@ import (
 
 // A socket ends 15 s after its last pong or frame, or later by the time that its backlog may take. The clock is virtual.
 func TestSocketEndsWithoutPongs(t *testing.T) {
-	const never, stays = 2 * time.Hour, time.Hour
+	const (
+		never = 2 * time.Hour
+		stays = time.Hour
+	)
 	for name, c := range map[string]struct {
 		backlog, others int64
 		blocked         int           // pings that give up behind a long frame

@@ -43,7 +43,10 @@ func TestKeptClaimsWorkOnce(t *testing.T) {
 	}
 	first := proofOf("first")
 	second := proofOf("second")
-	const ask, answer = `,"confirm":true`, `,"confirm":true,"kept":true`
+	const (
+		ask    = `,"confirm":true`
+		answer = `,"confirm":true,"kept":true`
+	)
 	for i, row := range []struct {
 		proof            openid.Proof
 		more, name, want string

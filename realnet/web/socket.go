@@ -134,7 +134,10 @@ func (p *relay) writeFrame(f *wire.ServerFrame) error {
 // writeText writes a text frame (RFC 6455, section 5.2) past the library, whose locks and buffer add a sixth to the cost of a delivery.
 // That is safe, because each frame is one write to the connection: ours, and the library's pings and pongs.
 func (p *relay) writeText(appendText func([]byte) []byte) error {
-	const finalText, longestHead = 0x81, 10
+	const (
+		finalText   = 0x81
+		longestHead = 10
+	)
 	b := frameBuffers.Get().(*bytes.Buffer)
 	defer recycle(b)
 	b.Write(appendText(append(b.AvailableBuffer(), make([]byte, longestHead)...)))

@@ -45,7 +45,11 @@ type (
 	outcome struct{ Id, Code string }
 )
 
-const applied, rejected, notApplied = "CLASS_APPLIED", "CLASS_REJECTED", "CLASS_NOT_APPLIED"
+const (
+	applied    = "CLASS_APPLIED"
+	rejected   = "CLASS_REJECTED"
+	notApplied = "CLASS_NOT_APPLIED"
+)
 
 // cluster is the session table, and what its commands have done.
 type cluster struct {

@@ -130,6 +130,10 @@ func (r *Recipients) EncryptReader(plain io.Reader) (io.Reader, error) {
 
 // Size returns how long so many bytes are once they are encrypted. A bucket must know that before the upload.
 func (r *Recipients) Size(plain int64) int64 {
-	const chunk, tag = 64 << 10, 16 // see age-encryption.org/v1
+	// see age-encryption.org/v1
+	const (
+		chunk = 64 << 10
+		tag   = 16
+	)
 	return r.emptySize + plain + max(plain-1, 0)/chunk*tag
 }

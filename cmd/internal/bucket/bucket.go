@@ -76,7 +76,10 @@ func (b *Bucket) connect() (*minio.Core, keys, error) {
 }
 
 // How many times a request is tried. A service that says that it is busy gets about ten seconds in all.
-const attempts, attemptsIfBusy = 3, 6
+const (
+	attempts       = 3
+	attemptsIfBusy = 6
+)
 
 // request calls do, and again after a failure that may pass.
 func (b *Bucket) request(ctx context.Context, do func(*minio.Core) error) error {

@@ -45,7 +45,10 @@ type keys struct{ id, secret, token string }
 
 // load reads the keys for a bucket. Its errors reach people who upload, so they have no path, and nothing that a file holds.
 func (c Credentials) load(bucket string) (keys, error) {
-	const own, named = "the server's file " + CredentialsFile, "the file that " + fileName + " names"
+	const (
+		own   = "the server's file " + CredentialsFile
+		named = "the file that " + fileName + " names"
+	)
 	switch k, err := keysFromFile(c.File, own, bucket); {
 	case !errors.Is(err, fs.ErrNotExist):
 		return k, err

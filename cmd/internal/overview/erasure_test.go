@@ -31,7 +31,10 @@ func TestParseRetention(t *testing.T) {
 
 // A retention needs a question if messages go now, or sooner than before.
 func TestRetentionWarning(t *testing.T) {
-	const week, month = 7 * daySec, 30 * daySec
+	const (
+		week  = 7 * daySec
+		month = 30 * daySec
+	)
 	old := chat.Preview{Messages: 1204, Conversations: 12, Files: chat.FileCount{Files: 3, Bytes: 2 << 20}}
 	for _, c := range []struct {
 		p                   chat.Preview

@@ -21,7 +21,11 @@ import (
 )
 
 const (
-	ada, bob, oldAda, alerts, unnamed chat.UID = 1, 2, 3, 4, 5
+	ada     chat.UID = 1
+	bob     chat.UID = 2
+	oldAda  chat.UID = 3
+	alerts  chat.UID = 4
+	unnamed chat.UID = 5
 
 	noon = 1_700_049_600_000 // 2023-11-15 12:00 UTC
 	day  = 24 * 3600 * 1000

@@ -206,7 +206,10 @@ func (c *comparison) mayBeCut(m *stored) bool {
 // waits for the leader, and keeps only one core of the server busy. A third would take the last of the store's readers
 // from people.
 func (r *run) readBack(t *target, ordinals []uint64, each func(*chat.ImportedMessage)) error {
-	const pageBytes, ahead = 32 << 20, 2
+	const (
+		pageBytes = 32 << 20
+		ahead     = 2
+	)
 	type page struct {
 		errgroup.Group
 		list []chat.ImportedMessage

@@ -57,7 +57,10 @@ func decodeDays(ctx context.Context, days []*slackarchive.File) (_ <-chan *decod
 }
 
 func (d *decodedDay) decode(ctx context.Context) error {
-	const pieceRecords, pieceBytes = 256, 256 << 10
+	const (
+		pieceRecords = 256
+		pieceBytes   = 256 << 10
+	)
 	var piece []decoded
 	flush := func() error {
 		select {

@@ -46,7 +46,10 @@ func neighbour(user, text string, more ...string) string {
 
 // Later exports change no other message of a millisecond than the one that they mean, or say that they cannot tell which.
 func TestNeighboursInAMillisecondStayApart(t *testing.T) {
-	const liked, file = `"reactions":[{"name":"+1","users":["U2"]}]`, `"files":[{"id":"F1","name":"f"}]`
+	const (
+		liked = `"reactions":[{"name":"+1","users":["U2"]}]`
+		file  = `"files":[{"id":"F1","name":"f"}]`
+	)
 	third := strings.Replace(neighbour("U1", "c"), "1.000001", "1.000002", 1)
 	edit := editForms["original_ts"](9, 1, "changed")
 	reply := record(10, "U2", "reply", `"thread_ts":"1.0"`)

@@ -55,7 +55,10 @@ func (w *writer) ordinary(n, changedEvery int) {
 
 // appendOrdinary appends message i of a day. The first five may get replies, on that day and the next.
 func appendOrdinary(b []byte, random *rand.Rand, words *rand.Zipf, day, i int, newEdit, newReaction bool) []byte {
-	const roots, apart = 5, 600
+	const (
+		roots = 5
+		apart = 600
+	)
 	author := random.IntN(people)
 	text := sentence(random, words)
 	edited := i*apart + 1
@@ -100,7 +103,10 @@ const ordinaryRecord = `
 
 // sentence has some words that are common, and some that are rare, as a search index meets them.
 func sentence(random *rand.Rand, words *rand.Zipf) string {
-	const consonants, vowels = "bdfgklmnprst", "aeiou"
+	const (
+		consonants = "bdfgklmnprst"
+		vowels     = "aeiou"
+	)
 	var text strings.Builder
 	for range 4 + random.IntN(22) {
 		for n := words.Uint64() + 1; n > 0; n /= 60 {

@@ -16,7 +16,10 @@ import (
 )
 
 // The plain and the slow tier each count as one part. All other parts are nightly.
-const plain, slow = "plain", "slow"
+const (
+	plain = "plain"
+	slow  = "slow"
+)
 
 // test is a test, a fuzz test or an example with an output.
 type test struct {

@@ -142,7 +142,11 @@ func movie(brand string, tracks ...[]byte) []byte {
 	return slices.Concat(box("ftyp", []byte(brand+"\x00\x00\x00\x00isom")), be32(1), []byte("mdat"), be32(0, 16+5000), make([]byte, 5000), box("moov", tracks...))
 }
 
-var sound, video, portrait = track("soun", 1<<16, 0), track("vide", 1<<16, 0), track("vide", 0, 1<<16)
+var (
+	sound    = track("soun", 1<<16, 0)
+	video    = track("vide", 1<<16, 0)
+	portrait = track("vide", 0, 1<<16)
+)
 
 var samples = []struct {
 	name   string

@@ -26,7 +26,12 @@ func decodeBytes(file *io.SectionReader, info Info) int64 {
 
 // jpegBitsPerPixel reads the frame's header. A progressive picture keeps four more bytes for each sample until its last scan.
 func jpegBitsPerPixel(file *io.SectionReader) int64 {
-	const baseline, extended, progressive, worst = 0xc0, 0xc1, 0xc2, 8 * (4*5 + 4)
+	const (
+		baseline    = 0xc0
+		extended    = 0xc1
+		progressive = 0xc2
+		worst       = 8 * (4*5 + 4)
+	)
 	for at := int64(2); at < headerBytes; {
 		b := bytesAt(file, at, 19)
 		marker := b[1]

@@ -29,7 +29,8 @@ const (
 func (s Shape) kind() string { return string(s) + "2" }
 
 const (
-	fittedSide, squareSide = 800, 192
+	fittedSide = 800
+	squareSide = 192
 
 	maxDecodeBytes = 256 << 20
 	decodeWithin   = 30 * time.Second

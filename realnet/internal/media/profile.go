@@ -45,7 +45,11 @@ func readProfile(file *io.SectionReader, kind string) []byte {
 }
 
 func findJPEGProfile(file *io.SectionReader) io.Reader {
-	const app2, startOfScan, head = 0xe2, 0xda, int64(4 + len(jpegProfile))
+	const (
+		app2        = 0xe2
+		startOfScan = 0xda
+		head        = int64(4 + len(jpegProfile))
+	)
 	for at, n := int64(2), 0; n < maxSegments; n++ {
 		b := bytesAt(file, at, int(head))
 		size := 2 + int64(binary.BigEndian.Uint16(b[2:]))

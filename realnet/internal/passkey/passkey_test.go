@@ -12,7 +12,10 @@ import (
 	"parley/internal/passkeytest"
 )
 
-const origin, host = "https://n2.chat.test", "chat.test"
+const (
+	origin = "https://n2.chat.test"
+	host   = "chat.test"
+)
 
 var (
 	party = Party{[]byte("secret"), []byte("cluster")}

@@ -199,7 +199,10 @@ func runeStart(s string, i int) int {
 // characterStart moves a cut back so that it parts no accent from its letter, and splits no emoji or flag. It gives up on a
 // character that is longer than any real one.
 func characterStart(s string, cut int) int {
-	const joiner, longest = '\u200d', 64
+	const (
+		joiner  = '\u200d'
+		longest = 64
+	)
 	isFlagHalf := func(r rune) bool { return 0x1f1e6 <= r && r <= 0x1f1ff }
 	for i := cut; i > cut-longest; {
 		before, size := utf8.DecodeLastRuneInString(s[:i])

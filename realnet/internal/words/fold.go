@@ -158,7 +158,10 @@ func isAccent(r rune) bool {
 // isEmoji covers Extended_Pictographic where category So does not: the blocks that Unicode reserves for future emoji, and the
 // emoji that are punctuation or have a decomposition.
 func isEmoji(r rune) bool {
-	const squaredLetters, lastSquaredLetter = 0x1f100, 0x1f16f
+	const (
+		squaredLetters    = 0x1f100
+		lastSquaredLetter = 0x1f16f
+	)
 	isSquaredLetter := squaredLetters <= r && r <= lastSquaredLetter
 	inEmojiBlock := (0x1f000 <= r && r <= 0x1faff) || (0x1fc00 <= r && r <= 0x1fffd)
 	return (inEmojiBlock && !isSquaredLetter) || strings.ContainsRune("‼⁉ℹ↔Ⓜ◻◼◽◾⤴⤵〰〽㊗㊙", r)

@@ -25,7 +25,11 @@ type term struct {
 }
 
 // The signs in the terms of names such as C++, C# and .NET. Folding leaves no full-width form, so no word has these.
-const plus, sharp, dot = "＋", "＃", "．"
+const (
+	plus  = "＋"
+	sharp = "＃"
+	dot   = "．"
+)
 
 // terms are those of one text.
 type terms struct {

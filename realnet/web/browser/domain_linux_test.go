@@ -117,7 +117,10 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 // cause is gone. It keeps its certificates through a bad change, and through a restore.
 func TestDomainWithBadInput(t *testing.T) {
 	tier.Nightly(t, "domain")
-	const refused, own = "refused.example.test", "n1." + teamName
+	const (
+		refused = "refused.example.test"
+		own     = "n1." + teamName
+	)
 	n := startInternet(t)
 	m := n.newMachine(1)
 	m.parleyd([]string{"init", "--advertise", m.ip + ":2056"})

@@ -23,7 +23,10 @@ import (
 )
 
 // The names that .ci/isolate provides. Each server also has one below sharedName.
-const sharedName, proxyName = "chat.example.test", "proxy.example.test"
+const (
+	sharedName = "chat.example.test"
+	proxyName  = "proxy.example.test"
+)
 
 // isolated reports whether the tests run in the network of .ci/isolate. Only there do browsers accept any certificate.
 func isolated() bool {

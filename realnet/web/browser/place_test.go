@@ -365,7 +365,10 @@ func TestKeysWithTheFocusAnywhere(t *testing.T) {
 	c := startCluster(t, 1)
 	ada := pane{open(t, c.url).signUp("ada"), "#talk"}
 	c.person(chat.Signup{Name: "bob"}).createRoom("#ops", "ada")
-	const alt, ctrl = 1, 2
+	const (
+		alt  = 1
+		ctrl = 2
+	)
 	press := func(key, code string, keyCode, modifiers int) {
 		devtools(ada.tab, input.DispatchKeyEvent, `{"type":"rawKeyDown","key":%q,"code":%q,"windowsVirtualKeyCode":%d,"modifiers":%d}`, key, code, keyCode, modifiers)
 	}

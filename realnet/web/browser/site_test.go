@@ -69,7 +69,10 @@ func startSite(t testing.TB, l layout, relays bool) *site {
 	return s
 }
 
-var founderToken, joinToken = regexp.MustCompile(`parley1-\S+`), regexp.MustCompile(`parleyd://\S+`)
+var (
+	founderToken = regexp.MustCompile(`parley1-\S+`)
+	joinToken    = regexp.MustCompile(`parleyd://\S+`)
+)
 
 // parleyd runs a command on a server's directory.
 func (s *site) parleyd(node int, args ...string) string {

@@ -36,7 +36,10 @@ func TestLocationIsRemoved(t *testing.T) {
 	}](ada, `Promise.all(`+latestMessages+`[0].files.map(async (f) =>
 		({ ...f, bytes: btoa(String.fromCharCode(...new Uint8Array(await (await fetch('/api/files/' + f.key)).arrayBuffer()))) })))`)
 
-	const place, harmless = geotagtest.Place, geotagtest.Harmless
+	const (
+		place    = geotagtest.Place
+		harmless = geotagtest.Harmless
+	)
 	for i, f := range located {
 		if b := got[i].Bytes; bytes.Contains(b, []byte(place)) || len(b) != len(f.bytes) || bytes.Count(b, []byte(harmless)) != bytes.Count(f.bytes, []byte(harmless)) {
 			t.Errorf("%s has become %q", f.path, b)

@@ -28,7 +28,11 @@ type log struct {
 func (l *log) Broken(_, text string) { l.failure = cmp.Or(l.failure, text) }
 func (l *log) Met(plan.Mark)         {}
 
-var ann, bob, ops = chat.DeviceID{1}, chat.DeviceID{2}, chat.Where{Name: "#ops"}
+var (
+	ann = chat.DeviceID{1}
+	bob = chat.DeviceID{2}
+	ops = chat.Where{Name: "#ops"}
+)
 
 // run lets spoil, unless it is nil, change what core has made of the command.
 func (l *log) run(by chat.DeviceID, cmd chat.Command, spoil func(*chat.Outcome)) {

@@ -15,7 +15,10 @@ import (
 const cardWidth = 260
 
 // cardLines is how long a card may be. What follows its story takes at most cardEnd.
-const cardLines, cardEnd = 40, 6
+const (
+	cardLines = 40
+	cardEnd   = 6
+)
 
 // Card tells a failure in at most forty lines. A short log comes on top of that.
 func Card(c *Case) string {

@@ -54,7 +54,10 @@ func addImports(p *plan.Plan, r *plan.Roll) {
 func isScarce(op plan.Op) bool { return op.Kind == doCrowd || op.Kind == doOwnerless }
 
 // Imported people have the names of clients, or these few.
-const firstImported, importedNames = 2000, 4
+const (
+	firstImported = 2000
+	importedNames = 4
+)
 
 func beginImport(c *world.Client, r *plan.Roll, op plan.Op) {
 	const most = 2

@@ -20,7 +20,10 @@ const (
 )
 
 // Bots have few names, so that some are taken.
-const firstBot, botNames = 3000, 2
+const (
+	firstBot = 3000
+	botNames = 2
+)
 
 func programsFeature() world.Feature {
 	return world.Feature{

@@ -382,4 +382,7 @@ func (c *Client) inviteFor(cmd chat.Command) chat.InviteHash {
 }
 
 // The accounts of guests are few, so that some find their name taken.
-const FirstGuest, Guests = 1000, 16
+const (
+	FirstGuest = 1000
+	Guests     = 16
+)

@@ -32,7 +32,10 @@ func (w *World) explanation(checker, text string) string {
 }
 
 // The lines that a card has for the details of a failure and their past, and the longest log that it shows whole.
-const pastLines, shortLog = 21, 60
+const (
+	pastLines = 21
+	shortLog  = 60
+)
 
 // addPast tells how the log has come to a failure.
 func (w *World) addPast(f *result.Failure) {

@@ -24,7 +24,10 @@ func inOps(author chat.UID, seq uint64, body string) event.Event {
 
 // A line that begins with # goes to a room only for a member. If nobody can say, it goes nowhere.
 func TestHashLineNeedsMembership(t *testing.T) {
-	const line, asText = "#ops hi", `<send bob "#ops hi">`
+	const (
+		line   = "#ops hi"
+		asText = `<send bob "#ops hi">`
+	)
 	for _, c := range []exchange{
 		{roomFound{line: line, room: opsRoom}, `<send #ops "hi">`, "[#ops] "},
 		{roomFound{line: line, room: chat.Summary{ID: 9}}, asText, "[@bob] "},

@@ -95,7 +95,10 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 }
 
 // These use the terminal's stack of titles. Bubble Tea would leave the title empty.
-const saveTitle, restoreTitle = "\x1b[22;2t", "\x1b[23;2t"
+const (
+	saveTitle    = "\x1b[22;2t"
+	restoreTitle = "\x1b[23;2t"
+)
 
 // suspension is Ctrl+Z, as a tea.ExecCommand. tea.Suspend waits for ever where no shell has started the program.
 type suspension struct{}

@@ -52,7 +52,10 @@ const (
 	withBob
 )
 
-const adaUID, otherUID = 101, 102
+const (
+	adaUID   = 101
+	otherUID = 102
+)
 
 func newTeam(t testing.TB) *team {
 	w := &team{TB: t}

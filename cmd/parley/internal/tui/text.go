@@ -92,7 +92,10 @@ func firstJoined(character string) string {
 // plainEmoji reduces an emoji of several code points to its first, and a flag to its letters. Terminals give ❤️ one
 // column or two, and 👍🏽 two or four, but they agree about ❤ and 👍. Letters keep their marks.
 func plainEmoji(character string) string {
-	const flagA, flagZ = '\U0001F1E6', '\U0001F1FF'
+	const (
+		flagA = '\U0001F1E6'
+		flagZ = '\U0001F1FF'
+	)
 	first, size := utf8.DecodeRuneInString(character)
 	switch {
 	case first >= flagA && first <= flagZ:

@@ -28,12 +28,13 @@ type layout struct {
 func (l *layout) dialogY() int { return l.paneHeight + len(l.output) }
 
 const (
-	minWidth, minHeight = 20, 8
-	onePaneBelow        = 70
-	threePanesFrom      = 110
-	bottomRows          = 2
-	paneFrame           = 2 // the title above the messages, and the row below them
-	smallestBox         = 3 // one row in its frame
+	minWidth       = 20
+	minHeight      = 8
+	onePaneBelow   = 70
+	threePanesFrom = 110
+	bottomRows     = 2
+	paneFrame      = 2 // the title above the messages, and the row below them
+	smallestBox    = 3 // one row in its frame
 )
 
 func (m *model) tooSmall() bool { return m.width < minWidth || m.height < minHeight }

@@ -16,8 +16,9 @@ const (
 	// FirstRate is the messages a second of a ramp's first step.
 	FirstRate = 100
 
-	lowestRate, highestRate = 10, 200_000
-	bisections              = 3 // leave 9 % between the best rate and one that failed
+	lowestRate  = 10
+	highestRate = 200_000
+	bisections  = 3 // leave 9 % between the best rate and one that failed
 )
 
 // A Bench measures a chat system whose people are online.

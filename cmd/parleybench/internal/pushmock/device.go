@@ -26,7 +26,11 @@ func newDevice() *Device {
 
 // decrypt opens a message of one record: RFC 8291, section 3.4.
 func (d *Device) decrypt(body []byte) ([]byte, error) {
-	const saltEnd, keyStart, headerEnd = 16, 21, 86
+	const (
+		saltEnd   = 16
+		keyStart  = 21
+		headerEnd = 86
+	)
 	if len(body) < headerEnd {
 		return nil, errors.New("the body is shorter than its header")
 	}

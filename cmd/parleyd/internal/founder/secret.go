@@ -19,8 +19,9 @@ import (
 // secret, and no server knows it. It is read for each call, so it can come and go while a founder waits.
 
 const (
-	minSecret, maxSecret = 32, 4096            // bytes. Whoever reaches a founder can test guesses offline
-	protocol             = "parley-founding/1" // for ALPN
+	minSecret = 32 // bytes. Whoever reaches a founder can test guesses offline
+	maxSecret = 4096
+	protocol  = "parley-founding/1" // for ALPN
 )
 
 var errNoSecret = errors.New("there is no founding secret here, so no cluster is founded")

@@ -14,7 +14,10 @@ import (
 
 // Status waits for servers that are slow to reach, and not for one that the others do not hear either.
 func TestStatusWaitsForSlowServers(t *testing.T) {
-	const hangs, slow = time.Hour, 5 * time.Second
+	const (
+		hangs = time.Hour
+		slow  = 5 * time.Second
+	)
 	for _, c := range []struct {
 		name     string
 		a, b     time.Duration // until each answers
