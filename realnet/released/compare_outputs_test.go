@@ -27,8 +27,6 @@ type output struct {
 	code   int
 	text   string
 	stderr string // is for people, so it must only stay empty if it was
-
-	unsettled bool // the machine was too busy for the step, so there is nothing to compare
 }
 
 func (o output) name() string {
@@ -161,9 +159,6 @@ func differingOutputs(was, is []output, allowed []allowance) (found []string) {
 			continue
 		}
 		now := is[i]
-		if old.unsettled || now.unsettled {
-			continue
-		}
 		for _, a := range allowed {
 			if old.isOf(a.commands) {
 				old.text = rewrite(old.text, cmp.Or(a.was, a.both), a.with)

@@ -123,6 +123,7 @@ var storyMasks = []mask{
 	{"Socket", `("event_ts":"SECONDS\.)\d+(","hidden".*"ts":"SECONDS\.)\d+`, "${1}POSITION${2}POSITION"},
 	{"parley outbox, parley outbox void", `^ *(\d+)  `, "‹number $1›  "}, // a device also numbers what renews its lease
 	{"parley outbox, parley outbox void", `"num":(\d+)`, `"num":"‹number $1›"`},
+	{"parley outbox retry", `\bcommand (\d+) may`, "command ‹number $1› may"},
 	{"", `"pos":(\d+)`, `"pos":"‹position $1›"`},
 	{"", `"(uid|id)":(\d+)`, `"$1":"‹id $2›"`},
 	{"", `(#[a-z]+:)(\d+)\b( )? *`, "$1‹id $2›$3"},
@@ -150,8 +151,8 @@ var storyMasks = []mask{
 	{backupLines, `\bdigest \w{4} \w{4}`, "digest DIGEST"},
 	{"parleyd recover", `\d{13}`, "‹epoch $0›"},
 
-	// No allowance can cover this hint, because a busy machine leaves its steps out.
-	{"parley login", `("code":"E_BAD_PASSWORD",.*"hint":")[^"]+`, "${1}HINT"},
+	// A client names the last trouble that it had with any of its connections.
+	{"parley outbox retry", `(may or may not have been applied) \([^)]*\)`, "$1"},
 
 	// Either of two servers may answer first, and either of two checks may end a socket.
 	{"parleyd condemn", `n[12] has all`, "SERVER has all"},

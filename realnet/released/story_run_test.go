@@ -59,7 +59,7 @@ func (told transcript) outputs(release string) (list []output) {
 		for _, step := range run.steps {
 			if result, compared := told[run.name()][step.number]; compared {
 				list = append(list, output{reading: step.line, chapter: run.chapter, step: step.number, asJSON: run.asJSON,
-					code: result.Code, text: result.Stdout, stderr: result.Stderr, unsettled: step.line.isUnsettled(result)})
+					code: result.Code, text: result.Stdout, stderr: result.Stderr})
 			}
 		}
 	}
@@ -150,11 +150,7 @@ func (s *storyRun) expand(text string) string {
 
 // record also checks the outcome, because two versions would agree on a mistyped step.
 func (s *storyRun) record(step storyStep, compare bool) {
-	if step.line.isUnsettled(s.last) {
-		who, _, _, _ := step.line.split()
-		s.t.Logf("step %d is not compared: %s", step.number, s.last.Stderr)
-		check(s.t, os.RemoveAll(s.homeOf(who))) // or the login would wait in its outbox
-	} else if !step.line.endsAsWritten(s.last) {
+	if !step.line.endsAsWritten(s.last) {
 		s.t.Errorf("step %d, %s: code %d\n%s%s", step.number, step.line, s.last.Code, s.last.Stdout, s.last.Stderr)
 	}
 	if !compare || !step.isCompared() {
@@ -166,12 +162,6 @@ func (s *storyRun) record(step storyStep, compare bool) {
 	result := s.last
 	result.Stdout = strings.NewReplacer(append([]string{s.dir, "DIR"}, s.addresses...)...).Replace(result.Stdout)
 	s.results[step.number] = result
-}
-
-// isUnsettled reports whether a login that was to be refused has no outcome. If the hash of a password takes long, as on a
-// busy machine, the client asks again, and then cannot know what became of its first attempt.
-func (r reading) isUnsettled(result proctest.Result) bool {
-	return r.command() == "parley login" && !r.expects(0) && result.Code == 75
 }
 
 func (r reading) endsAsWritten(result proctest.Result) bool {
@@ -208,6 +198,8 @@ func (s *storyRun) runWith(r reading, asJSON bool) (result proctest.Result) {
 	switch r.command() {
 	case "parley factor add":
 		return s.answerWithCode(s.command(r, asJSON))
+	case "parley login":
+		return s.loginUntilSettled(r, asJSON)
 	case "parley search":
 		s.awaitIndex(r)
 	case "parleyd lead": // on a busy machine, another server may win the election
@@ -218,6 +210,22 @@ func (s *storyRun) runWith(r reading, asJSON bool) (result proctest.Result) {
 		return result
 	}
 	return proctest.Run(s.t, s.command(r, asJSON))
+}
+
+// loginUntilSettled repeats a login that was to be refused, and has no outcome. If the hash of a password takes long, as on
+// a busy machine, the client asks again, and then cannot know what became of its first attempt.
+func (s *storyRun) loginUntilSettled(r reading, asJSON bool) (result proctest.Result) {
+	const unknownOutcome = 75
+	who, _, _, _ := r.split()
+	awaitResult(s.t, string(r), &result, func() bool {
+		result = proctest.Run(s.t, s.command(r, asJSON))
+		if r.expects(0) || result.Code != unknownOutcome {
+			return true
+		}
+		check(s.t, os.RemoveAll(s.homeOf(who))) // or the login would wait in its outbox
+		return false
+	})
+	return result
 }
 
 // environment has no variable of the caller, which could lead to another directory, a proxy or a bucket.

@@ -96,13 +96,15 @@ func tellWithinOneDay(t *testing.T, release string, earlier, later binaries, kno
 	}
 }
 
-// transcriptFile is beside a release's programs. Those never change, so their transcript holds until the story does.
+// transcriptFile is beside a release's programs. Those never change, so their transcript holds until the story or its tools do.
 func transcriptFile(t *testing.T, old binaries) string {
-	sources, err := filepath.Glob("story*_test.go")
-	check(t, err)
 	sum := sha256.New()
-	for _, name := range sources {
-		fmt.Fprintf(sum, "%q\n", textOf(t, name))
+	for _, pattern := range []string{"story*_test.go", "compare*_test.go", "../../internal/oidctest/*.go"} {
+		sources, err := filepath.Glob(pattern)
+		check(t, err)
+		for _, name := range sources {
+			fmt.Fprintf(sum, "%q\n", textOf(t, name))
+		}
 	}
 	return filepath.Join(string(old), fmt.Sprintf("story-%.8x.json", sum.Sum(nil)))
 }
