@@ -82,6 +82,17 @@ func TestOlderBotsHaveLegacyAPI(t *testing.T) {
 	}
 }
 
+// At level Continuity only its token tells a bot's age, so a new token ends legacy-api until somebody can set it.
+func TestNewTokenEndsLegacyAPIAtLevel9(t *testing.T) {
+	w := administeredAt(t, Teams)
+	bot := w.operated(CreateBot{"robo", roboHash}, OK).UID
+	w.at.Level = Continuity
+	w.internal(Raise{Continuity})
+	equal(t, "with its first token", w.s.BotOptions(bot).LegacyAPI, true)
+	w.operated(SetBotToken{"robo", InviteHash{8}}, OK)
+	equal(t, "with a new token", w.s.BotOptions(bot).LegacyAPI, false)
+}
+
 // From level Everyday on, legacy-api can be switched, and ends with its bot. An older entry knows no such option.
 func TestSetLegacyAPI(t *testing.T) {
 	w := withRobo(t)
