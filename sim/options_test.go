@@ -10,7 +10,7 @@ import (
 // A run that is recorded is the same run, and the tape is whole: every event is on it, nothing has a cause
 // that comes later, and what arrived was sent.
 func TestATapeChangesNothing(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "sweeps")
 	t.Parallel()
 	for seed := range uint64(8) {
 		p := Generate(seed, Lite)

@@ -10,7 +10,7 @@ import (
 
 // A plan that was written and read again is the same plan, and runs the same.
 func TestAPlanSurvivesItsFile(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "sweeps")
 	t.Parallel()
 	for _, profile := range []Profile{Lite, Std, Long} {
 		for seed := range uint64(20) {

@@ -171,7 +171,7 @@ func TestACheckerCanBeLeftOut(t *testing.T) {
 
 // A plan without a kind of fault has all others, with their own draws; what does not exist is refused.
 func TestAKindOfFaultCanBeLeftOut(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "sweeps")
 	t.Parallel()
 	p := Generate(8, Lite)
 	for _, f := range slices.CompactFunc(slices.Clone(p.Faults), func(a, b Fault) bool { return a.Kind == b.Kind }) {

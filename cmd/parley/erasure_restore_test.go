@@ -48,7 +48,8 @@ func (p *inProcess) once(wrap func(app.Link) app.Link, run func()) {
 
 // A removal that is pending at a restore does not hit the message that gets its number. Whichever command comes next says so.
 func TestPendingRemovalEndsWithItsHistory(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
+	tier.Again(t, "race")
 	p := newInProcess(t)
 	for i, next := range []func() string{
 		func() string { return p.does("ada whoami", 0) },
@@ -88,7 +89,8 @@ func (l *afterLookUp) Ask(ctx context.Context, q replica.Query, stale bool) (rep
 
 // Another process of the profile may follow the restore first, while this one waits for an answer to its question.
 func TestRemovalEndsWhenAnotherProcessCrosses(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
+	tier.Again(t, "race")
 	p := newInProcess(t)
 	restore := backUp(t, p.servers)
 	p.does("bob send #ops lost", 0)
@@ -107,7 +109,8 @@ func TestRemovalEndsWhenAnotherProcessCrosses(t *testing.T) {
 
 // A message is looked up, and the cluster is restored before the command leaves, as it may be while a question is open.
 func TestLookUpEndsWithItsHistory(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
+	tier.Again(t, "race")
 	p := newInProcess(t)
 	for _, run := range []func(){
 		func() { p.does("ada remove #ops last --yes", exit.Protocol, "given up") },

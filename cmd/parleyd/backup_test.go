@@ -22,7 +22,8 @@ import (
 // to the source at that position; all that was acknowledged before it was asked for is there, in order,
 // and the cluster goes on from there.
 func TestABackupUnderLoadRestores(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
+	tier.Again(t, "race")
 	t.Parallel()
 	old := cluster(t, 3)
 	b := &ledger{ada: realnettest.NewPerson("ada", "", old.addresses), bob: realnettest.NewPerson("bob", "", old.addresses),

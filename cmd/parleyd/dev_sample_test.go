@@ -15,7 +15,8 @@ import (
 
 // The sample has its people and rooms, and a morning's messages wait for ada. It is made once, and only in a new cluster.
 func TestDevSample(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
+	tier.Again(t, "race")
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
 	addresses := realnettest.FreeAddresses(t, 1)

@@ -441,7 +441,8 @@ func TestExportRoundTrip(t *testing.T) {
 
 // What was imported from Slack reads the same after it has been exported and imported again.
 func TestExportOfAnImport(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
+	tier.Again(t, "race")
 	t.Parallel()
 	sample := *slackSample
 	if sample == "" {

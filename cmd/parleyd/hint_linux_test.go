@@ -144,7 +144,8 @@ func TestUpgradeHintWorks(t *testing.T) {
 
 // A frozen server is not taken for a lost majority.
 func TestFrozenServerIsNamed(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
+	tier.Again(t, "race")
 	f := newFollower(t, 1)
 	f.serve(f.on(cli.ExitNobody, "set"))
 	f.on(cli.ExitOK, "set")

@@ -38,7 +38,8 @@ var (
 
 // The manual's steps bring back a cluster of three, from a folder of backups or from a bucket. Whoever was shut out stays out.
 func TestManualRestore(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
+	tier.Again(t, "race")
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/operating/recovery.md")
 	steps := stepNumber.Split(restoreSection.FindString(string(page)), -1)

@@ -230,7 +230,8 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 
 // What would harm the cluster, or cannot work, is refused with the way out.
 func TestChangesThatAreRefused(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
+	tier.Again(t, "race")
 	t.Parallel()
 	s, token := alone(t)
 	n1 := "--data=" + s.dirs[0]

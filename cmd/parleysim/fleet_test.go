@@ -62,6 +62,7 @@ func TestAFleetSpeaksInWords(t *testing.T) {
 
 // If nobody sees the canary's lie, the fleet says that it is blind, whatever else it saw.
 func TestABlindFleetIsNoticed(t *testing.T) {
+	tier.Nightly(t, "sweeps")
 	deaf := append(sim.Checkers(), sim.Refusals()...)
 	args := []string{"fleet", "--seeds=1", "--no-checker=" + strings.Join(deaf, ",")}
 	r := parleysim(t, args...)
@@ -75,6 +76,7 @@ func TestABlindFleetIsNoticed(t *testing.T) {
 
 // An interrupted fleet gives the summary of what ran.
 func TestAnInterruptedFleetSumsUp(t *testing.T) {
+	tier.Nightly(t, "sweeps")
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var out, stderr strings.Builder

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"parley/internal/tier"
 )
 
 // A mutant that few of the first seeds find is looked for further: by the seed that found it before, which is
@@ -77,6 +79,7 @@ func TestSearchEndsAtTheFirstFind(t *testing.T) {
 
 // A bug that no seed finds is dead only if its fallback fails. The table gives it no seed.
 func TestFallbackMustFail(t *testing.T) {
+	tier.Nightly(t, "sweeps")
 	tree := t.TempDir()
 	for name, text := range map[string]string{
 		"go.mod":    "module rare",

@@ -15,6 +15,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet/diary"
 	"parley/sim"
 )
@@ -234,6 +235,7 @@ func TestSeedsAreListsOfRanges(t *testing.T) {
 
 // Every moment of a short world is a crash point. With a disk that lies somebody notices, and the plan is kept.
 func TestEveryMomentIsACrashPoint(t *testing.T) {
+	tier.Nightly(t, "sweeps")
 	p := sim.Short(1)
 	p.Chaos, p.Ops = p.Chaos/4, p.Ops[:1]
 	good := file(t, "good.json", string(p.Encode()))

@@ -86,7 +86,9 @@ func (s *servers) storedPerson(dir, home string) person {
 // Servers and people of a release go on with today's commands where they were killed: nothing is missing, twice or out of order.
 func TestReleasedServersAndPeople(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
+		r.NightlyUnlessNewest(t)
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
 		r.promised(t, dataOpens)
@@ -243,7 +245,9 @@ func lineOf(t testing.TB, path ...string) string {
 // A backup of a release verifies, and a new cluster begins with all that is in it.
 func TestReleasedBackup(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
+		r.NightlyUnlessNewest(t)
 		r.promised(t, dataOpens)
 		whole := func(what, out string) {
 			t.Helper()

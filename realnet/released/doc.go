@@ -2,7 +2,7 @@
 // working, and data stored by it opens whole. testdata has a directory for each released commit, with data that it stored and
 // programs that were written against it.
 //
-// The plain tier opens the data in the test's own process. The other tiers run today's programs beside the released ones, which
-// package proctest builds. The slow tier opens the data of all releases, but tries only the newest one's programs.
+// The plain tier opens the data of all releases in the test's own process. The other tiers run today's programs on it, and beside
+// the released ones, which package proctest builds. The slow tier does that for the newest release, and the nightly tier for all.
 // .ci/promises compares exported names.
 package released

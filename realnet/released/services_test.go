@@ -180,8 +180,7 @@ func subscribe(t *testing.T, s *servers, service *pushtest.Service, name string)
 
 // A bot that is built anew stays logged in, and goes on behind the message that it answered last.
 func TestReleasedBotDirectory(t *testing.T) {
-	tier.Slow(t)
-	tier.Again(t, "promises")
+	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Teams, func(t *testing.T, r release) {
 		old, s, ada := startReleased(t, r)
 		dir := filepath.Join(t.TempDir(), "echo")

@@ -139,7 +139,9 @@ func (p person) downloadsAll(sent string, conversations ...string) (n int) {
 // A release's backups have their files, also the encrypted ones, and its export imports into a new cluster.
 func TestReleasedBackupsWithFilesAndExport(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.Teams, func(t *testing.T, r release) {
+		r.NightlyUnlessNewest(t)
 		r.promised(t, dataOpens)
 		dir := r.unpack(t)
 		backup := "backup.parley"

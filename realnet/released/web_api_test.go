@@ -18,8 +18,7 @@ import (
 
 // Today's server answers each method of a release's Web API as that did, and Socket Mode brings the same events.
 func TestReleasedWebAPI(t *testing.T) {
-	tier.Slow(t)
-	tier.Again(t, "promises")
+	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Upkeep, func(t *testing.T, r release) {
 		r.promised(t, programsWork)
 		want := useWebAPI(t, r.commands(t))

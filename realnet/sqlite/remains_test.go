@@ -15,7 +15,8 @@ import (
 // Whatever bit of a store rots, closed or killed, and whatever block of it cannot be read, all that is sound is had from it but
 // what was in that place, and nothing else.
 func TestWhatIsLeftOfADamagedStore(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "sweeps")
+	tier.Again(t, "race")
 	t.Parallel()
 	tr := truthOf(t, 12, func(_ int, l *life) replica.Save { return l.next(3, 2000) })
 	want := map[string]bool{}

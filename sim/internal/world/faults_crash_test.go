@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/internal/tier"
 	lin "parley/linearizability"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/timing"
@@ -51,6 +52,7 @@ func TestWallClocksJump(t *testing.T) {
 
 // What clients see is the same whatever wall clocks show.
 func TestWallClocksDecideNothing(t *testing.T) {
+	tier.Nightly(t, "sweeps")
 	t.Parallel()
 	seen := func(p plan.Plan) string {
 		r := run(p)

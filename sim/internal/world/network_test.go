@@ -10,6 +10,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )
@@ -165,6 +166,7 @@ func TestASwizzleEndsOtherwiseThanItBegan(t *testing.T) {
 // Datagrams overtake each other, packets of streams do not; and of a connection that breaks nothing
 // that was under way arrives.
 func TestStreamsKeepTheirOrder(t *testing.T) {
+	tier.Nightly(t, "sweeps")
 	t.Parallel()
 	overtaken := map[bool]int{}
 	for seed := range uint64(12) {
