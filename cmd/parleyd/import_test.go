@@ -10,11 +10,13 @@ import (
 	"testing/fstest"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
 // An operator tries an export, repairs it, imports it with a file, and imports it again.
 func TestImportSlackThroughAServer(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	c.Upgraded()

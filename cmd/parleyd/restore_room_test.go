@@ -10,6 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -23,6 +24,7 @@ func (s *exportSite) newMember(name string) member {
 // A deleted room comes back from an encrypted backup for its new owner alone, with its thread, its file and the age of its messages. What an erased
 // account wrote does not, and nothing else is set back.
 func TestRestoreOneRoom(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s := newExportSite(t, 1)
 	file := filepath.Join(t.TempDir(), "monday.backup")
@@ -91,6 +93,7 @@ func TestRestoredRoomNamesItsRetention(t *testing.T) {
 // With --with-members, a public room is public again, and each member of a private one reads what it did. Suspended and
 // erased people stay out.
 func TestRestoreRoomWithMembers(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s := newExportSite(t, 1)
 	file := filepath.Join(t.TempDir(), "monday.backup")
@@ -126,6 +129,7 @@ func TestRestoreRoomWithMembers(t *testing.T) {
 
 // Later exports continue a restored room, also after a second restore. What people have done there stays.
 func TestLaterExportContinuesARestoredRoom(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s := newExportSite(t, 1)
 	dir := t.TempDir()

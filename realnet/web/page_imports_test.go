@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"parley/internal/tier"
 )
 
 // layers are the folders of the first visit, lowest first. Each part, and the page's root with main.js, stands above them all.
@@ -90,6 +92,7 @@ func TestPageImports(t *testing.T) {
 
 // The check reports each of these lines when it is planted in the page.
 func TestPageImportsFindPlantedFaults(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for _, c := range []struct{ file, line, want string }{
 		{"chat/people.js", `import { textOf } from './attachments.js';`, "a cycle: chat/people.js → chat/attachments.js → chat/people.js"},
