@@ -73,7 +73,8 @@ func damage(rng *rand.Rand, h *History, kind string) {
 //
 //	go test ./linearizability -run TestExplanations -v -count=1 -timeout 30m -explain.ops=10000 -explain.seeds=18
 func TestExplanations(t *testing.T) {
-	tier.Nightly(t, "sweeps")
+	tier.Slow(t)
+	tier.Again(t, "sweeps")
 	t.Parallel()
 	for _, positions := range []bool{true, false} {
 		var named []int
