@@ -9,6 +9,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
@@ -30,6 +31,7 @@ func awaitRooms(c *realnettest.Cluster) {
 
 // A room, its edits and its read marks outlive the leader and a restart of all, on real stores and sockets.
 func TestRoomSurvivesCrashes(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{})
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/status"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
 // status exits with 0 when all is well, 1 when something is wrong, 2 without a majority.
 func TestStatus(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
 	realnettest.Until(t, "status to say that all is well", func() bool {

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package openid
 
 import (

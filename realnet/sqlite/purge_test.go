@@ -353,6 +353,7 @@ func TestPurgeRepacks(t *testing.T) {
 // A purge, with or without a rewrite, runs beside saves, an install, readers and exports. It loses none of their changes, and
 // forgets what was dead when it began.
 func TestPurgeBesideSaves(t *testing.T) {
+	tier.Slow(t)
 	tier.Again(t, "sweeps")
 	t.Parallel()
 	for seed := range 2 * *purgeSeeds {

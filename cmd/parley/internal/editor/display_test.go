@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/clipperhouse/displaywidth"
+
+	"parley/internal/tier"
 )
 
 // tube is a terminal: it obeys the few sequences that display sends, as a VT100 would, wide characters
@@ -165,6 +167,7 @@ func (t *tube) String() string {
 // Whatever is typed and whatever comes in between, the screen shows what was said, then prompt and
 // line, with the cursor where it belongs: as if the line had been written on a fresh screen.
 func TestDisplayOnATerminal(t *testing.T) {
+	tier.Slow(t)
 	keys := []string{"a", "b", " ", "世", "界", "👋", "é", "word ", "e\u0301", "👩\u200d👧", "🇩🇪", "❤\ufe0f", "\u200b", "\u0301", "\t", "\x7f", "\x7f", "\x1b[D", "\x1b[D", "\x1b[C",
 		"\x01", "\x05", "\x15", "\x0b", "\x17", "\x1b[3~", "\x14", "\x1bb", "\x1bf", "\x19"}
 	for seed := range uint64(60) {
