@@ -97,7 +97,8 @@ func (r *room) retentionIn(s *state) uint64 {
 // isOld says that a retention is in force, and that a message may have reached that age.
 func (r *room) isOld(s *state, m *message, by instant) bool {
 	seconds := r.retentionIn(s)
-	return seconds != 0 && ((s.settings.importsByDate && m.op.importsMessage()) || m.op.in.mayHavePassed(seconds, instant{m.op.call, m.pos}, by))
+	return seconds != 0 &&
+		((s.settings.importsByDate && m.op.importsMessage()) || m.op.in.mayHavePassed(seconds, instant{m.op.call, m.pos}, by))
 }
 
 // mayBeExpired says whether retention may have erased the messages up to seq.

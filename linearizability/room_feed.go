@@ -146,13 +146,14 @@ func (w *follower) mayBeIn(o *operation, id uint64) bool {
 // mayHave says whether an unanswered command may have made the account join a room, or leave it.
 func (w *follower) mayHave(does func(roomCall) bool, id uint64) bool {
 	signup := w.signupOf[w.uid]
-	return w.uid == 0 || (w.commands.cleaned && does(roomCall{verb: RoomLeave})) || slices.ContainsFunc(w.commands.unanswered, func(o *operation) bool {
-		mine := w.mayBeBy(o, w.uid)
-		if o.namesMember() {
-			mine = signup == nil || signup.key == o.key
-		}
-		return does(o.roomCall) && mine && w.mayBeIn(o, id)
-	})
+	return w.uid == 0 || (w.commands.cleaned && does(roomCall{verb: RoomLeave})) ||
+		slices.ContainsFunc(w.commands.unanswered, func(o *operation) bool {
+			mine := w.mayBeBy(o, w.uid)
+			if o.namesMember() {
+				mine = signup == nil || signup.key == o.key
+			}
+			return does(o.roomCall) && mine && w.mayBeIn(o, id)
+		})
 }
 
 func (w *follower) membership(id uint64) []*operation {
@@ -177,7 +178,8 @@ func (w *follower) mayBeGeneral(id uint64) bool {
 }
 
 func (w *follower) isPrivate(id uint64) bool {
-	return (w.rooms.began[id] != nil && w.rooms.began[id].verb == RoomCreatePrivate) || isGroupName(w.rooms.names[id]) || w.rooms.imports[id].isPrivate()
+	return (w.rooms.began[id] != nil && w.rooms.began[id].verb == RoomCreatePrivate) ||
+		isGroupName(w.rooms.names[id]) || w.rooms.imports[id].isPrivate()
 }
 
 // wrong reports a push that no server may show. o, unless nil, stands against it.

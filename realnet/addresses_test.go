@@ -58,7 +58,8 @@ func TestOwnNameIsLoopback(t *testing.T) {
 		{ownAddress{"LocalHost.:2056", "LocalHost.:2056", "127.0.0.1:2056"}, false, false},
 		{ownAddress{"127.0.0.1:2056", "127.0.0.1:2056", "127.0.0.1:2056"}, false, false},
 	} {
-		if got := c.own.loopbackWarning(c.reached); strings.Contains(got, "--advertise chat-a:2056 --listen :2056") != c.warns || (!c.warns && got != "") {
+		if got := c.own.loopbackWarning(c.reached); strings.Contains(got, "--advertise chat-a:2056 --listen :2056") != c.warns ||
+			(!c.warns && got != "") {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}

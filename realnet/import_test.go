@@ -131,7 +131,8 @@ func TestImportOfAFile(t *testing.T) {
 		t.Fatalf("%+v, %v; again: %+v, %v", file, err, again, errAgain)
 	}
 	for claimed, want := range map[int64]chat.Code{0: chat.Empty, 1 << 50: chat.TooLarge, size + 1: chat.BadFile, size - 1: chat.BadFile} {
-		if _, err := im.Upload(ctx, 8, "bad", claimed, bytes.NewReader(data)); refusalOf(err) != want || (want == chat.TooLarge && !strings.Contains(err.Error(), "max-file=")) {
+		if _, err := im.Upload(ctx, 8, "bad", claimed, bytes.NewReader(data)); refusalOf(err) != want ||
+			(want == chat.TooLarge && !strings.Contains(err.Error(), "max-file=")) {
 			t.Errorf("%d bytes given as %d: %v, want %s", size, claimed, err, want)
 		}
 	}

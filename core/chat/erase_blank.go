@@ -71,7 +71,8 @@ func (s *State) threadFrom(id ConversationID) (first *conversation) {
 }
 
 func (s *State) mayNeedBlanking(c *conversation) bool {
-	if c.members[0] == nil || (s.imported(c.id) != nil && s.HasActivity(c.id)) { // nobody knows who has been in a room, or has reacted in an export
+	// Nobody knows who has been in a room, or has reacted in an export.
+	if c.members[0] == nil || (s.imported(c.id) != nil && s.HasActivity(c.id)) {
 		return c.edited || len(s.erasure.accounts) > 0
 	}
 	return c.edited || s.IsErased(c.members[0].uid) || s.IsErased(c.members[1].uid)

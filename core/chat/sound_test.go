@@ -50,7 +50,8 @@ func soundRowsStand(rooms bool) func(*rapid.T) {
 		}
 		rows, lost := Sound(left)
 		for _, r := range rows { // the next entry may make an account, too, and messages
-			if (r.Table == accountTable && uint64(r.Values[0].Int) > left.Applied) || (r.Table == messageTable && uint64(r.Values[0].Int)>>placeBits > left.Applied) {
+			if (r.Table == accountTable && uint64(r.Values[0].Int) > left.Applied) ||
+				(r.Table == messageTable && uint64(r.Values[0].Int)>>placeBits > left.Applied) {
 				t.Fatalf("%s is of an entry behind %d", storeKey(r), left.Applied)
 			}
 		}

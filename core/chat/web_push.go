@@ -226,7 +226,8 @@ func parsePushHosts(value string) (string, error) {
 	}
 	for i := range hosts {
 		hosts[i] = strings.TrimSuffix(strings.TrimSuffix(strings.TrimPrefix(hosts[i], "https://"), "/"), ":443")
-		if name, wild := strings.CutPrefix(hosts[i], "*."); !validPushHost(name) || (wild && (!strings.Contains(name, ".") || strings.Contains(name, "/"))) {
+		if name, wild := strings.CutPrefix(hosts[i], "*."); !validPushHost(name) ||
+			(wild && (!strings.Contains(name, ".") || strings.Contains(name, "/"))) {
 			return "", fmt.Errorf("%s cannot have %.60q, want HOST, HOST:PORT, *.DOMAIN or %sPORT", pushHostsName, hosts[i], loopbackPush)
 		}
 	}

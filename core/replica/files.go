@@ -435,7 +435,8 @@ func (fs *files) copyChecked(m *Machine, j *fileJob, failure FileFailure) {
 	switch {
 	case c == nil:
 		return
-	case c.damaged && (j.doubted || (failure != 0 && slices.Contains(fs.suspects, j.Key))): // news has overtaken this job, and another check follows
+	case c.damaged && (j.doubted || (failure != 0 && slices.Contains(fs.suspects, j.Key))):
+		// News has overtaken this job, and another check follows.
 		return
 	case failure == 0 && !c.damaged && c.size == j.Size, failure != 0 && failure != FileMissing && c.damaged:
 		return

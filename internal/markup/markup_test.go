@@ -106,7 +106,8 @@ func FuzzPageAgrees(f *testing.F) {
 		}
 		for _, name := range slices.Concat(shown, texttest.People) {
 			counted := chat.Mentions(text, name)
-			if counted != slices.Contains(shown, name) || (slices.Contains(texttest.People, name) && counted != slices.Contains(theirs.Mentioned, name)) {
+			if counted != slices.Contains(shown, name) ||
+				(slices.Contains(texttest.People, name) && counted != slices.Contains(theirs.Mentioned, name)) {
 				t.Errorf("%q: the server's answer for %s is %t; shown are %q, the page marks %q", text, name, counted, shown, theirs.Mentioned)
 			}
 		}

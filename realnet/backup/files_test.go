@@ -139,7 +139,8 @@ func TestDamageToABackupWithFiles(t *testing.T) {
 	for i := range text {
 		text[i] ^= 1
 		b, err := read(text)
-		if (err == nil) != (i >= files) || (err == nil && (b.Contents == backup.Inside) == slices.Equal(held(b), []string{"first", "-", "third"})) {
+		if (err == nil) != (i >= files) ||
+			(err == nil && (b.Contents == backup.Inside) == slices.Equal(held(b), []string{"first", "-", "third"})) {
 			t.Errorf("byte %d is another; files begin at %d: %v", i, files, err)
 		}
 		text[i] ^= 1

@@ -193,7 +193,8 @@ func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
 		k.Index = told.Index
 	}
 	for address, key := range told.Servers {
-		if !fingerprint.Known(k.Servers[address]) || (k.Required && fingerprint.Known(key)) { // as long as first keys may be taken, none is changed
+		if !fingerprint.Known(k.Servers[address]) ||
+			(k.Required && fingerprint.Known(key)) { // as long as first keys may be taken, none is changed
 			k.Servers[address] = key
 		}
 	}

@@ -40,7 +40,8 @@ func TestPageNamesItsFiles(t *testing.T) {
 func TestPartsLoadOnDemand(t *testing.T) {
 	first, template, _ := strings.Cut(thePage().texts["/index.html"], `<template id="on-demand">`+"\n")
 	for at := range thePage().texts {
-		if isPart := strings.Contains(at, "/parts/"); strings.Contains(template, at) != isPart || (isPart && strings.Contains(first, at+`" integrity`)) {
+		if isPart := strings.Contains(at, "/parts/"); strings.Contains(template, at) != isPart ||
+			(isPart && strings.Contains(first, at+`" integrity`)) {
 			t.Errorf("index.html has %s on the wrong side of the template", at)
 		}
 	}

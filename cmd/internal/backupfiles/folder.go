@@ -459,7 +459,8 @@ func (d Folder) readNotes(ctx context.Context, suffix string, visit func(note st
 func (d Folder) clearNotes(ctx context.Context, keep string) error {
 	entries, err := d.Place.List(ctx, notesFolder)
 	for _, e := range entries {
-		if name := strings.TrimPrefix(e.Name, "."); (strings.HasPrefix(name, d.Owner) && e.Name != keep) || (d.Removed != nil && d.Removed(name)) {
+		if name := strings.TrimPrefix(e.Name, "."); (strings.HasPrefix(name, d.Owner) && e.Name != keep) ||
+			(d.Removed != nil && d.Removed(name)) {
 			err = errors.Join(err, d.Place.Remove(ctx, path.Join(notesFolder, e.Name)))
 		}
 	}

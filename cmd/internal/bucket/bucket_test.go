@@ -377,7 +377,8 @@ func TestCredentialsFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, err := Credentials{Getenv: func(name string) string { return map[string]string{fileName: file}[name] }}.load("chat")
-		if said := fmt.Sprint(err); (want == "" && got != (keys{id: testID, secret: testSecret})) || !strings.Contains(said, want) || strings.Contains(said, testID) {
+		if said := fmt.Sprint(err); (want == "" && got != (keys{id: testID, secret: testSecret})) ||
+			!strings.Contains(said, want) || strings.Contains(said, testID) {
 			t.Errorf("%q gives %v, %v; want %q", text, got, err, want)
 		}
 	}

@@ -54,7 +54,8 @@ func TestDialTriesEveryAddress(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, stop := context.WithTimeout(t.Context(), time.Second)
 			defer stop()
-			if conn, err := dialAny(ctx, "chat.test:1", resolvesTo(list), dial); !errors.Is(err, want) || (conn == nil) == (err == nil) || (want == nil && ctx.Err() != nil) {
+			if conn, err := dialAny(ctx, "chat.test:1", resolvesTo(list), dial); !errors.Is(err, want) ||
+				(conn == nil) == (err == nil) || (want == nil && ctx.Err() != nil) {
 				t.Errorf("%s: %v, %v, want %v", list, conn, err, want)
 			}
 		})

@@ -148,7 +148,8 @@ func (s *scanner) take(c char, at Span) {
 		}
 		s.span.End = at.End
 	case joiner:
-		if s.open == letter && (len(s.parts) == 0 || (s.parts[len(s.parts)-1].inTerm < len(s.buf) && s.parts[len(s.parts)-1].End < at.Start)) {
+		if s.open == letter &&
+			(len(s.parts) == 0 || (s.parts[len(s.parts)-1].inTerm < len(s.buf) && s.parts[len(s.parts)-1].End < at.Start)) {
 			s.parts = append(s.parts, cut{len(s.buf), at})
 		}
 	case unspaced, symbol:

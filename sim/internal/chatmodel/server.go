@@ -294,7 +294,8 @@ func (s *Server) pushed(p *replica.Push) {
 		if v, code := m.Find(a, chat.Where{ID: want.ID}, pos); code == chat.OK {
 			want = m.summary(v, a, pos)
 		}
-		if !f.Reads || (want.Group && f.Level < chat.Teams) || !slices.Contains(cmp.Or(m.entry(pos), &entry{}).changed, counter{a, want.ID}) {
+		if !f.Reads || (want.Group && f.Level < chat.Teams) ||
+			!slices.Contains(cmp.Or(m.entry(pos), &entry{}).changed, counter{a, want.ID}) {
 			s.wrongFeed(f, "tells a device of a conversation unasked", pos, m.summaryText(p.Read), "nothing")
 		} else if *p.Read != want {
 			s.wrongFeed(f, "tells a device a wrong state of a conversation", pos, m.summaryText(p.Read), m.summaryText(&want))

@@ -36,7 +36,8 @@ func TestRefusalsNameTheirLimit(t *testing.T) {
 			d = Details{Why: errors.New("the server says " + s.Name)}
 		}
 		p := Refusal(session.Rejected, string(code), d)
-		if said := p.Text + p.Hint; !strings.Contains(said, s.Name) || strings.Contains(said, "{") || (d.Label != "" && !strings.Contains(p.Text, s.Value)) {
+		if said := p.Text + p.Hint; !strings.Contains(said, s.Name) || strings.Contains(said, "{") ||
+			(d.Label != "" && !strings.Contains(p.Text, s.Value)) {
 			t.Errorf("%s: %q, hint %q", s.Name, p.Text, p.Hint)
 		}
 		if code != "E_RATE" && !strings.Contains(string(page), "'"+s.Name+"'") { // there it shows what the server says

@@ -125,10 +125,11 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 
 // isOurs says that the backup's accounts are the cluster's. A restore of the whole cluster has given it another id.
 func (r *roomRestore) isOurs(head *backup.Head) bool {
-	return head.Cluster == r.now.cluster || (head.Epoch < r.now.home.Epoch && !slices.ContainsFunc(r.then.state.Exportable().Accounts, func(a chat.ExportedAccount) bool {
-		name, _ := r.now.state.Name(a.UID)
-		return name != a.Name
-	}))
+	return head.Cluster == r.now.cluster ||
+		(head.Epoch < r.now.home.Epoch && !slices.ContainsFunc(r.then.state.Exportable().Accounts, func(a chat.ExportedAccount) bool {
+			name, _ := r.now.state.Name(a.UID)
+			return name != a.Name
+		}))
 }
 
 func withHash(name string) string { return "#" + strings.TrimPrefix(name, "#") }

@@ -147,7 +147,8 @@ func formerFolders(ctx context.Context, data string, home *realnet.Home, plan Ba
 			continue
 		}
 		inUse := func(b *backupFile) bool {
-			return (b.name == plan.last || (b.prefix == f.prefix && b.name > plan.last)) && !f.differsFrom(ctx, newBackupFolder(plan.Dir, data, home), b.name)
+			return (b.name == plan.last || (b.prefix == f.prefix && b.name > plan.last)) &&
+				!f.differsFrom(ctx, newBackupFolder(plan.Dir, data, home), b.name)
 		}
 		if plan.Dir != "" && slices.ContainsFunc(f.files, inUse) { // it is the plan's folder by another name
 			continue

@@ -194,7 +194,8 @@ func (s *scheduler) readFiles(ctx context.Context) {
 	period := min(time.Duration(total/rereadRate)*time.Second, 24*time.Hour)
 	for _, b := range s.folder.files {
 		now := s.now()
-		if due := b.readAt.IsZero() || (!s.folder.inBucket() && now.Sub(b.readAt) > period); due && (read < readPerLook || b.name == s.plan.last) {
+		if due := b.readAt.IsZero() || (!s.folder.inBucket() && now.Sub(b.readAt) > period); due &&
+			(read < readPerLook || b.name == s.plan.last) {
 			done := s.expect(b.info.Size(), "reading "+s.folder.path(b.name)+" does not end")
 			s.folder.read(ctx, b, now)
 			done()

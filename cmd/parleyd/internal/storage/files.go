@@ -183,7 +183,8 @@ func loseFiles(ctx context.Context, io cli.Stdio, data string, args []string, ye
 	var chosen []replica.SurveyedFile
 	for _, id := range ids {
 		i, found := slices.BinarySearchFunc(s.list, id, func(f replica.SurveyedFile, id chat.FileID) int { return cmp.Compare(f.ID, id) })
-		if !found || (s.list[i].State == chat.FileStored && s.home.Configuration().Quorum(func(id raft.ID) bool { return slices.Contains(s.list[i].Holders, id) })) {
+		if !found || (s.list[i].State == chat.FileStored &&
+			s.home.Configuration().Quorum(func(id raft.ID) bool { return slices.Contains(s.list[i].Holders, id) })) {
 			return cli.Fail(cli.ExitNo, fmt.Errorf("nothing was changed: there is no file %d, or a majority or the bucket has it", id), "parleyd files shows who has what")
 		}
 		chosen = append(chosen, s.list[i])

@@ -33,7 +33,8 @@ func readArguments(query, contentType string, body []byte) (apiArguments, error)
 		if err := args.addJSON(text); err != nil {
 			return nil, err
 		}
-	} else if form := formValues(contentType, withoutByteOrderMark(body)); len(text) == 0 || (len(form) > 0 && bytes.Contains(text, []byte("="))) {
+	} else if form := formValues(contentType, withoutByteOrderMark(body)); len(text) == 0 ||
+		(len(form) > 0 && bytes.Contains(text, []byte("="))) {
 		args.addForm(form)
 	} else if strings.Contains(contentType, "json") {
 		return nil, refusedAs("json_not_object", "")
