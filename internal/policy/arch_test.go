@@ -31,6 +31,7 @@ const (
 
 // The rooms. A package that is not here may not exist; a line without a package may not stay.
 var rooms = []room{
+	{name: "internal/disk"},
 	{name: "internal/durable"},
 	{name: "internal/onpanic"},
 	{name: "internal/policy", tests: "internal/refpage"},
@@ -112,8 +113,9 @@ var rooms = []room{
 		tests: goCmp},
 	// It stands between SQLite and its files, as do the disks of its tests. That takes SQLite's own interface, and
 	// thus its C types.
-	{name: "realnet/sqlite", ours: "core/raft core/replica core/row realnet/progress", modules: "modernc.org/sqlite modernc.org/libc",
-		tests: "core/chat core/replica/storagetest " + rapid},
+	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/disk realnet/progress",
+		modules: "modernc.org/sqlite modernc.org/libc",
+		tests:   "core/chat core/replica/storagetest " + rapid},
 	{name: "realnet/search", ours: machines + " internal/markup realnet/internal/words", modules: "modernc.org/sqlite",
 		tests: "realnet realnet/client realnet/realnettest"},
 	{name: "realnet/internal/buildinfo"},

@@ -27,7 +27,7 @@ const (
 const Aside = asideName
 
 func (s *Store) hasAside() bool {
-	_, err := s.disk.names(filepath.Join(s.dir, asideName))
+	_, err := s.disk.Names(filepath.Join(s.dir, asideName))
 	return err == nil
 }
 
@@ -37,31 +37,31 @@ func (s *Store) setAside(why string) error {
 		return nil
 	}
 	draft := filepath.Join(s.dir, asideDraft)
-	err := s.disk.removeAll(draft) // an earlier attempt's
+	err := s.disk.RemoveAll(draft) // an earlier attempt's
 	if err == nil {
 		err = s.roomAside()
 	}
 	if err == nil {
 		if err = s.fillAside(draft, why); err == nil {
-			err = errors.Join(s.disk.rename(draft, filepath.Join(s.dir, asideName)), s.disk.sync(s.dir))
+			err = errors.Join(s.disk.Rename(draft, filepath.Join(s.dir, asideName)), s.disk.Sync(s.dir))
 		}
 	}
 	if err != nil { // for want of room, say: then it gives back what it took
-		return fmt.Errorf("copy the database before it is repaired, into %s: %w", draft, errors.Join(err, s.disk.removeAll(draft)))
+		return fmt.Errorf("copy the database before it is repaired, into %s: %w", draft, errors.Join(err, s.disk.RemoveAll(draft)))
 	}
 	return nil
 }
 
 // asideSize is how much the copy takes.
 func (s *Store) asideSize() (int64, error) {
-	database, err := s.disk.size(s.path)
+	database, err := s.disk.Size(s.path)
 	wal, walErr := s.walSize()
 	return database + wal, errors.Join(err, walErr)
 }
 
 // roomAside refuses a copy for which there is no room: it would fill the disk first, on which others may write, too.
 func (s *Store) roomAside() error {
-	free, unknown := s.disk.free(s.dir)
+	free, _, unknown := s.disk.Space(s.dir)
 	if unknown != nil {
 		return nil
 	}
@@ -73,13 +73,13 @@ func (s *Store) roomAside() error {
 }
 
 func (s *Store) fillAside(dir, why string) error {
-	if err := errors.Join(s.disk.mkdirAll(dir), s.openPages()); err != nil {
+	if err := errors.Join(s.disk.MkdirAll(dir), s.openPages()); err != nil {
 		return err
 	}
 	if err := s.write(filepath.Join(dir, databaseName), s.pages); err != nil {
 		return err
 	}
-	wal, err := s.disk.open(s.path+walSuffix, os.O_RDONLY)
+	wal, err := s.disk.Open(s.path+walSuffix, os.O_RDONLY)
 	if err == nil {
 		err = errors.Join(s.write(filepath.Join(dir, databaseName+walSuffix), wal), wal.Close())
 	}
@@ -89,12 +89,12 @@ func (s *Store) fillAside(dir, why string) error {
 	note := fmt.Sprintf("Found on %s: %s\n\n%s", time.Now().UTC().Format(time.RFC3339), why,
 		"This is the server's database as it was before it was repaired. The server removes it by itself once a majority of the\n"+
 			"servers is known to hold everything.\n")
-	return errors.Join(s.write(filepath.Join(dir, asideNote), strings.NewReader(note)), s.disk.sync(dir))
+	return errors.Join(s.write(filepath.Join(dir, asideNote), strings.NewReader(note)), s.disk.Sync(dir))
 }
 
 // write makes a file of what from has, and syncs it.
 func (s *Store) write(path string, from io.ReaderAt) error {
-	f, err := s.disk.open(path, os.O_RDWR|os.O_CREATE)
+	f, err := s.disk.Open(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (s *Store) write(path string, from io.ReaderAt) error {
 		_, err := f.WriteAt(b, at)
 		return err
 	})
-	return errors.Join(err, f.Close(), s.disk.sync(path))
+	return errors.Join(err, f.Close(), s.disk.Sync(path))
 }
 
 // each gives fn all bytes of a file, a piece at a time.
@@ -131,7 +131,7 @@ func (s *Store) releaseAside() error {
 		return nil
 	}
 	draft := filepath.Join(s.dir, asideDraft) // half a copy must never pass for one
-	return errors.Join(s.disk.rename(filepath.Join(s.dir, asideName), draft), s.disk.removeAll(draft))
+	return errors.Join(s.disk.Rename(filepath.Join(s.dir, asideName), draft), s.disk.RemoveAll(draft))
 }
 
 // keepDamaged sets the store aside before a snapshot takes the place of rows that are damaged or were condemned. What else a Save

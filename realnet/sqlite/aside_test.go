@@ -118,7 +118,8 @@ func TestNoRepairWithoutACopy(t *testing.T) {
 	for bit := 0; p == nil; bit += 67 {
 		q := base.Rotten("node.db", bit)
 		defer q.Scrap()
-		s, err := sqlite.MendOn(q.Copy(), identity, tables)
+		copied := q.Copy()
+		s, err := sqlite.MendOn(copied, copied.Dir(), identity, tables)
 		if err != nil {
 			continue
 		}
@@ -130,7 +131,7 @@ func TestNoRepairWithoutACopy(t *testing.T) {
 	healthy := p.Copy()
 	defer healthy.Scrap()
 	healthy.Fail(sqlite.Failure{})
-	s, err := sqlite.MendOn(healthy, identity, tables)
+	s, err := sqlite.MendOn(healthy, healthy.Dir(), identity, tables)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +139,7 @@ func TestNoRepairWithoutACopy(t *testing.T) {
 	for nth := 1; nth <= healthy.Done(sqlite.Writing); nth++ {
 		q := p.Copy()
 		q.Fail(sqlite.Failure{Kind: sqlite.Writing, Nth: nth})
-		s, err := sqlite.MendOn(q, identity, tables)
+		s, err := sqlite.MendOn(q, q.Dir(), identity, tables)
 		if err == nil {
 			s.Close()
 		} else {
@@ -149,7 +150,7 @@ func TestNoRepairWithoutACopy(t *testing.T) {
 		}
 		q.Kill()
 		q.Fail(sqlite.Failure{})
-		if s, err = sqlite.MendOn(q, identity, tables); err != nil {
+		if s, err = sqlite.MendOn(q, q.Dir(), identity, tables); err != nil {
 			t.Errorf("write %d failed; then %v", nth, err)
 			continue
 		}
@@ -162,7 +163,7 @@ func TestNoRepairWithoutACopy(t *testing.T) {
 	q := p.Copy()
 	defer q.Scrap()
 	q.Room(10 << 10)
-	if s, err := sqlite.MendOn(q, identity, tables); replica.EndingOf(err) != replica.AwaitRoom {
+	if s, err := sqlite.MendOn(q, q.Dir(), identity, tables); replica.EndingOf(err) != replica.AwaitRoom {
 		t.Errorf("there is no room for a copy: %v", err)
 		if err == nil {
 			s.Close()

@@ -177,7 +177,7 @@ func (s *Store) checkpointBeside(cut bool) error {
 			return err
 		}
 		if quiet && !busy {
-			return s.disk.sync(s.path + walSuffix)
+			return s.disk.Sync(s.path + walSuffix)
 		}
 	}
 	_, err := s.copyWAL(s.w, "PASSIVE")
@@ -231,7 +231,7 @@ func (s *Store) empty() error {
 	if err := s.w.empty(); err != nil {
 		return err
 	}
-	return s.disk.sync(s.path + walSuffix)
+	return s.disk.Sync(s.path + walSuffix)
 }
 
 // empty demands that the WAL is copied whole and cut to nothing.
@@ -245,7 +245,7 @@ func (c *conn) empty() error {
 
 // walSize is the length of the WAL; there may be none.
 func (s *Store) walSize() (int64, error) {
-	size, err := s.disk.size(s.path + walSuffix)
+	size, err := s.disk.Size(s.path + walSuffix)
 	if missing(err) {
 		return 0, nil
 	}

@@ -33,7 +33,7 @@ func TestFailedSyncThenClose(t *testing.T) {
 			noticed++
 		}
 		after := p.Crash(sqlite.Nothing, rand.New(rand.NewPCG(1, 1)))
-		s, err := sqlite.OpenOn(after, identity, tables)
+		s, err := sqlite.OpenOn(after, after.Dir(), identity, tables)
 		if err != nil {
 			t.Errorf("sync %d failed, %d saves were acknowledged: %v", nth, acked, err)
 			continue
@@ -53,7 +53,7 @@ func TestFailedSyncThenClose(t *testing.T) {
 
 // closedInOrder uses a store until a save fails or none is left, and closes it. One sync after its start fails; 0: none.
 func closedInOrder(p *sqlite.Platter, tr *truth, nth int) (acked int, err error) {
-	s, err := sqlite.OpenOn(p, identity, tables)
+	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
 	if err != nil {
 		return 0, err
 	}

@@ -19,7 +19,7 @@ func TestCommitJoinsWrites(t *testing.T) {
 		if err := sqlite.InitOn(p, identity, birth.Genesis, tables); err != nil {
 			t.Fatal(err)
 		}
-		s, err := sqlite.OpenOn(p, identity, tables)
+		s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
 		if err == nil {
 			_, err = s.Recover()
 		}
@@ -39,7 +39,7 @@ func TestCommitJoinsWrites(t *testing.T) {
 		p.Kill()
 		s.Close()
 
-		if s, err = sqlite.OpenOn(p, identity, tables); err != nil {
+		if s, err = sqlite.OpenOn(p, p.Dir(), identity, tables); err != nil {
 			t.Fatalf("a cache of %d pages: %v", pages, err)
 		}
 		got, err := contentOf(s)

@@ -69,7 +69,7 @@ func (s *Store) readable() error {
 	if err := readThrough(s.pages); err != nil {
 		return err
 	}
-	wal, err := s.disk.open(s.path+walSuffix, os.O_RDONLY)
+	wal, err := s.disk.Open(s.path+walSuffix, os.O_RDONLY)
 	if missing(err) {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (s *Store) unsound() error {
 	if err != nil {
 		return nil
 	}
-	size, err := s.disk.size(s.path)
+	size, err := s.disk.Size(s.path)
 	if err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func TestReadErrorsAtStartAreNoDamage(t *testing.T) {
 
 // asItWas opens a store to be mended, and says in what it is not want.
 func asItWas(p *sqlite.Platter, want content) error {
-	s, err := sqlite.MendOn(p, identity, tables)
+	s, err := sqlite.MendOn(p, p.Dir(), identity, tables)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	lib "modernc.org/sqlite/lib"
 
 	"parley/core/row"
+	"parley/internal/disk"
 )
 
 // conn is one connection to a database, used by one goroutine at a time. It speaks with SQLite itself: the driver for
@@ -83,14 +84,14 @@ func at[T any](address uintptr) *T            { return *(**T)(unsafe.Pointer(&ad
 func bytesAt(address uintptr, n int32) []byte { return unsafe.Slice(at[byte](address), n) }
 
 // connect opens the database at path, and reads back that it is as asked for.
-func connect(d disk, path, mode string) (*conn, error) {
+func connect(d disk.Disk, path, mode string) (*conn, error) {
 	if locksReady != nil {
 		return nil, locksReady
 	}
 	c := &conn{tls: libc.NewTLS(), stmts: map[string]*stmt{}, verbs: map[*row.Table]*verbs{},
 		known: newKnown(knownMost), ranges: map[rangeKind]string{}, several: map[*row.Table]string{}}
 	query := "mode=" + mode
-	if vfs := d.vfs(); vfs != "" {
+	if vfs := d.VFS(); vfs != "" {
 		query += "&vfs=" + vfs
 	}
 	err := c.open(uri(path, query))
@@ -173,7 +174,7 @@ func (c *conn) configure(mode string) error {
 
 // checkMode demands that what is to be written can be, and the other way round. SQLite opens for reading what it cannot open
 // for writing, and does not say why: the system does.
-func (c *conn) checkMode(d disk, path, mode string) error {
+func (c *conn) checkMode(d disk.Disk, path, mode string) error {
 	main, err := libc.CString("main")
 	if err != nil {
 		return err
@@ -181,7 +182,7 @@ func (c *conn) checkMode(d disk, path, mode string) error {
 	defer libc.Xfree(c.tls, main)
 	switch ro := lib.Xsqlite3_db_readonly(c.tls, c.db, main) != 0; {
 	case ro && mode != reading:
-		f, err := d.open(path, os.O_RDWR)
+		f, err := d.Open(path, os.O_RDWR)
 		if err == nil {
 			err = errors.Join(syscall.EAGAIN, f.Close())
 		}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"parley/internal/disk"
 	"parley/realnet/progress"
 )
 
@@ -23,7 +24,7 @@ func Copy(ctx context.Context, dir, to string) error {
 }
 
 func copyStore(ctx context.Context, dir, to string) (err error) {
-	s := &Store{disk: system{}, dir: dir, path: filepath.Join(dir, databaseName)}
+	s := &Store{disk: disk.System{}, dir: dir, path: filepath.Join(dir, databaseName)}
 	if err := findStore(s.disk, dir); err != nil {
 		return err
 	}
@@ -53,14 +54,11 @@ func holdStill(dir string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	free, err := flock(lock)
+	held, free, err := disk.LockFile(lock)
 	if err == nil && !free {
 		err = inUse(dir)
 	}
-	if err != nil {
-		return nil, errors.Join(err, lock.Close())
-	}
-	return lockedFile{lock}, nil
+	return held, err
 }
 
 // copyFile leaves the work to the system, where it can do it, a part at a time.

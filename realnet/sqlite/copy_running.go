@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"parley/internal/disk"
 	"parley/realnet/progress"
 )
 
@@ -34,7 +35,7 @@ func CopyRunning(ctx context.Context, dir, to string) (err error) {
 }
 
 func copyUnchanged(ctx context.Context, dir, to string) error {
-	if err := errors.Join(findStore(system{}, dir), os.RemoveAll(to), os.Mkdir(to, 0o700)); err != nil {
+	if err := errors.Join(findStore(disk.System{}, dir), os.RemoveAll(to), os.Mkdir(to, 0o700)); err != nil {
 		return err
 	}
 	copied, err := sumFiles(dir, func(name string) (string, error) {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"parley/core/row"
+	"parley/internal/disk"
 )
 
 // Record is what was done to a platter, from a state on.
@@ -333,16 +334,6 @@ func InitOn(p *Platter, id Identity, genesis []row.Row, tables []*row.Table) err
 	return initialise(p, p.Dir(), id, genesis, tables)
 }
 
-// OpenOn is Open on a platter.
-func OpenOn(p *Platter, want Identity, tables []*row.Table) (*Store, error) {
-	return open(p, p.Dir(), want, tables, false)
-}
-
-// MendOn is Mend on a platter.
-func MendOn(p *Platter, want Identity, tables []*row.Table) (*Store, error) {
-	return open(p, p.Dir(), want, tables, true)
-}
-
 // Exec runs a statement on the writer's connection.
 func (s *Store) Exec(sql string) error { return s.w.exec(sql) }
 
@@ -350,7 +341,7 @@ func (s *Store) Exec(sql string) error { return s.w.exec(sql) }
 func (s *Store) SetWALLimit(bytes int64) { s.walLimit = bytes }
 
 // Reread is what a start after a failure does to its files.
-func Reread(path string) error { return system{}.reread(path) }
+func Reread(path string) error { return disk.System{}.Reread(path) }
 
 // CopyWAL is a checkpoint that nobody has to wait for.
 func (s *Store) CopyWAL() error { return s.checkpointBeside(false) }
@@ -359,7 +350,7 @@ func (s *Store) CopyWAL() error { return s.checkpointBeside(false) }
 func (s *Store) CopyBeside() { s.finishCopy(nil) }
 
 // SyncNames is what file systems do by themselves after some seconds: names that came and went are kept so.
-func (p *Platter) SyncNames() error { return p.sync(p.Dir()) }
+func (p *Platter) SyncNames() error { return p.Sync(p.Dir()) }
 
 // Reading runs fn while somebody reads.
 func (s *Store) Reading(fn func() error) error {

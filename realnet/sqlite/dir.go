@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"parley/internal/disk"
 )
 
 const (
@@ -18,12 +20,12 @@ const (
 const initHint = "parleyd init makes a store, for a server that never had one"
 
 // findStore says whether there is a database in dir, and if not, why a person should not wonder.
-func findStore(d disk, dir string) error {
-	_, err := d.size(filepath.Join(dir, databaseName))
+func findStore(d disk.Disk, dir string) error {
+	_, err := d.Size(filepath.Join(dir, databaseName))
 	if err == nil || !missing(err) {
 		return err
 	}
-	names, err := d.names(dir)
+	names, err := d.Names(dir)
 	switch {
 	case missing(err):
 		return &Refused{Reason: Missing, Text: fmt.Sprintf("no store: %q does not exist", dir), Hint: initHint}
@@ -45,11 +47,11 @@ const headerSize = 100
 // checkHeader looks at the database file before SQLite does, so that a file that is not ours is not
 // touched at all. Nothing of this process may have it open yet. If the WAL has the first page, that is
 // the one that counts: the power may have failed while it was being copied.
-func checkHeader(d disk, path string, w wal) error {
+func checkHeader(d disk.Disk, path string, w wal) error {
 	if w.page1 != nil {
 		return checkHead(path, w.page1)
 	}
-	f, err := d.open(path, os.O_RDONLY)
+	f, err := d.Open(path, os.O_RDONLY)
 	if err != nil {
 		return err
 	}
@@ -75,8 +77,8 @@ func checkHead(path string, header []byte) error {
 }
 
 // takeLock keeps other processes out of dir until what it returns is closed.
-func takeLock(d disk, dir string) (io.Closer, error) {
-	held, ok, err := d.lock(filepath.Join(dir, lockName))
+func takeLock(d disk.Disk, dir string) (io.Closer, error) {
+	held, ok, err := d.Lock(filepath.Join(dir, lockName))
 	if err == nil && !ok {
 		err = inUse(dir)
 	}

@@ -169,7 +169,7 @@ func (u *used) again(p *sqlite.Platter) {
 // run saves until so many are saved. It notes what was begun and acknowledged, and demands that after
 // an error nothing works.
 func (u *used) run(p *sqlite.Platter, until int, end bool) (*sqlite.Store, error) {
-	s, err := sqlite.MendOn(p, identity, tables) // as a server does
+	s, err := sqlite.MendOn(p, p.Dir(), identity, tables) // as a server does
 	if err != nil {
 		return nil, err
 	}
@@ -245,7 +245,7 @@ func endingOf(f sqlite.Failure) replica.Ending {
 func (u *used) look(p *sqlite.Platter, f sqlite.Failure, after string) {
 	defer p.Scrap()
 	u.disks++
-	s, err := sqlite.OpenOn(p, identity, tables)
+	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
 	if err != nil {
 		u.t.Errorf("%+v, %s: %v", f, after, err)
 		return

@@ -72,9 +72,9 @@ func makePages(t testing.TB) (made pagesMade) {
 	do(c.empty())
 	made.roots, err = c.roots()
 	do(err)
-	size, err := p.size(path)
+	size, err := p.Size(path)
 	do(err)
-	f, err := p.open(path, os.O_RDONLY)
+	f, err := p.Open(path, os.O_RDONLY)
 	do(err)
 	defer f.Close()
 	made.bytes = make([]byte, size)
@@ -107,7 +107,7 @@ func quickCheck(b []byte) error {
 	p := NewPlatter()
 	defer p.Scrap()
 	path := filepath.Join(p.root, "some.db")
-	f, err := p.open(path, os.O_RDWR|os.O_CREATE)
+	f, err := p.Open(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return err
 	}

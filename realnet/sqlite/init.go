@@ -11,19 +11,20 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/disk"
 )
 
 // Init makes a store in dir, which must be empty or not exist. A directory that is there stays what it is: a mount point, a
 // link, or somebody's. The database gets its name when it is whole and synced, so that half a store never counts.
 func Init(dir string, id Identity, genesis []row.Row, tables []*row.Table) error {
-	return made(dir, initialise(system{}, dir, id, genesis, tables))
+	return made(dir, initialise(disk.System{}, dir, id, genesis, tables))
 }
 
 // Restore makes a store in dir, like Init, that begins with the rows of a snapshot, which from reads, at its
 // index and term. Its log's chain begins anew, with the identity's: nothing of the cluster that the snapshot was
 // taken from continues it.
 func Restore(dir string, id Identity, s replica.Snapshot, from replica.Pieces, tables []*row.Table) error {
-	return made(dir, create(system{}, dir, id, tables, func(c *conn) (head, error) {
+	return made(dir, create(disk.System{}, dir, id, tables, func(c *conn) (head, error) {
 		log := replica.Restored(s, id.Chain)
 		h := head{compact: log.Compact, last: log.Compact, applied: log.Applied, digest: s.Digest, hard: log.Hard}
 		return h, c.fill(tables, s, from)
@@ -37,7 +38,7 @@ func made(dir string, err error) error {
 	return nil
 }
 
-func initialise(d disk, dir string, id Identity, genesis []row.Row, tables []*row.Table) error {
+func initialise(d disk.Disk, dir string, id Identity, genesis []row.Row, tables []*row.Table) error {
 	return create(d, dir, id, tables, func(c *conn) (head, error) {
 		born := raft.Mark{Chain: id.Chain}
 		h := head{compact: born, last: born}
@@ -50,7 +51,7 @@ func initialise(d disk, dir string, id Identity, genesis []row.Row, tables []*ro
 }
 
 // create makes a store of what fill puts into its tables.
-func create(d disk, dir string, id Identity, tables []*row.Table, fill func(c *conn) (head, error)) (err error) {
+func create(d disk.Disk, dir string, id Identity, tables []*row.Table, fill func(c *conn) (head, error)) (err error) {
 	if err := errors.Join(id.complete(), checkCatalogue(tables)); err != nil {
 		return err
 	}
@@ -66,39 +67,39 @@ func create(d disk, dir string, id Identity, tables []*row.Table, fill func(c *c
 	}
 	if err != nil {
 		for _, dir := range slices.Backward(made) {
-			err = errors.Join(err, d.remove(dir))
+			err = errors.Join(err, d.Remove(dir))
 		}
 	}
 	return err
 }
 
 // makeDir makes dir and what is missing above it, each synced into its parent, and says what it has made.
-func makeDir(d disk, dir string) (made []string, err error) {
-	if _, err := d.names(dir); !missing(err) {
+func makeDir(d disk.Disk, dir string) (made []string, err error) {
+	if _, err := d.Names(dir); !missing(err) {
 		return nil, err
 	}
 	parent := filepath.Dir(dir)
 	if made, err = makeDir(d, parent); err != nil {
 		return made, err
 	}
-	if err := d.mkdirAll(dir); err != nil {
+	if err := d.MkdirAll(dir); err != nil {
 		return made, err
 	}
-	return append(made, dir), d.sync(parent)
+	return append(made, dir), d.Sync(parent)
 }
 
 // draftName is a database that is being made.
 const draftName = databaseName + ".new"
 
 // clearDraft removes what is left of one.
-func clearDraft(d disk, dir string) error {
+func clearDraft(d disk.Disk, dir string) error {
 	draft := filepath.Join(dir, draftName)
-	return errors.Join(d.removeAll(draft), d.removeAll(draft+walSuffix), d.removeAll(draft+"-shm"))
+	return errors.Join(d.RemoveAll(draft), d.RemoveAll(draft+walSuffix), d.RemoveAll(draft+"-shm"))
 }
 
 // checkFree refuses a directory with anything in it but what a file system has in its root, and half a store.
-func checkFree(d disk, dir string) error {
-	names, err := d.names(dir)
+func checkFree(d disk.Disk, dir string) error {
+	names, err := d.Names(dir)
 	if err != nil {
 		return err
 	}
@@ -117,7 +118,7 @@ func isHalf(name string) bool {
 }
 
 // build makes all files of a store in dir and syncs them.
-func build(d disk, dir string, id Identity, tables []*row.Table, fill func(c *conn) (head, error)) (err error) {
+func build(d disk.Disk, dir string, id Identity, tables []*row.Table, fill func(c *conn) (head, error)) (err error) {
 	lock, err := takeLock(d, dir)
 	if err != nil {
 		return err
@@ -128,7 +129,7 @@ func build(d disk, dir string, id Identity, tables []*row.Table, fill func(c *co
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, clearDraft(d, dir), d.removeAll(filepath.Join(dir, lockName)))
+			err = errors.Join(err, clearDraft(d, dir), d.RemoveAll(filepath.Join(dir, lockName)))
 		}
 	}()
 	draft := filepath.Join(dir, draftName)
@@ -145,16 +146,16 @@ func build(d disk, dir string, id Identity, tables []*row.Table, fill func(c *co
 	if err := errors.Join(err, c.close()); err != nil {
 		return err
 	}
-	if err := errors.Join(d.removeAll(draft+walSuffix), d.removeAll(draft+"-shm"), // SQLite may leave them, empty
-		d.sync(draft), d.sync(filepath.Join(dir, lockName)), d.sync(dir)); err != nil {
+	if err := errors.Join(d.RemoveAll(draft+walSuffix), d.RemoveAll(draft+"-shm"), // SQLite may leave them, empty
+		d.Sync(draft), d.Sync(filepath.Join(dir, lockName)), d.Sync(dir)); err != nil {
 		return err
 	}
-	return errors.Join(d.rename(draft, filepath.Join(dir, databaseName)), d.sync(dir))
+	return errors.Join(d.Rename(draft, filepath.Join(dir, databaseName)), d.Sync(dir))
 }
 
 // create0600 makes a database for its owner only. SQLite gives its other files the same mode.
-func create0600(d disk, path string) (*conn, error) {
-	f, err := d.open(path, os.O_RDWR|os.O_CREATE)
+func create0600(d disk.Disk, path string) (*conn, error) {
+	f, err := d.Open(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return nil, err
 	}

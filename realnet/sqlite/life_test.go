@@ -119,7 +119,7 @@ func platter(t *testing.T) *sqlite.Platter {
 func onPlatter(t *testing.T) (*sqlite.Platter, *sqlite.Store, *life) {
 	t.Helper()
 	p := platter(t)
-	s, err := sqlite.OpenOn(p, identity, tables)
+	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"parley/internal/disk"
 )
 
 // The marker is a small file that says how far the store has come, written after each Save and not
@@ -33,15 +35,15 @@ func (m mark) after(o mark) bool { return m.seq > o.seq || m.seq == o.seq && m.b
 
 // marker is the open file.
 type marker struct {
-	f    file
+	f    disk.File
 	id   [16]byte
 	next int64 // the slot to write
 	buf  [slotSize]byte
 }
 
 // openMarker opens the marker in dir, or makes one, and says what it says: the zero mark, if nothing.
-func openMarker(d disk, dir string, id [16]byte) (*marker, mark, error) {
-	f, err := d.open(filepath.Join(dir, markerName), os.O_RDWR|os.O_CREATE)
+func openMarker(d disk.Disk, dir string, id [16]byte) (*marker, mark, error) {
+	f, err := d.Open(filepath.Join(dir, markerName), os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return nil, mark{}, err
 	}

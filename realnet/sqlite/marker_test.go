@@ -87,13 +87,13 @@ func TestSuspect(t *testing.T) {
 	}
 	bad := p.Rotten("node.db-wal", 8*5000) // in the first of several transactions
 	defer bad.Scrap()
-	if _, err := sqlite.OpenOn(bad, identity, tables); !strings.Contains(err.Error(), "something failed: save 2: COMMIT") {
+	if _, err := sqlite.OpenOn(bad, bad.Dir(), identity, tables); !strings.Contains(err.Error(), "something failed: save 2: COMMIT") {
 		t.Errorf("damaged after a failure: %v", err)
 	}
 	if bad.Bits("SUSPECT") == 0 {
 		t.Error("a damaged store lost the word")
 	}
-	s, err := sqlite.OpenOn(p, identity, tables)
+	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
 	if err != nil {
 		t.Fatal(err)
 	}

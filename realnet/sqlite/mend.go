@@ -7,13 +7,19 @@ import (
 
 	"parley/core/raft"
 	"parley/core/row"
+	"parley/internal/disk"
 )
 
 // Mend opens the store in dir like Open, and also one whose log entries or replicated rows are damaged:
 // term, vote and where the log ends are intact then, and the others have what is missing. Recover says what
 // was found, and gives the entries that are intact. A store that may have forgotten promises stays closed.
 func Mend(dir string, want Identity, tables []*row.Table) (*Store, error) {
-	s, err := open(system{}, dir, want, tables, true)
+	return MendOn(disk.System{}, dir, want, tables)
+}
+
+// MendOn is Mend for a store on the disk d.
+func MendOn(d disk.Disk, dir string, want Identity, tables []*row.Table) (*Store, error) {
+	s, err := open(d, dir, want, tables, true)
 	if err != nil {
 		return nil, fmt.Errorf("open store %q: %w", dir, err)
 	}
@@ -103,12 +109,12 @@ func (c *conn) intactEntries(h *head) ([]raft.Entry, error) {
 func (s *Store) rebuild() error {
 	fresh := filepath.Join(s.dir, mendedName)
 	for _, name := range []string{fresh, fresh + walSuffix} { // an earlier attempt's
-		if err := s.disk.remove(name); err != nil && !missing(err) {
+		if err := s.disk.Remove(name); err != nil && !missing(err) {
 			return err
 		}
 	}
 	if err := s.copyIntact(fresh); err != nil { // for want of room, say: then it gives back what it took
-		_, _ = s.disk.remove(fresh), s.disk.remove(fresh+walSuffix)
+		_, _ = s.disk.Remove(fresh), s.disk.Remove(fresh+walSuffix)
 		return fmt.Errorf("make a new database of what is intact: %w", err)
 	}
 	if err := s.empty(); err != nil {
@@ -123,10 +129,10 @@ func (s *Store) replaceDatabase(fresh string) error {
 	if err := s.leaveDatabase(); err != nil {
 		return err
 	}
-	if err := errors.Join(s.disk.removeAll(s.path+walSuffix), s.disk.removeAll(s.path+"-shm"), s.disk.sync(s.dir)); err != nil {
+	if err := errors.Join(s.disk.RemoveAll(s.path+walSuffix), s.disk.RemoveAll(s.path+"-shm"), s.disk.Sync(s.dir)); err != nil {
 		return err
 	}
-	if err := errors.Join(s.disk.rename(fresh, s.path), s.disk.sync(s.dir)); err != nil {
+	if err := errors.Join(s.disk.Rename(fresh, s.path), s.disk.Sync(s.dir)); err != nil {
 		return err
 	}
 	var err error
@@ -157,7 +163,7 @@ func (s *Store) copyIntact(path string) error {
 	if err == nil {
 		err = c.empty()
 	}
-	return errors.Join(err, c.close(), s.disk.sync(path))
+	return errors.Join(err, c.close(), s.disk.Sync(path))
 }
 
 // eachIntact gives all replicated rows that are intact.

@@ -189,7 +189,7 @@ func (c content) mendedFrom(want content) string {
 // mended says whether a store with one bit changed can be opened, is what it was but for what it says is
 // missing, and can be made whole.
 func mended(p *sqlite.Platter, want content) error {
-	s, err := sqlite.MendOn(p, identity, tables)
+	s, err := sqlite.MendOn(p, p.Dir(), identity, tables)
 	if err != nil {
 		return err
 	}
@@ -200,7 +200,7 @@ func mended(p *sqlite.Platter, want content) error {
 	if err = errors.Join(err, s.Close()); err != nil {
 		return err
 	}
-	if s, err = sqlite.OpenOn(p, identity, tables); err != nil {
+	if s, err = sqlite.OpenOn(p, p.Dir(), identity, tables); err != nil {
 		return err
 	}
 	defer s.Close()
@@ -220,7 +220,7 @@ func TestAReadErrorIsNoDamage(t *testing.T) {
 	want := tr.states[len(tr.states)-1]
 	p := rotting(t, tr, true)
 	missing := func(q *sqlite.Platter) (entries int, condemned bool, err error) {
-		s, err := sqlite.MendOn(q, identity, tables)
+		s, err := sqlite.MendOn(q, q.Dir(), identity, tables)
 		if err != nil {
 			return 0, false, err
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"parley/core/row"
+	"parley/internal/disk"
 )
 
 // Open opens the store in dir, which Init made with the same tables. Fields of want that are not
@@ -18,7 +19,16 @@ func Open(dir string, want Identity, tables []*row.Table) (*Store, error) {
 	return OpenWithProgress(context.Background(), dir, want, tables)
 }
 
-func open(d disk, dir string, want Identity, tables []*row.Table, mend bool) (s *Store, err error) {
+// OpenOn is Open for a store on the disk d.
+func OpenOn(d disk.Disk, dir string, want Identity, tables []*row.Table) (*Store, error) {
+	s, err := open(d, dir, want, tables, false)
+	if err != nil {
+		return nil, fmt.Errorf("open store %q: %w", dir, err)
+	}
+	return s, nil
+}
+
+func open(d disk.Disk, dir string, want Identity, tables []*row.Table, mend bool) (s *Store, err error) {
 	defer func() { err = ending(err) }()
 	if dir, err = filepath.Abs(dir); err != nil {
 		return nil, err
@@ -62,10 +72,10 @@ func (s *Store) start(want Identity, mend bool) error {
 
 // removeDrafts removes the copies that an earlier life did not finish. They hold rows, which a purge would miss.
 func (s *Store) removeDrafts() error {
-	names, err := s.disk.names(s.dir)
+	names, err := s.disk.Names(s.dir)
 	for _, name := range names {
 		if strings.HasPrefix(name, draftName) || strings.HasPrefix(name, mendedName) || name == asideDraft {
-			err = errors.Join(err, s.disk.removeAll(filepath.Join(s.dir, name)))
+			err = errors.Join(err, s.disk.RemoveAll(filepath.Join(s.dir, name)))
 		}
 	}
 	return err
@@ -85,7 +95,7 @@ func (s *Store) inspect(want Identity) (err error) {
 		s.compareMarker,
 		// A transaction whose sync failed may be visible, and lost at the next power cut.
 		s.empty,
-		func() error { return s.disk.sync(s.dir) },
+		func() error { return s.disk.Sync(s.dir) },
 		s.countBoot,
 		s.verify,
 	} {

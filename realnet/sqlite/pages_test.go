@@ -33,7 +33,7 @@ func TestPagesAreReadAsSQLiteDoes(t *testing.T) {
 		if i == 0 {
 			q = p
 		}
-		s, err := sqlite.OpenOn(q, identity, tables)
+		s, err := sqlite.OpenOn(q, q.Dir(), identity, tables)
 		if err != nil {
 			found++
 			continue

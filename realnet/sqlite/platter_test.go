@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"parley/internal/disk"
 )
 
 // A Platter is a disk in memory that knows what was synced. All a store does goes through it: SQLite
@@ -324,9 +326,9 @@ func notThere(doing, path string) error {
 
 // Platter as disk.
 
-func (p *Platter) vfs() string { return vfsName() }
+func (p *Platter) VFS() string { return vfsName() }
 
-func (p *Platter) open(path string, flag int) (file, error) {
+func (p *Platter) Open(path string, flag int) (disk.File, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f, err := p.openIn(p.life, path, flag)
@@ -439,7 +441,7 @@ func (p *Platter) syncNode(life, at int) error {
 	return err
 }
 
-func (p *Platter) sync(path string) error {
+func (p *Platter) Sync(path string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.syncIn(p.life, path)
@@ -453,7 +455,7 @@ func (p *Platter) syncIn(life int, path string) error {
 	return p.syncNode(life, at)
 }
 
-func (p *Platter) lock(path string) (io.Closer, bool, error) {
+func (p *Platter) Lock(path string) (io.Closer, bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if _, err := p.openIn(p.life, path, os.O_CREATE); err != nil {
@@ -481,7 +483,7 @@ func (u unlocker) Close() error {
 	return nil
 }
 
-func (p *Platter) size(path string) (int64, error) {
+func (p *Platter) Size(path string) (int64, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.sizeIn(p.life, path)
@@ -501,14 +503,14 @@ func (p *Platter) sizeIn(life int, path string) (int64, error) {
 // Room has p say how much may still be written.
 func (p *Platter) Room(bytes int64) { p.room = bytes }
 
-func (p *Platter) free(string) (int64, error) {
+func (p *Platter) Space(string) (free, total int64, err error) {
 	if p.room == 0 {
-		return 0, errors.ErrUnsupported
+		return 0, 0, errors.ErrUnsupported
 	}
-	return p.room, nil
+	return p.room, p.room, nil
 }
 
-func (p *Platter) names(dir string) ([]string, error) {
+func (p *Platter) Names(dir string) ([]string, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.attempt(p.life, Looking); err != nil {
@@ -521,7 +523,7 @@ func (p *Platter) names(dir string) ([]string, error) {
 	return slices.Sorted(maps.Keys(p.state.nodes[at].names)), nil
 }
 
-func (p *Platter) mkdirAll(dir string) error {
+func (p *Platter) MkdirAll(dir string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch parent, at := p.state.find(p.local(dir)); {
@@ -534,7 +536,7 @@ func (p *Platter) mkdirAll(dir string) error {
 	return nil
 }
 
-func (p *Platter) rename(from, to string) error {
+func (p *Platter) Rename(from, to string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.attempt(p.life, Renaming); err != nil {
@@ -548,7 +550,7 @@ func (p *Platter) rename(from, to string) error {
 	return nil
 }
 
-func (p *Platter) remove(path string) error {
+func (p *Platter) Remove(path string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.removeIn(p.life, path)
@@ -567,10 +569,10 @@ func (p *Platter) removeIn(life int, path string) error {
 }
 
 // reread has nothing to do: a platter shows what a system that does not forget would.
-func (p *Platter) reread(string) error { return nil }
+func (p *Platter) Reread(string) error { return nil }
 
-func (p *Platter) removeAll(path string) error {
-	err := p.remove(path)
+func (p *Platter) RemoveAll(path string) error {
+	err := p.Remove(path)
 	if missing(err) {
 		return nil
 	}

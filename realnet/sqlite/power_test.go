@@ -166,7 +166,7 @@ func recorded(t testing.TB, tr *truth, tune func(*sqlite.Store)) *sqlite.Record 
 	p.Note(func(n *sqlite.Note) { n.Made = true })
 	done := 0
 	open := func() *sqlite.Store {
-		s, err := sqlite.OpenOn(p, identity, tables)
+		s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -248,7 +248,7 @@ func (f *findings) judge(tr *truth, c sqlite.Crash, random *rand.Rand) {
 		r = p.Record()
 		p.Note(func(n *sqlite.Note) { *n = c.Note })
 	}
-	s, err := sqlite.OpenOn(p, identity, tables)
+	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
 	if err != nil {
 		f.failed(c, err)
 		return

@@ -2,10 +2,10 @@ package sqlite
 
 import (
 	"context"
-	"fmt"
 	"path/filepath"
 
 	"parley/core/row"
+	"parley/internal/disk"
 	"parley/realnet/progress"
 )
 
@@ -13,27 +13,23 @@ import (
 func OpenWithProgress(ctx context.Context, dir string, want Identity, tables []*row.Table) (*Store, error) {
 	line := progress.From(ctx)
 	defer line.Start("checking the store", DatabaseSize(dir), progress.Bytes)()
-	s, err := open(countingDisk{line: line}, dir, want, tables, false)
-	if err != nil {
-		return nil, fmt.Errorf("open store %q: %w", dir, err)
-	}
-	return s, nil
+	return OpenOn(countingDisk{line: line}, dir, want, tables)
 }
 
 // DatabaseSize is the length of the database file of the store in dir, or 0 if that cannot be seen.
 func DatabaseSize(dir string) int64 {
-	n, _ := system{}.size(filepath.Join(dir, databaseName))
+	n, _ := disk.System{}.Size(filepath.Join(dir, databaseName))
 	return n
 }
 
 // countingDisk counts what is read from the database file beside SQLite: each page once, when the store opens.
 type countingDisk struct {
-	system
+	disk.System
 	line *progress.Line
 }
 
-func (d countingDisk) open(path string, flag int) (file, error) {
-	f, err := d.system.open(path, flag)
+func (d countingDisk) Open(path string, flag int) (disk.File, error) {
+	f, err := d.System.Open(path, flag)
 	if err != nil || filepath.Base(path) != databaseName {
 		return f, err
 	}
@@ -41,11 +37,11 @@ func (d countingDisk) open(path string, flag int) (file, error) {
 }
 
 type countingFile struct {
-	file
+	disk.File
 	line *progress.Line
 }
 
 func (f countingFile) ReadAt(b []byte, at int64) (int, error) {
 	f.line.Add(int64(len(b)))
-	return f.file.ReadAt(b, at)
+	return f.File.ReadAt(b, at)
 }

@@ -34,7 +34,7 @@ func (s *Store) Purge(ctx context.Context, through raft.Index) error {
 		return fmt.Errorf("purge the store: %w", err)
 	}
 	// Each part is done even if an earlier one cannot be: it may free the room that the other lacks.
-	err := cmp.Or(s.rewriteIfStale(ctx), s.shrink(ctx), s.cutWAL(ctx), ending(s.purgeStage(through)), ending(s.disk.sync(s.dir)))
+	err := cmp.Or(s.rewriteIfStale(ctx), s.shrink(ctx), s.cutWAL(ctx), ending(s.purgeStage(through)), ending(s.disk.Sync(s.dir)))
 	if err == nil {
 		err = s.repack(ctx)
 	}
@@ -188,7 +188,7 @@ func (s *Store) truncateWAL() error {
 		return errOtherReader
 	}
 	if err == nil {
-		err = s.disk.sync(s.path + walSuffix)
+		err = s.disk.Sync(s.path + walSuffix)
 	}
 	s.urgent = false
 	return s.failed("empty the WAL", err)

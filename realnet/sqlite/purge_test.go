@@ -178,7 +178,7 @@ func (c *churn) reopen() {
 	old.Kill()
 	c.store.Close()
 	var err error
-	c.store, err = sqlite.OpenOn(c.disk, identity, tables)
+	c.store, err = sqlite.OpenOn(c.disk, c.disk.Dir(), identity, tables)
 	c.must(err)
 	c.store.SetWALLimit(400_000)
 	got, err := contentOf(c.store)
@@ -571,7 +571,7 @@ func TestDamagedPointerMapIsFound(t *testing.T) {
 	c.must(c.store.Purge(t.Context(), 0))
 	for range 5 {
 		p := c.disk.Rotten("node.db", 8*(4096+c.random.IntN(5*(c.size()/4096-2))))
-		s, err := sqlite.OpenOn(p, identity, tables)
+		s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
 		if err == nil {
 			s.Close()
 		}

@@ -13,6 +13,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/disk"
 )
 
 // Remains are what is sound in a store, however damaged. Each row has a sum in which its table's name is counted, so that it is
@@ -29,10 +30,10 @@ type Remains struct {
 func ReadRemains(dir string, tables []*row.Table) (left *Remains, err error) {
 	lock, err := holdStill(dir)
 	if err == nil {
-		left, err = readRemains(system{}, dir, tables)
+		left, err = readRemains(disk.System{}, dir, tables)
 		err = errors.Join(err, lock.Close())
 	} else if missing(err) { // it is damaged: why not that, too
-		left, err = readRemains(system{}, dir, tables)
+		left, err = readRemains(disk.System{}, dir, tables)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read what is left in %q: %w", dir, err)
@@ -40,7 +41,7 @@ func ReadRemains(dir string, tables []*row.Table) (left *Remains, err error) {
 	return left, nil
 }
 
-func readRemains(d disk, dir string, tables []*row.Table) (*Remains, error) {
+func readRemains(d disk.Disk, dir string, tables []*row.Table) (*Remains, error) {
 	left, err := glean(d, dir, tables)
 	if err == nil && len(left.Rows)+len(left.Entries) == 0 {
 		err = errors.New("nothing in it has a valid checksum")
@@ -49,19 +50,19 @@ func readRemains(d disk, dir string, tables []*row.Table) (*Remains, error) {
 }
 
 // glean reads what is sound in the database in dir and in its WAL.
-func glean(d disk, dir string, tables []*row.Table) (*Remains, error) {
+func glean(d disk.Disk, dir string, tables []*row.Table) (*Remains, error) {
 	path := filepath.Join(dir, databaseName)
-	f, err := d.open(path, os.O_RDONLY)
+	f, err := d.Open(path, os.O_RDONLY)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	size, err := d.size(path)
+	size, err := d.Size(path)
 	if err != nil {
 		return nil, err
 	}
 	l := layers{db: f, size: defaultPage}
-	if wal, err := d.open(path+walSuffix, os.O_RDONLY); err == nil {
+	if wal, err := d.Open(path+walSuffix, os.O_RDONLY); err == nil {
 		defer wal.Close()
 		l.readWAL(wal)
 	} else if !missing(err) {

@@ -10,6 +10,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/row"
+	"parley/internal/disk"
 )
 
 // A database that an earlier version wrote has old bytes in its free pages and gaps, and no pointer map, without which it
@@ -85,7 +86,7 @@ func (s *Store) rewriteIfStale(ctx context.Context) error {
 func (s *Store) roomToRewrite(size int64) error {
 	r := s.room.Load()
 	left := r.left
-	if free, unknown := s.disk.free(s.dir); unknown == nil {
+	if free, _, unknown := s.disk.Space(s.dir); unknown == nil {
 		left = min(left, free)
 	}
 	need := size + size/8
@@ -101,7 +102,7 @@ func (s *Store) roomToRewrite(size int64) error {
 
 func (s *Store) rewrite(ctx context.Context) (err error) {
 	r := &rewrite{store: s}
-	var old file
+	var old disk.File
 	defer func() {
 		s.writing.Lock()
 		s.changes = nil
@@ -326,7 +327,7 @@ func (r *rewrite) finish() error {
 		return err
 	}
 	draft := filepath.Join(s.dir, draftName)
-	return errors.Join(s.disk.removeAll(draft+walSuffix), s.disk.removeAll(draft+"-shm"), s.disk.sync(draft))
+	return errors.Join(s.disk.RemoveAll(draft+walSuffix), s.disk.RemoveAll(draft+"-shm"), s.disk.Sync(draft))
 }
 
 func (r *rewrite) close() error {
@@ -347,5 +348,5 @@ func (s *Store) takeDraft() error {
 	if err := errors.Join(s.openPages(), s.openCopier()); err != nil {
 		return err
 	}
-	return s.disk.sync(s.dir) // for the name of the new WAL: SQLite ignores it if its own sync fails
+	return s.disk.Sync(s.dir) // for the name of the new WAL: SQLite ignores it if its own sync fails
 }

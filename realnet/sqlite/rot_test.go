@@ -63,7 +63,7 @@ func rotting(t *testing.T, tr *truth, started bool) *sqlite.Platter {
 		lives = [][]replica.Save{tr.saves, nil}
 	}
 	for _, saves := range lives {
-		s, err := sqlite.OpenOn(p, identity, tables)
+		s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -87,7 +87,7 @@ func flip(t *testing.T, p *sqlite.Platter, tr *truth, file string, bit int) stri
 	q := p.Rotten(file, bit)
 	defer q.Scrap()
 	where := fmt.Sprintf("bit %d of byte %d of %s", bit%8, bit/8, file)
-	s, err := sqlite.OpenOn(q, identity, tables)
+	s, err := sqlite.OpenOn(q, q.Dir(), identity, tables)
 	if err != nil {
 		spoke := verdictOn(t, where, err)
 		var refused *sqlite.Refused
@@ -158,7 +158,7 @@ func TestRotWithoutMarker(t *testing.T) {
 	refused, late := 0, 0
 	for bit := 0; bit < p.Bits("node.db-wal"); bit += 13 * *rotStride {
 		q := p.Rotten("node.db-wal", bit)
-		s, err := sqlite.OpenOn(q, identity, tables)
+		s, err := sqlite.OpenOn(q, q.Dir(), identity, tables)
 		if err != nil {
 			if refusal(t, err).Verdict != sqlite.LostTail {
 				t.Errorf("bit %d: %v", bit, err)

@@ -37,7 +37,7 @@ func (s *Store) Save(v replica.Save) (replica.Saved, error) {
 
 // saveSteadily is for a save that may write the whole database to the WAL.
 func (s *Store) saveSteadily(v replica.Save) (saved replica.Saved, err error) {
-	syncWAL := func() error { return s.disk.sync(s.path + walSuffix) }
+	syncWAL := func() error { return s.disk.Sync(s.path + walSuffix) }
 	err = steadily(syncWAL, func() (err error) {
 		saved, err = s.save(v)
 		return err

@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"parley/internal/disk"
 )
 
 // SQLite begins a WAL that was copied whole anew at its front, over the old frames. That costs a save half as much
@@ -48,7 +50,7 @@ func (s *Store) copyWAL(c *conn, mode string) (busy bool, err error) {
 
 // keepHead keeps the head of the WAL, unless that was done.
 func (s *Store) keepHead() error {
-	f, err := s.disk.open(s.path+walSuffix, os.O_RDONLY)
+	f, err := s.disk.Open(s.path+walSuffix, os.O_RDONLY)
 	if err != nil {
 		return err
 	}
@@ -60,7 +62,7 @@ func (s *Store) keepHead() error {
 	if _, err := s.marker.f.WriteAt(b, keptAt); err != nil {
 		return err
 	}
-	if err := s.disk.sync(filepath.Join(s.dir, markerName)); err != nil {
+	if err := s.disk.Sync(filepath.Join(s.dir, markerName)); err != nil {
 		return err
 	}
 	s.kept = head
@@ -69,8 +71,8 @@ func (s *Store) keepHead() error {
 
 // keptHead gives the head that is kept in dir: zeros, if there is none, or it is no longer legible; zeros around its
 // salts, if an older version kept it.
-func keptHead(d disk, dir string) (head walHead, err error) {
-	f, err := d.open(filepath.Join(dir, markerName), os.O_RDONLY)
+func keptHead(d disk.Disk, dir string) (head walHead, err error) {
+	f, err := d.Open(filepath.Join(dir, markerName), os.O_RDONLY)
 	if missing(err) {
 		return head, nil
 	}

@@ -37,7 +37,7 @@ func TestDamagedHeadOfAWAL(t *testing.T) {
 			_ = s.Close()
 			bad := p.Rotten("node.db-wal", 8*20)
 			defer bad.Scrap()
-			again, err := sqlite.OpenOn(bad, identity, tables)
+			again, err := sqlite.OpenOn(bad, bad.Dir(), identity, tables)
 			if !c.kept {
 				if refusal(t, err).Verdict != sqlite.LostTail || !strings.Contains(err.Error(), "head of the WAL") {
 					t.Error(err)
@@ -60,7 +60,7 @@ func TestPowerLossInANewHead(t *testing.T) {
 	t.Parallel()
 	tr := truthOf(t, 6, func(_ int, l *life) replica.Save { return l.next(2, 20) })
 	p := platter(t)
-	s, err := sqlite.OpenOn(p, identity, tables)
+	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
 	if err != nil {
 		t.Fatal(err)
 	}

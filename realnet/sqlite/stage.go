@@ -14,6 +14,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/disk"
 )
 
 // The stage is a directory for snapshots: those that this store makes, to be given out piece by piece,
@@ -40,9 +41,9 @@ type stage struct {
 	mu    sync.Mutex // of what follows: one goroutine stages, another installs
 	snap  replica.Snapshot
 	path  string
-	f     file   // nil: nothing is staged
-	next  uint64 // so much is there without a gap
-	whole bool   // all of it, and it was read
+	f     disk.File // nil: nothing is staged
+	next  uint64    // so much is there without a gap
+	whole bool      // all of it, and it was read
 }
 
 func badStage(err error) error {
@@ -64,13 +65,13 @@ func (s *Store) spend(n, more int64) error {
 
 // tidy removes what an earlier life left, but for what a snapshot began with that may be continued.
 func (s *Store) tidy() error {
-	names, err := s.disk.names(s.stage.dir)
+	names, err := s.disk.Names(s.stage.dir)
 	if missing(err) {
 		return nil
 	}
 	for _, name := range names {
 		if index, ok := incomingIndex(name); !ok || index < s.head.applied {
-			err = errors.Join(err, s.disk.remove(filepath.Join(s.stage.dir, name)))
+			err = errors.Join(err, s.disk.Remove(filepath.Join(s.stage.dir, name)))
 		}
 	}
 	return err
@@ -80,7 +81,7 @@ func (s *Store) tidy() error {
 type spool struct {
 	store *Store
 	path  string
-	f     file
+	f     disk.File
 	snap  replica.Snapshot
 
 	index atomic.Uint64             // of the snapshot, for a purge; 0: not known yet
@@ -112,7 +113,7 @@ func (p *pace) rest() error {
 
 // newSpool makes an empty one.
 func (s *Store) newSpool() (*spool, error) {
-	if err := s.disk.mkdirAll(s.stage.dir); err != nil {
+	if err := s.disk.MkdirAll(s.stage.dir); err != nil {
 		return nil, badStage(err)
 	}
 	g := &s.stage
@@ -120,7 +121,7 @@ func (s *Store) newSpool() (*spool, error) {
 	defer g.outMu.Unlock()
 	name := fmt.Sprint(outPrefix, g.made.Add(1))
 	path := filepath.Join(g.dir, name)
-	f, err := s.disk.open(path, os.O_RDWR|os.O_CREATE)
+	f, err := s.disk.Open(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return nil, badStage(err)
 	}
@@ -160,10 +161,10 @@ func (p *spool) discard() error {
 		return nil
 	}
 	delete(out, name)
-	return errors.Join(p.f.Close(), p.store.disk.remove(p.path))
+	return errors.Join(p.f.Close(), p.store.disk.Remove(p.path))
 }
 
-func load(f file, offset uint64, n int) ([]byte, error) {
+func load(f disk.File, offset uint64, n int) ([]byte, error) {
 	b := make([]byte, n)
 	if got, err := f.ReadAt(b, int64(offset)); got < n {
 		if err == io.EOF {
@@ -253,7 +254,7 @@ func (g *stage) load(offset uint64, n int) ([]byte, error) { return load(g.f, of
 // toInstall is the room that it takes to stage snap from an offset on, and to install it: as much again in the WAL, and
 // in the database what that has to grow, or in the WAL the zeros for what it shrinks. Damaged rows are set aside before.
 func (s *Store) toInstall(snap *replica.Snapshot, from uint64) int64 {
-	has, _ := s.disk.size(s.path) // not known: nothing
+	has, _ := s.disk.Size(s.path) // not known: nothing
 	size := int64(snap.Size)
 	need := size - int64(from) + size + max(0, size-has)
 	if has > size && !s.dwarfs(has, snap) {
@@ -273,21 +274,21 @@ func (s *Store) begin(snap replica.Snapshot) error {
 	if err := s.unstage(); err != nil {
 		return err
 	}
-	if err := s.disk.mkdirAll(g.dir); err != nil {
+	if err := s.disk.MkdirAll(g.dir); err != nil {
 		return err
 	}
 	own := fmt.Sprintf("%s%d-%x", inPrefix, snap.Mark.Index, snap.Whole)
-	names, err := s.disk.names(g.dir)
+	names, err := s.disk.Names(g.dir)
 	for _, name := range names {
 		if strings.HasPrefix(name, inPrefix) && name != own {
-			err = errors.Join(err, s.disk.remove(filepath.Join(g.dir, name)))
+			err = errors.Join(err, s.disk.Remove(filepath.Join(g.dir, name)))
 		}
 	}
 	if err != nil {
 		return err
 	}
 	path := filepath.Join(g.dir, own)
-	f, err := s.disk.open(path, os.O_RDWR|os.O_CREATE)
+	f, err := s.disk.Open(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return err
 	}
@@ -311,7 +312,7 @@ func (s *Store) unstage() error {
 	if f == nil {
 		return nil
 	}
-	return errors.Join(f.Close(), s.disk.remove(path))
+	return errors.Join(f.Close(), s.disk.Remove(path))
 }
 
 // staged runs do with the snapshot that a Save installs, and forgets it once that has succeeded.
@@ -349,7 +350,7 @@ func (s *Store) purgeStage(through raft.Index) error {
 	defer g.mu.Unlock()
 	g.outMu.Lock()
 	defer g.outMu.Unlock()
-	names, err := s.disk.names(g.dir)
+	names, err := s.disk.Names(g.dir)
 	if missing(err) {
 		return nil
 	}
@@ -365,10 +366,10 @@ func (s *Store) purgeStage(through raft.Index) error {
 		case path == g.path:
 			err = errors.Join(err, s.unstage())
 		default:
-			err = errors.Join(err, s.disk.removeAll(path))
+			err = errors.Join(err, s.disk.RemoveAll(path))
 		}
 	}
-	return errors.Join(err, s.disk.sync(g.dir))
+	return errors.Join(err, s.disk.Sync(g.dir))
 }
 
 // incomingIndex returns the index of the snapshot in a file of that name, if it comes from another store.

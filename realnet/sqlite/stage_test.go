@@ -77,7 +77,7 @@ func TestAFailingStageHarmsNothing(t *testing.T) {
 	if err := sqlite.InitOn(p, identity, birth.Genesis, tables); err != nil {
 		t.Fatal(err)
 	}
-	s, err := sqlite.OpenOn(p, identity, tables)
+	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,11 +9,12 @@ import (
 
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/disk"
 )
 
 // Store is an open directory. It implements replica.Store.
 type Store struct {
-	disk   disk
+	disk   disk.Disk
 	dir    string
 	path   string // of the database
 	tables []*row.Table
@@ -27,8 +28,8 @@ type Store struct {
 	// between two of those to the end of a checkpoint.
 	writing    sync.Mutex
 	w          *conn
-	kept       walHead // the WAL's head, as it is kept on the disk
-	pages      file    // the database, to be read and synced beside SQLite
+	kept       walHead   // the WAL's head, as it is kept on the disk
+	pages      disk.File // the database, to be read and synced beside SQLite
 	head       head
 	found      replica.Recovered // until Recover hands it over
 	recovered  bool

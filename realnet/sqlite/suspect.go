@@ -13,7 +13,7 @@ const suspectName = "SUSPECT"
 
 // suspect leaves the flag, as well as the disk lets it.
 func (s *Store) suspect(cause error) {
-	f, err := s.disk.open(filepath.Join(s.dir, suspectName), os.O_RDWR|os.O_CREATE)
+	f, err := s.disk.Open(filepath.Join(s.dir, suspectName), os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return // the disk is failing: cause is what people must hear of
 	}
@@ -24,7 +24,7 @@ func (s *Store) suspect(cause error) {
 // rereadIfSuspect has database and WAL read from the disk itself, if the store failed when it was last used. Nothing
 // may have them open yet.
 func (s *Store) rereadIfSuspect() error {
-	if _, err := s.disk.size(filepath.Join(s.dir, suspectName)); err != nil {
+	if _, err := s.disk.Size(filepath.Join(s.dir, suspectName)); err != nil {
 		return nil // no flag, or none that can be seen
 	}
 	return s.reread()
@@ -33,7 +33,7 @@ func (s *Store) rereadIfSuspect() error {
 // reread has the system forget what it holds of them.
 func (s *Store) reread() error {
 	for _, path := range []string{s.path, s.path + walSuffix} {
-		if err := s.disk.reread(path); err != nil && !missing(err) {
+		if err := s.disk.Reread(path); err != nil && !missing(err) {
 			return err
 		}
 	}
@@ -42,7 +42,7 @@ func (s *Store) reread() error {
 
 // suspicion is what the flag says, or nothing.
 func (s *Store) suspicion() string {
-	f, err := s.disk.open(filepath.Join(s.dir, suspectName), os.O_RDONLY)
+	f, err := s.disk.Open(filepath.Join(s.dir, suspectName), os.O_RDONLY)
 	if err != nil {
 		return ""
 	}
@@ -69,7 +69,7 @@ func (s *Store) quote(err error) error {
 
 // trust removes the flag.
 func (s *Store) trust() error {
-	err := s.disk.remove(filepath.Join(s.dir, suspectName))
+	err := s.disk.Remove(filepath.Join(s.dir, suspectName))
 	if missing(err) {
 		return nil
 	}

@@ -31,7 +31,7 @@ func add(to *row.Digest, d row.Digest) {
 // readPages reads all replicated rows from the pages, and gives the hot ones in the order of their tables. After
 // errUnsound SQLite has to look. Any other error is the disk's.
 func (s *Store) readPages(roots map[string]uint32) (hot []row.Row, err error) {
-	size, err := s.disk.size(s.path)
+	size, err := s.disk.Size(s.path)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (s *Store) readPages(roots map[string]uint32) (hot []row.Row, err error) {
 // systems keep for SQLite's.
 func (s *Store) openPages() (err error) {
 	if s.pages == nil {
-		s.pages, err = s.disk.open(s.path, os.O_RDONLY)
+		s.pages, err = s.disk.Open(s.path, os.O_RDONLY)
 	}
 	return err
 }

@@ -217,7 +217,7 @@ func xAccess(_ *libc.TLS, _, name uintptr, flags int32, out uintptr) int32 {
 	if p == nil {
 		return lib.SQLITE_OK
 	}
-	size, err := p.size(path)
+	size, err := p.Size(path)
 	if err == nil && (size > 0 || flags != lib.SQLITE_ACCESS_EXISTS) {
 		*at[int32](out) = 1
 	}

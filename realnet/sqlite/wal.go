@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"parley/internal/disk"
 )
 
 // SQLite ends a WAL at the first frame whose checksum fails, and says nothing: usually that is a
@@ -34,15 +36,15 @@ type wal struct {
 
 // scanWAL reads the WAL of the database at path and refuses it if something synced is damaged. A damaged head is put back
 // if it was kept.
-func scanWAL(d disk, path string) (w wal, err error) {
-	size, err := d.size(path + walSuffix)
+func scanWAL(d disk.Disk, path string) (w wal, err error) {
+	size, err := d.Size(path + walSuffix)
 	if missing(err) || err == nil && size == 0 {
 		return wal{}, nil
 	}
 	if err != nil {
 		return wal{}, err
 	}
-	f, err := d.open(path+walSuffix, os.O_RDWR)
+	f, err := d.Open(path+walSuffix, os.O_RDWR)
 	if err != nil {
 		return wal{}, err
 	}
@@ -54,7 +56,7 @@ func scanWAL(d disk, path string) (w wal, err error) {
 	w, err = readWAL(f, size, kept)
 	if err == nil && w.head != nil {
 		if _, err = f.WriteAt(w.head[:], 0); err == nil {
-			err = d.sync(path + walSuffix)
+			err = d.Sync(path + walSuffix)
 		}
 	}
 	return w, err

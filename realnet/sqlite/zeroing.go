@@ -32,7 +32,7 @@ func (s *Store) zeroingIfRoom(v replica.Save, save func(replica.Save) (replica.S
 
 func (s *Store) tooManyZeros(v *replica.Save) (bool, error) {
 	if v.Install != nil {
-		has, _ := s.disk.size(s.path) // not known: nothing
+		has, _ := s.disk.Size(s.path) // not known: nothing
 		return s.dwarfs(has, v.Install), nil
 	}
 	left := s.room.Load().left

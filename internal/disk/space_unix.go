@@ -1,11 +1,11 @@
 //go:build linux || darwin
 
-package sqlite
+package disk
 
 import "syscall"
 
-// DiskSpace is what we may still write to the disk that path is on, and how large that is.
-func DiskSpace(path string) (free, total int64, err error) {
+// Space is what we may still write to the disk that path is on, and how large that is.
+func (System) Space(path string) (free, total int64, err error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(path, &st); err != nil {
 		return 0, 0, err

@@ -1,6 +1,6 @@
 //go:build unix
 
-package sqlite
+package disk
 
 import (
 	"path/filepath"
@@ -10,8 +10,8 @@ import (
 
 // A store can be opened again as soon as it is closed, also while a child process that has just begun still has its lock open.
 func TestClosedLockIsFree(t *testing.T) {
-	path := filepath.Join(t.TempDir(), lockName)
-	held, ok, err := system{}.lock(path)
+	path := filepath.Join(t.TempDir(), "LOCK")
+	held, ok, err := System{}.Lock(path)
 	if err != nil || !ok {
 		t.Fatal(ok, err)
 	}
@@ -23,7 +23,7 @@ func TestClosedLockIsFree(t *testing.T) {
 	if err := held.Close(); err != nil {
 		t.Fatal(err)
 	}
-	again, ok, err := system{}.lock(path)
+	again, ok, err := System{}.Lock(path)
 	if err != nil || !ok {
 		t.Fatalf("the lock is still taken: %v", err)
 	}

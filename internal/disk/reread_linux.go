@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package sqlite
+package disk
 
 import (
 	"errors"
@@ -8,9 +8,9 @@ import (
 	"syscall"
 )
 
-// reread lets the system forget what it keeps of a file in memory: what is read next comes from the disk.
+// Reread lets the system forget what it keeps of a file in memory: what is read next comes from the disk.
 // After a failed sync the two may differ, and the system believes its memory.
-func (system) reread(path string) error {
+func (System) Reread(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err

@@ -1,0 +1,118 @@
+// Package disk is the file system that a store lives on, as an interface. System is the operating system's. Tests
+// also have a disk in memory that stalls, fails and loses what was not synced: package platter.
+package disk
+
+import (
+	"errors"
+	"io"
+	"os"
+)
+
+// Disk carries all file operations of a store: those of SQLite, and those that the store does beside it.
+type Disk interface {
+	// VFS names SQLite's virtual file system for this disk. Empty means SQLite's default.
+	VFS() string
+	// Open takes the flags of os.OpenFile. Only the owner may read a new file.
+	Open(path string, flag int) (File, error)
+	// Lock creates the file if needed, and locks it until held is closed. If another process has the lock, ok is false.
+	Lock(path string) (held io.Closer, ok bool, err error)
+	// Sync makes a file durable, or the names in a directory.
+	Sync(path string) error
+	Size(path string) (int64, error)
+	// Space returns how many bytes may still be written, and the size of the disk. An error means that they are unknown.
+	Space(dir string) (free, total int64, err error)
+	// Names lists a directory, sorted.
+	Names(dir string) ([]string, error)
+	MkdirAll(dir string) error
+	Rename(from, to string) error
+	Remove(path string) error
+	RemoveAll(path string) error
+	// Reread drops a file from the page cache, so that the next reads come from the disk.
+	Reread(path string) error
+}
+
+// File is an open file of a Disk.
+type File interface {
+	io.ReaderAt
+	io.WriterAt
+	io.Closer
+	Sync() error
+}
+
+// System is the operating system's Disk.
+type System struct{}
+
+// VFS implements Disk.
+func (System) VFS() string { return "" }
+
+// Open implements Disk.
+func (System) Open(path string, flag int) (File, error) {
+	f, err := os.OpenFile(path, flag, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// Lock implements Disk.
+func (System) Lock(path string) (io.Closer, bool, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, false, err
+	}
+	return LockFile(f)
+}
+
+// LockFile is System.Lock for a file that is open already, perhaps only for reading. It closes f when the lock is
+// released, or at once if it does not get the lock.
+func LockFile(f *os.File) (held io.Closer, ok bool, err error) {
+	ok, err = flock(f)
+	if err != nil || !ok {
+		return nil, false, errors.Join(err, f.Close())
+	}
+	return lockedFile{f}, true, nil
+}
+
+// lockedFile is a lock that is held until it is closed.
+type lockedFile struct{ *os.File }
+
+func (f lockedFile) Close() error { return errors.Join(unlock(f.File), f.File.Close()) }
+
+// Sync implements Disk.
+func (System) Sync(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// Size implements Disk.
+func (System) Size(path string) (int64, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return 0, err
+	}
+	return info.Size(), nil
+}
+
+// Names implements Disk.
+func (System) Names(dir string) (names []string, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names, err
+}
+
+// MkdirAll implements Disk.
+func (System) MkdirAll(dir string) error { return os.MkdirAll(dir, 0o700) }
+
+// Rename implements Disk.
+func (System) Rename(from, to string) error { return os.Rename(from, to) }
+
+// Remove implements Disk.
+func (System) Remove(path string) error { return os.Remove(path) }
+
+// RemoveAll implements Disk.
+func (System) RemoveAll(path string) error { return os.RemoveAll(path) }
