@@ -32,6 +32,7 @@ const (
 // The rooms. A package that is not here may not exist; a line without a package may not stay.
 var rooms = []room{
 	{name: "internal/disk"},
+	{name: "internal/disk/platter", ours: "internal/disk", modules: "modernc.org/sqlite modernc.org/libc"},
 	{name: "internal/durable"},
 	{name: "internal/onpanic"},
 	{name: "internal/policy", tests: "internal/refpage"},
@@ -111,11 +112,11 @@ var rooms = []room{
 	{name: "realnet/progress", modules: "golang.org/x/term"},
 	{name: "realnet/wire", ours: machines, modules: "google.golang.org/grpc google.golang.org/protobuf golang.org/x/text",
 		tests: goCmp},
-	// It stands between SQLite and its files, as do the disks of its tests. That takes SQLite's own interface, and
+	// It stands between SQLite and its files, as does internal/disk/platter. That takes SQLite's own interface, and
 	// thus its C types.
 	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/disk realnet/progress",
 		modules: "modernc.org/sqlite modernc.org/libc",
-		tests:   "core/chat core/replica/storagetest " + rapid},
+		tests:   "core/chat core/replica/storagetest internal/disk/platter " + rapid},
 	{name: "realnet/search", ours: machines + " internal/markup realnet/internal/words", modules: "modernc.org/sqlite",
 		tests: "realnet realnet/client realnet/realnettest"},
 	{name: "realnet/internal/buildinfo"},
@@ -317,5 +318,5 @@ func deterministic(name string) bool {
 // Nothing that a binary contains may reach these.
 var testOnly = strings.Fields("testing internal/mentiontest internal/refpage internal/proctest internal/tier " +
 	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest " +
-	"realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest " +
+	"realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest internal/disk/platter " +
 	examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)

@@ -10,6 +10,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/internal/disk/platter"
 	"parley/realnet/sqlite"
 )
 
@@ -114,12 +115,11 @@ func TestDamageInUseIsSetAside(t *testing.T) {
 func TestNoRepairWithoutACopy(t *testing.T) {
 	tr := truthOf(t, 7, func(_ int, l *life) replica.Save { return l.next(2, 20) })
 	base := rotting(t, tr, false)
-	var p *sqlite.Platter
+	var p *platter.Platter
 	for bit := 0; p == nil; bit += 67 {
 		q := base.Rotten("node.db", bit)
-		defer q.Scrap()
-		copied := q.Copy()
-		s, err := sqlite.MendOn(copied, copied.Dir(), identity, tables)
+		defer q.Kill()
+		s, err := mendOn(q.Copy())
 		if err != nil {
 			continue
 		}
@@ -129,17 +129,17 @@ func TestNoRepairWithoutACopy(t *testing.T) {
 		s.Close()
 	}
 	healthy := p.Copy()
-	defer healthy.Scrap()
-	healthy.Fail(sqlite.Failure{})
-	s, err := sqlite.MendOn(healthy, healthy.Dir(), identity, tables)
+	defer healthy.Kill()
+	healthy.Fail(platter.Failure{})
+	s, err := mendOn(healthy)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	for nth := 1; nth <= healthy.Done(sqlite.Writing); nth++ {
+	for nth := 1; nth <= healthy.Done(platter.Writing); nth++ {
 		q := p.Copy()
-		q.Fail(sqlite.Failure{Kind: sqlite.Writing, Nth: nth})
-		s, err := sqlite.MendOn(q, q.Dir(), identity, tables)
+		q.Fail(platter.Failure{Kind: platter.Writing, Nth: nth})
+		s, err := mendOn(q)
 		if err == nil {
 			s.Close()
 		} else {
@@ -149,8 +149,8 @@ func TestNoRepairWithoutACopy(t *testing.T) {
 			}
 		}
 		q.Kill()
-		q.Fail(sqlite.Failure{})
-		if s, err = sqlite.MendOn(q, q.Dir(), identity, tables); err != nil {
+		q.Fail(platter.Failure{})
+		if s, err = mendOn(q); err != nil {
 			t.Errorf("write %d failed; then %v", nth, err)
 			continue
 		}
@@ -158,17 +158,24 @@ func TestNoRepairWithoutACopy(t *testing.T) {
 			t.Errorf("write %d failed; then there is a copy: %t, %v", nth, rec.Aside, err)
 		}
 		s.Close()
-		q.Scrap()
+		q.Kill()
 	}
 	q := p.Copy()
-	defer q.Scrap()
-	q.Room(10 << 10)
-	if s, err := sqlite.MendOn(q, q.Dir(), identity, tables); replica.EndingOf(err) != replica.AwaitRoom {
+	defer q.Kill()
+	s, err = sqlite.MendOn(littleSpace{q.Process(sqlite.PlatterDir)}, sqlite.PlatterDir, identity, tables)
+	if replica.EndingOf(err) != replica.AwaitRoom {
 		t.Errorf("there is no room for a copy: %v", err)
 		if err == nil {
 			s.Close()
 		}
 	}
+}
+
+// littleSpace reports a disk that is almost full, but takes all writes. So only the store's own check can refuse a copy.
+type littleSpace struct{ *platter.Process }
+
+func (littleSpace) Space(string) (free, total int64, err error) {
+	return 10 << 10, platter.Capacity, nil
 }
 
 // A server whose rows were condemned takes no snapshot while there is no room to set them aside: its save would fail, and end the

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/disk/platter"
 )
 
 // BothWays reads all rows once more, from the pages and by way of SQLite.
@@ -16,6 +17,6 @@ func (s *Store) BothWays() (fromPages bool, bySQLite error) {
 }
 
 // RemainsOn is ReadRemains on a platter.
-func RemainsOn(p *Platter, tables []*row.Table) (*Remains, error) {
-	return readRemains(p, p.Dir(), tables)
+func RemainsOn(p *platter.Platter, tables []*row.Table) (*Remains, error) {
+	return readRemains(p.Process(PlatterDir), PlatterDir, tables)
 }

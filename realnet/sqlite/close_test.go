@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
-	"parley/realnet/sqlite"
+	"parley/internal/disk/platter"
 )
 
 // An orderly end does nothing to the data that a crash would not do. Each sync fails once, while the WAL is copied in
@@ -15,13 +15,13 @@ import (
 func TestFailedSyncThenClose(t *testing.T) {
 	t.Parallel()
 	tr := truthOf(t, 14, func(step int, l *life) replica.Save { return l.next(1+step%3, 300) })
-	base := platter(t)
+	base := newPlatter(t)
 	healthy := base.Copy()
-	defer healthy.Scrap()
+	defer healthy.Kill()
 	if acked, err := closedInOrder(healthy, tr, 0); err != nil || acked != len(tr.saves) {
 		t.Fatal(acked, err)
 	}
-	syncs := healthy.Done(sqlite.Syncing)
+	syncs := healthy.Done(platter.Syncing)
 	if syncs < len(tr.saves) {
 		t.Fatalf("%d syncs in %d saves", syncs, len(tr.saves))
 	}
@@ -32,8 +32,8 @@ func TestFailedSyncThenClose(t *testing.T) {
 		if err != nil {
 			noticed++
 		}
-		after := p.Crash(sqlite.Nothing, rand.New(rand.NewPCG(1, 1)))
-		s, err := sqlite.OpenOn(after, after.Dir(), identity, tables)
+		after := p.Crash(platter.Nothing, rand.New(rand.NewPCG(1, 1)))
+		s, err := openOn(after)
 		if err != nil {
 			t.Errorf("sync %d failed, %d saves were acknowledged: %v", nth, acked, err)
 			continue
@@ -45,22 +45,22 @@ func TestFailedSyncThenClose(t *testing.T) {
 			t.Errorf("sync %d failed: %s", nth, what)
 		}
 		_ = s.Close()
-		after.Scrap()
-		p.Scrap()
+		after.Kill()
+		p.Kill()
 	}
 	t.Logf("%d syncs failed, %d were noticed", syncs, noticed)
 }
 
 // closedInOrder uses a store until a save fails or none is left, and closes it. One sync after its start fails; 0: none.
-func closedInOrder(p *sqlite.Platter, tr *truth, nth int) (acked int, err error) {
-	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
+func closedInOrder(p *platter.Platter, tr *truth, nth int) (acked int, err error) {
+	s, err := openOn(p)
 	if err != nil {
 		return 0, err
 	}
 	if _, err = s.Recover(); err != nil {
 		return 0, err
 	}
-	p.Fail(sqlite.Failure{Kind: sqlite.Syncing, Nth: nth})
+	p.Fail(platter.Failure{Kind: platter.Syncing, Nth: nth})
 	saves := func(until int) (err error) {
 		for err == nil && acked < until {
 			if err = tr.save(s, tr.saves[acked]); err == nil {
@@ -83,5 +83,5 @@ func closedInOrder(p *sqlite.Platter, tr *truth, nth int) (acked int, err error)
 	}
 	err = errors.Join(err, s.Close())
 	p.Kill()
-	return acked, errors.Join(err, p.SyncNames())
+	return acked, errors.Join(err, syncNames(p))
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
+	"parley/internal/disk/platter"
 	"parley/realnet/sqlite"
 )
 
@@ -14,12 +15,12 @@ func TestCommitJoinsWrites(t *testing.T) {
 	tr := truthOf(t, 6, func(_ int, l *life) replica.Save { return l.next(40, 900) })
 	const roomy = 1000
 	for _, pages := range []int{roomy, 5, 10, 20, 30} {
-		p := sqlite.NewPlatter()
-		defer p.Scrap()
+		p := platter.New()
+		defer p.Kill()
 		if err := sqlite.InitOn(p, identity, birth.Genesis, tables); err != nil {
 			t.Fatal(err)
 		}
-		s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
+		s, err := openOn(p)
 		if err == nil {
 			_, err = s.Recover()
 		}
@@ -29,17 +30,17 @@ func TestCommitJoinsWrites(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		before := p.Done(sqlite.Writing)
+		before := p.Done(platter.Writing)
 		for _, v := range tr.saves {
 			save(t, s, v)
 		}
-		if writes := p.Done(sqlite.Writing) - before; pages == roomy && writes > 4*len(tr.saves) {
+		if writes := p.Done(platter.Writing) - before; pages == roomy && writes > 4*len(tr.saves) {
 			t.Errorf("%d saves took %d writes", len(tr.saves), writes)
 		}
 		p.Kill()
 		s.Close()
 
-		if s, err = sqlite.OpenOn(p, p.Dir(), identity, tables); err != nil {
+		if s, err = openOn(p); err != nil {
 			t.Fatalf("a cache of %d pages: %v", pages, err)
 		}
 		got, err := contentOf(s)

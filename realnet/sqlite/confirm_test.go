@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
+	"parley/internal/disk/platter"
 	"parley/realnet/sqlite"
 )
 
@@ -15,16 +16,16 @@ func TestReadErrorsAtStartAreNoDamage(t *testing.T) {
 	want := tr.states[len(tr.states)-1]
 	base := rotting(t, tr, true)
 	healthy := base.Copy()
-	defer healthy.Scrap()
-	healthy.Fail(sqlite.Failure{})
+	defer healthy.Kill()
+	healthy.Fail(platter.Failure{})
 	if err := asItWas(healthy, want); err != nil {
 		t.Fatal(err)
 	}
 	failed := 0
-	for _, f := range []sqlite.Failure{{}, {More: 7}, {Ever: true}} {
-		for nth := 1; nth <= healthy.Done(sqlite.Reading); nth++ {
+	for _, f := range []platter.Failure{{}, {More: 7}, {Ever: true}} {
+		for nth := 1; nth <= healthy.Done(platter.Reading); nth++ {
 			p := base.Copy()
-			f.Kind = sqlite.Reading
+			f.Kind = platter.Reading
 			f.Nth = nth
 			p.Fail(f)
 			err := asItWas(p, want)
@@ -34,13 +35,13 @@ func TestReadErrorsAtStartAreNoDamage(t *testing.T) {
 					t.Errorf("%+v: %v", f, err)
 				}
 				p.Kill()
-				p.Fail(sqlite.Failure{})
+				p.Fail(platter.Failure{})
 				err = asItWas(p, want)
 			}
 			if err != nil {
 				t.Errorf("%+v is over; then %v", f, err)
 			}
-			p.Scrap()
+			p.Kill()
 		}
 	}
 	if failed == 0 {
@@ -49,8 +50,8 @@ func TestReadErrorsAtStartAreNoDamage(t *testing.T) {
 }
 
 // asItWas opens a store to be mended, and says in what it is not want.
-func asItWas(p *sqlite.Platter, want content) error {
-	s, err := sqlite.MendOn(p, p.Dir(), identity, tables)
+func asItWas(p *platter.Platter, want content) error {
+	s, err := mendOn(p)
 	if err != nil {
 		return err
 	}

@@ -37,8 +37,9 @@
 //     stop neither the writer nor each other, but a WAL that is being read cannot be emptied; gate
 //     sees to it that a quiet moment comes.
 //
-// All files are reached through disk, SQLite's too: tests put a store on a Platter, a disk in memory
-// that forgets what was not synced.
+// An open store reaches all files through a disk.Disk, SQLite's too. Tests put it on internal/disk/platter, a disk in
+// memory that stalls, fails and forgets what was not synced. Locks that are held across disk operations are of the type
+// mutex, so that a store can run in virtual time (mutex.go).
 //
 // Nothing here closes node.db while SQLite has it open: closing any descriptor of a
 // file drops all POSIX locks the process has on it.

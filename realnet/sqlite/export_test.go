@@ -2,12 +2,22 @@ package sqlite
 
 import (
 	"errors"
-	"maps"
-	"slices"
+	"runtime"
 	"time"
 
 	"parley/core/replica"
+	"parley/core/row"
+	"parley/internal/disk"
+	"parley/internal/disk/platter"
 )
+
+// PlatterDir is where the tests' processes see their platter.
+const PlatterDir = "/platter/data"
+
+// InitOn is Init on a platter.
+func InitOn(p *platter.Platter, id Identity, genesis []row.Row, tables []*row.Table) error {
+	return initialise(p.Process(PlatterDir), PlatterDir, id, genesis, tables)
+}
 
 // KeepGaps has checkpoints leave the gaps in pages as they are, so that secure_delete works alone.
 func (s *Store) KeepGaps() {
@@ -55,34 +65,42 @@ func (s *Store) Wiped() bool { return s.wiped }
 // Abandon makes it long ago that a snapshot was last read.
 func Abandon(p replica.Spool) { p.(*spool).used.Store(new(time.Now().Add(-abandoned))) }
 
-// Failing says whether some operation of p is to fail.
-func (p *Platter) Failing() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.fail.Nth > 0
-}
-
-// Files returns the bytes of all files on p, by path.
-func (p *Platter) Files() map[string][]byte {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	files := map[string][]byte{}
-	var walk func(path string, n *node)
-	walk = func(path string, n *node) {
-		if n.names == nil {
-			files[path] = slices.Clone(n.seen)
-		}
-		for name, at := range maps.All(n.names) {
-			walk(path+"/"+name, p.state.nodes[at])
-		}
-	}
-	walk("", p.state.nodes[0])
-	return files
-}
-
 // WaitsForReaders says that the writer wants a quiet moment, and readers are still inside.
 func (s *Store) WaitsForReaders() bool {
 	s.gate.mu.Lock()
 	defer s.gate.mu.Unlock()
 	return s.gate.over != nil && s.gate.inside > 0
+}
+
+// Exec runs a statement on the writer's connection.
+func (s *Store) Exec(sql string) error { return s.w.exec(sql) }
+
+// SetWALLimit makes checkpoints come sooner.
+func (s *Store) SetWALLimit(bytes int64) { s.walLimit = bytes }
+
+// Reread is what a start after a failure does to its files.
+func Reread(path string) error { return disk.System{}.Reread(path) }
+
+// CopyWAL is a checkpoint that nobody has to wait for.
+func (s *Store) CopyWAL() error { return s.checkpointBeside(false) }
+
+// CopyBeside is one beside which the machine works; the next save has its error.
+func (s *Store) CopyBeside() { s.finishCopy(nil) }
+
+// Reading runs fn while somebody reads.
+func (s *Store) Reading(fn func() error) error {
+	return s.view(true, func(*conn, head) error { return fn() })
+}
+
+// CountWhileClosing closes the store in the middle of counting its rows, and says how both went.
+func (s *Store) CountWhileClosing() (counted, closed error) {
+	over := make(chan error, 1)
+	counted = s.view(true, func(c *conn, h head) error {
+		go func() { over <- s.Close() }()
+		for s.usable() == nil {
+			runtime.Gosched()
+		}
+		return s.countRows(c, h.digest)
+	})
+	return counted, <-over
 }

@@ -8,6 +8,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/disk/platter"
 	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
@@ -22,16 +23,16 @@ func TestFailingDisk(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
 	tr := truthOf(t, 14, func(step int, l *life) replica.Save { return l.next(1+step%3, 300) })
-	base := sqlite.NewPlatter()
-	t.Cleanup(base.Scrap)
+	base := platter.New()
+	t.Cleanup(base.Kill)
 	used := used{t: t, tr: tr}
 	used.first(base)
 	healthy := base.Copy()
 	used.again(healthy)
 	runs, noticed := 0, 0
-	for _, kind := range sqlite.Kinds {
+	for _, kind := range platter.Kinds {
 		ops := healthy.Done(kind)
-		if ops == 0 && kind != sqlite.Renaming {
+		if ops == 0 && kind != platter.Renaming {
 			t.Errorf("no %s ever happens", kind)
 		}
 		for nth := 1; nth <= ops; nth++ {
@@ -64,14 +65,14 @@ func TestFailingSyncDuringInstall(t *testing.T) {
 		}
 		return l.next(1, 300)
 	})}
-	base := sqlite.NewPlatter()
-	t.Cleanup(base.Scrap)
+	base := platter.New()
+	t.Cleanup(base.Kill)
 	used.first(base)
 	healthy := base.Copy()
 	used.again(healthy)
 	noticed := false
-	for nth := range healthy.Done(sqlite.Syncing) {
-		noticed = used.failing(base.Copy(), sqlite.Failure{Kind: sqlite.Syncing, Nth: nth + 1}) || noticed
+	for nth := range healthy.Done(platter.Syncing) {
+		noticed = used.failing(base.Copy(), platter.Failure{Kind: platter.Syncing, Nth: nth + 1}) || noticed
 	}
 	if !noticed {
 		t.Error("the store noticed no failed sync")
@@ -85,13 +86,13 @@ func TestFailingDiskDuringPurge(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
 	used := used{t: t, purges: true, tr: truthOf(t, 14, func(step int, l *life) replica.Save { return l.next(1, 3000) })}
-	base := sqlite.NewPlatter()
-	t.Cleanup(base.Scrap)
+	base := platter.New()
+	t.Cleanup(base.Kill)
 	used.first(base)
 	healthy := base.Copy()
 	used.again(healthy)
 	runs, noticed := 0, 0
-	for _, kind := range sqlite.Kinds {
+	for _, kind := range platter.Kinds {
 		for nth := used.beforePurge[kind] + 1; nth <= healthy.Done(kind); nth++ {
 			if runs++; runs%tier.Size(*everyNth**everyNth, 9) == 0 {
 				f := failures[kind][nth%len(failures[kind])]
@@ -107,35 +108,35 @@ func TestFailingDiskDuringPurge(t *testing.T) {
 }
 
 // failures are the ways in which operations of a kind fail.
-var failures = map[sqlite.Kind][]sqlite.Failure{
-	sqlite.Reading:    {{}, {More: 20}, {Ever: true}, {Errno: syscall.ENOMEM}},
-	sqlite.Writing:    {{}, {Half: true}, {Ever: true}, {Half: true, Errno: syscall.ENOSPC}, {Ever: true, Errno: syscall.EDQUOT}},
-	sqlite.Truncating: {{}, {Ever: true}},
-	sqlite.Syncing:    {{}, {Ever: true}, {Errno: syscall.ENOSPC}},
-	sqlite.SyncingDir: {{}, {Ever: true}},
-	sqlite.Opening:    {{}, {Ever: true}, {Ever: true, Errno: syscall.EMFILE}},
-	sqlite.Looking:    {{}, {Ever: true}},
-	sqlite.Removing:   {{}, {Ever: true}},
-	sqlite.Renaming:   {{}, {Ever: true}},
-	sqlite.Mapping:    {{Errno: syscall.ENOMEM}},
+var failures = map[platter.Kind][]platter.Failure{
+	platter.Reading:    {{}, {More: 20}, {Ever: true}, {Errno: syscall.ENOMEM}},
+	platter.Writing:    {{}, {Half: true}, {Ever: true}, {Half: true, Errno: syscall.ENOSPC}, {Ever: true, Errno: syscall.EDQUOT}},
+	platter.Truncating: {{}, {Ever: true}},
+	platter.Syncing:    {{}, {Ever: true}, {Errno: syscall.ENOSPC}},
+	platter.SyncingDir: {{}, {Ever: true}},
+	platter.Opening:    {{}, {Ever: true}, {Ever: true, Errno: syscall.EMFILE}},
+	platter.Looking:    {{}, {Ever: true}},
+	platter.Removing:   {{}, {Ever: true}},
+	platter.Renaming:   {{}, {Ever: true}},
+	platter.Mapping:    {{Errno: syscall.ENOMEM}},
 }
 
 // used is the use of a store while its disk fails.
 type used struct {
 	t     testing.TB
 	tr    *truth
-	note  sqlite.Note
+	note  platter.Note
 	disks int
 
-	purges      bool                // after the saves 9 and 10
-	beforePurge map[sqlite.Kind]int // operations before the first purge on a healthy disk
+	purges      bool                 // after the saves 9 and 10
+	beforePurge map[platter.Kind]int // operations before the first purge on a healthy disk
 }
 
 // purge purges s, and the second time has it rewritten. Only a disk that fails may keep it from that.
-func (u *used) purge(p *sqlite.Platter, s *sqlite.Store, rewrite bool) {
+func (u *used) purge(p *platter.Platter, s *sqlite.Store, rewrite bool) {
 	if u.beforePurge == nil {
-		u.beforePurge = map[sqlite.Kind]int{}
-		for _, kind := range sqlite.Kinds {
+		u.beforePurge = map[platter.Kind]int{}
+		for _, kind := range platter.Kinds {
 			u.beforePurge[kind] = p.Done(kind)
 		}
 	}
@@ -148,7 +149,7 @@ func (u *used) purge(p *sqlite.Platter, s *sqlite.Store, rewrite bool) {
 }
 
 // first makes the store, and leaves some saves in its WAL.
-func (u *used) first(p *sqlite.Platter) {
+func (u *used) first(p *platter.Platter) {
 	if err := sqlite.InitOn(p, identity, birth.Genesis, tables); err != nil {
 		u.t.Fatal(err)
 	}
@@ -159,8 +160,8 @@ func (u *used) first(p *sqlite.Platter) {
 }
 
 // again opens it, goes on saving, with checkpoints and a reader, and closes it.
-func (u *used) again(p *sqlite.Platter) {
-	p.Fail(sqlite.Failure{})
+func (u *used) again(p *platter.Platter) {
+	p.Fail(platter.Failure{})
 	if _, err := u.run(p, 12, true); err != nil {
 		u.t.Fatal(err)
 	}
@@ -168,8 +169,8 @@ func (u *used) again(p *sqlite.Platter) {
 
 // run saves until so many are saved. It notes what was begun and acknowledged, and demands that after
 // an error nothing works.
-func (u *used) run(p *sqlite.Platter, until int, end bool) (*sqlite.Store, error) {
-	s, err := sqlite.MendOn(p, p.Dir(), identity, tables) // as a server does
+func (u *used) run(p *platter.Platter, until int, end bool) (*sqlite.Store, error) {
+	s, err := mendOn(p) // as a server does
 	if err != nil {
 		return nil, err
 	}
@@ -210,17 +211,17 @@ func (u *used) run(p *sqlite.Platter, until int, end bool) (*sqlite.Store, error
 
 // failing uses the store on a disk that fails, and looks at what is left. It says whether the store
 // noticed.
-func (u *used) failing(p *sqlite.Platter, f sqlite.Failure) bool {
-	defer p.Scrap()
-	u.note = sqlite.Note{Made: true, Acked: 5, Begun: 5, Boot: 1}
+func (u *used) failing(p *platter.Platter, f platter.Failure) bool {
+	defer p.Kill()
+	u.note = platter.Note{Made: true, Acked: 5, Begun: 5, Boot: 1}
 	p.Fail(f)
 	_, err := u.run(p, 12, true)
 	if want := endingOf(f); err != nil && replica.EndingOf(err) != want {
 		u.t.Errorf("%+v: ending %d, want %d: %v", f, replica.EndingOf(err), want, err)
 	}
 	p.Kill()
-	p.Fail(sqlite.Failure{})
-	for _, loss := range []sqlite.Loss{sqlite.Nothing, sqlite.Everything, sqlite.Prefix + sqlite.Loss(f.Nth)%(sqlite.Losses-sqlite.Prefix)} {
+	p.Fail(platter.Failure{})
+	for _, loss := range []platter.Loss{platter.Nothing, platter.Everything, platter.Prefix + platter.Loss(f.Nth)%(platter.Losses-platter.Prefix)} {
 		u.look(p.Crash(loss, rand.New(rand.NewPCG(uint64(f.Nth), 1))), f, fmt.Sprintf("lost power, %v kept", loss))
 	}
 	u.look(p.Copy(), f, "started again")
@@ -229,12 +230,12 @@ func (u *used) failing(p *sqlite.Platter, f sqlite.Failure) bool {
 	if _, err := u.run(p, min(int(before.Begun)+1, 14), false); err != nil {
 		u.t.Errorf("%+v: started again: %v", f, err)
 	}
-	u.look(p.Crash(sqlite.Nothing, rand.New(rand.NewPCG(1, 1))), f, "started again, went on, lost power")
+	u.look(p.Crash(platter.Nothing, rand.New(rand.NewPCG(1, 1))), f, "started again, went on, lost power")
 	return err != nil
 }
 
 // endingOf is what a server must do after a failure that its store noticed.
-func endingOf(f sqlite.Failure) replica.Ending {
+func endingOf(f platter.Failure) replica.Ending {
 	if f.Errno == 0 {
 		return replica.TryAgain
 	}
@@ -242,10 +243,10 @@ func endingOf(f sqlite.Failure) replica.Ending {
 }
 
 // look opens what is left and compares it with what may be there.
-func (u *used) look(p *sqlite.Platter, f sqlite.Failure, after string) {
-	defer p.Scrap()
+func (u *used) look(p *platter.Platter, f platter.Failure, after string) {
+	defer p.Kill()
 	u.disks++
-	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
+	s, err := openOn(p)
 	if err != nil {
 		u.t.Errorf("%+v, %s: %v", f, after, err)
 		return

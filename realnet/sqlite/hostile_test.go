@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"parley/core/row"
+	"parley/internal/disk/platter"
 	"parley/internal/tier"
 )
 
@@ -31,12 +32,22 @@ type pagesMade struct {
 	digest row.Digest
 }
 
+// emptyDirectory returns a disk in memory on which PlatterDir is empty.
+func emptyDirectory() (d *platter.Process, kill func()) {
+	p := platter.New()
+	d = p.Process(PlatterDir)
+	if err := d.MkdirAll(PlatterDir); err != nil {
+		panic(err)
+	}
+	return d, p.Kill
+}
+
 // makePages makes one with trees of two levels, rows longer than a page, and free pages.
 func makePages(t testing.TB) (made pagesMade) {
 	t.Helper()
-	p := NewPlatter()
-	defer p.Scrap()
-	path := filepath.Join(p.root, "some.db")
+	p, kill := emptyDirectory()
+	defer kill()
+	path := filepath.Join(PlatterDir, "some.db")
 	c, err := connect(p, path, making)
 	if err != nil {
 		t.Fatal(err)
@@ -104,9 +115,9 @@ func (m *pagesMade) check(t *testing.T, b []byte) (good bool) {
 
 // quickCheck is what SQLite says to the pages of b.
 func quickCheck(b []byte) error {
-	p := NewPlatter()
-	defer p.Scrap()
-	path := filepath.Join(p.root, "some.db")
+	p, kill := emptyDirectory()
+	defer kill()
+	path := filepath.Join(PlatterDir, "some.db")
 	f, err := p.Open(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/internal/disk/platter"
 	"parley/realnet/sqlite"
 )
 
@@ -104,22 +105,34 @@ func traffic(lo, hi raft.Index, bodyBytes int) []row.Effect {
 	return list
 }
 
-// platter is a disk with a new store on it.
-func platter(t *testing.T) *sqlite.Platter {
+// newPlatter is a disk with a new store on it.
+func newPlatter(t *testing.T) *platter.Platter {
 	t.Helper()
-	p := sqlite.NewPlatter()
-	t.Cleanup(p.Scrap)
+	p := platter.New()
+	t.Cleanup(p.Kill)
 	if err := sqlite.InitOn(p, identity, birth.Genesis, tables); err != nil {
 		t.Fatal(err)
 	}
 	return p
 }
 
+// openOn and mendOn open the store on p, in a new process.
+func openOn(p *platter.Platter) (*sqlite.Store, error) {
+	return sqlite.OpenOn(p.Process(sqlite.PlatterDir), sqlite.PlatterDir, identity, tables)
+}
+
+func mendOn(p *platter.Platter) (*sqlite.Store, error) {
+	return sqlite.MendOn(p.Process(sqlite.PlatterDir), sqlite.PlatterDir, identity, tables)
+}
+
+// syncNames does what file systems do by themselves after some seconds: it keeps the names that came and went.
+func syncNames(p *platter.Platter) error { return p.Process(sqlite.PlatterDir).Sync(sqlite.PlatterDir) }
+
 // onPlatter opens a new store on a disk of its own.
-func onPlatter(t *testing.T) (*sqlite.Platter, *sqlite.Store, *life) {
+func onPlatter(t *testing.T) (*platter.Platter, *sqlite.Store, *life) {
 	t.Helper()
-	p := platter(t)
-	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
+	p := newPlatter(t)
+	s, err := openOn(p)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
+	"parley/internal/disk/platter"
 	"parley/realnet/sqlite"
 )
 
@@ -76,7 +77,7 @@ func TestMarkerMayBeMissing(t *testing.T) {
 func TestSuspect(t *testing.T) {
 	p, s, l := onPlatter(t)
 	save(t, s, l.next(3, 10))
-	p.Fail(sqlite.Failure{Kind: sqlite.Syncing, Nth: 1})
+	p.Fail(platter.Failure{Kind: platter.Syncing, Nth: 1})
 	if _, err := s.Save(l.next(1, 10)); err == nil {
 		t.Fatal("saved without a sync")
 	}
@@ -86,14 +87,14 @@ func TestSuspect(t *testing.T) {
 		t.Fatal("left no word")
 	}
 	bad := p.Rotten("node.db-wal", 8*5000) // in the first of several transactions
-	defer bad.Scrap()
-	if _, err := sqlite.OpenOn(bad, bad.Dir(), identity, tables); !strings.Contains(err.Error(), "something failed: save 2: COMMIT") {
+	defer bad.Kill()
+	if _, err := openOn(bad); !strings.Contains(err.Error(), "something failed: save 2: COMMIT") {
 		t.Errorf("damaged after a failure: %v", err)
 	}
 	if bad.Bits("SUSPECT") == 0 {
 		t.Error("a damaged store lost the word")
 	}
-	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
+	s, err := openOn(p)
 	if err != nil {
 		t.Fatal(err)
 	}

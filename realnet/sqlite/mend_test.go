@@ -11,6 +11,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/internal/disk/platter"
 	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
@@ -188,8 +189,8 @@ func (c content) mendedFrom(want content) string {
 
 // mended says whether a store with one bit changed can be opened, is what it was but for what it says is
 // missing, and can be made whole.
-func mended(p *sqlite.Platter, want content) error {
-	s, err := sqlite.MendOn(p, p.Dir(), identity, tables)
+func mended(p *platter.Platter, want content) error {
+	s, err := mendOn(p)
 	if err != nil {
 		return err
 	}
@@ -200,7 +201,7 @@ func mended(p *sqlite.Platter, want content) error {
 	if err = errors.Join(err, s.Close()); err != nil {
 		return err
 	}
-	if s, err = sqlite.OpenOn(p, p.Dir(), identity, tables); err != nil {
+	if s, err = openOn(p); err != nil {
 		return err
 	}
 	defer s.Close()
@@ -219,8 +220,8 @@ func TestAReadErrorIsNoDamage(t *testing.T) {
 	tr := truthOf(t, 7, func(_ int, l *life) (v replica.Save) { return l.next(2, 20) })
 	want := tr.states[len(tr.states)-1]
 	p := rotting(t, tr, true)
-	missing := func(q *sqlite.Platter) (entries int, condemned bool, err error) {
-		s, err := sqlite.MendOn(q, q.Dir(), identity, tables)
+	missing := func(q *platter.Platter) (entries int, condemned bool, err error) {
+		s, err := mendOn(q)
 		if err != nil {
 			return 0, false, err
 		}
@@ -228,10 +229,10 @@ func TestAReadErrorIsNoDamage(t *testing.T) {
 		rec, err := s.Recover()
 		return len(want.rec.Raft.Entries) - len(rec.Raft.Entries), rec.Condemned, err
 	}
-	var rotten *sqlite.Platter
+	var rotten *platter.Platter
 	for bit := 0; rotten == nil && bit < p.Bits("node.db"); bit += 269 {
 		q := p.Rotten("node.db", bit)
-		defer q.Scrap()
+		defer q.Kill()
 		if n, condemned, err := missing(q.Copy()); err == nil && n == 1 && !condemned {
 			rotten = q
 		}
@@ -240,20 +241,20 @@ func TestAReadErrorIsNoDamage(t *testing.T) {
 		t.Fatal("no bit damages an entry alone")
 	}
 	healthy := rotten.Copy()
-	defer healthy.Scrap()
+	defer healthy.Kill()
 	missing(healthy)
-	for nth := 1; nth <= healthy.Done(sqlite.Reading); nth++ {
+	for nth := 1; nth <= healthy.Done(platter.Reading); nth++ {
 		q := rotten.Copy()
-		q.Fail(sqlite.Failure{Kind: sqlite.Reading, Nth: nth})
+		q.Fail(platter.Failure{Kind: platter.Reading, Nth: nth})
 		n, condemned, err := missing(q)
 		if err != nil {
 			q.Kill()
-			q.Fail(sqlite.Failure{})
+			q.Fail(platter.Failure{})
 			n, condemned, err = missing(q)
 		}
 		if err != nil || n != 1 || condemned {
 			t.Errorf("read %d failed: then %d entries are missing, rows condemned: %t, %v", nth, n, condemned, err)
 		}
-		q.Scrap()
+		q.Kill()
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"parley/internal/tier"
-	"parley/realnet/sqlite"
 )
 
 var pageFlips = flag.Int("flips", 150, "TestPagesAreReadAsSQLiteDoes flips so many bits, one at a time")
@@ -33,7 +32,7 @@ func TestPagesAreReadAsSQLiteDoes(t *testing.T) {
 		if i == 0 {
 			q = p
 		}
-		s, err := sqlite.OpenOn(q, q.Dir(), identity, tables)
+		s, err := openOn(q)
 		if err != nil {
 			found++
 			continue
@@ -44,7 +43,7 @@ func TestPagesAreReadAsSQLiteDoes(t *testing.T) {
 		}
 		_ = s.Close()
 		if i > 0 {
-			q.Scrap()
+			q.Kill()
 		}
 	}
 	t.Logf("%d of %d flips were found", found, *pageFlips-1)

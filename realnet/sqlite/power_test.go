@@ -15,6 +15,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/internal/disk/platter"
 	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
@@ -155,18 +156,18 @@ func (l *life) install(t testing.TB, b storagetest.Birth) replica.Save {
 
 // recorded is a run of the truth on a platter: made, filled, closed, killed, with checkpoints and
 // readers at work, purged, and rewritten by a purge. tune is called with every store that is opened.
-func recorded(t testing.TB, tr *truth, tune func(*sqlite.Store)) *sqlite.Record {
+func recorded(t testing.TB, tr *truth, tune func(*sqlite.Store)) *platter.Record {
 	t.Helper()
-	p := sqlite.NewPlatter()
-	t.Cleanup(p.Scrap)
+	p := platter.New()
+	t.Cleanup(p.Kill)
 	r := p.Record()
 	if err := sqlite.InitOn(p, identity, birth.Genesis, tables); err != nil {
 		t.Fatal(err)
 	}
-	p.Note(func(n *sqlite.Note) { n.Made = true })
+	p.Note(func(n *platter.Note) { n.Made = true })
 	done := 0
 	open := func() *sqlite.Store {
-		s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
+		s, err := openOn(p)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -174,7 +175,7 @@ func recorded(t testing.TB, tr *truth, tune func(*sqlite.Store)) *sqlite.Record 
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.Note(func(n *sqlite.Note) { n.Boot = rec.Boot })
+		p.Note(func(n *platter.Note) { n.Boot = rec.Boot })
 		s.SetWALLimit(40_000)
 		tune(s)
 		return s
@@ -182,11 +183,11 @@ func recorded(t testing.TB, tr *truth, tune func(*sqlite.Store)) *sqlite.Record 
 	saves := func(s *sqlite.Store, until int) {
 		for ; done < until; done++ {
 			v := tr.saves[done]
-			p.Note(func(n *sqlite.Note) { n.Begun = v.Seq })
+			p.Note(func(n *platter.Note) { n.Begun = v.Seq })
 			if err := tr.save(s, v); err != nil {
 				t.Fatal(err)
 			}
-			p.Note(func(n *sqlite.Note) { n.Acked = v.Seq })
+			p.Note(func(n *platter.Note) { n.Acked = v.Seq })
 			if _, err := s.Rows([]row.Range{{Table: messages, To: 1 << 40}}); err != nil { // beside a checkpoint, perhaps
 				t.Fatal(err)
 			}
@@ -238,17 +239,17 @@ func (f *findings) String() string {
 
 // judge opens the disk of a crash and compares it with what may be there. Sometimes power fails again
 // meanwhile; what is left is judged, too.
-func (f *findings) judge(tr *truth, c sqlite.Crash, random *rand.Rand) {
+func (f *findings) judge(tr *truth, c platter.Crash, random *rand.Rand) {
 	f.disks++
 	p := c.Spin()
-	defer p.Scrap()
+	defer p.Kill()
 	twice := random.IntN(4) == 0
-	var r *sqlite.Record
+	var r *platter.Record
 	if twice {
 		r = p.Record()
-		p.Note(func(n *sqlite.Note) { *n = c.Note })
+		p.Note(func(n *platter.Note) { *n = c.Note })
 	}
-	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
+	s, err := openOn(p)
 	if err != nil {
 		f.failed(c, err)
 		return
@@ -282,25 +283,25 @@ func (f *findings) judge(tr *truth, c sqlite.Crash, random *rand.Rand) {
 		return
 	}
 	f.again++
-	p.Note(func(n *sqlite.Note) { n.Acked, n.Boot = got.rec.Seq, got.rec.Boot })
+	p.Note(func(n *platter.Note) { n.Acked, n.Boot = got.rec.Seq, got.rec.Boot })
 	if next := int(got.rec.Seq); next < len(tr.saves) {
-		p.Note(func(n *sqlite.Note) { n.Begun = max(n.Begun, got.rec.Seq+1) })
+		p.Note(func(n *platter.Note) { n.Begun = max(n.Begun, got.rec.Seq+1) })
 		if err := tr.save(s, tr.saves[next]); err != nil {
 			f.wrong++
 			f.say(&f.first, "%v: then %v", c, err)
 			return
 		}
-		p.Note(func(n *sqlite.Note) { n.Acked++ })
+		p.Note(func(n *platter.Note) { n.Acked++ })
 	}
 	f.judgeAgain(tr, r.One(random), random)
 }
 
-func (f *findings) judgeAgain(tr *truth, c sqlite.Crash, random *rand.Rand) {
+func (f *findings) judgeAgain(tr *truth, c platter.Crash, random *rand.Rand) {
 	f.judge(tr, c, rand.New(rand.NewPCG(random.Uint64(), 1)))
 }
 
 // failed counts a store that did not open, which is right only before Init was done.
-func (f *findings) failed(c sqlite.Crash, err error) {
+func (f *findings) failed(c platter.Crash, err error) {
 	var refused *sqlite.Refused
 	if errors.As(err, &refused) && refused.Reason == sqlite.Missing && !c.Note.Made {
 		return
@@ -323,10 +324,10 @@ func (f *findings) say(to *string, format string, args ...any) {
 }
 
 // sweep judges every stride-th disk, until one has lost something.
-func sweep(tr *truth, r *sqlite.Record, each, stride int) *findings {
+func sweep(tr *truth, r *platter.Record, each, stride int) *findings {
 	f := &findings{}
 	begin, n := time.Now(), 0
-	r.Crashes(*crashSeed, each, func(c sqlite.Crash) bool {
+	r.Crashes(*crashSeed, each, func(c platter.Crash) bool {
 		if n++; n%stride == 0 {
 			f.judge(tr, c, rand.New(rand.NewPCG(*crashSeed, uint64(n))))
 		}

@@ -20,6 +20,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/internal/disk/platter"
 	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
@@ -33,7 +34,7 @@ const markSize = 9
 type churn struct {
 	t      *testing.T
 	random *rand.Rand
-	disk   *sqlite.Platter
+	disk   *platter.Platter
 	store  *sqlite.Store
 	twin   replica.Store // the reference, which gets the same saves
 
@@ -173,12 +174,12 @@ func (c *churn) install(saves, deletes int) {
 func (c *churn) reopen() {
 	c.t.Helper()
 	old := c.disk
-	c.disk = old.Crash(sqlite.Nothing, c.random)
-	c.t.Cleanup(c.disk.Scrap)
+	c.disk = old.Crash(platter.Nothing, c.random)
+	c.t.Cleanup(c.disk.Kill)
 	old.Kill()
 	c.store.Close()
 	var err error
-	c.store, err = sqlite.OpenOn(c.disk, c.disk.Dir(), identity, tables)
+	c.store, err = openOn(c.disk)
 	c.must(err)
 	c.store.SetWALLimit(400_000)
 	got, err := contentOf(c.store)
@@ -193,9 +194,9 @@ func (c *churn) reopen() {
 
 // found lists the files that hold one of these marks, with the mark. It looks at what is seen, and at what is synced.
 func (c *churn) found(marks map[int]bool) (list []string) {
-	synced := c.disk.Crash(sqlite.Nothing, rand.New(rand.NewPCG(1, 1)))
-	defer synced.Scrap()
-	for _, p := range []*sqlite.Platter{c.disk, synced} {
+	synced := c.disk.Crash(platter.Nothing, rand.New(rand.NewPCG(1, 1)))
+	defer synced.Kill()
+	for _, p := range []*platter.Platter{c.disk, synced} {
 		for name, b := range p.Files() {
 			for mark := range marksIn(b) {
 				if marks[mark] {
@@ -335,13 +336,13 @@ func TestPurgeRepacks(t *testing.T) {
 			v := l.next(2, 10)
 			v.Effects = effects
 			save(t, s, v)
-			p.Fail(sqlite.Failure{}) // counts anew
+			p.Fail(platter.Failure{}) // counts anew
 			if err := s.Purge(t.Context(), 0); err != nil {
 				t.Fatal(err)
 			}
 			sizes = append(sizes, p.Bits("node.db")/8)
 		}
-		if rewrites := p.Done(sqlite.Renaming); sizes[1] > sizes[0]*2/3 || (rewrites > 0) != (op == row.Put) {
+		if rewrites := p.Done(platter.Renaming); sizes[1] > sizes[0]*2/3 || (rewrites > 0) != (op == row.Put) {
 			t.Errorf("operation %d: %d of %d bytes are left, after %d rewrites", op, sizes[1], sizes[0], rewrites)
 		}
 		if err := s.Close(); err != nil {
@@ -384,7 +385,7 @@ func TestPurgeBesideSaves(t *testing.T) {
 			}
 		}
 		others.Wait()
-		c.must(errors.Join(err, c.disk.SyncNames()))
+		c.must(errors.Join(err, syncNames(c.disk)))
 		if left := c.found(dead); len(left) > 0 {
 			t.Fatalf("seed %d: dead at entry %d, and left: %q", seed, through, left[:min(len(left), 5)])
 		}
@@ -497,11 +498,11 @@ func TestPurgeBesideAnotherReader(t *testing.T) {
 	save(t, s, l.next(1, 10))
 	s.Unwipe()
 	if err := s.ReadingElsewhere(func() {
-		p.Fail(sqlite.Failure{}) // counts anew
+		p.Fail(platter.Failure{}) // counts anew
 		if err := s.Purge(t.Context(), 0); err == nil || !strings.Contains(err.Error(), "another process") {
 			t.Errorf("got %v", err)
 		}
-		if n := p.Done(sqlite.Writing); n > 15 {
+		if n := p.Done(platter.Writing); n > 15 {
 			t.Errorf("%d writes, more than the WAL takes", n)
 		}
 	}); err != nil {
@@ -571,11 +572,11 @@ func TestDamagedPointerMapIsFound(t *testing.T) {
 	c.must(c.store.Purge(t.Context(), 0))
 	for range 5 {
 		p := c.disk.Rotten("node.db", 8*(4096+c.random.IntN(5*(c.size()/4096-2))))
-		s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
+		s, err := openOn(p)
 		if err == nil {
 			s.Close()
 		}
 		wantDamage(t, err, "ptr map")
-		p.Scrap()
+		p.Kill()
 	}
 }

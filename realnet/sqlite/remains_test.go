@@ -8,6 +8,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/disk/platter"
 	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
@@ -28,7 +29,7 @@ func TestWhatIsLeftOfADamagedStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	look := func(what string, p *sqlite.Platter, most int) {
+	look := func(what string, p *platter.Platter, most int) {
 		t.Helper()
 		left, err := sqlite.RemainsOn(p, tables)
 		if err != nil {
@@ -47,29 +48,29 @@ func TestWhatIsLeftOfADamagedStore(t *testing.T) {
 	for _, killed := range []bool{false, true} {
 		p := rotting(t, &truth{saves: tr.saves[:7], states: tr.states[:8]}, killed)
 		look("sound", p.Copy(), 0)
-		p.Fail(sqlite.Failure{})
+		p.Fail(platter.Failure{})
 		look("sound", p, 0)
-		for nth := 6; nth <= p.Done(sqlite.Reading); nth++ {
+		for nth := 6; nth <= p.Done(platter.Reading); nth++ {
 			q := p.Copy()
-			q.Fail(sqlite.Failure{Kind: sqlite.Reading, Nth: nth})
+			q.Fail(platter.Failure{Kind: platter.Reading, Nth: nth})
 			look(fmt.Sprintf("killed %t, read %d fails", killed, nth), q, 100)
-			q.Scrap()
+			q.Kill()
 		}
 		for bit := 8 * 100; bit < p.Bits("node.db"); bit += 8*97 + 1 {
 			q := p.Rotten("node.db", bit)
 			look(fmt.Sprintf("killed %t, bit %d", killed, bit), q, 100)
-			q.Scrap()
+			q.Kill()
 		}
 		for bit := 8 * 56; bit < p.Bits("node.db-wal"); bit += 8*997 + 1 {
 			q := p.Rotten("node.db-wal", bit)
 			look(fmt.Sprintf("killed %t, bit %d of the WAL", killed, bit), q, 100)
-			q.Scrap()
+			q.Kill()
 		}
 		for _, at := range []int{1, 9, 17, 25, 32 + 9, 32 + 4120 + 9} { // in the WAL's head, and in the salts of its frames
 			if 8*at < p.Bits("node.db-wal") {
 				q := p.Rotten("node.db-wal", 8*at)
 				look(fmt.Sprintf("killed %t, byte %d of the WAL", killed, at), q, 0)
-				q.Scrap()
+				q.Kill()
 			}
 		}
 	}

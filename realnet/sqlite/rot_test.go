@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
+	"parley/internal/disk/platter"
 	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
@@ -55,15 +56,15 @@ var mustSpeak = map[string][]string{
 }
 
 // rotting is a small store with its last saves in the WAL; or, once more started, with all of them in its database.
-func rotting(t *testing.T, tr *truth, started bool) *sqlite.Platter {
+func rotting(t *testing.T, tr *truth, started bool) *platter.Platter {
 	t.Helper()
-	p := platter(t)
+	p := newPlatter(t)
 	lives := [][]replica.Save{tr.saves[:4], tr.saves[4:]}
 	if started {
 		lives = [][]replica.Save{tr.saves, nil}
 	}
 	for _, saves := range lives {
-		s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
+		s, err := openOn(p)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -83,11 +84,11 @@ func rotting(t *testing.T, tr *truth, started bool) *sqlite.Platter {
 }
 
 // flip opens a copy of p with one bit changed and says what happened.
-func flip(t *testing.T, p *sqlite.Platter, tr *truth, file string, bit int) string {
+func flip(t *testing.T, p *platter.Platter, tr *truth, file string, bit int) string {
 	q := p.Rotten(file, bit)
-	defer q.Scrap()
+	defer q.Kill()
 	where := fmt.Sprintf("bit %d of byte %d of %s", bit%8, bit/8, file)
-	s, err := sqlite.OpenOn(q, q.Dir(), identity, tables)
+	s, err := openOn(q)
 	if err != nil {
 		spoke := verdictOn(t, where, err)
 		var refused *sqlite.Refused
@@ -158,7 +159,7 @@ func TestRotWithoutMarker(t *testing.T) {
 	refused, late := 0, 0
 	for bit := 0; bit < p.Bits("node.db-wal"); bit += 13 * *rotStride {
 		q := p.Rotten("node.db-wal", bit)
-		s, err := sqlite.OpenOn(q, q.Dir(), identity, tables)
+		s, err := openOn(q)
 		if err != nil {
 			if refusal(t, err).Verdict != sqlite.LostTail {
 				t.Errorf("bit %d: %v", bit, err)
@@ -173,7 +174,7 @@ func TestRotWithoutMarker(t *testing.T) {
 			q.Kill()
 			s.Close()
 		}
-		q.Scrap()
+		q.Kill()
 	}
 	t.Logf("%d flips: %d refused, %d passed for a torn end", refused+late, refused, late)
 	if refused == 0 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
+	"parley/internal/disk/platter"
 	"parley/realnet/sqlite"
 )
 
@@ -36,8 +37,8 @@ func TestDamagedHeadOfAWAL(t *testing.T) {
 			p.Kill()
 			_ = s.Close()
 			bad := p.Rotten("node.db-wal", 8*20)
-			defer bad.Scrap()
-			again, err := sqlite.OpenOn(bad, bad.Dir(), identity, tables)
+			defer bad.Kill()
+			again, err := openOn(bad)
 			if !c.kept {
 				if refusal(t, err).Verdict != sqlite.LostTail || !strings.Contains(err.Error(), "head of the WAL") {
 					t.Error(err)
@@ -59,8 +60,8 @@ func TestDamagedHeadOfAWAL(t *testing.T) {
 func TestPowerLossInANewHead(t *testing.T) {
 	t.Parallel()
 	tr := truthOf(t, 6, func(_ int, l *life) replica.Save { return l.next(2, 20) })
-	p := platter(t)
-	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
+	p := newPlatter(t)
+	s, err := openOn(p)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,15 +77,15 @@ func TestPowerLossInANewHead(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := p.Record()
-	p.Note(func(n *sqlite.Note) {
-		*n = sqlite.Note{Made: true, Boot: rec.Boot, Acked: uint64(last), Begun: uint64(last + 1)}
+	p.Note(func(n *platter.Note) {
+		*n = platter.Note{Made: true, Boot: rec.Boot, Acked: uint64(last), Begun: uint64(last + 1)}
 	})
 	save(t, s, tr.saves[last])
-	p.Note(func(n *sqlite.Note) { n.Acked++ })
+	p.Note(func(n *platter.Note) { n.Acked++ })
 	p.Kill()
 	_ = s.Close()
 	f := &findings{}
-	r.Crashes(*crashSeed, 25, func(c sqlite.Crash) bool {
+	r.Crashes(*crashSeed, 25, func(c platter.Crash) bool {
 		f.judge(tr, c, rand.New(rand.NewPCG(*crashSeed, uint64(f.disks))))
 		return true
 	})

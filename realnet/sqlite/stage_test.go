@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/internal/disk/platter"
 	"parley/realnet/sqlite"
 )
 
@@ -72,12 +73,12 @@ func TestTheStageIsTidied(t *testing.T) {
 
 // A disk that does not take a snapshot costs the snapshot. Saves go on.
 func TestAFailingStageHarmsNothing(t *testing.T) {
-	p := sqlite.NewPlatter()
-	defer p.Scrap()
+	p := platter.New()
+	defer p.Kill()
 	if err := sqlite.InitOn(p, identity, birth.Genesis, tables); err != nil {
 		t.Fatal(err)
 	}
-	s, err := sqlite.OpenOn(p, p.Dir(), identity, tables)
+	s, err := openOn(p)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +94,7 @@ func TestAFailingStageHarmsNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	whole.Of.Mark.Index += raft.Index(9)
-	for _, kind := range []sqlite.Kind{sqlite.Opening, sqlite.Writing} {
+	for _, kind := range []platter.Kind{platter.Opening, platter.Writing} {
 		for what, try := range map[string]func() error{
 			"export": func() error { _, err := s.Export(); return err },
 			"stage": func() error {
@@ -102,11 +103,11 @@ func TestAFailingStageHarmsNothing(t *testing.T) {
 				return err
 			},
 		} {
-			p.Fail(sqlite.Failure{Kind: kind, Nth: 1})
+			p.Fail(platter.Failure{Kind: kind, Nth: 1})
 			if err := try(); !errors.As(err, new(*replica.BadStage)) {
 				t.Errorf("%s, while %s fails: %v, want a bad stage", what, kind, err)
 			}
-			p.Fail(sqlite.Failure{})
+			p.Fail(platter.Failure{})
 			save(t, s, l.next(3, 10))
 			if err := try(); err != nil {
 				t.Errorf("%s, once the disk works again: %v", what, err)

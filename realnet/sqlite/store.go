@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 	"sync/atomic"
 
 	"parley/core/replica"
@@ -22,11 +21,11 @@ type Store struct {
 	id     Identity
 	boot   uint64
 
-	purging sync.Mutex // held by Purge; taken before writing
+	purging mutex // held by Purge; taken before writing
 
 	// The writer, and what it knows: they belong to whoever holds writing, which is a Save or a step of a purge, and
 	// between two of those to the end of a checkpoint.
-	writing    sync.Mutex
+	writing    mutex
 	w          *conn
 	kept       walHead   // the WAL's head, as it is kept on the disk
 	pages      disk.File // the database, to be read and synced beside SQLite

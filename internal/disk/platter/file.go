@@ -1,0 +1,114 @@
+package platter
+
+import (
+	"io"
+	"io/fs"
+	"slices"
+)
+
+// file is an open file. It implements disk.File.
+type file struct {
+	p      *Platter
+	proc   *Process
+	node   int
+	heard  int // how many failed syncs of the node it knows of
+	closed bool
+}
+
+func (f *file) attempt(kind Kind) error {
+	if f.closed {
+		return fs.ErrClosed
+	}
+	return f.proc.attempt(kind)
+}
+
+func (f *file) ReadAt(b []byte, off int64) (int, error) {
+	f.p.mu.Lock()
+	defer f.p.mu.Unlock()
+	if err := f.attempt(Reading); err != nil {
+		return 0, err
+	}
+	seen := f.p.state.nodes[f.node].seen
+	if off >= int64(len(seen)) {
+		return 0, io.EOF
+	}
+	n := copy(b, seen[off:])
+	if n < len(b) {
+		return n, io.EOF
+	}
+	return n, nil
+}
+
+func (f *file) WriteAt(b []byte, off int64) (int, error) {
+	f.p.mu.Lock()
+	defer f.p.mu.Unlock()
+	err := f.attempt(Writing)
+	if err != nil {
+		if f.closed || f.proc.killed || !f.p.fail.Half {
+			return 0, err
+		}
+		b = b[:len(b)/2]
+	}
+	if full := f.p.roomFor(f.node, off+int64(len(b))); full != nil {
+		return 0, full
+	}
+	f.p.do(change{what: wrote, node: f.node, off: off, data: slices.Clone(b)})
+	return len(b), err
+}
+
+// Sync fails, too, if a sync failed by way of another open file: what this one wrote may be lost. So does Linux since 4.13.
+func (f *file) Sync() error {
+	f.p.mu.Lock()
+	defer f.p.mu.Unlock()
+	if f.closed {
+		return fs.ErrClosed
+	}
+	n := f.p.state.nodes[f.node]
+	err := f.proc.syncNode(f.node)
+	if err == nil && f.heard < n.failed {
+		err = n.why
+	}
+	f.heard = n.failed
+	return err
+}
+
+func (f *file) truncate(size int64) error {
+	f.p.mu.Lock()
+	defer f.p.mu.Unlock()
+	if err := f.attempt(Truncating); err != nil {
+		return err
+	}
+	if err := f.p.roomFor(f.node, size); err != nil {
+		return err
+	}
+	f.p.do(change{what: truncated, node: f.node, off: size})
+	return nil
+}
+
+func (f *file) size() (int64, error) {
+	f.p.mu.Lock()
+	defer f.p.mu.Unlock()
+	if err := f.attempt(Looking); err != nil {
+		return 0, err
+	}
+	return int64(len(f.p.state.nodes[f.node].seen)), nil
+}
+
+func (f *file) Close() error {
+	f.p.mu.Lock()
+	defer f.p.mu.Unlock()
+	f.release()
+	return nil
+}
+
+// release is Close for a caller that holds the platter's lock.
+func (f *file) release() {
+	if f.closed || f.proc.killed {
+		return
+	}
+	f.closed = true
+	f.p.opened[f.node]--
+	if f.p.state.nodes[f.node].unlinked {
+		f.p.collect()
+	}
+}

@@ -1,0 +1,70 @@
+package platter
+
+// This file lets tests look at files and damage them, without a process. Paths are relative to the platter's directory.
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+)
+
+// Bits is how many bits a file has; none if there is no such file.
+func (p *Platter) Bits(name string) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_, at := p.state.find(dataName + "/" + name)
+	if at == gone {
+		return 0
+	}
+	return 8 * len(p.state.nodes[at].seen)
+}
+
+// Lose removes a file behind everyone's back.
+func (p *Platter) Lose(name string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	dir, _ := p.state.find(dataName + "/" + name)
+	delete(p.state.nodes[dir].names, name)
+	delete(p.state.nodes[dir].kept, name)
+	p.collect()
+}
+
+// Copy is a disk on which everything that is seen on p is kept.
+func (p *Platter) Copy() *Platter {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return spin(p.state.clone())
+}
+
+// Rotten is a copy of p in which one bit of a file is flipped.
+func (p *Platter) Rotten(name string, bit int) *Platter {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := p.state.clone()
+	_, at := s.find(dataName + "/" + name)
+	for _, b := range [][]byte{s.nodes[at].seen, s.nodes[at].safe} {
+		b[bit/8] ^= 1 << (bit % 8)
+	}
+	return spin(s)
+}
+
+// Files returns the bytes of all files on p, by path.
+func (p *Platter) Files() map[string][]byte {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	files := map[string][]byte{}
+	var walk func(path string, n *node)
+	walk = func(path string, n *node) {
+		if !n.isDir() {
+			files[path] = slices.Clone(n.seen)
+		}
+		for name, at := range maps.All(n.names) {
+			walk(filepath.Join(path, name), p.state.nodes[at])
+		}
+	}
+	_, at := p.state.find(dataName)
+	if at != gone {
+		walk("", p.state.nodes[at])
+	}
+	return files
+}

@@ -1,0 +1,269 @@
+package platter
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"parley/internal/disk"
+)
+
+// A Process is a platter as one run of a program sees it. After Kill, all its operations and those of its files fail, and
+// change nothing. Only closing still succeeds.
+type Process struct {
+	p      *Platter
+	dir    string
+	vfs    vfs
+	killed bool
+}
+
+var _ disk.Disk = (*Process)(nil)
+
+var errKilled = errors.New("the process was killed")
+
+// Process starts a process that sees the platter's directory under the absolute path dir. Each process has a VFS of its
+// own, so any path will do: another one than before, or one that a killed process or another platter uses.
+func (p *Platter) Process(dir string) *Process {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	proc := &Process{p: p, dir: filepath.Clean(dir)}
+	proc.vfs = registerVFS(proc)
+	p.processes = append(p.processes, proc)
+	return proc
+}
+
+// local translates a path of the process into one of the platter. The process sees its directory, and the parent of that,
+// which a store syncs when it makes the directory. Nothing else exists.
+func (proc *Process) local(path string) (local string, ok bool) {
+	path = filepath.Clean(path)
+	if path == filepath.Dir(proc.dir) {
+		return "", true
+	}
+	rest, ok := strings.CutPrefix(path+"/", proc.dir+"/")
+	return dataName + "/" + rest, ok
+}
+
+// find is state.find for a path of the process. It also returns the last name of the path on the platter.
+func (proc *Process) find(path string) (dir int, name string, at int) {
+	local, ok := proc.local(path)
+	if !ok {
+		return gone, "", gone
+	}
+	dir, at = proc.p.state.find(local)
+	return dir, filepath.Base(local), at
+}
+
+func notThere(doing, path string) error {
+	return &fs.PathError{Op: doing, Path: path, Err: syscall.ENOENT}
+}
+
+// VFS implements disk.Disk. After Kill, SQLite no longer knows the name.
+func (proc *Process) VFS() string { return proc.vfs.name() }
+
+// Open implements disk.Disk. Of the flags, only os.O_CREATE counts.
+func (proc *Process) Open(path string, flag int) (disk.File, error) {
+	proc.p.mu.Lock()
+	defer proc.p.mu.Unlock()
+	f, err := proc.open(path, flag)
+	if err != nil {
+		return nil, err // as the system does: a nil pointer would be a file
+	}
+	return f, nil
+}
+
+func (proc *Process) open(path string, flag int) (*file, error) {
+	if err := proc.attempt(Opening); err != nil {
+		return nil, err
+	}
+	dir, name, at := proc.find(path)
+	if at == gone {
+		if flag&os.O_CREATE == 0 || dir == gone {
+			return nil, notThere("open", path)
+		}
+		at = proc.p.create(dir, name, madeFile)
+	}
+	proc.p.opened[at]++
+	return &file{p: proc.p, proc: proc, node: at, heard: proc.p.state.nodes[at].failed}, nil
+}
+
+// Lock implements disk.Disk.
+func (proc *Process) Lock(path string) (io.Closer, bool, error) {
+	proc.p.mu.Lock()
+	defer proc.p.mu.Unlock()
+	f, err := proc.open(path, os.O_CREATE)
+	if err != nil {
+		return nil, false, err
+	}
+	f.release()
+	local, _ := proc.local(path)
+	if proc.p.locked[local] {
+		return nil, false, nil
+	}
+	proc.p.locked[local] = true
+	return unlocker{proc, local}, true, nil
+}
+
+type unlocker struct {
+	proc  *Process
+	local string
+}
+
+func (u unlocker) Close() error {
+	u.proc.p.mu.Lock()
+	defer u.proc.p.mu.Unlock()
+	if !u.proc.killed {
+		delete(u.proc.p.locked, u.local)
+	}
+	return nil
+}
+
+// Sync implements disk.Disk.
+func (proc *Process) Sync(path string) error {
+	proc.p.mu.Lock()
+	defer proc.p.mu.Unlock()
+	return proc.sync(path)
+}
+
+func (proc *Process) sync(path string) error {
+	if proc.killed {
+		return errKilled
+	}
+	_, _, at := proc.find(path)
+	if at == gone {
+		return notThere("sync", path)
+	}
+	return proc.syncNode(at)
+}
+
+func (proc *Process) syncNode(at int) error {
+	p := proc.p
+	n := p.state.nodes[at]
+	if n.isDir() {
+		if err := proc.attempt(SyncingDir); err != nil {
+			return err
+		}
+		p.do(change{what: namesSynced, node: at})
+		p.collect()
+		return nil
+	}
+	err := proc.attempt(Syncing)
+	switch {
+	case err == nil:
+		p.do(change{what: synced, node: at})
+	case !proc.killed:
+		p.do(change{what: forgotten, node: at})
+		n.why = err
+	}
+	return err
+}
+
+// Size implements disk.Disk.
+func (proc *Process) Size(path string) (int64, error) {
+	proc.p.mu.Lock()
+	defer proc.p.mu.Unlock()
+	if err := proc.attempt(Looking); err != nil {
+		return 0, err
+	}
+	_, _, at := proc.find(path)
+	if at == gone {
+		return 0, notThere("stat", path)
+	}
+	return int64(len(proc.p.state.nodes[at].seen)), nil
+}
+
+// Space implements disk.Disk, for any path. It does not call the hook: a local file system answers from memory.
+func (proc *Process) Space(string) (free, total int64, err error) {
+	proc.p.mu.Lock()
+	defer proc.p.mu.Unlock()
+	if proc.killed {
+		return 0, 0, errKilled
+	}
+	return proc.p.free(), Capacity, nil
+}
+
+// Names implements disk.Disk.
+func (proc *Process) Names(dir string) ([]string, error) {
+	proc.p.mu.Lock()
+	defer proc.p.mu.Unlock()
+	if err := proc.attempt(Looking); err != nil {
+		return nil, err
+	}
+	_, _, at := proc.find(dir)
+	if at == gone || !proc.p.state.nodes[at].isDir() {
+		return nil, notThere("readdir", dir)
+	}
+	return slices.Sorted(maps.Keys(proc.p.state.nodes[at].names)), nil
+}
+
+// MkdirAll implements disk.Disk, but makes only the last directory: a store needs no more. The hook sees a write.
+func (proc *Process) MkdirAll(dir string) error {
+	proc.p.mu.Lock()
+	defer proc.p.mu.Unlock()
+	if err := proc.callHook(Writing); err != nil {
+		return err
+	}
+	parent, name, at := proc.find(dir)
+	switch {
+	case at != gone:
+	case parent == gone:
+		return notThere("mkdir", dir)
+	default:
+		proc.p.create(parent, name, madeDir)
+	}
+	return nil
+}
+
+// Rename implements disk.Disk, within one directory.
+func (proc *Process) Rename(from, to string) error {
+	proc.p.mu.Lock()
+	defer proc.p.mu.Unlock()
+	if err := proc.attempt(Renaming); err != nil {
+		return err
+	}
+	dir, oldName, at := proc.find(from)
+	other, newName, _ := proc.find(to)
+	if at == gone || dir == gone || other != dir {
+		return notThere("rename", from)
+	}
+	proc.p.do(change{what: named, node: dir, sets: map[string]int{oldName: gone, newName: at}})
+	proc.p.collect()
+	return nil
+}
+
+// Remove implements disk.Disk. It also removes a directory that is not empty.
+func (proc *Process) Remove(path string) error {
+	proc.p.mu.Lock()
+	defer proc.p.mu.Unlock()
+	if err := proc.attempt(Removing); err != nil {
+		return err
+	}
+	dir, name, at := proc.find(path)
+	if at == gone || dir == gone {
+		return notThere("remove", path)
+	}
+	proc.p.do(change{what: named, node: dir, sets: map[string]int{name: gone}})
+	proc.p.collect()
+	return nil
+}
+
+// RemoveAll implements disk.Disk.
+func (proc *Process) RemoveAll(path string) error {
+	err := proc.Remove(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// Reread implements disk.Disk, and drops nothing: a platter is like a system that keeps its cache. The hook sees a read.
+func (proc *Process) Reread(string) error {
+	proc.p.mu.Lock()
+	defer proc.p.mu.Unlock()
+	return proc.callHook(Reading)
+}

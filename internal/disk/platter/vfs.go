@@ -1,0 +1,373 @@
+package platter
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"time"
+	"unsafe"
+
+	"modernc.org/libc"
+	"modernc.org/libc/sys/types"
+	lib "modernc.org/sqlite/lib"
+)
+
+// This file shows platters to SQLite: the methods of a VFS and of its files, as sqlite3.h has them.
+// They behave like those of SQLite's own for Unix (os_unix.c), down to what those ignore: the same system calls in the
+// same order, the same code for what each of them says, and errno behind it.
+
+// vfsHandle is what SQLite keeps for us of an open file.
+type vfsHandle struct {
+	methods uintptr
+	id      uintptr
+}
+
+// vfsFile is an open file; of a database also what it has locked.
+type vfsFile struct {
+	*file
+	path      string
+	dirUnsure bool  // made with a name that the first sync must keep, too
+	level     int32 // SQLITE_LOCK_…
+	lastErrno syscall.Errno
+	shm       *sharedMemory
+	holds     [lib.SQLITE_SHM_NLOCK]int32 // 0, SQLITE_SHM_SHARED or SQLITE_SHM_EXCLUSIVE
+}
+
+// handles gives Go values a number that C memory can hold.
+type handles[T any] struct {
+	mu   sync.Mutex
+	last uintptr
+	by   map[uintptr]*T
+}
+
+func (h *handles[T]) add(v *T) uintptr {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.by == nil {
+		h.by = map[uintptr]*T{}
+	}
+	h.last++
+	h.by[h.last] = v
+	return h.last
+}
+
+func (h *handles[T]) get(id uintptr) *T {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.by[id]
+}
+
+func (h *handles[T]) remove(id uintptr) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.by, id)
+}
+
+var (
+	vfsFiles     handles[vfsFile]
+	vfsProcesses handles[Process] // those that were not killed
+)
+
+func vfsFileOf(address uintptr) *vfsFile { return vfsFiles.get(at[vfsHandle](address).id) }
+
+// vfs is the address of a process's sqlite3_vfs. That memory is never freed, because the connections of a killed process
+// still point to it. It takes about 200 bytes.
+type vfs uintptr
+
+func registerVFS(proc *Process) vfs {
+	tls := libc.NewTLS()
+	defer tls.Close()
+	address := libc.Xcalloc(tls, 1, types.Size_t(unsafe.Sizeof(lib.Tsqlite3_vfs{})))
+	name, err := libc.CString(vfs(address).name())
+	if address == 0 || err != nil {
+		panic("platter: no memory for a VFS")
+	}
+	v := at[lib.Tsqlite3_vfs](address)
+	*v = vfsTemplate()
+	v.FzName = name
+	v.FpAppData = vfsProcesses.add(proc)
+	rc := lib.Xsqlite3_vfs_register(tls, address, 0)
+	if rc != lib.SQLITE_OK {
+		panic(fmt.Sprintf("platter: SQLite refuses a VFS with code %d", rc))
+	}
+	return vfs(address)
+}
+
+func (v vfs) unregister() {
+	tls := libc.NewTLS()
+	defer tls.Close()
+	lib.Xsqlite3_vfs_unregister(tls, uintptr(v))
+	vfsProcesses.remove(at[lib.Tsqlite3_vfs](uintptr(v)).FpAppData)
+}
+
+func (v vfs) name() string { return fmt.Sprintf("platter-%x", uintptr(v)) }
+
+// process returns nil after Kill.
+func (v vfs) process() *Process { return vfsProcesses.get(at[lib.Tsqlite3_vfs](uintptr(v)).FpAppData) }
+
+// theMethods are those of every file. vfsTemplate fills them in.
+var theMethods lib.Tsqlite3_io_methods
+
+// vfsTemplate returns what the VFSs of all processes have in common.
+var vfsTemplate = sync.OnceValue(func() (v lib.Tsqlite3_vfs) {
+	tls := libc.NewTLS()
+	defer tls.Close()
+	own := at[lib.Tsqlite3_vfs](lib.Xsqlite3_vfs_find(tls, 0))
+	theMethods.FiVersion = 2
+	method(&theMethods.FxClose, xClose)
+	method(&theMethods.FxRead, xRead)
+	method(&theMethods.FxWrite, xWrite)
+	method(&theMethods.FxTruncate, xTruncate)
+	method(&theMethods.FxSync, xSync)
+	method(&theMethods.FxFileSize, xFileSize)
+	method(&theMethods.FxLock, xLock)
+	method(&theMethods.FxUnlock, xUnlock)
+	method(&theMethods.FxCheckReservedLock, xCheckReservedLock)
+	method(&theMethods.FxFileControl, xFileControl)
+	method(&theMethods.FxSectorSize, xSectorSize)
+	method(&theMethods.FxDeviceCharacteristics, xDeviceCharacteristics)
+	method(&theMethods.FxShmMap, xShmMap)
+	method(&theMethods.FxShmLock, xShmLock)
+	method(&theMethods.FxShmBarrier, xShmBarrier)
+	method(&theMethods.FxShmUnmap, xShmUnmap)
+
+	v.FiVersion = 2
+	v.FszOsFile = int32(unsafe.Sizeof(vfsHandle{}))
+	v.FmxPathname = 512
+	method(&v.FxOpen, xOpen)
+	method(&v.FxDelete, xDelete)
+	method(&v.FxAccess, xAccess)
+	method(&v.FxFullPathname, xFullPathname)
+	method(&v.FxSleep, xSleep)
+	v.FxRandomness = own.FxRandomness
+	v.FxCurrentTime = own.FxCurrentTime
+	v.FxCurrentTimeInt64 = own.FxCurrentTimeInt64
+	v.FxGetLastError = own.FxGetLastError
+	return v
+})
+
+// at returns the value at an address in SQLite's memory, and bytesAt the n bytes there.
+func at[T any](address uintptr) *T            { return *(**T)(unsafe.Pointer(&address)) }
+func bytesAt(address uintptr, n int32) []byte { return unsafe.Slice(at[byte](address), n) }
+
+// failed notes why an operation failed: for xGetLastError, and for SQLITE_FCNTL_LAST_ERRNO if it was one of f.
+func (f *vfsFile) failed(tls *libc.TLS, err error) syscall.Errno {
+	var errno syscall.Errno
+	errors.As(err, &errno)
+	*at[int32](libc.X__errno_location(tls)) = int32(errno)
+	if f != nil {
+		f.lastErrno = errno
+	}
+	return errno
+}
+
+// method puts a function where SQLite looks for its address.
+func method[F any](to *uintptr, f F) { *(*F)(unsafe.Pointer(to)) = f }
+
+// result is SQLite's word for err.
+func (f *vfsFile) result(tls *libc.TLS, err error, word int32) int32 {
+	if err == nil {
+		return lib.SQLITE_OK
+	}
+	f.failed(tls, err)
+	return word
+}
+
+func xOpen(tls *libc.TLS, v, name, to uintptr, flags int32, out uintptr) int32 {
+	h := at[vfsHandle](to)
+	h.methods = 0
+	proc := vfs(v).process()
+	if proc == nil {
+		return lib.SQLITE_CANTOPEN
+	}
+	f := &vfsFile{}
+	if name == 0 {
+		f.file = temporaryFile()
+	} else {
+		f.path = libc.GoString(name)
+		rc := f.openNamed(tls, proc, &flags)
+		if rc != lib.SQLITE_OK {
+			return rc
+		}
+	}
+	h.id = vfsFiles.add(f)
+	if out != 0 {
+		*at[int32](out) = flags
+	}
+	h.methods = uintptr(unsafe.Pointer(&theMethods))
+	return lib.SQLITE_OK
+}
+
+// temporaryFile returns a file on a platter of its own, which nobody else sees.
+func temporaryFile() *file {
+	p := New()
+	return &file{p: p, proc: &Process{p: p}, node: p.create(root, dataName, madeFile)}
+}
+
+// openNamed opens f. What cannot be opened for writing is opened for reading: flags say so then.
+func (f *vfsFile) openNamed(tls *libc.TLS, proc *Process, flags *int32) int32 {
+	proc.p.mu.Lock()
+	defer proc.p.mu.Unlock()
+	journal := *flags&(lib.SQLITE_OPEN_WAL|lib.SQLITE_OPEN_MAIN_JOURNAL) != 0
+	if journal { // it gets the mode of the database
+		if err := proc.attempt(Looking); err != nil {
+			return f.result(tls, err, lib.SQLITE_IOERR_FSTAT)
+		}
+	}
+	flag := os.O_RDWR
+	if *flags&lib.SQLITE_OPEN_CREATE != 0 {
+		flag |= os.O_CREATE
+	}
+	opened, err := proc.open(f.path, flag)
+	if err != nil && *flags&lib.SQLITE_OPEN_READWRITE != 0 {
+		*flags = *flags&^(lib.SQLITE_OPEN_READWRITE|lib.SQLITE_OPEN_CREATE) | lib.SQLITE_OPEN_READONLY
+		opened, err = proc.open(f.path, os.O_RDONLY)
+	}
+	if err != nil {
+		return f.result(tls, err, lib.SQLITE_CANTOPEN)
+	}
+	if *flags&lib.SQLITE_OPEN_MAIN_DB != 0 {
+		if err := proc.attempt(Looking); err != nil {
+			opened.release()
+			return f.result(tls, err, lib.SQLITE_IOERR)
+		}
+	}
+	f.file = opened
+	f.dirUnsure = journal && flag&os.O_CREATE != 0
+	return lib.SQLITE_OK
+}
+
+func xDelete(tls *libc.TLS, v, name uintptr, syncDir int32) int32 {
+	path := libc.GoString(name)
+	proc := vfs(v).process()
+	if proc == nil {
+		return lib.SQLITE_IOERR_DELETE
+	}
+	var none *vfsFile
+	err := proc.Remove(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return none.result(tls, err, lib.SQLITE_IOERR_DELETE_NOENT)
+	case err == nil && syncDir != 0:
+		return none.result(tls, proc.Sync(filepath.Dir(path)), lib.SQLITE_IOERR_DIR_FSYNC)
+	}
+	return none.result(tls, err, lib.SQLITE_IOERR_DELETE)
+}
+
+// An empty file counts as none, and so does one that cannot be looked at.
+func xAccess(_ *libc.TLS, v, name uintptr, flags int32, out uintptr) int32 {
+	path := libc.GoString(name)
+	*at[int32](out) = 0
+	proc := vfs(v).process()
+	if proc == nil {
+		return lib.SQLITE_OK
+	}
+	size, err := proc.Size(path)
+	if err == nil && (size > 0 || flags != lib.SQLITE_ACCESS_EXISTS) {
+		*at[int32](out) = 1
+	}
+	return lib.SQLITE_OK
+}
+
+func xFullPathname(_ *libc.TLS, _, name uintptr, most int32, out uintptr) int32 {
+	path := libc.GoString(name)
+	if len(path) >= int(most) {
+		return lib.SQLITE_CANTOPEN
+	}
+	copy(bytesAt(out, most), path+"\x00")
+	return lib.SQLITE_OK
+}
+
+// xSleep uses Go's clock, which is virtual inside testing/synctest.
+func xSleep(_ *libc.TLS, _ uintptr, microseconds int32) int32 {
+	time.Sleep(time.Duration(microseconds) * time.Microsecond)
+	return microseconds
+}
+
+func xClose(tls *libc.TLS, address uintptr) int32 {
+	f := vfsFileOf(address)
+	xUnlock(tls, address, lib.SQLITE_LOCK_NONE)
+	f.unmap()
+	_ = f.Close() // it cannot fail
+	vfsFiles.remove(at[vfsHandle](address).id)
+	return lib.SQLITE_OK
+}
+
+func xRead(tls *libc.TLS, address, to uintptr, n int32, off int64) int32 {
+	f := vfsFileOf(address)
+	b := bytesAt(to, n)
+	got, err := f.ReadAt(b, off)
+	switch {
+	case err == nil:
+		return lib.SQLITE_OK
+	case err == io.EOF:
+		f.lastErrno = 0
+		clear(b[got:])
+		return lib.SQLITE_IOERR_SHORT_READ
+	}
+	switch f.failed(tls, err) {
+	case syscall.EIO, syscall.ENXIO, syscall.ERANGE:
+		return lib.SQLITE_IOERR_CORRUPTFS // which a statement turns into SQLITE_CORRUPT
+	}
+	return lib.SQLITE_IOERR_READ
+}
+
+func xWrite(tls *libc.TLS, address, from uintptr, n int32, off int64) int32 {
+	f := vfsFileOf(address)
+	_, err := f.WriteAt(bytesAt(from, n), off)
+	if err != nil && f.failed(tls, err) == syscall.ENOSPC {
+		f.lastErrno = 0
+		return lib.SQLITE_FULL
+	}
+	return f.result(tls, err, lib.SQLITE_IOERR_WRITE)
+}
+
+func xTruncate(tls *libc.TLS, address uintptr, size int64) int32 {
+	f := vfsFileOf(address)
+	return f.result(tls, f.truncate(size), lib.SQLITE_IOERR_TRUNCATE)
+}
+
+func xSync(tls *libc.TLS, address uintptr, _ int32) int32 {
+	f := vfsFileOf(address)
+	if err := f.Sync(); err != nil {
+		return f.result(tls, err, lib.SQLITE_IOERR_FSYNC)
+	}
+	if f.dirUnsure {
+		_ = f.proc.Sync(filepath.Dir(f.path)) // SQLite's own does not look either
+		f.dirUnsure = false
+	}
+	return lib.SQLITE_OK
+}
+
+func xFileSize(tls *libc.TLS, address, out uintptr) int32 {
+	f := vfsFileOf(address)
+	size, err := f.size()
+	if err == nil {
+		*at[int64](out) = size
+	}
+	return f.result(tls, err, lib.SQLITE_IOERR_FSTAT)
+}
+
+// Asked how much is mapped into memory it says: nothing.
+func xFileControl(_ *libc.TLS, address uintptr, op int32, arg uintptr) int32 {
+	switch op {
+	case lib.SQLITE_FCNTL_MMAP_SIZE:
+		*at[int64](arg) = 0
+	case lib.SQLITE_FCNTL_LAST_ERRNO:
+		*at[int32](arg) = int32(vfsFileOf(address).lastErrno)
+	default:
+		return lib.SQLITE_NOTFOUND
+	}
+	return lib.SQLITE_OK
+}
+
+func xSectorSize(*libc.TLS, uintptr) int32 { return 4096 }
+
+func xDeviceCharacteristics(*libc.TLS, uintptr) int32 {
+	return lib.SQLITE_IOCAP_POWERSAFE_OVERWRITE | lib.SQLITE_IOCAP_SUBPAGE_READ
+}

@@ -1,0 +1,50 @@
+package sqlite
+
+import "sync"
+
+// mutex is the lock for everything that is held across a disk operation. Its zero value is unlocked.
+//
+// It replaces sync.Mutex because of testing/synctest, where time moves only while all goroutines are durably blocked. A wait
+// for a sync.Cond counts as that, and a wait for a sync.Mutex does not. So one waiter would stop the clock for good while
+// the holder sleeps on a stalled disk.
+//
+// Waiters get the lock in the order in which they came. Else the steps of a purge could keep a Save out.
+type mutex struct {
+	mu      sync.Mutex // guards the rest
+	turn    sync.Cond  // signals that serving has grown
+	next    uint64     // the ticket of whoever comes next
+	serving uint64     // the ticket of the holder. Invariant: serving ≤ next, and they are equal while nobody holds the lock.
+}
+
+func (m *mutex) Lock() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.turn.L == nil {
+		m.turn.L = &m.mu
+	}
+	ticket := m.next
+	m.next++
+	for m.serving != ticket {
+		m.turn.Wait()
+	}
+}
+
+func (m *mutex) TryLock() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.serving != m.next {
+		return false
+	}
+	m.next++
+	return true
+}
+
+func (m *mutex) Unlock() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.serving == m.next {
+		panic("sqlite: unlock of an unlocked mutex")
+	}
+	m.serving++
+	m.turn.Broadcast()
+}
