@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -110,12 +111,13 @@ func (w *team) killWhilePeopleWrite(program, lastAnswer string) []*conversation 
 			w.Fatal("no kill falls between storing an answer and finishing it")
 		}
 		before := w.stored()
-		kill := w.startBot(program)
+		run := w.startBot(program, round)
 		for i := range 2 {
 			write(all[random.IntN(len(all))], fmt.Sprint(round, "/", i))
 		}
 		if round > 5 && round%4 != 0 { // the others are killed while they start or log in
-			w.cluster.Until("the bot stores an answer", func() bool { return w.stored().Keys > before.Keys })
+			what := fmt.Sprintf("the bot to store an answer (it had %d keys)", before.Keys)
+			run.until(what, func() bool { return w.stored().Keys > before.Keys })
 		}
 		leader := -1
 		if round%30 == 10 {
@@ -124,7 +126,7 @@ func (w *team) killWhilePeopleWrite(program, lastAnswer string) []*conversation 
 			w.cluster.Abort(leader)
 		}
 		<-time.After(time.Duration(random.IntN(10_000)) * time.Microsecond) // it only chooses the moment: any is right
-		kill()
+		run.kill()
 		if len(w.stored().Pending) > 0 {
 			unfinished++
 		}
@@ -132,12 +134,13 @@ func (w *team) killWhilePeopleWrite(program, lastAnswer string) []*conversation 
 			w.cluster.Restart(leader)
 		}
 	}
-	defer w.startBot(program)()
+	run := w.startBot(program, round)
+	defer run.kill()
 	messages := 0
 	for _, c := range all {
 		write(c, "last")
 		messages += len(c.said)
-		w.cluster.Until("the last answer", func() bool {
+		run.until("the last answer", func() bool {
 			answers := w.answers(c.who, c.with)
 			return len(answers) > 0 && answers[len(answers)-1] == lastAnswer
 		})
@@ -146,14 +149,15 @@ func (w *team) killWhilePeopleWrite(program, lastAnswer string) []*conversation 
 	return all
 }
 
-func (w *team) stored() state {
-	s, err := (&directory{path: w.dir}).readState()
-	w.must(err)
-	return s
+// botProcess is one run of a bot's program.
+type botProcess struct {
+	w     *team
+	cmd   *exec.Cmd
+	round int
 }
 
 // startBot gives a token only to a directory that is not logged in.
-func (w *team) startBot(program string) (kill func()) {
+func (w *team) startBot(program string, round int) *botProcess {
 	cmd := exec.CommandContext(w.ctx, program)
 	cmd.Dir = filepath.Dir(w.dir)
 	cmd.Stderr = w.Output()
@@ -162,10 +166,47 @@ func (w *team) startBot(program string) (kill func()) {
 		cmd.Env = append(cmd.Env, "SERVER="+w.login.Server, "TOKEN="+w.login.Token)
 	}
 	w.must(cmd.Start())
-	return func() {
-		_ = cmd.Process.Kill() // if it has ended, Wait says how
-		if err := cmd.Wait(); cmd.ProcessState.Exited() {
-			w.Fatalf("the bot ended by itself: %v", err)
+	return &botProcess{w, cmd, round}
+}
+
+func (p *botProcess) kill() {
+	if p.cmd.ProcessState != nil { // diagnose has ended it
+		return
+	}
+	_ = p.cmd.Process.Kill() // if it has ended, Wait says how
+	err := p.cmd.Wait()
+	if p.cmd.ProcessState.Exited() {
+		p.w.Fatalf("the bot ended by itself in round %d: %v", p.round, err)
+	}
+}
+
+// until waits for something that the bot does. If the wait fails the test, it logs where the bot stands.
+func (p *botProcess) until(what string, fact func() bool) {
+	p.w.Helper()
+	happened := false
+	defer func() {
+		if !happened {
+			p.diagnose()
 		}
+	}()
+	p.w.cluster.Until(what, fact)
+	happened = true
+}
+
+// diagnose ends the bot, and logs its goroutines' stacks, its state and its outbox.
+func (p *botProcess) diagnose() {
+	w := p.w
+	_ = p.cmd.Process.Signal(syscall.SIGQUIT) // if it has ended, Wait says how
+	err := p.cmd.Wait()
+	w.Logf("round %d: after SIGQUIT the bot ended with %v", p.round, err)
+	s := w.stored()
+	w.Logf("account %+v, history %+v, place %+v, %d keys, %d pending", s.Account, s.History, s.Place, s.Keys, len(s.Pending))
+	if s.Device == nil {
+		return
+	}
+	w.Logf("logging in: %v", s.Device.LoggingIn)
+	for _, line := range w.outboxLines() {
+		cmd, _ := chat.DecodeCommand(line.Command) // nil says enough
+		w.Logf("outbox: command %d is a %T, needs a password: %v", line.DSeq, cmd, line.Secret)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/session"
 	"parley/realnet/client"
 )
 
@@ -61,9 +62,30 @@ func (b *Bot) resume(ctx context.Context, servers client.Config, token string) e
 	if err != nil && !errors.Is(err, ErrLoggedOut) {
 		return err
 	}
+	unsettled := b.settleLogin(ctx, servers)
+	if unsettled != nil {
+		return cmp.Or(err, unsettled)
+	}
 	// A device that was closed is still told what became of the command that it had sent. So the next one does not repeat it.
 	_, unsent := b.sendPending(ctx)
 	return cmp.Or(unsent, err)
+}
+
+// settleLogin takes a login that has succeeded out of the outbox. The client stores an answer a moment after it has told it, so a
+// kill can leave the login there. It then waits for its token, and all commands wait behind it. The cluster repeats its answer
+// without the token. Call it after a read: that gives the client an anchor, so no server answers from a state before the login.
+func (b *Bot) settleLogin(ctx context.Context, servers client.Config) error {
+	lines := b.client.Pending()
+	if len(lines) == 0 || !lines[0].Secret { // a bot's only secret is its token, and the login is its first command
+		return nil
+	}
+	reply, err := b.await(ctx, "confirm the login", client.Request{Retry: lines[0].DSeq})
+	forgotten := reply.Code == string(session.Window) // the directory is an older copy; that settles the login too
+	if err != nil && !forgotten {
+		return err
+	}
+	b.hangUp() // stores the answer. Otherwise the login would come back if the client read its outbox again
+	return b.connect(servers)
 }
 
 // resumeLogin finds out what became of a login that an earlier run has begun. Just another one would find the bot logged in elsewhere.

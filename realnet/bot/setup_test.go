@@ -12,7 +12,9 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/session"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -109,6 +111,24 @@ func (w *team) open(dir string, cfg Config) *Bot {
 	w.must(err)
 	w.Cleanup(func() { b.Close() })
 	return b
+}
+
+func (w *team) stored() state {
+	s, err := (&directory{path: w.dir}).readState()
+	w.must(err)
+	return s
+}
+
+// outboxLines are the commands without an answer in the outbox of a bot that does not run.
+func (w *team) outboxLines() []session.Line {
+	d := &directory{path: w.dir}
+	id := w.stored().Device.ID
+	outbox, err := client.OpenOutbox(d.outbox(id), d.file("outbox.lock"), id)
+	w.must(err)
+	defer outbox.Close()
+	recovered, err := outbox.Load()
+	w.must(err)
+	return recovered.Lines
 }
 
 // until runs the loop up to and including the message with the text last. It gives the texts that were yielded.
