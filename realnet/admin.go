@@ -20,6 +20,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/host"
 	"parley/realnet/wire"
 )
 
@@ -45,7 +46,7 @@ func (a *admin) stop() {
 
 // listenAdmin opens the socket.
 func listenAdmin(s *Server) (*admin, net.Listener, error) {
-	listener, err := listenSocket(s.cfg.Dir)
+	listener, err := listenSocket(s.onHost(context.Background()), s.cfg.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -142,7 +143,7 @@ var ErrNotAnswering = errors.New("the server runs, but does not answer; nothing 
 
 // TakeBackup asks the server that runs in dir for a snapshot, and gives it to take as it arrives.
 func TakeBackup(ctx context.Context, dir string, take TakeSnapshot) error {
-	cc, err := adminClient(dir) // a backup may wait for a server that is slow to begin
+	cc, err := adminClient(host.From(ctx), dir) // a backup may wait for a server that is slow to begin
 	if err != nil {
 		return err
 	}
@@ -176,20 +177,20 @@ func dialAdmin(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 			return nil, fmt.Errorf("ask %s: %w", filepath.Join(dir, adminName), ErrNotAnswering)
 		}
 	}
-	return adminClient(dir)
+	return adminClient(host.From(ctx), dir)
 }
 
 // adminClient connects to the server that runs in dir, whether it answers or not.
-func adminClient(dir string) (*grpc.ClientConn, error) {
+func adminClient(on host.Host, dir string) (*grpc.ClientConn, error) {
 	path := filepath.Join(dir, adminName)
-	probe, err := dialSocket(context.Background(), dir)
+	probe, err := dialSocket(host.With(context.Background(), on), dir)
 	if err != nil {
 		return nil, fmt.Errorf("ask %s: %w", path, ErrNotRunning)
 	}
 	_ = probe.Close()
 	return grpc.NewClient("passthrough:///admin", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			return dialSocket(ctx, dir)
+			return dialSocket(host.With(ctx, on), dir)
 		}), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
 }
 

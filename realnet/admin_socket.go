@@ -7,6 +7,8 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+
+	"parley/internal/host"
 )
 
 const adminName = "admin.sock"
@@ -62,7 +64,10 @@ func (l socketListener) Close() error {
 	return os.Remove(l.path)
 }
 
-func listenSocket(dir string) (net.Listener, error) {
+func listenSocket(ctx context.Context, dir string) (net.Listener, error) {
+	if n := host.From(ctx).Network; n != nil {
+		return n.Listen(ctx, "unix", filepath.Join(dir, adminName))
+	}
 	l := socketListener{path: filepath.Join(dir, adminName)}
 	// What an earlier life left behind; the store's lock says that nobody else is alive.
 	if err := os.Remove(l.path); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -83,6 +88,9 @@ func listenSocket(dir string) (net.Listener, error) {
 }
 
 func dialSocket(ctx context.Context, dir string) (conn net.Conn, err error) {
+	if n := host.From(ctx).Network; n != nil {
+		return n.Dial(ctx, "unix", filepath.Join(dir, adminName), 0)
+	}
 	err = withSocketPath(dir, func(path string) error {
 		conn, err = new(net.Dialer).DialContext(ctx, "unix", path)
 		return err

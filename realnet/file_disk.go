@@ -15,7 +15,6 @@ import (
 	"parley/core/replica"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
-	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
 
@@ -99,7 +98,7 @@ func (f *files) scan(ctx context.Context) {
 // lookAtFileDisk measures the disk, and tries a write if one has failed.
 func (f *files) lookAtFileDisk(ctx context.Context) {
 	d := &f.disk
-	if free, total, err := sqlite.DiskSpace(f.folder()); err == nil && d.elsewhere.Load() {
+	if free, total, err := f.server.space.disk.Space(f.folder()); err == nil && d.elsewhere.Load() {
 		text := lowSpace(f.folder(), free, total, "uploads")
 		d.free.Store(free)
 		d.low.Store(text != "")

@@ -18,6 +18,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/host"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/socket"
@@ -141,7 +142,7 @@ func (c *fileConn) get(p *peer) (cc *grpc.ClientConn, err error) {
 	if p.member.Err() != nil {
 		return nil, errNoMember
 	}
-	if cc, err = dialMember(to.address, to.key, p.server.keys.cert); err != nil {
+	if cc, err = dialMember(p.server.cfg.host(), to.address, to.key, p.server.keys.cert); err != nil {
 		return nil, err
 	}
 	if c.cc != nil {
@@ -186,9 +187,11 @@ func (s *Server) fetchFrom(ctx context.Context, id raft.ID, key chat.FileKey, si
 }
 
 // dialMember makes a connection to the server that has a key, and shows it another member's. It does not wait.
-func dialMember(address string, key trust.Key, own tls.Certificate) (*grpc.ClientConn, error) {
+func dialMember(from host.Host, address string, key trust.Key, own tls.Certificate) (*grpc.ClientConn, error) {
 	to := memberTarget{address, key}
-	return transport.DialPeer(address, func(ctx context.Context, _ string) (net.Conn, error) { return to.connect(ctx, own) })
+	return transport.DialPeer(address, func(ctx context.Context, _ string) (net.Conn, error) {
+		return to.connect(host.With(ctx, from), own)
+	})
 }
 
 // memberTarget is a member as it is known at one moment.

@@ -14,6 +14,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/host"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/trust"
 )
@@ -30,7 +31,7 @@ func TestFetchFileIsForMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 	fetch := func(from trust.Key, as tls.Certificate) ([]byte, error) {
-		cc := must(dialMember(p.n1.Addr(), from, as))
+		cc := must(dialMember(host.Host{}, p.n1.Addr(), from, as))
 		defer cc.Close()
 		r, err := fetchFile(t.Context(), cc, key, size)
 		if err != nil {

@@ -17,7 +17,6 @@ import (
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/transfer"
-	"parley/realnet/sqlite"
 )
 
 // files moves the bytes of people's files, as the replica decides (core/replica/files.go). Nothing here waits in the loop, and no
@@ -309,7 +308,7 @@ func (f *files) suspect(key chat.FileKey) {
 // hasRoom says whether the disk takes so many bytes, and stays well above what the chat needs. The replica has said so before, but
 // others write to the disk too, and the files may be on another one than the store.
 func (f *files) hasRoom(bytes int64) bool {
-	free, total, err := sqlite.DiskSpace(f.folder())
+	free, total, err := f.server.space.disk.Space(f.folder())
 	return err != nil || bytes <= free-f.reserve(total)*3/2
 }
 

@@ -13,6 +13,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/internal/durable"
+	"parley/internal/host"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/fingerprint"
@@ -135,7 +136,7 @@ func DialFilePeers(dir string) (peers []FilePeer, err error) {
 		if m.ID == h.ID || !fingerprint.Known(keys.of(m.ID)) {
 			continue
 		}
-		conn, failed := dialMember(m.Address, keys.of(m.ID), own)
+		conn, failed := dialMember(host.Host{}, m.Address, keys.of(m.ID), own)
 		if failed != nil {
 			err = errors.Join(err, fmt.Errorf("connect to %s: %w", NodeName(m.ID), failed))
 			continue

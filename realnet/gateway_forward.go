@@ -131,6 +131,7 @@ func (l *leaderConn) close() {
 
 // dial shows this server's key, so that the leader believes originHeader. A leader whose key is not known gets clear text.
 func (g *Gateway) dial(ctx context.Context, to memberTarget) (net.Conn, error) {
+	ctx = g.server.onHost(ctx)
 	if fingerprint.Known(to.key) {
 		return to.connect(ctx, g.server.keys.cert)
 	}

@@ -36,7 +36,7 @@ func (s *Server) beginStream(ctx context.Context, info *tap.Info) (context.Conte
 // nothing came in time, says nothing about the other; nor does a TLS handshake that fails.
 func watchedDialer(p *peer, gone func()) func(context.Context, string) (net.Conn, error) {
 	return func(ctx context.Context, address string) (net.Conn, error) {
-		conn, err := socket.Dial(ctx, address)
+		conn, err := socket.Dial(p.server.onHost(ctx), address)
 		if err != nil {
 			if !errors.Is(err, context.Canceled) {
 				p.noLink(dialTrouble(err))

@@ -60,6 +60,13 @@ func newGuests(s *Server) *guests {
 	return g
 }
 
+// count returns the number of connections.
+func (g *guests) count() uint64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return uint64(len(g.open))
+}
+
 // guestConn is a connection to this server. It is also what gRPC tells a stream of its connection.
 type guestConn struct {
 	net.Conn

@@ -14,6 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/disk"
 )
 
 // A peer links while the disk hangs, and what is seen of it cannot be written down either. The server ends all the same.
@@ -41,7 +42,7 @@ func TestHungDiskWithAPeer(t *testing.T) {
 		cfg := ServerConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler)}
 		if i == 0 {
 			cfg.OpenStore = func(dir string, home *Home) (s replica.Store, err error) {
-				h.Store, err = openStore(dir, home)
+				h.Store, err = storeOpener(disk.System{})(dir, home)
 				return h, err
 			}
 		}

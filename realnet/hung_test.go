@@ -12,6 +12,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/disk"
 )
 
 // hanging is a store whose disk does not answer.
@@ -110,7 +111,7 @@ func openHanging(t *testing.T) (*Server, *hanging) {
 	h := &hanging{asked: make(chan struct{}, 9), well: make(chan struct{}), closed: make(chan error, 1)}
 	server, err := OpenServer(ServerConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler),
 		OpenStore: func(dir string, home *Home) (s replica.Store, err error) {
-			h.Store, err = openStore(dir, home)
+			h.Store, err = storeOpener(disk.System{})(dir, home)
 			return h, err
 		}})
 	if err != nil {

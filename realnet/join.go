@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"path/filepath"
 	"strings"
 	"time"
@@ -22,6 +21,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/host"
 	"parley/realnet/internal/filelock"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/pasted"
@@ -240,14 +240,17 @@ func askToJoin(ctx context.Context, address string, want trust.Key, cert tls.Cer
 
 // LocalHost is the address of this machine from which the first of the token's servers is reached that has a route.
 func (t JoinToken) LocalHost() (host string, err error) {
+	return t.LocalHostContext(context.Background())
+}
+
+// LocalHostContext is LocalHost for a caller that has a context.
+func (t JoinToken) LocalHostContext(ctx context.Context) (local string, err error) {
 	for _, address := range t.Servers {
-		var conn net.Conn
-		if conn, err = net.Dial("udp", address); err == nil { // sends nothing
-			host, _, err = net.SplitHostPort(conn.LocalAddr().String())
-			return host, errors.Join(err, conn.Close())
+		if local, err = host.RouteTo(ctx, address); err == nil {
+			break
 		}
 	}
-	return "", err
+	return local, err
 }
 
 // ---- The member.

@@ -21,6 +21,8 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/disk"
+	"parley/internal/host"
 	"parley/realnet/internal/buildinfo"
 	"parley/realnet/internal/certs"
 	"parley/realnet/internal/datadir"
@@ -87,6 +89,9 @@ type ServerConfig struct {
 	PublicAddresses map[string]string
 
 	ClientSecretFile string // has the client secret of company sign-in; empty: the file in Dir
+
+	Network host.Network // makes the server's connections; nil: the operating system does
+	Disk    disk.Disk    // holds the store, unless OpenStore is set; nil: the operating system's
 }
 
 // Diary is told what a replica is made of, then every input before it is taken, and what came of them before
@@ -197,7 +202,7 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	if s.witness, err = openWitness(cfg.Dir); err != nil {
 		return nil, err
 	}
-	s.space = newSpace(cfg.Dir, cfg.Ballast, s.log)
+	s.space = newSpace(cfg.host().Store(), cfg.Dir, cfg.Ballast, s.log)
 	s.space.drop()
 	if s.files, err = openFiles(s); err != nil {
 		return nil, err
@@ -205,7 +210,7 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	if err := s.recover(); err != nil {
 		return nil, err
 	}
-	if s.listener, err = listenAt(context.Background(), cfg.Listen); err != nil {
+	if s.listener, err = listenAt(s.onHost(context.Background()), cfg.Listen); err != nil {
 		return nil, errors.Join(err, s.store.Close())
 	}
 	if s.admin, s.adminListener, err = listenAdmin(s); err != nil {
@@ -214,6 +219,11 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	s.giveToOwner()
 	return s, nil
 }
+
+func (cfg *ServerConfig) host() host.Host { return host.Host{Network: cfg.Network, Disk: cfg.Disk} }
+
+// onHost returns a context whose calls use the server's network.
+func (s *Server) onHost(ctx context.Context) context.Context { return host.With(ctx, s.cfg.host()) }
 
 // giveToOwner is for who runs a server as root, and does not go on as root.
 func (s *Server) giveToOwner() {
@@ -230,7 +240,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 		cfg.Argon = DefaultArgon
 	}
 	if cfg.OpenStore == nil {
-		cfg.OpenStore = openStore
+		cfg.OpenStore = storeOpener(cfg.host().Store())
 	}
 	if cfg.WallDate == nil {
 		cfg.WallDate = func() int64 { return time.Now().UnixMilli() }
@@ -341,7 +351,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	wire.RegisterSuccessionServer(s.grpc, s.lineage)
 
 	var helpers sync.WaitGroup
-	dialing, hangUp := context.WithCancel(context.Background())
+	dialing, hangUp := context.WithCancel(s.onHost(context.Background()))
 	helpers.Go(func() { s.roster.run(dialing) })
 	helpers.Go(func() { s.askForMembers(dialing) })
 	helpers.Go(func() { _ = s.grpc.Serve(guestListener{s.listener, s.guests}) }) // ends with Stop

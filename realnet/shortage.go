@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/internal/host"
 	"parley/realnet/internal/fdlimit"
 	"parley/realnet/sqlite"
 )
@@ -75,11 +76,11 @@ func AwaitAgain(ctx context.Context, dir string, err error, pause time.Duration,
 // AwaitRoom waits until a server that ended with DiskFull can start in dir again, and at least for pause.
 // False: ctx ended before.
 func AwaitRoom(ctx context.Context, dir string, pause time.Duration, log *slog.Logger) bool {
-	s := newSpace(dir, 0, log)
-	free, _, _ := sqlite.DiskSpace(dir)
+	s := newSpace(host.From(ctx).Store(), dir, 0, log)
+	free, _, _ := s.disk.Space(dir)
 	s.release(free) // however much that is, it was too little
 	for rest(ctx, pause) {
-		if free, _, err := sqlite.DiskSpace(dir); err != nil || free >= startNeeds {
+		if free, _, err := s.disk.Space(dir); err != nil || free >= startNeeds {
 			return true
 		}
 		pause = lookEvery

@@ -13,6 +13,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"parley/core/replica"
+	"parley/internal/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"
 )
@@ -35,6 +36,7 @@ const (
 
 // space is the room under a server's directory.
 type space struct {
+	disk    disk.Disk
 	dir     string
 	log     *slog.Logger
 	soft    int64        // as replica.Config has it
@@ -45,9 +47,9 @@ type space struct {
 	looking sync.Mutex    // no look sees a ballast that is half released
 }
 
-func newSpace(dir string, ballast int64, log *slog.Logger) *space {
-	s := &space{dir: dir, log: log, soft: softSpace, ballast: ballast, wanted: make(chan struct{}, 1)}
-	if _, total, err := sqlite.DiskSpace(dir); err == nil {
+func newSpace(d disk.Disk, dir string, ballast int64, log *slog.Logger) *space {
+	s := &space{disk: d, dir: dir, log: log, soft: softSpace, ballast: ballast, wanted: make(chan struct{}, 1)}
+	if _, total, err := d.Space(dir); err == nil {
 		s.soft, s.ballast = min(s.soft, total/ofDisk), min(s.ballast, 2*total/ofDisk)
 	}
 	s.missing.Store(max(0, s.ballast-s.has()))
@@ -68,7 +70,7 @@ func (s *space) has() int64 {
 // drop lets the ballast go, and what is not needed, if there is too little room to start with: a start
 // copies the WAL.
 func (s *space) drop() {
-	free, _, err := sqlite.DiskSpace(s.dir)
+	free, _, err := s.disk.Space(s.dir)
 	if err == nil && free < s.soft/4+sqlite.WALSize(datadir.StorePath(s.dir)) {
 		s.release(free)
 	}
@@ -86,7 +88,7 @@ func (s *space) release(free int64) {
 // load makes the ballast what it is to be, if that leaves enough.
 func (s *space) load() {
 	has := s.has()
-	free, _, err := sqlite.DiskSpace(s.dir)
+	free, _, err := s.disk.Space(s.dir)
 	if err != nil || has == s.ballast || free+has < s.ballast+2*s.soft {
 		return
 	}
@@ -109,7 +111,7 @@ func (s *space) free() (free int64, ok bool) {
 func (s *space) look() (d replica.Disk, ok bool) {
 	s.looking.Lock()
 	defer s.looking.Unlock()
-	free, _, err := sqlite.DiskSpace(s.dir)
+	free, _, err := s.disk.Space(s.dir)
 	missing := s.missing.Load()
 	return replica.Disk{Free: free - missing, Ballast: s.ballast - missing, Released: missing}, err == nil
 }
@@ -178,7 +180,7 @@ func (s *Server) watchSpace(ctx context.Context) {
 		if lacking := s.lookAtDisk(true); lacking > 0 {
 			s.warn("disk space", fmt.Sprintf("the disk of %s needs %s more free space before the server takes messages again",
 				s.cfg.Dir, humanize.IBytes(uint64(lacking))))
-		} else if free, total, err := sqlite.DiskSpace(s.cfg.Dir); err == nil {
+		} else if free, total, err := s.space.disk.Space(s.cfg.Dir); err == nil {
 			s.warn("disk space", lowSpace(s.cfg.Dir, free, total, "writes"))
 		}
 		select {

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/internal/disk"
 	"parley/internal/tier"
 )
 
@@ -17,7 +18,7 @@ import (
 // back. (TestFullDisk in cmd/parleyd has a disk that is really full.)
 func TestBallast(t *testing.T) {
 	dir := t.TempDir()
-	s := newSpace(dir, 1<<20, slog.New(slog.DiscardHandler))
+	s := newSpace(disk.System{}, dir, 1<<20, slog.New(slog.DiscardHandler))
 	before, ok := s.free()
 	if !ok {
 		tier.Lacks(t, "a system that tells the free space")
@@ -48,7 +49,7 @@ func TestBallast(t *testing.T) {
 // A start copies the WAL: if there is no room for that the ballast goes, though the disk is not full.
 func TestBallastGoesForTheWAL(t *testing.T) {
 	dir := t.TempDir()
-	s := newSpace(dir, 1<<20, slog.New(slog.DiscardHandler))
+	s := newSpace(disk.System{}, dir, 1<<20, slog.New(slog.DiscardHandler))
 	free, ok := s.free()
 	if !ok {
 		tier.Lacks(t, "a system that tells the free space")

@@ -24,6 +24,7 @@ func (l *loop) status() *wire.StatusReply {
 		Epoch: h.Epoch, Applied: uint64(st.Applied), Durable: uint64(st.Durable), Commit: uint64(st.Raft.Commit),
 		Last: uint64(st.Raft.Last.Index), Compact: uint64(st.Raft.Compact.Index), Digest: st.Digest[:],
 		FsyncP99Us: uint64(l.saveTimes.p99().Microseconds()), Policy: l.policy(),
+		Connections: l.guests.count(), HeldBytes: l.guests.buffered.Load() + l.unsent.Load(),
 		Feeds: uint64(st.Feeds), Accounts: uint64(st.Accounts), Sessions: uint64(l.sessions.Load()),
 		Resigning: st.Resigning, Saves: uint64(l.saveTimes.n),
 		Free: st.Free, ShortOfSpace: st.Short, Full: st.Full,

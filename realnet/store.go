@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"parley/core/replica"
+	"parley/internal/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"
 )
@@ -27,16 +28,19 @@ func createStore(dir string, h *Home) error {
 	return sqlite.Init(dir, h.identity(), h.Genesis(), replica.Catalogue())
 }
 
-func openStore(dir string, h *Home) (replica.Store, error) {
-	open := sqlite.Mend
-	if h.Alone() { // nobody has what is missing
-		open = sqlite.Open
+// storeOpener returns the default of ServerConfig.OpenStore.
+func storeOpener(d disk.Disk) func(dir string, h *Home) (replica.Store, error) {
+	return func(dir string, h *Home) (replica.Store, error) {
+		open := sqlite.MendOn
+		if h.Alone() { // nobody has what is missing
+			open = sqlite.OpenOn
+		}
+		s, err := open(d, dir, h.identity(), replica.Catalogue())
+		if err != nil {
+			return nil, err
+		}
+		return s, nil
 	}
-	s, err := open(dir, h.identity(), replica.Catalogue())
-	if err != nil {
-		return nil, err
-	}
-	return s, nil
 }
 
 // RestoreStore makes a founder's store that begins with a snapshot, which from reads.

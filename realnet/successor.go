@@ -226,7 +226,7 @@ func (l *lineage) run(ctx context.Context) {
 	calls.Wait()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	tellStopped(l.home, l.keys, l.record.StoppedBy)
+	tellStopped(l.onHost(context.Background()), l.home, l.keys, l.record.StoppedBy)
 }
 
 // ---- The old server.
@@ -256,7 +256,7 @@ func superseded(dir string) (succession.Record, error) {
 func (l *lineage) open() (err error) {
 	if l.record, err = superseded(l.cfg.Dir); errors.Is(err, ErrSuperseded) {
 		if keys, err := openKeys(l.cfg.Dir, l.home); err == nil {
-			tellStopped(l.home, keys, l.record.StoppedBy)
+			tellStopped(l.onHost(context.Background()), l.home, keys, l.record.StoppedBy)
 		}
 	}
 	l.rule = successor.New(successor.Config{Cluster: l.home.id(), Self: l.home.ID, Dismissed: l.record.Dismissed})
@@ -264,9 +264,9 @@ func (l *lineage) open() (err error) {
 }
 
 // tellStopped gives the other members the proof that has stopped this server, if there is one.
-func tellStopped(h *Home, keys *serverKeys, proof []byte) {
+func tellStopped(ctx context.Context, h *Home, keys *serverKeys, proof []byte) {
 	if proof != nil {
-		meetMembers(context.Background(), h, keys, &wire.MeetRequest{Cluster: h.Cluster[:], Proof: proof, AtMember: true})
+		meetMembers(ctx, h, keys, &wire.MeetRequest{Cluster: h.Cluster[:], Proof: proof, AtMember: true})
 	}
 }
 

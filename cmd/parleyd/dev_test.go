@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/program"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
 	"parley/internal/proctest"
@@ -136,7 +137,7 @@ func TestDevAtATerminal(t *testing.T) {
 	tier.Slow(t)
 	t.Setenv("PARLEYD_TEST", "1") // for its children
 	data, addresses, out := filepath.Join(t.TempDir(), "data"), realnettest.FreeAddresses(t, 4), &screen{}
-	root := newRoot(cli.Stdio{Out: out, Err: out})
+	root := program.NewRoot(cli.Stdio{Out: out, Err: out})
 	root.SetArgs([]string{"dev", "--data", data, "--auth", "open", "--web", addresses[3], "--metrics", "off",
 		"--peers", "n1=" + addresses[0] + ",n2=" + addresses[1] + ",n3=" + addresses[2]})
 	ended := make(chan error, 1)

@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/program"
 )
 
 // The help lists each command once, under the title of its group.
 func TestHelpListsEachCommandOnce(t *testing.T) {
 	var help strings.Builder
-	root := newRoot(cli.Stdio{Out: &help})
+	root := program.NewRoot(cli.Stdio{Out: &help})
 	root.SetArgs([]string{"help"})
 	if err := root.Execute(); err != nil {
 		t.Fatal(err)

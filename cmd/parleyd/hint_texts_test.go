@@ -9,6 +9,7 @@ import (
 
 	"parley/cmd/internal/hinttest"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/program"
 	"parley/internal/tier"
 )
 
@@ -25,7 +26,7 @@ func checkedProgram() hinttest.Program {
 		}
 		return nil
 	}
-	return hinttest.Program{Root: newRoot(cli.Stdio{}), Top: "../..", Sources: []string{"cmd/parleyd", "core", "realnet"}, Requires: requires}
+	return hinttest.Program{Root: program.NewRoot(cli.Stdio{}), Top: "../..", Sources: []string{"cmd/parleyd", "core", "realnet"}, Requires: requires}
 }
 
 // Every parleyd command in a string of the programs or in the manual exists, and has what it needs.

@@ -7,6 +7,7 @@ import (
 
 	"parley/cmd/internal/helppage"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/program"
 	"parley/internal/refpage"
 )
 
@@ -14,15 +15,20 @@ var rewrite = flag.Bool("rewrite", false, "write docs/reference/parleyd.md anew"
 
 // The reference has the whole help, and the help explains every command, flag, variable and exit code.
 func TestParleydReference(t *testing.T) {
-	page, faults := helppage.Write(newRoot(cli.Stdio{}))
+	root := program.NewRoot(cli.Stdio{})
+	page, faults := helppage.Write(root)
 	for _, fault := range faults {
 		t.Error(fault)
 	}
 	tree := os.DirFS("../..")
-	for _, name := range helppage.MissingVariables(t, tree, environmentHelp, "cmd/parleyd", "cmd/internal", "realnet") {
+	topic := func(name string) string {
+		cmd, _, _ := root.Find([]string{name}) // without it, the root's help explains too little
+		return cmd.Long
+	}
+	for _, name := range helppage.MissingVariables(t, tree, topic("environment"), "cmd/parleyd", "cmd/internal", "realnet") {
 		t.Errorf("environmentHelp does not explain %s", name)
 	}
-	for _, name := range helppage.MissingExitCodes(t, tree, exitCodesHelp, "cmd/parleyd/internal/cli/exit.go", "Exit") {
+	for _, name := range helppage.MissingExitCodes(t, tree, topic("exit-codes"), "cmd/internal/exitcode/exitcode.go", "") {
 		t.Errorf("exitCodesHelp does not explain %s", name)
 	}
 	refpage.Check(t, "../../docs/reference/parleyd.md", "go test ./cmd/parleyd -run Reference -rewrite", page, *rewrite)

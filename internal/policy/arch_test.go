@@ -33,6 +33,7 @@ const (
 var rooms = []room{
 	{name: "internal/disk"},
 	{name: "internal/disk/platter", ours: "internal/disk", modules: "modernc.org/sqlite modernc.org/libc"},
+	{name: "internal/host", ours: "internal/disk"},
 	{name: "internal/durable"},
 	{name: "internal/onpanic"},
 	{name: "internal/policy", tests: "internal/refpage"},
@@ -117,7 +118,7 @@ var rooms = []room{
 	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/disk realnet/progress",
 		modules: "modernc.org/sqlite modernc.org/libc",
 		tests:   "core/chat core/replica/storagetest internal/disk/platter " + rapid},
-	{name: "realnet/search", ours: machines + " internal/markup realnet/internal/words", modules: "modernc.org/sqlite",
+	{name: "realnet/search", ours: "internal/disk " + machines + " internal/markup realnet/internal/words", modules: "modernc.org/sqlite",
 		tests: "realnet realnet/client realnet/realnettest"},
 	{name: "realnet/internal/buildinfo"},
 	{name: "realnet/internal/datadir", ours: "internal/durable"},
@@ -132,7 +133,7 @@ var rooms = []room{
 	{name: "realnet/internal/hostport"},
 	{name: "realnet/internal/logfilter"},
 	{name: "realnet/internal/media", modules: "github.com/bep/imagemeta github.com/gabriel-vasile/mimetype golang.org/x/image"},
-	{name: "realnet/internal/socket", ours: inRealnet("hostport"), tests: "golang.org/x/net/nettest"},
+	{name: "realnet/internal/socket", ours: "internal/host " + inRealnet("hostport"), tests: "golang.org/x/net/nettest"},
 	{name: "realnet/internal/pasted"},
 	{name: "realnet/internal/passkey", ours: "core/chat", modules: "github.com/go-webauthn/webauthn", tests: "internal/passkeytest"},
 	{name: "realnet/internal/webpush", ours: "core/chat core/replica internal/markup realnet/emoji", tests: inRealnet("webpush/pushtest")},
@@ -143,14 +144,14 @@ var rooms = []room{
 	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "internal/durable core/chat realnet/wire",
 		modules: "golang.org/x/crypto/acme"},
 	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
-	{name: "realnet/internal/transport", ours: inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc google.golang.org/protobuf"},
-	{name: "realnet/trust", ours: inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
+	{name: "realnet/internal/transport", ours: "internal/host " + inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc google.golang.org/protobuf"},
+	{name: "realnet/trust", ours: "internal/host " + inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
 	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "core/raft core/replica realnet/trust"},
-	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport words") + machines +
+	{name: "realnet/client", ours: "internal/host " + inRealnet("filelock fingerprint hostport transport words") + machines +
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
-	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
+	{name: "realnet", ours: "internal/disk internal/host " + inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
 		"realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2",
@@ -164,7 +165,7 @@ var rooms = []room{
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "core/chat core/replica core/session " +
 		"internal/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/wire",
 		modules: websocket + " golang.org/x/text"},
-	{name: "realnet/web", ours: inRealnet("certs media pages transfer words") + "core/chat core/replica core/session " +
+	{name: "realnet/web", ours: "internal/host " + inRealnet("certs media pages transfer words") + "core/chat core/replica core/session " +
 		"internal/onetime internal/openid realnet realnet/emoji realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
@@ -182,6 +183,7 @@ var rooms = []room{
 
 	// Each package of the terminal client imports only those that stand above it here.
 	{name: "cmd/internal/shell"},
+	{name: "cmd/internal/exitcode"},
 	{name: "cmd/internal/place", ours: "internal/durable"},
 	{name: "cmd/internal/safename"},
 	{name: "cmd/internal/slackarchive", ours: "realnet/slack", modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
@@ -244,7 +246,7 @@ var rooms = []room{
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest", ours: "cmd/internal/bucket",
 		modules: "github.com/johannesboyne/gofakes3"},
-	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/shell cmd/internal/textio core/chat core/replica realnet realnet/sqlite",
+	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/exitcode cmd/internal/shell cmd/internal/textio core/chat core/replica realnet realnet/sqlite",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli") +
 		"cmd/internal/overview core/chat core/raft core/replica core/row realnet realnet/wire",
@@ -268,12 +270,15 @@ var rooms = []room{
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
 	{name: "cmd/parleyd/internal/founder", ours: inParleyd("cli") + "internal/founding core/raft internal/durable realnet realnet/wire"},
-	{name: "cmd/parleyd/internal/serve", ours: inParleyd("cli status setup storage sample founder") +
+	{name: "cmd/parleyd/internal/serve", ours: "internal/host " + inParleyd("cli status setup storage sample founder") +
 		"cmd/internal/shell core/chat core/raft core/replica realnet realnet/diary realnet/monitor realnet/progress " +
 		"realnet/web realnet/wire",
 		modules: "github.com/spf13", tests: inParleyd("servertest") + "realnet/realnettest"},
-	{name: "cmd/parleyd", ours: inParleyd("cli status setup admin storage slack serve") + "realnet realnet/progress",
-		modules: "github.com/spf13", tests: inParleyd("servertest") +
+	{name: "cmd/parleyd/internal/program", ours: inParleyd("cli status setup admin storage slack serve") + "realnet realnet/progress",
+		modules: "github.com/spf13"},
+	{name: "cmd/parleyd/parleydtest", ours: inParleyd("cli program")},
+	{name: "cmd/parleyd", ours: inParleyd("cli program"),
+		tests: inParleyd("status setup admin storage slack serve servertest") + "realnet realnet/progress github.com/spf13 " +
 			"filippo.io/age cmd/internal/backupfiles cmd/internal/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites cmd/internal/slackexport " +
 			"cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
@@ -289,9 +294,11 @@ var rooms = []room{
 		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/web realnet/wire",
 		modules: websocket + " github.com/go-json-experiment/json"},
-	{name: "cmd/parleystorm", ours: machines + " linearizability/crosscheck linearizability linearizability/transcribe " +
+	{name: "cmd/parleystorm", ours: "cmd/internal/exitcode internal/host " + machines + " linearizability/crosscheck linearizability linearizability/transcribe " +
 		"realnet realnet/client realnet/loopback " +
-		"realnet/recording realnet/trust realnet/wire"},
+		"realnet/recording realnet/trust realnet/wire",
+		tests: "cmd/parleyd/parleydtest cmd/parleystorm/internal/virtual internal/disk/platter"},
+	{name: "cmd/parleystorm/internal/virtual"},
 	// It measures others, too, and knows nothing of ours.
 	{name: "cmd/parleybench/gauge", modules: "github.com/HdrHistogram/hdrhistogram-go"},
 }
@@ -317,6 +324,7 @@ func deterministic(name string) bool {
 
 // Nothing that a binary contains may reach these.
 var testOnly = strings.Fields("testing internal/mentiontest internal/refpage internal/proctest internal/tier " +
+	"cmd/parleyd/parleydtest cmd/parleystorm/internal/virtual " +
 	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest " +
 	"realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest internal/disk/platter " +
 	examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)

@@ -29,7 +29,7 @@ func (t *trunk) wantBeats(want bool) {
 }
 
 func (t *trunk) beatHeard(b *wire.Beat) {
-	now := clock()
+	now := t.owner.clock()
 	p := &t.probing
 	if len(b.GetLost()) > len(p.lost) {
 		p.rushUntil = now + rushFor
@@ -82,7 +82,7 @@ func (c *Client) avoidLostServer() {
 	if l == nil || len(c.feeds) == 0 || c.hasFeedOn(l) {
 		return
 	}
-	now := clock()
+	now := c.owner.clock()
 	if slices.ContainsFunc(c.servers, func(s place) bool { return s.link != nil && c.namesLost(s.link.trunk, l, now) }) {
 		c.dropLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errLost))
 	}

@@ -78,13 +78,13 @@ func TestDeadServerIsNotAskedAtOnce(t *testing.T) {
 	c := newTestClient(t, Config{Servers: cluster.addresses(), Device: session.DeviceID{0, 2}})
 	mustWatch(t, c, WatchFrom{})
 	got := inspect(c, func(c *Client) [3]bool {
-		before := clock()
+		before := c.owner.clock()
 		first := c.servers[0].link.trunk
 		first.beatHeard(&wire.Beat{})
 		first.end(errCut)
 		l := c.servers[1].link
 		soon := c.othersThan(l, before)
-		later := c.othersThan(l, clock()+probeEvery)
+		later := c.othersThan(l, c.owner.clock()+probeEvery)
 		return [3]bool{l.trunk.probing.rushUntil > before, len(soon) == 1, len(later) == 2}
 	})
 	if got != [3]bool{true, true, true} {

@@ -12,6 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/host"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/trust"
 )
@@ -64,6 +65,9 @@ type Config struct {
 
 	// MembersChanged is told the servers' addresses when they change, on the goroutine that owns the client.
 	MembersChanged func(addresses []string)
+
+	// Network makes the client's connections; nil: the operating system does.
+	Network host.Network
 }
 
 // Request is one thing asked of a cluster: one of Command, Query, Void and Retry is set.
@@ -173,16 +177,19 @@ func New(cfg Config) (*Client, error) {
 		cfg.Agent = "parley"
 	}
 	c := &Client{cfg: cfg, pool: cfg.Pool, closed: make(chan struct{}), notes: make(chan Note, 64)}
-	if err := c.birth(); err != nil {
-		return nil, err
-	}
 	if c.pool == nil {
 		c.pool, c.ownPool = NewPool(1, 0), true
+	}
+	c.owner = c.pool.owner()
+	if err := c.birth(); err != nil {
+		if c.ownPool {
+			c.pool.Close()
+		}
+		return nil, err
 	}
 	if c.cfg.Keys == nil {
 		c.cfg.Keys = c.pool.keyring(cfg.Servers, cfg.Insecure)
 	}
-	c.owner = c.pool.owner()
 	c.owner.post(c, clientBorn{})
 	return c, nil
 }

@@ -42,7 +42,7 @@ func (e trunkTick) happen(*Client) {
 
 // tick asks the prober, and does what it says.
 func (t *trunk) tick() {
-	now := clock()
+	now := t.owner.clock()
 	p := &t.probing
 	d := t.demand(now)
 	send, leave := p.tick(now, d, t.received.Bytes())
@@ -75,7 +75,7 @@ func (t *trunk) tickIn(d time.Duration) {
 // watch has a trunk ticked that has a new demand, unless it is ticked anyway.
 func (t *trunk) watch() {
 	if p := &t.probing; p.wakeAt == 0 {
-		p.wakeAt = clock()
+		p.wakeAt = t.owner.clock()
 		t.tickIn(0)
 	}
 }
@@ -111,7 +111,7 @@ func (c *Client) hasFeedOn(l *clientLink) bool {
 // probeAnswered takes the reply to a probe. A server that is current says that it does not know the device.
 func (t *trunk) probeAnswered(r *wire.Reply) {
 	code := replica.Code(r.GetCode())
-	t.probing.answered(clock(), code != replica.Unavailable && code != replica.NotLeader && code != replica.Busy)
+	t.probing.answered(t.owner.clock(), code != replica.Unavailable && code != replica.NotLeader && code != replica.Busy)
 	t.tick()
 	t.wakeWaiting()
 }

@@ -291,7 +291,7 @@ func (e feedAcked) happen(c *Client) {
 // stepFeeds steps the machine of the feeds, and does what it asks. The caller sees to PassOver and Crossed, which cause further steps.
 func (c *Client) stepFeeds(in watch.Input) *watch.Output {
 	out := &c.watchOut
-	c.watcher.Step(clock(), in, out)
+	c.watcher.Step(c.owner.clock(), in, out)
 	c.owner.touch(c) // another deadline
 	for _, d := range out.Detaches {
 		if l := c.servers[d.Conn].link; l != nil && !l.closed {

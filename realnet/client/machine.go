@@ -216,7 +216,7 @@ func (c *Client) deadline() time.Duration {
 func (c *Client) step(in session.ClientInput) {
 	c.owner.touch(c) // something to send, or another deadline
 	for in != nil {
-		now := clock()
+		now := c.owner.clock()
 		c.recall(now)
 		c.machine.Step(now, in, &c.out)
 		in = nil
@@ -405,7 +405,7 @@ func (c *Client) pending() (list []PendingLine) {
 func (clientClosed) happen(c *Client) {
 	if !c.dead {
 		if c.cfg.Store != nil { // what is settled but waits for company is saved now
-			c.machine.Step(clock()+time.Second, session.Tick{}, &c.out)
+			c.machine.Step(c.owner.clock()+time.Second, session.Tick{}, &c.out)
 			if save := c.out.Save; save != nil {
 				_ = c.cfg.Store.Save(save, c.answers)
 			}

@@ -127,6 +127,6 @@ func (c *Client) redial(now time.Duration) {
 // redialLater has redial look after a pause, unless there is a connection or never was one.
 func (c *Client) redialLater() {
 	if c.hello != nil && !slices.ContainsFunc(c.servers, func(s place) bool { return s.link != nil }) {
-		c.redialAt = clock() + watch.BackOff(1+c.redials/len(c.servers))
+		c.redialAt = c.owner.clock() + watch.BackOff(1+c.redials/len(c.servers))
 	}
 }

@@ -17,6 +17,7 @@ type owner struct {
 	wake  chan struct{}
 	quit  chan struct{}
 	done  chan struct{}
+	made  time.Time
 
 	// What follows belongs to the goroutine.
 	spare   []posted
@@ -40,13 +41,12 @@ type posted struct {
 // clientEvent is one thing that can happen to a client.
 type clientEvent interface{ happen(c *Client) }
 
-// clock is the monotonic time of this process: what machines are told.
-func clock() time.Duration { return time.Since(processStart) }
-
-var processStart = time.Now()
+// clock is the monotonic time that the owner's machines are told. Any goroutine may read it. It is never 0, which means "not set".
+func (o *owner) clock() time.Duration { return time.Since(o.made) + 1 }
 
 func newOwner() *owner {
 	o := &owner{
+		made:         time.Now(),
 		shunnedUntil: map[string]time.Duration{},
 		wake:         make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{}),
 		clients: map[*Client]struct{}{}, trunks: map[trunkKey][]*trunk{}, timer: time.NewTimer(time.Hour),
@@ -136,7 +136,7 @@ func (o *owner) drain() {
 // ring ticks the clients whose deadline has come. Walking all is cheap: deadlines are far apart, and
 // the timer is only ever moved closer.
 func (o *owner) ring() {
-	now, next := clock(), time.Duration(0)
+	now, next := o.clock(), time.Duration(0)
 	for c := range o.clients {
 		at := c.deadline()
 		if at > 0 && at <= now {
@@ -156,7 +156,7 @@ func (o *owner) arm(at time.Duration) {
 		return
 	}
 	o.armed = at
-	o.timer.Reset(max(at-clock(), 0))
+	o.timer.Reset(max(at-o.clock(), 0))
 }
 
 // touch has c's deadline looked at after this batch.

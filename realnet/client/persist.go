@@ -42,7 +42,7 @@ func (c *Client) load(hold bool) error {
 			cmd, _ := chat.DecodeCommand(command) // one that cannot be read is never sent
 			return boundToHistory(cmd)
 		},
-	}, rec, clock())
+	}, rec, c.owner.clock())
 	return nil
 }
 

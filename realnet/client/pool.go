@@ -30,9 +30,9 @@ type Pool struct {
 // target says how to speak to a server.
 func (c *Client) target(address string) transport.Target {
 	if c.cfg.TLS != nil {
-		return transport.Target{Address: address, TLS: c.cfg.TLS}
+		return transport.Target{Address: address, TLS: c.cfg.TLS, Network: c.cfg.Network}
 	}
-	return transport.Target{Address: address, Keys: transport.KeysOf(c.cfg.Keys), Insecure: c.cfg.Insecure}
+	return transport.Target{Address: address, Keys: transport.KeysOf(c.cfg.Keys), Insecure: c.cfg.Insecure, Network: c.cfg.Network}
 }
 
 // keyring is for clients that bring none. Those of the same servers have the same, so that they share connections.

@@ -94,7 +94,7 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 // at makes one attempt. idle is the time that it has cost without moving bytes.
 func (t *transfer) at(ctx context.Context, address string, try func(context.Context, *attempt) error) (idle time.Duration, err error) {
 	a := &attempt{transfer: t, target: t.client.target(address)}
-	a.movedAt.Store(int64(clock()))
+	a.movedAt.Store(int64(t.client.owner.clock()))
 	conn, free, err := t.client.pool.trunkConn(a.target)
 	if err != nil {
 		return 0, finalError{err}
@@ -182,7 +182,7 @@ func (a *attempt) opened(stream grpc.ClientStream) {
 
 // reached notes that the attempt has come to a byte of the file.
 func (a *attempt) reached(offset int64) {
-	a.movedAt.Store(int64(clock()))
+	a.movedAt.Store(int64(a.client.owner.clock()))
 	a.moved = true
 	a.furthest = max(a.furthest, offset)
 	if a.progress != nil {
@@ -190,12 +190,14 @@ func (a *attempt) reached(offset int64) {
 	}
 }
 
-func (a *attempt) idle() time.Duration { return max(clock()-time.Duration(a.movedAt.Load()), 0) }
+func (a *attempt) idle() time.Duration {
+	return max(a.client.owner.clock()-time.Duration(a.movedAt.Load()), 0)
+}
 
 // whileLocal runs a call that waits for this machine, such as a write to a full pipe. No server is to blame for that time.
 func (a *attempt) whileLocal(call func() error) error {
 	a.movedAt.Store(int64(session.Never))
-	defer func() { a.movedAt.Store(int64(clock())) }()
+	defer func() { a.movedAt.Store(int64(a.client.owner.clock())) }()
 	if err := call(); err != nil {
 		return finalError{err}
 	}

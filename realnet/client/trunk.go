@@ -202,7 +202,7 @@ func (o *owner) closeTrunks() {
 // end tells all who used the trunk that it is gone.
 func (t *trunk) end(err error) {
 	t.close()
-	now := clock()
+	now := t.owner.clock()
 	t.owner.shunnedUntil[t.key.Address] = now + probeEvery
 	for _, l := range t.links {
 		l.client.dropLink(l, err)
@@ -295,7 +295,7 @@ func (t *trunk) receive(f *wire.ServerFrame) error {
 	}
 	for _, w := range f.Attached {
 		if feed := t.feed(w.GetSub()); feed != nil {
-			t.probing.granted(clock())
+			t.probing.granted(t.owner.clock())
 			a := wire.DecodeAttached(w)
 			a.Sub >>= laneBits
 			feed.client.stepFeeds(watch.Attached(a))
@@ -340,7 +340,7 @@ func (t *trunk) receive(f *wire.ServerFrame) error {
 			} else if declined {
 				l.client.trySpare(l)
 			} else if w.GetMoved() {
-				l.client.expectRush(clock())
+				l.client.expectRush(t.owner.clock())
 			}
 		}
 	}

@@ -19,6 +19,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/disk"
 	"parley/realnet/internal/words"
 )
 
@@ -62,7 +63,7 @@ type Index struct {
 	mu   sync.RWMutex // searches hold it to read; a writer, to open and close the file and to empty its WAL
 	file file
 
-	writer    sync.Mutex // held to change the file, progress, and what follows
+	writer    disk.Mutex // held to change the file, progress, and what follows
 	needs     int64      // spare bytes without which Run does not build the index
 	partBytes int
 	rebuildAt time.Time         // when it began to replace the file of another version; zero: it is not doing that
@@ -167,6 +168,9 @@ func (x *Index) follow(ctx context.Context) {
 			continue
 		case log.floods(b.stored, begin) && x.waiting.Load() == 0:
 			pause = min((floodShare-1)*time.Since(begin), 5*followEvery)
+			if b.through() == b.stored { // a batch with nothing in it takes no time
+				pause = max(pause, followEvery)
+			}
 		case b.through() == b.stored:
 			backoff = 0
 		default:

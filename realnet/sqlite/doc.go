@@ -39,7 +39,7 @@
 //
 // An open store reaches all files through a disk.Disk, SQLite's too. Tests put it on internal/disk/platter, a disk in
 // memory that stalls, fails and forgets what was not synced. Locks that are held across disk operations are of the type
-// mutex, so that a store can run in virtual time (mutex.go).
+// disk.Mutex, so that a store can run in virtual time.
 //
 // Nothing here closes node.db while SQLite has it open: closing any descriptor of a
 // file drops all POSIX locks the process has on it.

@@ -1,13 +1,17 @@
 package sqlite
 
-import "time"
+import (
+	"time"
+
+	"parley/internal/disk"
+)
 
 // gate counts the readers. A WAL that is being read cannot be emptied, and readers that overlap
 // without end would make it grow without end. So the writer may ask for a quiet moment: then new
 // readers wait until the ones inside are done and the writer has had its turn. The writer itself
 // never waits.
 type gate struct {
-	mu     mutex
+	mu     disk.Mutex
 	inside int
 	long   int           // of those inside: not worth waiting for
 	over   chan struct{} // not nil: a quiet moment is wanted; closed when it is over

@@ -32,12 +32,12 @@ type stage struct {
 	dir  string
 	made atomic.Uint64 // spools in this life
 
-	outMu mutex
+	outMu disk.Mutex
 	out   map[string]*spool // those that are open, by the name of their file
 
 	spent atomic.Int64 // bytes written since somebody said how much room there is
 
-	mu    mutex // of what follows: one goroutine stages, another installs
+	mu    disk.Mutex // of what follows: one goroutine stages, another installs
 	snap  replica.Snapshot
 	path  string
 	f     disk.File // nil: nothing is staged

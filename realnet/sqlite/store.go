@@ -21,11 +21,11 @@ type Store struct {
 	id     Identity
 	boot   uint64
 
-	purging mutex // held by Purge; taken before writing
+	purging disk.Mutex // held by Purge; taken before writing
 
 	// The writer, and what it knows: they belong to whoever holds writing, which is a Save or a step of a purge, and
 	// between two of those to the end of a checkpoint.
-	writing    mutex
+	writing    disk.Mutex
 	w          *conn
 	kept       walHead   // the WAL's head, as it is kept on the disk
 	pages      disk.File // the database, to be read and synced beside SQLite

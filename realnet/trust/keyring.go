@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"parley/internal/host"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/internal/socket"
@@ -237,6 +238,7 @@ func (r *Keyring) whomToAsk() (addresses []string) {
 // AskStatus asks the server at an address how it is, and checks its key if that is known.
 func (k ClusterKeys) AskStatus(ctx context.Context, address string) (*wire.StatusReply, error) {
 	target := transport.Target{Address: address, Keys: transport.KeysOf(NewKeyring(k, nil)), Insecure: true}
+	target.Network = host.From(ctx).Network
 	cc, err := target.Dial()
 	if err != nil {
 		return nil, err

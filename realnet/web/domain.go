@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/host"
 	"parley/realnet"
 	"parley/realnet/internal/certs"
 	"parley/realnet/web/internal/httpbase"
@@ -185,7 +186,7 @@ func userOf(r *http.Request) certs.User {
 func listenForDomain(ctx context.Context, g *realnet.Gateway, address, domain string) net.Listener {
 	defer g.Warn("domain", "")
 	for {
-		l, err := net.Listen("tcp", address)
+		l, err := host.Listen(ctx, address)
 		if err == nil {
 			return l
 		}
@@ -205,7 +206,7 @@ func listenForDomain(ctx context.Context, g *realnet.Gateway, address, domain st
 
 // redirect sends visitors of port 80 to the page. It asks for the port only once, so that it never takes it from a program that restarts.
 func (s *Site) redirect(ctx context.Context, g *realnet.Gateway, address string) {
-	l, err := net.Listen("tcp", address)
+	l, err := host.Listen(ctx, address)
 	if err != nil {
 		g.Logger().Info("port 80 does not redirect to the page", "err", err)
 		return

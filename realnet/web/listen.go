@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/host"
 	"parley/realnet"
 	"parley/realnet/web/internal/httpbase"
 )
@@ -61,7 +62,7 @@ func (s *Site) listen(ctx context.Context, g *realnet.Gateway) (l net.Listener) 
 		if s.cfg.Listen == "" {
 			l, err = listenAtDefault(g)
 		} else {
-			l, err = net.Listen("tcp", s.cfg.Listen)
+			l, err = host.Listen(ctx, s.cfg.Listen)
 		}
 		if err == nil {
 			return l

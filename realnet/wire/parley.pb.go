@@ -12696,6 +12696,8 @@ type StatusReply struct {
 	Posts            *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
 	NewestLevel      uint32                 `protobuf:"varint,104,opt,name=newest_level,json=newestLevel,proto3" json:"newest_level,omitempty"`            // the newest feature level that it knows; 0: one below 9, or details are hidden
 	PaceLargeRooms   bool                   `protobuf:"varint,105,opt,name=pace_large_rooms,json=paceLargeRooms,proto3" json:"pace_large_rooms,omitempty"` // it was started with that flag
+	Connections      uint64                 `protobuf:"varint,106,opt,name=connections,proto3" json:"connections,omitempty"`                               // of clients and browsers
+	HeldBytes        int64                  `protobuf:"varint,107,opt,name=held_bytes,json=heldBytes,proto3" json:"held_bytes,omitempty"`                  // memory for what they have sent, and for what waits to be sent to them
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -13148,6 +13150,20 @@ func (x *StatusReply) GetPaceLargeRooms() bool {
 		return x.PaceLargeRooms
 	}
 	return false
+}
+
+func (x *StatusReply) GetConnections() uint64 {
+	if x != nil {
+		return x.Connections
+	}
+	return 0
+}
+
+func (x *StatusReply) GetHeldBytes() int64 {
+	if x != nil {
+		return x.HeldBytes
+	}
+	return 0
 }
 
 type DomainStatus struct {
@@ -20007,7 +20023,7 @@ const file_parley_proto_rawDesc = "" +
 	"\twent_back\x18\x06 \x01(\bR\bwentBack\x12\x14\n" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xe5\x0f\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xa6\x10\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -20073,7 +20089,10 @@ const file_parley_proto_rawDesc = "" +
 	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\x12,\n" +
 	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\x12!\n" +
 	"\fnewest_level\x18h \x01(\rR\vnewestLevel\x12(\n" +
-	"\x10pace_large_rooms\x18i \x01(\bR\x0epaceLargeRooms\"\xb7\x01\n" +
+	"\x10pace_large_rooms\x18i \x01(\bR\x0epaceLargeRooms\x12 \n" +
+	"\vconnections\x18j \x01(\x04R\vconnections\x12\x1d\n" +
+	"\n" +
+	"held_bytes\x18k \x01(\x03R\theldBytes\"\xb7\x01\n" +
 	"\fDomainStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tdirectory\x18\x02 \x01(\tR\tdirectory\x12.\n" +

@@ -235,7 +235,7 @@ func (f *memoryFile) Key() string { return fmt.Sprintf("%p", f) }
 func (f *memoryFile) Open() error { return nil }
 
 func previewOf(data []byte, shape Shape) ([]byte, error) {
-	return Preview(context.Background(), &memoryFile{ReaderAt: bytes.NewReader(data)}, int64(len(data)), shape)
+	return previewer.Preview(context.Background(), &memoryFile{ReaderAt: bytes.NewReader(data)}, int64(len(data)), shape)
 }
 
 // A preview is upright, fits its shape, keeps transparency, and has no metadata.
@@ -307,7 +307,7 @@ func TestPreviewIsMadeOnce(t *testing.T) {
 		f := &memoryFile{ReaderAt: bytes.NewReader(data)}
 		var asking sync.WaitGroup
 		for range 10 {
-			asking.Go(func() { _, _ = Preview(t.Context(), f, int64(len(data)), Square) })
+			asking.Go(func() { _, _ = previewer.Preview(t.Context(), f, int64(len(data)), Square) })
 		}
 		asking.Wait()
 		if f.keeps.Load() != 1 {
@@ -331,12 +331,12 @@ func TestOneDecodeAtATime(t *testing.T) {
 		return 0, errDisk
 	})}
 	first := make(chan error)
-	go func() { _, err := Preview(t.Context(), slow, 1000, Fitted); first <- err }()
+	go func() { _, err := previewer.Preview(t.Context(), slow, 1000, Fitted); first <- err }()
 	<-reading
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	for range 20 {
-		if _, err := Preview(ended, &memoryFile{ReaderAt: bytes.NewReader(turnedJPEG(1))}, 100, Fitted); !errors.Is(err, context.Canceled) {
+		if _, err := previewer.Preview(ended, &memoryFile{ReaderAt: bytes.NewReader(turnedJPEG(1))}, 100, Fitted); !errors.Is(err, context.Canceled) {
 			t.Errorf("the second did not wait: %v", err)
 		}
 	}
@@ -356,7 +356,7 @@ func TestTimeoutIsForgotten(t *testing.T) {
 			return bytes.NewReader(data).ReadAt(p, at)
 		})}
 		for i, want := range []error{ErrNoPreview, ErrNoPreview, nil} {
-			if _, err := Preview(t.Context(), f, int64(len(data)), Fitted); !errors.Is(err, want) {
+			if _, err := previewer.Preview(t.Context(), f, int64(len(data)), Fitted); !errors.Is(err, want) {
 				t.Errorf("request %d: got %v, want %v", i, err, want)
 			}
 			delay = 0
@@ -427,3 +427,5 @@ func BenchmarkPreview(b *testing.B) {
 		}
 	}
 }
+
+var previewer = NewPreviewer()

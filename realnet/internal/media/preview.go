@@ -42,14 +42,21 @@ const (
 // ErrNoPreview says that a file has no preview, and that trying again soon will not help.
 var ErrNoPreview = errors.New("no preview")
 
-// decoding has one element while this process decodes a picture. That bounds memory, and leaves the other processors to the chat.
-var decoding = make(chan struct{}, 1)
-
 var errSlow = fmt.Errorf("%w: decoding takes more than %v", ErrNoPreview, decodeWithin)
 
-// slow has the keys of the files whose decode took too long, and when it ended. The machine's load may have been the cause, so
-// that is not kept with the file. Only the holder of decoding uses it.
-var slow = map[string]time.Time{}
+// Previewer makes the previews of one server.
+type Previewer struct {
+	// decoding has one element while a picture is decoded. That bounds memory, and leaves the other processors to the chat.
+	decoding chan struct{}
+	// slow has the keys of the files whose decode took too long, and when it ended. The machine's load may have been the cause, so
+	// that is not kept with the file. Only the holder of decoding uses it.
+	slow map[string]time.Time
+}
+
+// NewPreviewer returns one that is idle.
+func NewPreviewer() *Previewer {
+	return &Previewer{decoding: make(chan struct{}, 1), slow: map[string]time.Time{}}
+}
 
 // File is a stored file, with a place for its previews.
 type File interface {
@@ -67,10 +74,10 @@ type File interface {
 
 // Preview gives a small upright PNG or JPEG of a picture, or of the first frame of an animation. Of the metadata it has only the colour profile.
 // It is made once, and kept with the file; so is a lasting reason why there is none. Preview waits for its turn until ctx ends.
-func Preview(ctx context.Context, f File, size int64, shape Shape) ([]byte, error) {
+func (p *Previewer) Preview(ctx context.Context, f File, size int64, shape Shape) ([]byte, error) {
 	kept, err := f.Preview(shape.kind(), func() ([]byte, error) { return nil, fs.ErrNotExist })
 	if err != nil {
-		kept, err = makeInTurn(ctx, f, size, shape)
+		kept, err = p.makeInTurn(ctx, f, size, shape)
 	}
 	if why, refused := bytes.CutPrefix(kept, []byte(ErrNoPreview.Error())); refused {
 		return nil, fmt.Errorf("%w%s", ErrNoPreview, why)
@@ -79,19 +86,19 @@ func Preview(ctx context.Context, f File, size int64, shape Shape) ([]byte, erro
 }
 
 // makeInTurn looks again when it has its turn, because a whole room asks for a new picture at once.
-func makeInTurn(ctx context.Context, f File, size int64, shape Shape) ([]byte, error) {
+func (p *Previewer) makeInTurn(ctx context.Context, f File, size int64, shape Shape) ([]byte, error) {
 	if err := f.Open(); err != nil { // other previews do not wait while this file is fetched
 		return nil, err
 	}
 	select {
-	case decoding <- struct{}{}:
-		defer func() { <-decoding }()
+	case p.decoding <- struct{}{}:
+		defer func() { <-p.decoding }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 	return f.Preview(shape.kind(), func() ([]byte, error) {
-		maps.DeleteFunc(slow, func(_ string, at time.Time) bool { return time.Since(at) > slowFor })
-		if _, is := slow[f.Key()]; is {
+		maps.DeleteFunc(p.slow, func(_ string, at time.Time) bool { return time.Since(at) > slowFor })
+		if _, is := p.slow[f.Key()]; is {
 			return nil, errSlow
 		}
 		source := &source{r: f, deadline: time.Now().Add(decodeWithin)}
@@ -100,7 +107,7 @@ func makeInTurn(ctx context.Context, f File, size int64, shape Shape) ([]byte, e
 		case source.err != nil:
 			return nil, source.err
 		case err != nil && source.late:
-			slow[f.Key()] = time.Now()
+			p.slow[f.Key()] = time.Now()
 			return nil, errSlow
 		case err != nil:
 			return fmt.Appendf(nil, "%v: %v", ErrNoPreview, err), nil

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"time"
 
+	"parley/internal/host"
 	"parley/realnet/internal/hostport"
 )
 
@@ -30,9 +31,14 @@ func systemLookup(ctx context.Context, name string) (list []netip.Addr, err erro
 	return list, err
 }
 
-// Dial connects to whichever address of a host answers first. A name is looked up each time, for as long as the system's resolver
-// and ctx allow: it asks its second name server only after some seconds.
+// Dial connects to whichever address of a host answers first, through the network of ctx. A name is looked up each time, for as long
+// as the system's resolver and ctx allow: it asks its second name server only after some seconds.
 func Dial(ctx context.Context, address string) (net.Conn, error) {
+	if n := host.From(ctx).Network; n != nil {
+		return dialAny(ctx, address, n.Lookup, func(ctx context.Context, network, address string) (net.Conn, error) {
+			return n.Dial(ctx, network, address, ackWithin)
+		})
+	}
 	conn, err := dialAny(ctx, address, systemLookup, (&net.Dialer{Timeout: ackWithin, Control: endWithoutAcks}).DialContext)
 	return Raw(conn), err
 }

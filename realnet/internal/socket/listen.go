@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"parley/internal/host"
 	"parley/realnet/internal/hostport"
 )
 
@@ -22,7 +23,11 @@ const lookAgainAfter = 5 * time.Second
 // Listen listens at an address. For a name that means all of its addresses that this machine has, also those that either gets later.
 // ctx bounds the first lookup only.
 func Listen(ctx context.Context, address string) (net.Listener, error) {
-	return listen(ctx, address, systemLookup, time.Tick(lookAgainAfter))
+	find := systemLookup
+	if n := host.From(ctx).Network; n != nil {
+		find = n.Lookup
+	}
+	return listen(ctx, address, find, time.Tick(lookAgainAfter))
 }
 
 // Missing says that Listen has failed for want of an address, a name or a network interface. Any of these may come later.
@@ -56,15 +61,15 @@ type accepted struct {
 }
 
 func listen(ctx context.Context, address string, find lookup, again <-chan time.Time) (net.Listener, error) {
-	host, port, err := net.SplitHostPort(address)
+	name, port, err := net.SplitHostPort(address)
 	if _, bad := net.LookupPort("tcp", port); bad != nil { // as a DNSError it would count as Missing
 		return nil, &net.OpError{Op: "listen", Net: "tcp", Err: &net.AddrError{Err: "invalid port", Addr: address}}
 	}
-	if err != nil || !hostport.IsName(host) {
-		return net.Listen("tcp", address)
+	if err != nil || !hostport.IsName(name) {
+		return host.Listen(context.WithoutCancel(ctx), address)
 	}
-	l := &nameListener{accepted: make(chan accepted), name: host, port: port, find: find}
-	l.open, l.stop = context.WithCancel(context.Background())
+	l := &nameListener{accepted: make(chan accepted), name: name, port: port, find: find}
+	l.open, l.stop = context.WithCancel(context.WithoutCancel(ctx))
 	if err := l.bind(ctx); l.addr == nil {
 		l.stop()
 		return nil, err
@@ -94,7 +99,7 @@ func (l *nameListener) bind(ctx context.Context) error {
 		if slices.Contains(l.bound, ip) {
 			continue
 		}
-		one, failed := net.Listen("tcp", net.JoinHostPort(ip.String(), l.port))
+		one, failed := host.Listen(l.open, net.JoinHostPort(ip.String(), l.port))
 		switch {
 		case failed == nil:
 			l.add(ip, one)

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	grpcpeer "google.golang.org/grpc/peer"
 
+	"parley/internal/host"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/internal/socket"
 	"parley/realnet/wire"
@@ -23,6 +24,7 @@ type Target struct {
 	TLS      *tls.Config // nil: Keys decide
 	Keys     Keys        // nil if TLS is set
 	Insecure bool
+	Network  host.Network // nil: the system's
 }
 
 // Dial makes a connection for a single call, whose context says how long that may take.
@@ -34,6 +36,7 @@ func (t Target) DialLasting(more ...grpc.DialOption) (*grpc.ClientConn, error) {
 }
 
 func (t Target) connect(ctx context.Context, address string) (net.Conn, error) {
+	ctx = host.With(ctx, host.Host{Network: t.Network})
 	if t.TLS == nil {
 		return t.Keys.Dial(ctx, address, t.Insecure)
 	}

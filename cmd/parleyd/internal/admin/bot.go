@@ -121,7 +121,7 @@ func (f *botFlags) list(ctx context.Context, _ string) error {
 	bots := []chat.Account{}
 	for a, err := range realnet.ReadAccounts(ctx, f.data, "") {
 		if err != nil {
-			return cli.ExplainCallError(f.data, err)
+			return cli.ExplainCallError(ctx, f.data, err)
 		}
 		if a.Bot {
 			bots = append(bots, a)

@@ -137,7 +137,7 @@ func badHandover(name string) error {
 
 func (f *userFlags) belongings(ctx context.Context, name string) (*chat.Belongings, error) {
 	b, err := realnet.ReadHandover(ctx, f.data, strings.ToValidUTF8(name, "?"), strings.ToValidUTF8(f.leaving.To(), "?"))
-	return b, cli.ExplainCallError(f.data, err)
+	return b, cli.ExplainCallError(ctx, f.data, err)
 }
 
 // consequences is asked before a change. Without an answer, as from an older server, it says nothing: the change must not depend on it.

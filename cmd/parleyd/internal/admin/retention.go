@@ -84,7 +84,7 @@ func (f *retentionFlags) show(ctx context.Context, io cli.Stdio) error {
 	}
 	all, err := realnet.ReadRooms(ctx, f.data)
 	if err != nil {
-		return cli.ExplainCallError(f.data, err)
+		return cli.ExplainCallError(ctx, f.data, err)
 	}
 	rooms := []map[string]any{}
 	lines := []string{overview.RetentionIs("", seconds)}

@@ -29,7 +29,7 @@ func readImportedAge(ctx context.Context, data string, now time.Time) (age impor
 	}
 	rooms, err := realnet.ReadRooms(ctx, data)
 	if err != nil {
-		return age, cli.ExplainCallError(data, err)
+		return age, cli.ExplainCallError(ctx, data, err)
 	}
 	retentions := map[string]int64{"": cluster.Seconds}
 	for _, r := range rooms {

@@ -71,7 +71,7 @@ func (f *roomFlags) read(ctx context.Context) ([]chat.RoomOverview, error) {
 		return nil, cli.Usage("room needs --data DIR")
 	}
 	rooms, err := realnet.ReadRooms(ctx, f.data)
-	return rooms, cli.ExplainCallError(f.data, err)
+	return rooms, cli.ExplainCallError(ctx, f.data, err)
 }
 
 func (f *roomFlags) find(ctx context.Context, name string) (chat.RoomOverview, error) {

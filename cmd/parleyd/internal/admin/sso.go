@@ -69,7 +69,7 @@ func askProvider(ctx context.Context, data string, request *wire.ProviderRequest
 	if reply.GetProblem() != "" {
 		return reply, cli.Fail(cli.ExitNo, errors.New(reply.GetProblem()), "nothing was changed. docs/operating/company-sign-in.md lists the usual causes")
 	}
-	return reply, cli.ExplainCallError(data, err)
+	return reply, cli.ExplainCallError(ctx, data, err)
 }
 
 // readProvider returns the provider in force, and the people who have no way in without it.
@@ -161,7 +161,7 @@ func (f *ssoFlags) nameRemoved(ctx context.Context) error {
 	var names []string
 	for a, err := range realnet.ReadAccounts(ctx, f.data, "") {
 		if err != nil {
-			return cli.ExplainCallError(f.data, err)
+			return cli.ExplainCallError(ctx, f.data, err)
 		}
 		if a.Removed && !a.Suspended {
 			names = append(names, a.Name)

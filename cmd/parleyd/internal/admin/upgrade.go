@@ -46,7 +46,7 @@ func upgrade(ctx context.Context, io cli.Stdio, data string, ask bool) error {
 		return cli.ExplainDataError(data, err)
 	}
 	before := status.AskCluster(ctx, data, home)
-	if missed := before.MissedByUpgrade(realnet.NodeName(home.ID)); missed != "" && realnet.Runs(data) {
+	if missed := before.MissedByUpgrade(realnet.NodeName(home.ID)); missed != "" && realnet.RunsContext(ctx, data) {
 		if err := confirmUpgradeWithout(ctx, io, missed, ask); err != nil {
 			return err
 		}

@@ -124,7 +124,7 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 	accounts := []chat.Account{}
 	for a, err := range realnet.ReadAccounts(ctx, f.data, "") {
 		if err != nil {
-			return cli.ExplainCallError(f.data, err)
+			return cli.ExplainCallError(ctx, f.data, err)
 		}
 		accounts = append(accounts, a)
 	}
@@ -145,7 +145,7 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 func (f *userFlags) find(ctx context.Context, name string) (chat.Account, error) {
 	for a, err := range realnet.ReadAccounts(ctx, f.data, strings.ToValidUTF8(name, "?")) {
 		if err != nil || !strings.EqualFold(a.Name, name) {
-			return chat.Account{}, cli.ExplainCallError(f.data, err)
+			return chat.Account{}, cli.ExplainCallError(ctx, f.data, err)
 		}
 		return a, nil // only the first can have the name
 	}

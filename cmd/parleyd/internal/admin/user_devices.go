@@ -18,7 +18,7 @@ import (
 
 func (f *userFlags) readDevices(ctx context.Context, name string) (*replica.DeviceList, error) {
 	list, err := realnet.ReadDevices(ctx, f.data, strings.ToValidUTF8(name, "?"))
-	return list, cli.ExplainCallError(f.data, err)
+	return list, cli.ExplainCallError(ctx, f.data, err)
 }
 
 func (f *userFlags) devices(ctx context.Context, args []string) error {

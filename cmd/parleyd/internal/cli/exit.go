@@ -5,17 +5,19 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"parley/cmd/internal/exitcode"
 )
 
 // The exit codes. parleyd help exit-codes explains them.
 const (
-	ExitOK       = 0
-	ExitNo       = 1 // the answer is no, or an error without a better number
-	ExitNoQuorum = 2 // status
-	ExitUsage    = 64
-	ExitNobody   = 69 // no server answers
-	ExitDisk     = 74
-	ExitConfig   = 78
+	ExitOK       = exitcode.OK
+	ExitNo       = exitcode.No
+	ExitNoQuorum = exitcode.NoQuorum
+	ExitUsage    = exitcode.Usage
+	ExitNobody   = exitcode.Nobody
+	ExitDisk     = exitcode.Disk
+	ExitConfig   = exitcode.Config
 )
 
 // Error is an error with its exit code and, when there is one, a remedy.

@@ -59,13 +59,13 @@ func (e *FullDisksError) Error() string {
 func (e *FullDisksError) Unwrap() error { return e.Err }
 
 // blameFullDisks explains a call that got no answer, if full disks are the cause. Otherwise it returns nil.
-func blameFullDisks(data string, unanswered error) error {
+func blameFullDisks(ctx context.Context, data string, unanswered error) error {
 	home, err := realnet.LoadHome(data)
 	keys, keysErr := realnet.ReadKeys(data)
 	if errors.Join(err, keysErr) != nil {
 		return nil
 	}
-	ctx, stop := context.WithTimeout(context.Background(), time.Second)
+	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer stop()
 	servers := home.Servers()
 	full := make([]string, len(servers))

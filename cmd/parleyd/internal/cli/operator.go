@@ -32,13 +32,13 @@ func OperateFor(ctx context.Context, data string, cmd chat.Command) (did chat.Re
 func AskServer(ctx context.Context, data string, call func(context.Context) error) error {
 	ctx, stop := context.WithTimeout(ctx, 10*time.Second)
 	defer stop()
-	return ExplainCallError(data, call(ctx))
+	return ExplainCallError(ctx, data, call(ctx))
 }
 
 // ExplainCallError adds an exit code and a hint to the error of a call to the server in data. err may be nil.
-func ExplainCallError(data string, err error) error {
+func ExplainCallError(ctx context.Context, data string, err error) error {
 	if err != nil && strings.Contains(err.Error(), noMajorityGuess) {
-		if full := blameFullDisks(data, err); full != nil {
+		if full := blameFullDisks(ctx, data, err); full != nil {
 			return full
 		}
 	}

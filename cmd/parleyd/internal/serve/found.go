@@ -97,7 +97,7 @@ func (f *foundFlags) wait(ctx context.Context, io cli.Stdio) error {
 	if err != nil {
 		return err
 	}
-	stop, err := s.monitoring.start(log) // a founder that waits is healthy
+	stop, err := s.monitoring.start(ctx, log) // a founder that waits is healthy
 	if err != nil {
 		return err
 	}

@@ -138,7 +138,7 @@ func noMemberRemedy(token realnet.JoinToken, err error) string {
 
 // joinAddress is what the others are told. It refuses an address at which they could not reach this server.
 func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise string) (string, error) {
-	local, unknown := token.LocalHost()
+	local, unknown := token.LocalHostContext(ctx)
 	address := cmp.Or(advertise, listen)
 	listenHost, listenPort, _ := net.SplitHostPort(listen)
 	namesNoHost := listen == "" || (listenPort != "" && (listenHost == "" || net.ParseIP(listenHost).IsUnspecified()))

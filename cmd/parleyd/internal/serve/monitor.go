@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/host"
 	"parley/realnet"
 	"parley/realnet/monitor"
 	"parley/realnet/wire"
@@ -31,7 +32,7 @@ func (m *monitoring) add(cmd *cobra.Command) {
 }
 
 // start begins to serve. An address that is taken, or not there yet, never stops the server: it is tried again and again.
-func (m *monitoring) start(log *slog.Logger) (stop func(), err error) {
+func (m *monitoring) start(ctx context.Context, log *slog.Logger) (stop func(), err error) {
 	if m.address == "off" {
 		return func() {}, nil
 	}
@@ -42,7 +43,7 @@ func (m *monitoring) start(log *slog.Logger) (stop func(), err error) {
 	if err != nil {
 		return nil, cli.Usage("--metrics wants HOST:PORT or off: %v", err)
 	}
-	return background(func(ctx context.Context) {
+	return background(ctx, func(ctx context.Context) {
 		if l := m.listen(ctx, log); l != nil {
 			log.Info("metrics and health checks", "url", "http://"+l.Addr().String()+"/metrics")
 			monitor.Serve(ctx, l, monitor.Handler(m.status, m.profiles || l.Addr().(*net.TCPAddr).IP.IsLoopback()))
@@ -53,9 +54,9 @@ func (m *monitoring) start(log *slog.Logger) (stop func(), err error) {
 // listen gives nil if ctx ends first.
 func (m *monitoring) listen(ctx context.Context, log *slog.Logger) net.Listener {
 	for first := true; ; first = false {
-		l, err := new(net.ListenConfig).Listen(ctx, "tcp", cmp.Or(m.address, defaultMetrics))
+		l, err := host.Listen(ctx, cmp.Or(m.address, defaultMetrics))
 		if err != nil && m.address == "" {
-			l, err = net.Listen("tcp", "127.0.0.1:0")
+			l, err = host.Listen(ctx, "127.0.0.1:0")
 		}
 		if err == nil {
 			return l
@@ -78,9 +79,9 @@ func (m *monitoring) status(ctx context.Context) (*wire.StatusReply, error) {
 	return nil, monitor.ErrNotOpen
 }
 
-// background runs work until stop, which waits for its end, but not for a disk that hangs.
-func background(work func(context.Context)) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
+// background runs work until stop, which waits for its end, but not for a disk that hangs. The end of ctx does not end it.
+func background(ctx context.Context, work func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan struct{})
 	go func() { // ends with the process at the latest
 		defer close(ended)

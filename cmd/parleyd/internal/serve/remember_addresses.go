@@ -16,6 +16,7 @@ import (
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/host"
 	"parley/realnet"
 )
 
@@ -257,7 +258,7 @@ func (m *addressMemory) probe(ctx context.Context, names ...string) {
 	defer stop()
 	for _, name := range names {
 		if address := m.value(name); address != "" && address != setup.Off {
-			l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+			l, err := host.Listen(ctx, address)
 			m.failed[name] = err
 			if err == nil {
 				_ = l.Close()

@@ -21,6 +21,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/replica"
+	"parley/internal/host"
 	"parley/realnet"
 	"parley/realnet/diary"
 	"parley/realnet/progress"
@@ -203,7 +204,7 @@ func (f *serveFlags) run(ctx context.Context, io cli.Stdio) error {
 		return err
 	}
 	f.memory.probe(ctx, "metrics")
-	stop, err := f.monitoring.start(logger)
+	stop, err := f.monitoring.start(ctx, logger)
 	if err != nil {
 		return err
 	}
@@ -251,12 +252,16 @@ func noDirectoryRemedy() string {
 // live is one life of the server. When a disk does not answer, or something has run out, there is another.
 func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger) error {
 	cfg := realnet.ServerConfig{Dir: f.data, Listen: f.listen, Insecure: f.insecure, Logger: logger, Ballast: int64(f.ballast), Limits: f.limits, Password: f.password}
+	on := host.From(ctx)
+	cfg.Network = on.Network
+	cfg.Disk = on.Disk
+	cfg.WallDate = on.Date
 	cfg.Advertise, cfg.Peer, cfg.Backups = f.advertise, f.peer, f.backups.Status
 	cfg.PublicAddresses, cfg.ClientSecretFile = f.public, f.clientSecret
 	cfg.LeftoverBackups = f.backups.LeftoverBackups
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
-	cfg.Web, cfg.TracePauses, cfg.RecordPauses = f.memory.warning(f.web.domain.Noting(f.web.serve)), true, f.recordPauses
+	cfg.Web, cfg.TracePauses, cfg.RecordPauses = f.memory.warning(f.web.domain.Noting(f.web.serve)), !on.SharesProcess, f.recordPauses
 	cfg.NoSearch, cfg.PaceLargeRooms = f.noSearch, f.paceLargeRooms
 	cfg.Tuning.StaleFor, cfg.Tuning.PurgeAfter = f.staleFor, f.purgeAfter
 	cfg.Tuning.FileCache = max(int64(f.fileCache), 1) // 0 would be the default
@@ -278,8 +283,8 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	}
 	f.monitoring.server.Store(server)
 	defer f.monitoring.server.Store(nil)
-	defer background(func(ctx context.Context) { f.backups.Run(ctx, f.data, server, logger) })()
-	defer background(func(ctx context.Context) { status.WarnAdministrators(ctx, f.data, server.Addr(), f.warnAfter, logger) })()
+	defer background(ctx, func(ctx context.Context) { f.backups.Run(ctx, f.data, server, logger) })()
+	defer background(ctx, func(ctx context.Context) { status.WarnAdministrators(ctx, f.data, server.Addr(), f.warnAfter, logger) })()
 	fmt.Fprintln(io.Out, "Starting server. Listening...")
 	defer announce(ctx, server, f.progress, logger)()
 	return server.Serve(ctx)

@@ -22,7 +22,7 @@ func announce(ctx context.Context, server *realnet.Server, line *progress.Line, 
 		log.Warn("cannot tell systemd that the server is ready", "err", err)
 	}
 	status := func(text string) { _ = notifySystemd("STATUS=" + text) } // only for people
-	return background(func(open context.Context) {
+	return background(ctx, func(open context.Context) {
 		serving, cancel := context.WithCancel(ctx)
 		context.AfterFunc(open, cancel)
 		if server.JoinProgress(serving).Joining {

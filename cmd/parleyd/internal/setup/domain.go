@@ -205,7 +205,7 @@ func offCommand(io cli.Stdio, data *string) *cobra.Command {
 func revokeDomain(ctx context.Context, io cli.Stdio, data string) error {
 	outside, err := realnet.ReadOutside(ctx, data)
 	if err != nil {
-		return cli.ExplainCallError(data, err)
+		return cli.ExplainCallError(ctx, data, err)
 	}
 	if outside.Domain == "" {
 		return errors.New("nothing was revoked: the cluster has no domain, and so no keys")

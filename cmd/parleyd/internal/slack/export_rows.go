@@ -95,7 +95,7 @@ func receiveSnapshot(ctx context.Context, data string, to io.Writer) (snapshot r
 	if realnet.DiskFull(err) {
 		return snapshot, err
 	}
-	return snapshot, cli.ExplainCallError(data, err)
+	return snapshot, cli.ExplainCallError(ctx, data, err)
 }
 
 func (r *exportRows) close() { _ = r.store.Close() } // it was only read

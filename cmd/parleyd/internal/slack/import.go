@@ -231,11 +231,11 @@ func (f *importFlags) connect(ctx context.Context) (cluster *realnet.Import, sit
 	asking, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
 	if cluster, err = realnet.OpenImport(asking, f.data); err != nil {
-		return nil, site, cli.ExplainCallError(f.data, err)
+		return nil, site, cli.ExplainCallError(ctx, f.data, err)
 	}
 	if site, err = cluster.Site(asking); err != nil {
 		_ = cluster.Close() // the first error says more
-		return nil, site, cli.ExplainCallError(f.data, err)
+		return nil, site, cli.ExplainCallError(ctx, f.data, err)
 	}
 	return cluster, site, nil
 }
@@ -266,7 +266,7 @@ func (f *importFlags) explain(ctx context.Context, err error) error {
 	case importHint(err) != "":
 		return cli.Fail(cli.ExitNo, err, importHint(err))
 	case !isRefusal:
-		return cli.ExplainCallError(f.data, err)
+		return cli.ExplainCallError(ctx, f.data, err)
 	case refused.Code == chat.Quota || refused.Code == chat.RoomFull || refused.Code == chat.TooManyRooms || refused.Code == chat.TooLarge:
 		return cli.Fail(cli.ExitNo, err, "parleyd set shows and raises the limits. Then "+importGoesOn)
 	}

@@ -140,7 +140,7 @@ func ShowDomain(ctx context.Context, io cli.Stdio, data string) error {
 	if data == "" {
 		return cli.Usage("domain needs --data DIR")
 	}
-	addresses, keys, hint, err := new(statusFlags).serversOf(data)
+	addresses, keys, hint, err := new(statusFlags).serversOf(ctx, data)
 	if err != nil {
 		return err
 	}

@@ -60,13 +60,13 @@ func Command(io cli.Stdio) *cobra.Command {
 // whom gives the addresses to ask, and the keys for them. hint says what to do if none of them answers; it may be empty.
 func (f *statusFlags) whom(ctx context.Context) (addresses []string, keys realnet.ClusterKeys, hint string, err error) {
 	if f.data != "" && (!f.serversGiven || f.only) {
-		return f.serversOf(f.data)
+		return f.serversOf(ctx, f.data)
 	}
 	if addresses, err = realnet.ServerAddresses(strings.Split(f.servers, ",")); err != nil {
 		return nil, keys, "", cli.Usage("--server: %v", err)
 	}
 	if f.data != "" { // behind NAT, this machine may reach its server only at an address that is no member's
-		members, keys, hint, err := f.serversOf(f.data)
+		members, keys, hint, err := f.serversOf(ctx, f.data)
 		return append(members, addresses...), keys, hint, err
 	}
 	find := cli.FindCluster
@@ -81,12 +81,12 @@ func (f *statusFlags) whom(ctx context.Context) (addresses []string, keys realne
 		}
 		return addresses, keys, "start the servers, or correct --server. " + cli.MovedRemedy, nil
 	}
-	if dir != "" && (dir == os.Getenv(cli.DataVariable) || realnet.Runs(dir)) {
-		return f.serversOf(dir)
+	if dir != "" && (dir == os.Getenv(cli.DataVariable) || realnet.RunsContext(ctx, dir)) {
+		return f.serversOf(ctx, dir)
 	}
 	// A directory whose server does not run may be a leftover, so servers at the default addresses come first.
 	if dir != "" && (f.only || Ask(ctx, addresses).Size == 0) {
-		return f.serversOf(dir)
+		return f.serversOf(ctx, dir)
 	}
 	if why := (*cli.Error)(nil); errors.As(notFound, &why) {
 		hint = why.Err.Error() + ": " + why.Hint
@@ -95,7 +95,7 @@ func (f *statusFlags) whom(ctx context.Context) (addresses []string, keys realne
 }
 
 // serversOf is whom for a server's directory.
-func (f *statusFlags) serversOf(dir string) (addresses []string, keys realnet.ClusterKeys, hint string, err error) {
+func (f *statusFlags) serversOf(ctx context.Context, dir string) (addresses []string, keys realnet.ClusterKeys, hint string, err error) {
 	f.data = dir // for cli.CompleteHints
 	home, err := realnet.LoadHome(dir)
 	if err == nil {
@@ -110,7 +110,7 @@ func (f *statusFlags) serversOf(dir string) (addresses []string, keys realnet.Cl
 	if addresses = AddressesOf(home); f.only {
 		addresses = []string{home.Address(home.ID)}
 	}
-	if realnet.Runs(dir) {
+	if realnet.RunsContext(ctx, dir) {
 		return addresses, keys, "the server in " + dir + " runs, but not at " + home.Address(home.ID) + " as seen from here: " +
 			"check its log and the network, and that its process is not stopped", nil
 	}

@@ -88,7 +88,7 @@ func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own s
 	needed := int64(b.Head.Size) + backupfiles.Bytes(b.Files)
 	if onServersDisk(own, c.data) {
 		needed += serverRoom
-		if realnet.Runs(c.data) && len(b.Files) > 0 { // leave room for an upload
+		if realnet.RunsContext(ctx, c.data) && len(b.Files) > 0 { // leave room for an upload
 			needed += serverRoom + roomForUploads(own, b.Head.Settings.LargestFile())
 		}
 	}

@@ -72,7 +72,7 @@ func tryBucket(ctx context.Context, data, url string, write bool) error {
 	if err == nil && problem != "" {
 		return cli.Fail(cli.ExitNo, errors.New(cli.OneLine(problem)), "nothing was changed"+cli.Either(bucket.AboutCredentials(problem), ". "+credentialsAdvice(data), ""))
 	}
-	return cli.ExplainCallError(data, err)
+	return cli.ExplainCallError(ctx, data, err)
 }
 
 func credentialsAdvice(data string) string {

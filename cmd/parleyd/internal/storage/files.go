@@ -248,7 +248,7 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 	if err := from.addNamed(ctx, sources); err != nil {
 		return err
 	}
-	runs := realnet.Runs(data)
+	runs := realnet.RunsContext(ctx, data)
 	wanted, err := lackingIn(ctx, data, scratch, runs)
 	if err != nil {
 		return err

@@ -80,7 +80,7 @@ const importRemedy = "parleyd files import SOURCE takes them from a backup"
 func ownFiles(ctx context.Context, data string) *wire.FileStatus {
 	home, err := realnet.LoadHome(data)
 	keys, unknown := realnet.ReadKeys(data)
-	if err != nil || unknown != nil || !realnet.Runs(data) {
+	if err != nil || unknown != nil || !realnet.RunsContext(ctx, data) {
 		return nil
 	}
 	answers, _ := status.AskEach(ctx, append(status.LocalAddresses(home), home.Address(home.ID)), map[string]bool{}, keys)
@@ -110,7 +110,7 @@ func verifyRunning(ctx context.Context, io cli.Stdio, data string, before *wire.
 	})
 	end()
 	if err != nil {
-		return cli.ExplainCallError(data, err)
+		return cli.ExplainCallError(ctx, data, err)
 	}
 	fmt.Fprintf(io.Out, "files: %s, each with the right SHA-256\n", cli.AmountOfFiles(good, bytes))
 	fmt.Fprintln(io.Out, "the rows were not checked, because the server runs; it checks them itself")

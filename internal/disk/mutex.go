@@ -1,22 +1,23 @@
-package sqlite
+package disk
 
 import "sync"
 
-// mutex is the lock for everything that is held across a disk operation. Its zero value is unlocked.
+// Mutex is the lock for everything that is held across a disk operation. Its zero value is unlocked.
 //
 // It replaces sync.Mutex because of testing/synctest, where time moves only while all goroutines are durably blocked. A wait
 // for a sync.Cond counts as that, and a wait for a sync.Mutex does not. So one waiter would stop the clock for good while
 // the holder sleeps on a stalled disk.
 //
 // Waiters get the lock in the order in which they came. Else the steps of a purge could keep a Save out.
-type mutex struct {
+type Mutex struct {
 	mu      sync.Mutex // guards the rest
 	turn    sync.Cond  // signals that serving has grown
 	next    uint64     // the ticket of whoever comes next
 	serving uint64     // the ticket of the holder. Invariant: serving ≤ next, and they are equal while nobody holds the lock.
 }
 
-func (m *mutex) Lock() {
+// Lock waits for its turn.
+func (m *Mutex) Lock() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.turn.L == nil {
@@ -29,7 +30,8 @@ func (m *mutex) Lock() {
 	}
 }
 
-func (m *mutex) TryLock() bool {
+// TryLock takes the lock if nobody has it or waits for it.
+func (m *Mutex) TryLock() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.serving != m.next {
@@ -39,11 +41,12 @@ func (m *mutex) TryLock() bool {
 	return true
 }
 
-func (m *mutex) Unlock() {
+// Unlock panics if nobody has the lock.
+func (m *Mutex) Unlock() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.serving == m.next {
-		panic("sqlite: unlock of an unlocked mutex")
+		panic("disk: unlock of an unlocked mutex")
 	}
 	m.serving++
 	m.turn.Broadcast()

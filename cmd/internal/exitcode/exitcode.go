@@ -1,0 +1,14 @@
+// Package exitcode has the exit codes of parleyd, for the program itself and for those that run it.
+// parleyd help exit-codes explains them.
+package exitcode
+
+// The exit codes.
+const (
+	OK       = 0
+	No       = 1 // the answer is no, or an error without a better number
+	NoQuorum = 2 // status
+	Usage    = 64
+	Nobody   = 69 // no server answers
+	Disk     = 74
+	Config   = 78
+)

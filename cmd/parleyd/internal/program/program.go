@@ -1,0 +1,121 @@
+// Package program is parleyd without its process: the tree of its commands, and how one is run.
+package program
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parleyd/internal/admin"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/serve"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/cmd/parleyd/internal/slack"
+	"parley/cmd/parleyd/internal/status"
+	"parley/cmd/parleyd/internal/storage"
+	"parley/realnet"
+	"parley/realnet/progress"
+)
+
+// Run runs a command, and returns its exit code. The end of ctx stands for SIGTERM.
+func Run(ctx context.Context, args []string, io cli.Stdio) int {
+	root := NewRoot(io)
+	root.SetArgs(args)
+	return cli.Report(cli.CompleteHints(root.ExecuteContextC(progress.With(ctx, progress.New(io.Err)))), io.Err)
+}
+
+type commands []func(cli.Stdio) *cobra.Command
+
+// groups lists the commands, under their titles in the help.
+var groups = []struct {
+	title    string
+	commands commands
+}{
+	{"Running servers:", commands{serve.DevCommand, serve.InitCommand, serve.JoinCommand, serve.FoundCommand, serve.Command}},
+	{"The cluster:", commands{status.Command, status.HealthCommand, admin.MembersCommand, admin.LeadCommand, admin.SetCommand,
+		setup.DomainCommand, admin.SSOCommand, admin.UpgradeCommand}},
+	{"People and rooms:", commands{admin.InviteCommand, admin.UserCommand, admin.BotCommand, roomCommand, admin.RetentionCommand}},
+	{"Backups and data:", commands{storage.BackupCommand, storage.ConfirmRestoreCommand, storage.FilesCommand, slack.ImportCommand,
+		slack.ExportCommand}},
+	{"Checks and repair:", commands{storage.VerifyCommand, storage.LogCommand, storage.CondemnCommand, storage.RecoverCommand}},
+}
+
+func roomCommand(io cli.Stdio) *cobra.Command {
+	room := admin.RoomCommand(io)
+	room.AddCommand(slack.RestoreRoomCommand(io))
+	return room
+}
+
+// NewRoot builds the command tree.
+func NewRoot(io cli.Stdio) *cobra.Command {
+	root := &cobra.Command{
+		Use:   "parleyd",
+		Short: "Run servers of a Parley cluster",
+		Long: "parleyd runs the servers of a Parley cluster, and looks after them. To try things out, run parleyd dev.\n" +
+			"To set up a cluster, begin with parleyd init.",
+		SilenceUsage:  true,
+		SilenceErrors: true,
+		Args:          cobra.NoArgs,
+		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	root.Version = realnet.BuildVersion()
+	root.SetVersionTemplate("parleyd {{.Version}}\n")
+	root.SetIn(io.In)
+	root.SetOut(io.Out)
+	root.SetErr(io.Err)
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		return cli.Fail(cli.ExitUsage, err, cmd.CommandPath()+" --help shows its flags")
+	})
+	for _, group := range groups {
+		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
+		for _, newCommand := range group.commands {
+			cmd := newCommand(io)
+			cmd.GroupID = group.title
+			root.AddCommand(cmd)
+		}
+	}
+	root.AddCommand(newVersion(io))
+	root.AddCommand(helpTopics()...)
+	findsData(root)
+	return root
+}
+
+func newVersion(io cli.Stdio) *cobra.Command {
+	return &cobra.Command{
+		Use: "version", Short: "Print the version", Args: cli.NoArgs,
+		Run: func(*cobra.Command, []string) { fmt.Fprintln(io.Out, "parleyd", realnet.BuildVersion()) },
+	}
+}
+
+// findsData lets commands do without --data, where it is clear what is meant. Those that make, run or give up a directory
+// (init, join, serve, restore, recover, condemn) never guess. status has rules of its own.
+func findsData(root *cobra.Command) {
+	finders := map[string]func() (string, error){
+		"backup create":   cli.FindBackupSource,
+		"backup delete":   cli.FindServer,
+		"backup schedule": cli.FindServer,
+		"found join":      cli.FindServer,
+		"health":          cli.FindServer,
+		"log inspect":     cli.FindServer,
+		"verify":          cli.FindServer,
+	}
+	for name := range strings.FieldsSeq("bot confirm-restore domain export files import invite lead members retention room set sso upgrade user") {
+		finders[name] = cli.FindCluster
+	}
+	for path, find := range finders {
+		c, _, _ := root.Find(strings.Fields(path)) // a test runs each
+		c.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+			flag := cmd.Flag("data")
+			if flag == nil || flag.Changed {
+				return nil
+			}
+			dir, err := find()
+			if err != nil {
+				return err
+			}
+			return flag.Value.Set(dir)
+		}
+	}
+}

@@ -1,0 +1,82 @@
+// Package host describes the machine that a server, a client or a command runs on: its network, its disk and its date.
+// The zero value is the real machine. The storm gives each server another, and so runs a whole cluster in one process.
+//
+// Servers and clients get these parts in their configuration. Calls that have none, such as an operator's commands, take
+// them from their context.
+package host
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"time"
+
+	"parley/internal/disk"
+)
+
+// Host is one machine. A field that is nil means the operating system's.
+type Host struct {
+	Network Network
+	Disk    disk.Disk    // of a server's store
+	Date    func() int64 // Unix milliseconds
+
+	// SharesProcess says that other machines run in this process. A server then starts no trace, which would record them all.
+	SharesProcess bool
+}
+
+// Network makes connections. Its values must be comparable, and its errors like those of package net.
+type Network interface {
+	// Lookup returns the addresses of a name.
+	Lookup(ctx context.Context, name string) ([]netip.Addr, error)
+
+	// Dial connects to "tcp" at IP:PORT, or to "unix" at a path. Unless ackWithin is 0, the attempt or the connection ends when
+	// the other machine has acknowledged nothing for that long.
+	Dial(ctx context.Context, network, address string, ackWithin time.Duration) (net.Conn, error)
+
+	// RouteTo returns the IP address from which this machine reaches HOST:PORT. It sends nothing there.
+	RouteTo(ctx context.Context, address string) (string, error)
+
+	// Listen takes what net.Listen takes.
+	Listen(ctx context.Context, network, address string) (net.Listener, error)
+}
+
+type key struct{}
+
+// With returns a context whose calls run on h.
+func With(ctx context.Context, h Host) context.Context { return context.WithValue(ctx, key{}, h) }
+
+// From returns the host of a context.
+func From(ctx context.Context) Host {
+	h, _ := ctx.Value(key{}).(Host)
+	return h
+}
+
+// Listen listens at a TCP address of the context's host.
+func Listen(ctx context.Context, address string) (net.Listener, error) {
+	if n := From(ctx).Network; n != nil {
+		return n.Listen(ctx, "tcp", address)
+	}
+	return new(net.ListenConfig).Listen(ctx, "tcp", address)
+}
+
+// RouteTo is that of the context's Network.
+func RouteTo(ctx context.Context, address string) (string, error) {
+	if n := From(ctx).Network; n != nil {
+		return n.RouteTo(ctx, address)
+	}
+	conn, err := new(net.Dialer).DialContext(ctx, "udp", address)
+	if err != nil {
+		return "", err
+	}
+	local, _, err := net.SplitHostPort(conn.LocalAddr().String())
+	return local, errors.Join(err, conn.Close())
+}
+
+// Store returns the disk of a server's store.
+func (h Host) Store() disk.Disk {
+	if h.Disk == nil {
+		return disk.System{}
+	}
+	return h.Disk
+}
