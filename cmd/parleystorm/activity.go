@@ -89,6 +89,16 @@ func (p *person) attach(commands ...chat.Command) (succeeded bool) {
 	return succeeded
 }
 
+// lacksActivity returns an error until checkActivity has something to compare.
+func (t *team) lacksActivity() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.attached) < 5 {
+		return fmt.Errorf("only %d have one", len(t.attached))
+	}
+	return nil
+}
+
 // checkActivity demands that a message has the activity that the commands made. Nobody may give commands any more.
 func (p *person) checkActivity(in chat.ConversationID, m *chat.Message) {
 	p.mu.Lock()

@@ -8,10 +8,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+
+	"parley/cmd/internal/exitcode"
 )
 
 // The copies of files on the servers' disks: the fault that spoils some, and the comparison at the end.
@@ -130,9 +131,8 @@ func (s *storm) repair(spoiled []fileCopy) error {
 				return nil
 			}
 			if !verified[c.at] {
-				_, err := s.output(s.command(s.parleyd, "verify", "--data", c.at.dir))
-				exit, _ := errors.AsType[*exec.ExitError](err)
-				verified[c.at] = err == nil || (exit != nil && exit.ExitCode() == parleydNo)
+				_, err := s.parleydAt(c.at, "", "verify", "--data", c.at.dir)
+				verified[c.at] = err == nil || exitCodeOf(err) == exitcode.No
 			}
 			return wrong
 		})

@@ -97,7 +97,7 @@ func (s *storm) damageOne() error {
 func (s *storm) backupPath() string { return filepath.Join(s.dir, "drill.backup") }
 
 func (s *storm) backUp() error {
-	if _, err := s.operate("", "backup", "create", s.backupPath(), "--data", s.members()[0].dir); err != nil {
+	if _, err := s.operate(s.members()[0], "", "backup", "create", s.backupPath()); err != nil {
 		return err
 	}
 	info, err := os.Stat(s.backupPath())
@@ -108,9 +108,10 @@ func (s *storm) backUp() error {
 }
 
 // restore makes a new cluster of three from the backup alone, and compares all files there. The old cluster has ended.
-func (s *storm) restore() (err error) {
-	next := &storm{options: s.options, ctx: s.ctx, fail: s.fail, dir: filepath.Join(s.dir, "restored"), out: s.out, serveFlags: s.serveFlags,
-		net: newNetwork(s.fail), team: newTeam(s.ctx, nil, s.fail)}
+func (s *processes) restore() (err error) {
+	next := &processes{program: s.program, serveFlags: s.serveFlags, net: newNetwork(s.fail)}
+	next.storm = &storm{options: s.options, platform: next, ctx: s.ctx, fail: s.fail, dir: filepath.Join(s.dir, "restored"), out: s.out,
+		poll: s.poll, team: newTeam(s.ctx, nil, s.fail)}
 	defer func() {
 		next.team.close()
 		next.close()

@@ -115,7 +115,7 @@ func (s *storm) startModerator() error {
 	t.done.Go(func() { p.moderate(promoted) })
 	defer close(promoted)
 	return s.await("an administrator", func() error { // the judge need not know who is one
-		_, err := realnet.Operate(s.ctx, s.servers[0].dir, chat.SetRole{Name: moderatorName, Admin: true})
+		_, err := realnet.Operate(s.beside(s.servers[0]), s.servers[0].dir, chat.SetRole{Name: moderatorName, Admin: true})
 		return err
 	})
 }
@@ -133,7 +133,7 @@ func (p *person) moderate(promoted <-chan struct{}) {
 	p.deleteRoom()
 	p.stopWriting()
 	p.checkPosts(p.generalAfter(0))
-	for room := p.brief(); room.Erased < room.Last && p.sleep(100*time.Millisecond); room = p.brief() {
+	for room := p.brief(); room.Erased < room.Last && p.think(100*time.Millisecond); room = p.brief() {
 	}
 	p.finished.Store(true)
 }
@@ -218,6 +218,9 @@ func (s *storm) searchSecrets() error {
 	waited := time.Since(begin)
 	size := 0
 	for _, v := range s.members() {
+		if err := s.showStore(v); err != nil {
+			return err
+		}
 		n, err := searchDirectory(v.dir, s.team.secrets)
 		size += n
 		if err != nil {

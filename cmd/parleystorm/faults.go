@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -34,7 +35,7 @@ var faults = []fault{
 	{name: "kill", begin: func(s *storm, r *round) (func() error, error) { return s.down(syscall.SIGKILL, r.victim) }},
 	{name: "kill-all", outage: true, begin: func(s *storm, _ *round) (func() error, error) { return s.down(syscall.SIGKILL, s.members()...) }},
 	{name: "stop", begin: func(s *storm, r *round) (func() error, error) { return s.down(syscall.SIGTERM, r.victim) }},
-	{name: "freeze", begin: func(_ *storm, r *round) (func() error, error) { return r.victim.freeze(), nil }},
+	{name: "freeze", begin: func(s *storm, r *round) (func() error, error) { return s.freeze(r.victim), nil }},
 	{name: "isolate", begin: cutting(func(r *round, from, to party) bool { return r.hits(from) || r.hits(to) })},
 	{name: "cut-peers", begin: cutting(func(r *round, from, to party) bool {
 		return from != clients && to != clients && (r.hits(from) || r.hits(to))
@@ -73,9 +74,9 @@ func faultNames(list []*fault, separator string) string {
 // cutting makes a fault that holds back the bytes which blocks chooses.
 func cutting(blocks func(r *round, from, to party) bool) func(*storm, *round) (func() error, error) {
 	return func(s *storm, r *round) (func() error, error) {
-		s.net.cut(func(from, to party) bool { return blocks(r, from, to) })
+		heal := s.cut(r, func(from, to party) bool { return blocks(r, from, to) })
 		return func() error {
-			r.noEffect = !s.net.heal(r.reset)
+			r.noEffect = !heal()
 			return nil
 		}, nil
 	}
@@ -91,11 +92,24 @@ type round struct {
 	clientsToo bool          // a one-way cut also hits clients
 	reset      bool          // a cut ends by breaking its connections. Otherwise their bytes arrive late
 
+	// Only in virtual time:
+	all    bool   // it hits every server
+	brief  bool   // it ends on time, whether people have made progress or not
+	client string // whose machine it hits; "": it hits servers
+
 	victim, partner *server // set when the round begins; they differ
 	noEffect        bool
 }
 
 func (r *round) hits(p party) bool { return p == r.victim.party() }
+
+// whom names what a round hits.
+func (r *round) whom() string {
+	if r.all {
+		return "all"
+	}
+	return cmp.Or(r.client, r.victim.String())
+}
 
 // schedule returns rounds without end. Each pass has every fault once, in a new order.
 func schedule(seed uint64, kinds []*fault) iter.Seq[round] {
@@ -146,7 +160,7 @@ func (s *storm) play(r round) error {
 		r.victim = choose(leader)
 	}
 	r.partner = choose(r.victim)
-	what := fmt.Sprintf("%s %v", r.fault.name, r.victim)
+	what := r.fault.name + " " + r.whom()
 	s.say("%-20s leader %v, partner %v, for %v", what, leader, r.partner, r.lasts)
 	end, err := r.fault.begin(s, &r)
 	if err != nil {
@@ -177,23 +191,23 @@ func (s *storm) play(r round) error {
 func (s *storm) endure(r *round, other *server, what string) error {
 	until := time.Now().Add(r.lasts)
 	switch {
-	case r.fault.outage:
+	case r.fault.outage, r.all:
 	case r.secondKill:
 		s.say("  and kill %v", other)
 		restart, err := s.down(syscall.SIGKILL, other)
 		if err == nil {
-			err = s.pause(r.lasts)
+			err = s.outlast(r.lasts)
 		}
 		if err != nil {
 			return err
 		}
 		return restart()
-	default:
+	case !r.brief:
 		if err := s.awaitProgress("during " + what); err != nil {
 			return err
 		}
 	}
-	return s.pause(time.Until(until))
+	return s.outlast(time.Until(until))
 }
 
 // counts writes "3 edit, 5 send".

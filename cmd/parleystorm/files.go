@@ -78,6 +78,10 @@ func (p *person) upload() *sharedFile {
 	if p.random.IntN(40) == 0 {
 		size += 1<<20 + p.random.Int64N(2<<20)
 	}
+	return p.uploadOf(size)
+}
+
+func (p *person) uploadOf(size int64) *sharedFile {
 	f := &sharedFile{seed: p.random.Uint64(), by: p}
 	u := client.Upload{Name: p.text() + ".bin", Size: size, Content: bytes.NewReader(contentOf(f.seed, size)), Key: f.seed | 1}
 	err := p.persist(func() (err error) {
@@ -95,7 +99,7 @@ func (p *person) upload() *sharedFile {
 // persist repeats a transfer until the cluster has decided it.
 func (p *person) persist(transfer func() error) error {
 	for {
-		if err := transfer(); !errors.As(err, new(*client.NotAppliedError)) || !p.sleep(pollEvery) {
+		if err := transfer(); !errors.As(err, new(*client.NotAppliedError)) || !p.think(pollEvery) {
 			return err
 		}
 	}

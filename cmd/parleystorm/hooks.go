@@ -80,8 +80,8 @@ type hook struct {
 	read  uint64 // the sender's next post comes behind this message
 }
 
-// hookClient uses no proxy. It keeps no connection, so that an attempt which is given up ends as a killed sender's does.
-var hookClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+// hookTransport uses no proxy. It keeps no connection, so that an attempt which is given up ends as a killed sender's does.
+func hookTransport() *http.Transport { return &http.Transport{DisableKeepAlives: true} }
 
 // tellSenders gives them the addresses of the present members.
 func (s *storm) tellSenders() {
@@ -166,7 +166,7 @@ func (p *person) generalAfter(seq uint64) iter.Seq[chat.Message] {
 func (p *person) deliver(text string, want int) {
 	for within := firstAttempt; ; within += firstAttempt / 4 {
 		webs := *p.webs.Load()
-		if p.attempt(webs[p.random.IntN(len(webs))], text, within, want) || !p.sleep(pollEvery) {
+		if p.attempt(webs[p.random.IntN(len(webs))], text, within, want) || !p.think(pollEvery) {
 			return
 		}
 	}
@@ -176,7 +176,7 @@ func (p *person) deliver(text string, want int) {
 func (p *person) attempt(address, text string, within time.Duration, want int) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, within)
 	defer cancel()
-	status, body, err := postToHook(ctx, "http://"+address+"/hooks/"+p.hook.token, text)
+	status, body, err := p.postToHook(ctx, address+"/hooks/"+p.hook.token, text)
 	if err != nil || status == http.StatusServiceUnavailable {
 		return false
 	}
@@ -186,14 +186,14 @@ func (p *person) attempt(address, text string, within time.Duration, want int) b
 	return true
 }
 
-func postToHook(ctx context.Context, url, text string) (status int, body string, err error) {
+func (t *team) postToHook(ctx context.Context, url, text string) (status int, body string, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(fmt.Sprintf(`{"text": %q}`, text)))
 	if err != nil {
 		return 0, "", err
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Idempotency-Key", text)
-	resp, err := hookClient.Do(req)
+	resp, err := t.hooks.RoundTrip(req)
 	if err != nil {
 		return 0, "", err
 	}

@@ -4,17 +4,13 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"parley/core/raft"
 	"parley/realnet"
-	"parley/realnet/loopback"
 	"parley/realnet/wire"
 )
 
@@ -25,16 +21,14 @@ func (s *storm) members() []*server {
 	return slices.DeleteFunc(slices.Clone(s.servers), func(v *server) bool { return v.leaving })
 }
 
-// newServer reserves a directory and three ports. Servers join one at a time, so their ids count up.
+// newServer chooses a directory and addresses. Servers join one at a time, so their ids count up.
 func (s *storm) newServer() (*server, error) {
-	addresses, release, err := loopback.Reserve(3)
-	if err != nil {
-		return nil, notRunError{err}
-	}
-	v := &server{id: raft.ID(len(s.servers) + 1), listen: addresses[0], advertised: addresses[1], web: addresses[2]}
+	v := &server{id: raft.ID(len(s.servers) + 1)}
 	v.dir = filepath.Join(s.dir, v.String())
+	if err := s.place(v); err != nil {
+		return nil, err
+	}
 	s.servers = append(s.servers, v)
-	s.releases = append(s.releases, release)
 	return v, nil
 }
 
@@ -50,7 +44,7 @@ func (s *storm) found(begin func(first *server) []string) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.output(s.command(s.parleyd, append(begin(first), "--data", first.dir, "--listen", first.listen)...))
+	_, err = s.parleydAt(first, "", append(begin(first), "--data", first.dir, "--listen", first.listen)...)
 	if err != nil {
 		return err
 	}
@@ -65,13 +59,17 @@ func (s *storm) found(begin func(first *server) []string) error {
 	return s.awaitMembers()
 }
 
-// operate repeats a command of parleyd until it works: on a busy machine a server may seem to be down.
-func (s *storm) operate(stdin string, args ...string) (stdout string, err error) {
+// The exit codes of a parleyd that has met a bug.
+const (
+	parleydPanic = 2
+	parleydBug   = 70
+)
+
+// operate repeats a command of parleyd for a server's directory until it works: on a busy machine a server may seem to be down.
+func (s *storm) operate(at *server, stdin string, args ...string) (stdout string, err error) {
 	err = s.await("parleyd "+args[0]+" to work", func() (err error) {
-		cmd := s.command(s.parleyd, args...)
-		cmd.Stdin = strings.NewReader(stdin)
-		stdout, err = s.output(cmd)
-		if exit, ok := errors.AsType[*exec.ExitError](err); ok && (exit.ExitCode() == parleydPanic || exit.ExitCode() == parleydBug) {
+		stdout, err = s.parleydAt(at, stdin, slices.Concat(args, []string{"--data", at.dir})...)
+		if code := exitCodeOf(err); code == parleydPanic || code == parleydBug {
 			s.fail(err)
 		}
 		return err
@@ -81,12 +79,12 @@ func (s *storm) operate(stdin string, args ...string) (stdout string, err error)
 
 // join starts a new server with a token from a member. It replaces old, unless that is nil.
 func (s *storm) join(member, old *server) error {
-	invite := []string{"invite", "server", "--data", member.dir}
+	invite := []string{"invite", "server"}
 	if old != nil {
 		old.leaving = true
 		invite = append(invite, "--instead-of", old.String())
 	}
-	token, err := s.operate("", invite...)
+	token, err := s.operate(member, "", invite...)
 	if err != nil {
 		return err
 	}
@@ -94,7 +92,7 @@ func (s *storm) join(member, old *server) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.operate(token, "join", "--no-serve", "--data", v.dir, "--listen", v.listen, "--advertise", v.advertised); err != nil {
+	if _, err := s.operate(v, token, "join", "--no-serve", "--listen", v.listen, "--advertise", v.advertised); err != nil {
 		return err
 	}
 	if s.team != nil {
@@ -106,7 +104,7 @@ func (s *storm) join(member, old *server) error {
 func (s *storm) remove(a, b *server) error {
 	a.leaving = true
 	b.leaving = true
-	_, err := s.operate("", "members", "remove", a.String(), b.String(), "--data", s.members()[0].dir)
+	_, err := s.operate(s.members()[0], "", "members", "remove", a.String(), b.String())
 	return err
 }
 
@@ -115,7 +113,7 @@ func (s *storm) awaitMembers() error {
 	want := fmt.Sprint(s.members())
 	return s.await("the voters to be "+want, func() error {
 		for _, v := range s.servers {
-			if v.leaving && v.process != nil {
+			if v.leaving && s.runs(v) {
 				return fmt.Errorf("%v still runs", v)
 			}
 		}
@@ -146,21 +144,29 @@ func roles(status *wire.StatusReply) string {
 
 // statuses asks all members, past their proxies.
 func (s *storm) statuses() (list []*wire.StatusReply, err error) {
-	ctx, cancel := context.WithTimeout(s.ctx, 20*time.Second)
-	defer cancel()
 	for _, v := range s.members() {
-		keys, err := realnet.ReadKeys(v.dir)
+		status, err := s.statusOf(v)
 		if err != nil {
 			return nil, err
 		}
-		status, err := keys.AskStatus(ctx, v.listen)
-		if err != nil {
-			return nil, fmt.Errorf("%v does not tell its status: %w", v, err)
-		}
 		list = append(list, status)
-		s.term = max(s.term, status.GetTerm())
 	}
 	return list, nil
+}
+
+func (s *storm) statusOf(v *server) (*wire.StatusReply, error) {
+	ctx, cancel := context.WithTimeout(s.beside(v), 20*time.Second)
+	defer cancel()
+	keys, err := realnet.ReadKeys(v.dir)
+	if err != nil {
+		return nil, err
+	}
+	status, err := keys.AskStatus(ctx, v.listen)
+	if err != nil {
+		return nil, fmt.Errorf("%v does not tell its status: %w", v, err)
+	}
+	s.term = max(s.term, status.GetTerm())
+	return status, nil
 }
 
 // leader waits until all members answer, and one of them leads in the newest term.

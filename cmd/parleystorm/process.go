@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -14,30 +15,54 @@ import (
 	"syscall"
 	"time"
 
-	"parley/core/raft"
-	"parley/realnet"
+	"parley/cmd/internal/exitcode"
+	"parley/realnet/loopback"
 )
 
-// Exit codes of parleyd.
-const (
-	parleydNo      = 1
-	parleydPanic   = 2
-	parleydBug     = 70
-	parleydDisk    = 74
-	parleydRemoved = 78
-)
-
-// server is one member of the cluster, present or former.
-type server struct {
-	id         raft.ID
-	dir        string
-	listen     string // where it listens
-	advertised string // where its proxy does
-	web        string // where it takes webhooks, without a proxy
-	leaving    bool   // it is being removed, or has been
-	starts     int
-	process    *process // nil: the storm has ended it
+// processes is the platform of the command: each server is a process on loopback, behind a proxy.
+type processes struct {
+	*storm
+	program    string // parleyd
+	serveFlags []string
+	takesHooks bool // the servers open their web port
+	net        *network
+	releases   []func() // of the servers' ports
 }
+
+// place reserves three ports.
+func (s *processes) place(v *server) error {
+	addresses, release, err := loopback.Reserve(3)
+	if err != nil {
+		return notRunError{err}
+	}
+	v.listen = addresses[0]
+	v.advertised = addresses[1]
+	v.web = "http://" + addresses[2]
+	s.releases = append(s.releases, release)
+	return nil
+}
+
+func (s *processes) parleydAt(_ *server, stdin string, args ...string) (string, error) {
+	cmd := s.command(s.program, args...)
+	cmd.Stdin = strings.NewReader(stdin)
+	return s.output(cmd)
+}
+
+func (s *processes) beside(*server) context.Context { return s.ctx }
+func (s *processes) runs(v *server) bool            { return v.process != nil }
+func (s *processes) outlast(d time.Duration) error  { return s.pause(d) }
+func (s *processes) showStore(*server) error        { return nil }
+func (s *processes) connections() int64             { return s.net.accepted.Load() }
+
+func (s *processes) cut(r *round, blocks func(from, to party) bool) (heal func() (held bool)) {
+	s.net.cut(blocks)
+	return func() bool { return s.net.heal(r.reset) }
+}
+
+// excuses takes a slow or full disk for the fault of the machine that runs the storm.
+func (s *processes) excuses(_ *server, logged []byte) bool { return machineTrouble.Match(logged) }
+
+var machineTrouble = regexp.MustCompile(`the disk hangs|the disk has not answered|the disk is full|has run out of`)
 
 // process is one run of parleyd serve.
 type process struct {
@@ -45,10 +70,6 @@ type process struct {
 	ended  chan struct{}
 	thawed time.Time // when its last freeze ended; zero: it was never frozen
 }
-
-func (v *server) String() string  { return realnet.NodeName(v.id) }
-func (v *server) party() party    { return party(v.id) }
-func (v *server) logPath() string { return v.dir + ".log" }
 
 func (p *process) running() bool {
 	select {
@@ -60,7 +81,7 @@ func (p *process) running() bool {
 }
 
 // command returns a process that Ctrl+C does not reach, and that the kernel kills if the storm dies, even while it is frozen.
-func (s *storm) command(program string, args ...string) *exec.Cmd {
+func (s *processes) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	cmd.Env = append(os.Environ(), "GORACE=halt_on_error=1 atexit_sleep_ms=0")
@@ -68,7 +89,7 @@ func (s *storm) command(program string, args ...string) *exec.Cmd {
 }
 
 // output runs a command to its end, or kills it and its children when the storm fails.
-func (s *storm) output(cmd *exec.Cmd) (string, error) {
+func (s *processes) output(cmd *exec.Cmd) (string, error) {
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
@@ -91,14 +112,14 @@ func (s *storm) output(cmd *exec.Cmd) (string, error) {
 }
 
 // build compiles parleyd, unless the user has named one. GOFLAGS apply, such as -race.
-func (s *storm) build() error {
-	if s.parleyd != "" {
+func (s *processes) build() error {
+	if s.program != "" {
 		return nil
 	}
 	module, err := s.output(s.command("go", "list", "-m"))
 	if err == nil {
-		s.parleyd = filepath.Join(s.dir, "parleyd")
-		cmd := s.command("go", "build", "-buildvcs=false", "-o", s.parleyd, module+"/cmd/parleyd")
+		s.program = filepath.Join(s.dir, "parleyd")
+		cmd := s.command("go", "build", "-buildvcs=false", "-o", s.program, module+"/cmd/parleyd")
 		cmd.Env = append(cmd.Env, "GOTMPDIR="+s.dir)
 		_, err = s.output(cmd)
 	}
@@ -109,10 +130,10 @@ func (s *storm) build() error {
 }
 
 // chooseServeFlags has servers delete files and purge erased texts while the storm still runs, and take webhooks. Releases lack all that.
-func (s *storm) chooseServeFlags() {
+func (s *processes) chooseServeFlags() {
 	// A few people stand for many, so one may use all of a server's time.
 	s.serveFlags = strings.Fields("--share 100 --ballast 1MiB --metrics off")
-	help, _ := s.output(s.command(s.parleyd, "help", "serve")) // a start tells of a bad program
+	help, _ := s.output(s.command(s.program, "help", "serve")) // a start tells of a bad program
 	if strings.Contains(help, "--file-grace") {
 		s.serveFlags = append(s.serveFlags, "--file-grace", "1s")
 	}
@@ -123,7 +144,7 @@ func (s *storm) chooseServeFlags() {
 }
 
 // start runs a server and opens its proxy. It does not wait for the server.
-func (s *storm) start(v *server) error {
+func (s *processes) start(v *server) error {
 	log, err := os.OpenFile(v.logPath(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return notRunError{err}
@@ -131,9 +152,9 @@ func (s *storm) start(v *server) error {
 	defer log.Close() // the process has its own
 	web := "off"
 	if s.takesHooks {
-		web = v.web
+		web = strings.TrimPrefix(v.web, "http://")
 	}
-	cmd := s.command(s.parleyd, append([]string{"serve", "--data", v.dir, "--web", web}, s.serveFlags...)...)
+	cmd := s.command(s.program, append([]string{"serve", "--data", v.dir, "--web", web}, s.serveFlags...)...)
 	cmd.Stdout = log
 	cmd.Stderr = log
 	if err := cmd.Start(); err != nil {
@@ -145,12 +166,12 @@ func (s *storm) start(v *server) error {
 		close(p.ended)
 	}()
 	v.process = p
-	v.starts = v.starts + 1
+	v.starts.Add(1)
 	return s.net.open(v.party(), cmd.Process.Pid, v.advertised, v.listen)
 }
 
 // end sends servers a signal, all at once, and waits until that has ended them.
-func (s *storm) end(signal syscall.Signal, servers ...*server) (err error) {
+func (s *processes) end(signal syscall.Signal, servers ...*server) (err error) {
 	for _, v := range servers {
 		if v.process != nil {
 			_ = v.process.Process.Signal(signal) // fails if it has ended, which its state tells below
@@ -183,17 +204,7 @@ func (p *process) stillRuns() error {
 	return nil
 }
 
-// down ends servers, and returns what starts them again.
-func (s *storm) down(signal syscall.Signal, servers ...*server) (restart func() error, err error) {
-	return func() (err error) {
-		for _, v := range servers {
-			err = errors.Join(err, s.start(v))
-		}
-		return err
-	}, s.end(signal, servers...)
-}
-
-func (v *server) freeze() (thaw func() error) {
+func (s *processes) freeze(v *server) (thaw func() error) {
 	p := v.process
 	_ = p.Process.Signal(syscall.SIGSTOP) // if it has ended, checkExit tells
 	return func() error {
@@ -204,7 +215,7 @@ func (v *server) freeze() (thaw func() error) {
 }
 
 // checkExit returns an error if a server has ended without a cause. A member that had one is started again, as systemd would.
-func (s *storm) checkExit(v *server) error {
+func (s *processes) checkExit(v *server) error {
 	p := v.process
 	if p == nil || p.running() {
 		return nil
@@ -227,8 +238,8 @@ func (v *server) explainExit(p *process) error {
 	code := p.ProcessState.ExitCode()
 	last := lastWords(v.logPath())
 	err := fmt.Errorf("%v ended without a cause (%v):\n%s", v, p.ProcessState, last)
-	switch hung := code == parleydDisk && machineTrouble.MatchString(last); {
-	case v.leaving && code == parleydRemoved && strings.Contains(last, "was removed"), hung && time.Since(p.thawed) < thawWithin:
+	switch hung := code == exitcode.Disk && machineTrouble.MatchString(last); {
+	case v.wasRemoved(code, last), hung && time.Since(p.thawed) < thawWithin:
 		return nil
 	case hung:
 		return notRunError{fmt.Errorf("%v gave up on this machine's disk:\n%s", v, last)}
@@ -236,44 +247,8 @@ func (v *server) explainExit(p *process) error {
 	return err
 }
 
-var (
-	crash          = regexp.MustCompile(`(?m)^(panic: |fatal error: |WARNING: DATA RACE)`)
-	complaint      = regexp.MustCompile(`(?m)^.* level=ERROR .*$`)
-	machineTrouble = regexp.MustCompile(`the disk hangs|the disk has not answered|the disk is full|has run out of`)
-)
-
-// lastWords returns the beginning of a crash in a log, or else the log's end.
-func lastWords(path string) string {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return err.Error()
-	}
-	if at := crash.FindIndex(text); at != nil {
-		lines := strings.Split(string(text[at[0]:]), "\n")
-		return strings.Join(lines[:min(len(lines), 12)], "\n")
-	}
-	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
-	return strings.Join(lines[max(0, len(lines)-4):], "\n")
-}
-
-// readLogs finds what leaves no other trace: a crash that a kill has overtaken, and wrong data that a server has repaired.
-func (s *storm) readLogs() error {
-	for _, v := range s.servers {
-		text, _ := os.ReadFile(v.logPath()) // there is none if it never started
-		if crash.Match(text) {
-			return fmt.Errorf("%v crashed:\n%s", v, lastWords(v.logPath()))
-		}
-		for _, line := range complaint.FindAll(text, -1) {
-			if !machineTrouble.Match(line) {
-				return fmt.Errorf("%v logged an error:\n%s", v, line)
-			}
-		}
-	}
-	return nil
-}
-
 // dumpGoroutines has the servers write to their logs where they stand.
-func (s *storm) dumpGoroutines() {
+func (s *processes) dumpGoroutines() {
 	for _, v := range s.servers {
 		if p := v.process; p != nil {
 			_ = p.Process.Signal(syscall.SIGQUIT)
@@ -291,7 +266,7 @@ func (s *storm) dumpGoroutines() {
 }
 
 // close ends all processes and proxies.
-func (s *storm) close() {
+func (s *processes) close() {
 	_ = s.end(syscall.SIGKILL, s.servers...) // the storm is decided
 	s.net.close()
 	for _, release := range s.releases {

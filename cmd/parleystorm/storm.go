@@ -24,24 +24,27 @@ const historyName = "history.jsonl"
 // storm is one run. One goroutine makes the faults and owns the servers; people and proxies have their own.
 type storm struct {
 	options
+	platform
 	ctx   context.Context // ends with the first failure, which is its cause
 	fail  context.CancelCauseFunc
 	dir   string
 	out   io.Writer
 	began time.Time
 
-	foreign    bool  // parleyd was given, and not built
-	level      uint8 // the cluster's feature level
-	serveFlags []string
-	takesHooks bool // the servers open their web port
+	level uint8         // the cluster's feature level
+	poll  time.Duration // between two looks at what the storm waits for
 
-	net      *network
 	servers  []*server // all that there ever were, by id
-	releases []func()  // of their ports
 	team     *team
 	happened map[string]int // faults that took effect, by name
 	term     uint64         // the highest that a leader was seen in
 	logsRead time.Time
+}
+
+func newStorm(ctx context.Context, o options, dir string, out io.Writer) *storm {
+	s := &storm{options: o, dir: dir, out: out, level: chat.NewestLevel, poll: pollEvery, happened: map[string]int{}}
+	s.ctx, s.fail = context.WithCancelCause(ctx)
+	return s
 }
 
 // runStorm runs a storm in dir. When it returns, all its processes have ended.
@@ -51,9 +54,9 @@ func runStorm(ctx context.Context, o options, dir string, out io.Writer) (err er
 		return notRunError{err}
 	}
 	defer log.Close()
-	s := &storm{options: o, dir: dir, out: io.MultiWriter(log, out), happened: map[string]int{}, foreign: o.parleyd != ""}
-	s.ctx, s.fail = context.WithCancelCause(ctx)
+	s := &processes{storm: newStorm(ctx, o, dir, io.MultiWriter(log, out)), program: o.parleyd}
 	defer s.fail(nil)
+	s.platform = s
 	s.net = newNetwork(s.fail)
 	fmt.Fprintln(s.out, o.command())
 	if err := s.build(); err != nil {
@@ -65,17 +68,22 @@ func runStorm(ctx context.Context, o options, dir string, out io.Writer) (err er
 		s.dumpGoroutines()
 	}
 	s.close()
-	// A server's own complaint is closer to the cause than what it led to.
-	if logged := s.readLogs(); logged != nil && (err == nil || !strings.Contains(err.Error(), logged.Error())) {
-		err = errors.Join(logged, err)
-	}
+	err = s.withComplaint(err)
 	if err != nil {
 		fmt.Fprintln(log, err)
 	}
 	return err
 }
 
-func (s *storm) run() error {
+// withComplaint puts what a server has logged before the storm's result, because it is closer to the cause than what it led to.
+func (s *storm) withComplaint(err error) error {
+	if logged := s.readLogs(); logged != nil && (err == nil || !strings.Contains(err.Error(), logged.Error())) {
+		return errors.Join(logged, err)
+	}
+	return err
+}
+
+func (s *processes) run() error {
 	s.began = time.Now()
 	if err := s.found(initOpen); err != nil {
 		return err
@@ -87,11 +95,16 @@ func (s *storm) run() error {
 	if len(s.faults) == 0 || (s.files > 0 && s.level < chat.Teams) {
 		return notRunError{fmt.Errorf("files need feature level %d, and this parleyd has %d", chat.Teams, s.level)}
 	}
-	if err := s.record(); err != nil {
+	s.team = newTeam(s.ctx, workloadAt(s.level), s.fail)
+	trouble := s.makeFaults
+	if s.files > 0 {
+		trouble = s.drill
+	}
+	if err := s.record(func() error { return s.untilAllIsDone(trouble) }); err != nil {
 		return err
 	}
 	s.printFigures()
-	if err := errors.Join(s.judge(), s.compareStores()); err != nil || s.files == 0 {
+	if err := errors.Join(s.judge(s.ctx), s.compareStores()); err != nil || s.files == 0 {
 		return err
 	}
 	return s.restore()
@@ -116,8 +129,7 @@ func (s *storm) compareStores() (err error) {
 
 // findLevel asks the cluster of another program for its feature level. One of this module must have the newest.
 func (s *storm) findLevel() error {
-	s.level = chat.NewestLevel
-	if !s.foreign {
+	if s.parleyd == "" {
 		return nil
 	}
 	return s.await("the feature level", func() error {
@@ -130,8 +142,8 @@ func (s *storm) findLevel() error {
 	})
 }
 
-// record lets people chat while the faults happen, and writes the history.
-func (s *storm) record() (err error) {
+// record lets the team chat while trouble runs, and writes the history.
+func (s *storm) record(trouble func() error) (err error) {
 	file, err := os.Create(filepath.Join(s.dir, historyName))
 	if err != nil {
 		return notRunError{err}
@@ -144,10 +156,7 @@ func (s *storm) record() (err error) {
 		}
 	}()
 	recorder.Phase(lin.PhaseWhole)
-	s.team = newTeam(s.ctx, workloadAt(s.level), s.fail)
-	trouble := s.makeFaults
 	if s.files > 0 {
-		trouble = s.drill
 		s.team.fileWorkload = drillWorkload(&s.team.due)
 	} else if s.level >= chat.Teams {
 		s.team.workload = slices.Concat(s.team.workload, erasingWorkload)
@@ -167,9 +176,6 @@ func (s *storm) record() (err error) {
 	if err := trouble(); err != nil {
 		return err
 	}
-	if err := s.await("every operation to succeed and every kind of event to arrive", s.team.lacks); err != nil {
-		return err
-	}
 	s.say("people read everything again")
 	if err := s.awaitTeam(); err != nil {
 		return err
@@ -179,6 +185,14 @@ func (s *storm) record() (err error) {
 	}
 	recorder.Phase(lin.PhaseDrained)
 	return nil
+}
+
+// untilAllIsDone runs trouble, and then waits until the team has done everything once.
+func (s *storm) untilAllIsDone(trouble func() error) error {
+	if err := trouble(); err != nil {
+		return err
+	}
+	return s.await("every operation to succeed and every kind of event to arrive", s.team.lacks)
 }
 
 // maxRetries is how many more rounds a kind of fault gets that has had no effect, such as a cut that no byte tried to cross.
@@ -240,14 +254,27 @@ func (s *storm) await(what string, obstacle func() error) error {
 		if err == nil {
 			return s.check()
 		}
-		if failure := s.pause(pollEvery); failure != nil {
+		if failure := s.pause(s.poll); failure != nil {
 			return failure
 		}
 		if waited += min(time.Since(begin), time.Second); waited >= s.patience && polls >= 10 {
-			return fmt.Errorf("waited %v for %s: %w", s.patience, what, err)
+			return &waitError{s.patience, what, err}
 		}
 	}
 }
+
+// waitError says that the patience has run out.
+type waitError struct {
+	patience time.Duration
+	what     string
+	obstacle error
+}
+
+func (e *waitError) Error() string {
+	return fmt.Sprintf("waited %v for %s: %v", e.patience, e.what, e.obstacle)
+}
+
+func (e *waitError) Unwrap() error { return e.obstacle }
 
 // pause lets time pass, and then returns the storm's failure, if there is one.
 func (s *storm) pause(d time.Duration) error {
@@ -294,15 +321,15 @@ func (s *storm) printFigures() {
 	if t.moderator != nil {
 		s.figure("posts", "%d were acknowledged, and each is there once", len(t.posts))
 	}
-	starts := 0
+	var starts int64
 	for _, v := range s.servers {
-		starts += v.starts
+		starts += v.starts.Load()
 	}
-	s.figure("servers", "%d, started %d times; %d terms; %d TLS connections", len(s.servers), starts, s.term, s.net.accepted.Load())
+	s.figure("servers", "%d, started %d times; %d terms; %d TLS connections", len(s.servers), starts, s.term, s.connections())
 }
 
 // judge has the judge and Porcupine decide the history.
-func (s *storm) judge() error {
+func (s *storm) judge(ctx context.Context) error {
 	file, err := os.Open(filepath.Join(s.dir, historyName))
 	if err != nil {
 		return notRunError{err}
@@ -315,8 +342,8 @@ func (s *storm) judge() error {
 	verdict := make(chan lin.Report, 1)
 	go func() { verdict <- lin.Check(history, lin.Options{}) }() // cannot be cancelled, and ends with the process at the latest
 	select {
-	case <-s.ctx.Done():
-		return context.Cause(s.ctx)
+	case <-ctx.Done():
+		return context.Cause(ctx)
 	case r := <-verdict:
 		text := strings.TrimSpace(r.String())
 		if r.Verdict != lin.Pass {

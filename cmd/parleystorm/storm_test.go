@@ -28,6 +28,7 @@ import (
 func TestMain(m *testing.M) {
 	switch how := os.Getenv("FAKE_PARLEYD"); {
 	case how == "":
+		prepareForSeeds()
 		os.Exit(m.Run())
 	case os.Args[1] == "init":
 	case os.Args[1] != "serve":

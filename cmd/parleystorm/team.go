@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/host"
 	"parley/linearizability/transcribe"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -37,6 +39,8 @@ type team struct {
 	fail         func(error)
 	keys         atomic.Pointer[realnet.ClusterKeys] // with the addresses of the present members, for new devices
 	webs         atomic.Pointer[[]string]            // where the present members take webhooks
+	hooks        *http.Transport                     // of the senders
+	networkOf    func(name string) host.Network      // of a person's device
 	record       func(client.Observation)
 	recorder     *recording.Recorder
 	workload     []operation
@@ -45,6 +49,8 @@ type team struct {
 	moderator    *person // nil: nobody erases in bulk, or posts
 	done         sync.WaitGroup
 	finishing    atomic.Bool
+	pace         atomic.Pointer[pace]
+	promise      promise
 	writers      atomic.Int64 // people who may still give commands
 	pages        atomic.Int64 // of history, and files, read since the people were told to finish
 	compared     atomic.Int64 // activities that were not empty, by checkActivity
@@ -98,7 +104,9 @@ var firstOfGeneral = message{chat.Where{Name: "#general"}, 1, "#general"}
 func newTeam(ctx context.Context, workload []operation, fail func(error)) *team {
 	t := &team{fail: fail, workload: workload, rooms: []string{"#general"}, popular: []message{firstOfGeneral},
 		attached: map[place][]attachment{}, filesAt: map[place][]*sharedFile{}, succeeded: map[string]int{}, events: map[string]int{},
-		secrets: map[string]bool{}, posts: map[string]uint64{}}
+		secrets: map[string]bool{}, posts: map[string]uint64{}, hooks: hookTransport()}
+	t.networkOf = func(string) host.Network { return nil }
+	t.setPace(1)
 	t.ctx, t.stop = context.WithCancel(ctx)
 	return t
 }
@@ -136,6 +144,7 @@ func (t *team) add(name string, keys realnet.ClusterKeys, record func(client.Obs
 func (t *team) newPerson(name string, keys realnet.ClusterKeys, record func(client.Observation)) (*person, error) {
 	invite := keys.Invitation(nil)
 	cfg := client.Config{Servers: invite.Servers, Keys: trust.NewKeyring(invite.ClusterKeys(), nil), Secret: secretOf(name), Record: record}
+	cfg.Network = t.networkOf(name)
 	copy(cfg.Device[:], name)
 	c, err := client.New(cfg)
 	if err != nil {
@@ -171,6 +180,9 @@ func (t *team) progress() func() error {
 	}
 	return func() error {
 		for i, p := range t.people {
+			if t.promise.exempts(p.name) {
+				continue
+			}
 			if p.acked.Load() < acked[i]+5 {
 				return fmt.Errorf("%s gets no answers", p.name)
 			}
@@ -218,7 +230,10 @@ func (t *team) lacks() error {
 	return nil
 }
 
-func (t *team) finish() { t.finishing.Store(true) }
+func (t *team) finish() {
+	t.finishing.Store(true)
+	t.setPace(1)
+}
 
 func (t *team) unfinished() error {
 	for _, p := range t.everybody() {
@@ -280,11 +295,35 @@ func (p *person) live() {
 
 // work does operations until the team is to finish.
 func (p *person) work(workload []operation, thinking time.Duration) {
-	for !p.finishing.Load() && p.sleep(time.Duration(p.random.Int64N(int64(thinking)))) {
+	for !p.finishing.Load() && p.think(time.Duration(p.random.Int64N(int64(thinking)))) {
 		if op := chooseOperation(workload, p.random); op.do(p) {
 			p.count(p.succeeded, op.name)
 		}
 	}
+}
+
+// pace says how long people think, as a multiple of the times that the storm on processes has.
+type pace struct {
+	slowness time.Duration
+	over     chan struct{} // closed when there is another pace
+}
+
+// setPace also wakes those who think.
+func (t *team) setPace(slowness time.Duration) {
+	if old := t.pace.Swap(&pace{slowness, make(chan struct{})}); old != nil {
+		close(old.over)
+	}
+}
+
+// think is sleep at the team's pace.
+func (t *team) think(d time.Duration) bool {
+	pace := t.pace.Load()
+	select {
+	case <-time.After(d * pace.slowness):
+	case <-pace.over:
+	case <-t.ctx.Done():
+	}
+	return t.ctx.Err() == nil
 }
 
 // sleep returns false if the storm is over.
@@ -299,6 +338,8 @@ func (p *person) sleep(d time.Duration) bool {
 
 func (p *person) read(feed *client.Feed) {
 	for {
+		for p.promise.exempts(p.name) && p.think(time.Second) { // its program is stuck, like its machine
+		}
 		push, err := feed.Next(p.ctx)
 		if err != nil {
 			p.failf("read the feed: %w", err)
@@ -357,7 +398,11 @@ func (p *person) drain(feed *client.Feed) {
 func (p *person) start(r client.Request) (wait func() replica.Reply) {
 	begin := time.Now()
 	outcome := make(chan client.Outcome, 1)
-	r.Done = func(o client.Outcome) { outcome <- o }
+	answered := p.expectAnswer(p.name, cmp.Or[any](r.Command, r.Query))
+	r.Done = func(o client.Outcome) {
+		answered()
+		outcome <- o
+	}
 	p.client.Start(r)
 	return func() replica.Reply {
 		select {

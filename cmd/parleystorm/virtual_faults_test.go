@@ -1,0 +1,318 @@
+//go:build linux && (slow || nightly)
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"parley/cmd/parleystorm/internal/virtual"
+	"parley/core/chat"
+	"parley/internal/disk/platter"
+)
+
+// kind is a fault as the storm in virtual time draws it.
+type kind struct {
+	fault
+	ownBegin func(*machines, *round) (end func() error, err error) // for the faults that processes cannot have
+	target   target
+	longest  time.Duration // 0: hours
+	planned  bool          // an operator causes it, so answers must come within plannedWithin
+	off      string        // the open fault that it shows. Only -faults turns it on
+}
+
+// target is what a kind of fault hits.
+type target uint8
+
+const (
+	oneServer   target = iota // another one may be killed meanwhile
+	someServers               // one, or all at once
+	inTurn                    // all servers, one after the other
+	oneClient
+	onePerson // with the Go client
+)
+
+// belowSaveLimit is the longest stall that no server takes for a disk that hangs.
+const belowSaveLimit = 15 * time.Second
+
+var ownKinds = []kind{
+	{fault: fault{name: "crash"}, ownBegin: (*machines).crash, target: someServers, longest: 10 * time.Second},
+	{fault: fault{name: "power"}, ownBegin: (*machines).powerCut, target: someServers},
+	{fault: fault{name: "disk-pause"}, ownBegin: (*machines).stallDisk, target: someServers, longest: belowSaveLimit},
+	{fault: fault{name: "disk-stall"}, ownBegin: (*machines).stallDisk, target: someServers,
+		off: "a server exits for good when its disk stalls for 20 s"},
+	{fault: fault{name: "disk-slow"}, ownBegin: (*machines).slowDisk, target: someServers},
+	{fault: fault{name: "disk-full"}, ownBegin: (*machines).fillDisk, target: someServers},
+	{fault: fault{name: "disk-failing"}, ownBegin: (*machines).failDisk, target: someServers},
+	{fault: fault{name: "slow-link"}, ownBegin: (*machines).slowLink, target: someServers},
+	{fault: fault{name: "new-address"}, ownBegin: (*machines).newAddress, target: someServers, longest: time.Hour},
+	{fault: fault{name: "wrong-clock"}, ownBegin: (*machines).wrongClock, target: someServers},
+	{fault: fault{name: "restart-all"}, ownBegin: (*machines).restartAll, target: inTurn, longest: time.Second, planned: true},
+	{fault: fault{name: "rollout"}, ownBegin: (*machines).rollout, target: inTurn, longest: time.Minute, planned: true,
+		off: "a new pod is ready before all servers reach it"},
+	{fault: fault{name: "stuck-reader"}, ownBegin: (*machines).stuckReader, target: oneClient},
+	{fault: fault{name: "stuck-upload"}, ownBegin: (*machines).stuckUpload, target: onePerson},
+	{fault: fault{name: "sleep"}, ownBegin: (*machines).sleepingClient, target: oneClient},
+}
+
+// allKinds lists the faults of the storm on processes, and then those of virtual time.
+func allKinds() (list []kind) {
+	for _, f := range faults {
+		k := kind{fault: f, planned: f.name == "stop"}
+		if f.name == "freeze" { // it stalls the disk
+			k.longest = belowSaveLimit
+		}
+		list = append(list, k)
+	}
+	return append(list, ownKinds...)
+}
+
+// random returns the same values at each call. They decide the details of a fault.
+func (r *round) random() *rand.Rand { return rand.New(rand.NewPCG(r.pick, 1)) }
+
+// victims are the servers that a round hits.
+func (c *machines) victims(r *round) []*server {
+	if r.all {
+		return c.members()
+	}
+	return []*server{r.victim}
+}
+
+// onEach begins a fault on each victim, and returns what ends it on all.
+func (c *machines) onEach(r *round, begin func(*machine) (end func() (felt bool))) (func() error, error) {
+	var ends []func() bool
+	for _, v := range c.victims(r) {
+		ends = append(ends, begin(c.byServer[v]))
+	}
+	return func() error {
+		r.noEffect = true
+		for _, end := range ends {
+			felt := end()
+			r.noEffect = r.noEffect && !felt
+		}
+		return nil
+	}, nil
+}
+
+func nothingToEnd() error { return nil }
+
+// crash leaves the restart to the supervisor.
+func (c *machines) crash(r *round) (func() error, error) {
+	c.byServer[r.victim].awaitSync()
+	return nothingToEnd, c.strike(c.victims(r), (*machine).kill)
+}
+
+func (c *machines) powerCut(r *round) (func() error, error) {
+	victims := c.victims(r)
+	random := r.random()
+	c.byServer[r.victim].awaitSync()
+	err := c.strike(victims, func(m *machine) error {
+		lost, err := m.cutPower(random)
+		if lost {
+			c.say("  %v loses writes that were not synced", m.server)
+		}
+		return err
+	})
+	return func() (err error) {
+		for _, v := range victims {
+			c.byServer[v].SetOff(false)
+			err = errors.Join(err, c.start(v))
+		}
+		return err
+	}, errors.Join(err, c.stopServices(victims))
+}
+
+func (c *machines) stallDisk(r *round) (func() error, error) {
+	readsToo := r.random().IntN(2) == 0
+	return c.onEach(r, func(m *machine) func() bool { return m.troubleDisk(&diskTrouble{stalls: true, readsToo: readsToo}) })
+}
+
+func (c *machines) slowDisk(r *round) (func() error, error) {
+	syncTime := between(r.random(), 10*time.Millisecond, 2*time.Second)
+	c.say("  a sync takes %v", syncTime)
+	return c.onEach(r, func(m *machine) func() bool { return m.troubleDisk(&diskTrouble{syncTime: syncTime}) })
+}
+
+// fillDisk leaves an amount on either side of each step of docs/operating/troubleshooting.md, or nothing.
+func (c *machines) fillDisk(r *round) (func() error, error) {
+	free := []int64{0, 0, 100 << 10, 8 << 20, 40 << 20, 100 << 20}[r.random().IntN(6)]
+	c.say("  %d KiB are left", free>>10)
+	return c.onEach(r, func(m *machine) func() bool {
+		m.diskWasBad.Store(true)
+		m.disk.SetFree(free)
+		return func() bool {
+			m.disk.SetFree(platter.Capacity)
+			return true
+		}
+	})
+}
+
+// failDisk ends with the operator's start of each server that has given up on its disk, as the manual asks.
+func (c *machines) failDisk(r *round) (func() error, error) {
+	readsToo := r.random().IntN(2) == 0
+	mend, _ := c.onEach(r, func(m *machine) func() bool {
+		m.diskWasBad.Store(true)
+		return m.troubleDisk(&diskTrouble{fails: true, readsToo: readsToo})
+	})
+	return func() error {
+		err := errors.Join(mend(), c.pause(time.Second)) // a server that gives up at this moment has ended by then
+		for _, v := range c.victims(r) {
+			if !c.runs(v) {
+				c.say("  %v has given up on its disk, and the operator starts it", v)
+				err = errors.Join(err, c.start(v))
+			}
+		}
+		return err
+	}, nil
+}
+
+func (c *machines) slowLink(r *round) (func() error, error) {
+	random := r.random()
+	slow := virtual.Link{Delay: between(random, 5*time.Millisecond, time.Second), BytesPerSecond: 32 << 10 << random.IntN(10)}
+	c.say("  a packet takes %v, and a connection carries %d KiB a second", slow.Delay, slow.BytesPerSecond>>10)
+	c.shapeLinks(slow, func(from, to *virtual.Machine) bool { return r.all || r.hits(c.partyOf(from)) || r.hits(c.partyOf(to)) })
+	return c.endShape(r), nil
+}
+
+func (c *machines) endShape(r *round) func() error {
+	return func() error {
+		r.noEffect = !c.net.Shape(nil)
+		return nil
+	}
+}
+
+// newAddress starts servers again at other addresses. The other machines cache the old ones, at most while the fault lasts.
+func (c *machines) newAddress(r *round) (func() error, error) {
+	return nothingToEnd, c.move(r.random(), r.lasts, c.victims(r)...)
+}
+
+func (c *machines) move(random *rand.Rand, longestCache time.Duration, servers ...*server) error {
+	restart, err := c.down(syscall.SIGTERM, servers...)
+	if err != nil {
+		return err
+	}
+	for _, v := range servers {
+		c.byServer[v].Renumber(func(*virtual.Machine) time.Duration { return time.Duration(random.Int64N(int64(longestCache))) })
+	}
+	return restart()
+}
+
+func (c *machines) wrongClock(r *round) (func() error, error) {
+	random := r.random()
+	return c.onEach(r, func(m *machine) func() bool {
+		skew := between(random, time.Second, 1000*24*time.Hour).Round(time.Second) * time.Duration(2*random.IntN(2)-1)
+		c.say("  the clock of %v is off by %v", m.server, skew)
+		m.clockSkew.Store(skew.Milliseconds())
+		return func() bool {
+			m.clockSkew.Store(0)
+			return true
+		}
+	})
+}
+
+// restartAll follows docs/operating/failover.md: the next server stops as soon as status shows the last one again.
+func (c *machines) restartAll(*round) (func() error, error) {
+	for _, v := range c.members() {
+		restart, err := c.down(syscall.SIGTERM, v)
+		if err = errors.Join(err, restart()); err != nil {
+			return nil, err
+		}
+		if err := c.await(fmt.Sprintf("status to show %v again", v), func() error { return c.statusOn(v) }); err != nil {
+			return nil, err
+		}
+	}
+	return nothingToEnd, nil
+}
+
+// rollout does what Kubernetes does with the chart: a new pod has a new address, and the next one stops as soon as that is ready.
+func (c *machines) rollout(r *round) (func() error, error) {
+	random := r.random()
+	for _, v := range c.members() {
+		if err := c.move(random, r.lasts, v); err != nil {
+			return nil, err
+		}
+		if err := c.await(fmt.Sprintf("%v to be ready", v), func() error { return c.askReadiness(v) }); err != nil {
+			return nil, err
+		}
+		c.say("  %v is ready at its new address", v)
+	}
+	return nothingToEnd, nil
+}
+
+// askReadiness is the chart's probe, from the pod's own node.
+func (c *machines) askReadiness(v *server) error {
+	m := c.byServer[v]
+	kubelet := http.Client{Transport: &http.Transport{DialContext: m.shell.DialContext, DisableKeepAlives: true}, Timeout: 3 * time.Second}
+	answer, err := kubelet.Get("http://" + m.Name + metricsPort + "/readyz?voter")
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusOK {
+		return errors.New(strings.ToLower(answer.Status))
+	}
+	return nil
+}
+
+// stuckReader has a client stop reading from its sockets.
+func (c *machines) stuckReader(r *round) (func() error, error) {
+	stuck := c.device(r.client).Machine
+	c.shapeLinks(virtual.Link{State: virtual.Holding}, func(_, to *virtual.Machine) bool { return to == stuck })
+	return c.endShape(r), nil
+}
+
+// shapeLinks makes the chosen links so, and all others well.
+func (c *machines) shapeLinks(so virtual.Link, chosen func(from, to *virtual.Machine) bool) {
+	c.net.Shape(func(from, to *virtual.Machine) virtual.Link {
+		if chosen(from, to) {
+			return so
+		}
+		return virtual.Link{}
+	})
+}
+
+// stuckUpload has a person's bytes stop in the middle of a large file. The upload must succeed once they go on.
+func (c *machines) stuckUpload(r *round) (func() error, error) {
+	const size = 3 << 20
+	random := r.random()
+	owner := c.team.people[slices.Index(names, r.client)]
+	twin := &person{team: c.team, name: owner.name, client: owner.client, random: random, said: 2e8 + random.IntN(1e8)}
+	laptop := c.device(owner.name).Machine
+	fromOwner := func(from, _ *virtual.Machine) bool { return from == laptop }
+	c.shapeLinks(virtual.Link{BytesPerSecond: size / 2}, fromOwner)
+	uploaded, done := context.WithCancel(c.ctx)
+	c.team.done.Go(func() {
+		defer done()
+		if f := twin.uploadOf(size); f != nil {
+			twin.do(chat.DropFile{File: f.ID})
+		}
+	})
+	err := c.pause(time.Second)
+	c.shapeLinks(virtual.Link{State: virtual.Holding}, fromOwner)
+	return func() error {
+		r.noEffect = !c.net.Shape(nil) || uploaded.Err() != nil
+		return c.await("the upload to go on", func() error {
+			if uploaded.Err() == nil {
+				return fmt.Errorf("that of %s has not ended", owner.name)
+			}
+			return nil
+		})
+	}, err
+}
+
+// sleepingClient closes a laptop. Its sockets stay open, and nothing answers for them.
+func (c *machines) sleepingClient(r *round) (func() error, error) {
+	laptop := c.device(r.client)
+	laptop.SetOff(true)
+	return func() error {
+		laptop.SetOff(false)
+		return nil
+	}, nil
+}

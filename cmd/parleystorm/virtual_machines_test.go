@@ -1,0 +1,251 @@
+//go:build linux && (slow || nightly)
+
+package main
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing/synctest"
+	"time"
+
+	"parley/cmd/parleyd/parleydtest"
+	"parley/cmd/parleystorm/internal/virtual"
+	"parley/internal/host"
+)
+
+// All names end in .test, and only the virtual network knows them.
+const (
+	domain      = "chat.test"
+	grpcPort    = ":2056"
+	metricsPort = ":2057"
+	webPort     = ":443"
+)
+
+// machines is the platform in virtual time. Each server is the real parleyd on a machine of its own, and so is each person's device.
+type machines struct {
+	*storm
+	plan     plan
+	unit     virtual.Unit
+	net      *virtual.Network
+	certFile string // the page's certificate and its key
+	trusted  *x509.CertPool
+	accepted atomic.Int64
+
+	byServer map[*server]*machine
+	parties  sync.Map // *virtual.Machine to party, for servers
+
+	mu      sync.Mutex // of devices: people make new ones
+	devices map[string]*device
+}
+
+// device is the machine of a client, and its one process.
+type device struct {
+	*virtual.Machine
+	*virtual.Process
+}
+
+// newMachines must be called inside the bubble.
+func newMachines(s *storm, p plan, unit virtual.Unit) (*machines, error) {
+	c := &machines{storm: s, plan: p, unit: unit, net: virtual.NewNetwork(p.linkDelay),
+		byServer: map[*server]*machine{}, devices: map[string]*device{}}
+	s.platform = c
+	c.net.Inspect = c.inspect
+	return c, c.makeCertificate()
+}
+
+// inspect demands TLS of everybody but the operator, who asks for /readyz.
+func (c *machines) inspect(to *virtual.Machine, first []byte) {
+	if first[0] == tlsHandshake {
+		c.accepted.Add(1)
+	} else if !strings.HasPrefix(string(first), "GET /readyz") {
+		c.fail(fmt.Errorf("a connection to %s is in clear text: %.30q", to.Name, first))
+	}
+}
+
+func (c *machines) connections() int64 { return c.accepted.Load() }
+
+// makeCertificate makes one for the shared name and for the servers' own.
+func (c *machines) makeCertificate() error {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return err
+	}
+	const year = 365 * 24 * time.Hour
+	cert := &x509.Certificate{DNSNames: []string{domain, "*." + domain}, NotBefore: time.Now().Add(-year), NotAfter: time.Now().Add(year)}
+	certDER, certErr := x509.CreateCertificate(rand.Reader, cert, cert, key.Public(), key)
+	keyDER, keyErr := x509.MarshalPKCS8PrivateKey(key)
+	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certDER})
+	c.trusted = x509.NewCertPool()
+	c.trusted.AppendCertsFromPEM(text)
+	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})...)
+	c.certFile = filepath.Join(c.dir, "page.pem")
+	return errors.Join(certErr, keyErr, os.WriteFile(c.certFile, text, 0o600))
+}
+
+// device returns the machine of a person, a page, a bot or the operator. The first call makes it.
+func (c *machines) device(name string) *device {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.devices[name] == nil {
+		m := c.net.Add(name + ".people.test")
+		c.devices[name] = &device{m, m.NewProcess()}
+	}
+	return c.devices[name]
+}
+
+// transport returns what speaks HTTPS from a device.
+func (c *machines) transport(name string) *http.Transport {
+	return &http.Transport{DialContext: c.device(name).DialContext, TLSClientConfig: &tls.Config{RootCAs: c.trusted}}
+}
+
+func (c *machines) place(v *server) error {
+	name := v.String() + "." + domain
+	v.listen = name + grpcPort
+	v.advertised = v.listen
+	v.web = "https://" + name
+	m := newMachine(c, v, c.net.Add(name))
+	c.net.Alias(domain, m.Machine)
+	c.byServer[v] = m
+	c.parties.Store(m.Machine, v.party())
+	return nil
+}
+
+func (c *machines) partyOf(m *virtual.Machine) party {
+	if p, isServer := c.parties.Load(m); isServer {
+		return p.(party)
+	}
+	return clients
+}
+
+// serveFlags are those of the storm on processes, with a page under the server's own name.
+func (c *machines) serveFlags(m *machine) []string {
+	flags := strings.Fields("serve --share 100 --ballast 1MiB --file-grace 1s")
+	return append(flags, "--data", m.server.dir, "--purge-after", c.plan.purgeAfter.String(), "--metrics", m.Name+metricsPort,
+		"--web", m.Name+webPort, "--web-cert", c.certFile, "--web-url", "https://"+domain, "--web-name", m.Name)
+}
+
+func (c *machines) beside(v *server) context.Context {
+	return host.With(c.ctx, host.Host{Network: c.byServer[v].shell, SharesProcess: true})
+}
+
+// commandError is the end of a command that has failed.
+type commandError struct {
+	args   []string
+	code   int
+	output string
+}
+
+func (e *commandError) Error() string {
+	return fmt.Sprintf("parleyd %s: exit code %d\n%s", strings.Join(e.args, " "), e.code, strings.TrimSpace(e.output))
+}
+
+func (e *commandError) ExitCode() int { return e.code }
+
+func (c *machines) parleydAt(v *server, stdin string, args ...string) (string, error) {
+	var stdout, stderr strings.Builder
+	if code := parleydtest.Run(c.beside(v), args, strings.NewReader(stdin), &stdout, &stderr); code != 0 {
+		return "", &commandError{args, code, stdout.String() + stderr.String()}
+	}
+	return strings.TrimSpace(stdout.String()), nil
+}
+
+func (c *machines) start(v *server) error     { return c.byServer[v].start() }
+func (c *machines) runs(v *server) bool       { return c.byServer[v].active() }
+func (c *machines) showStore(v *server) error { return c.byServer[v].showStore() }
+func (c *machines) checkExit(v *server) error { return c.byServer[v].checkExits() }
+
+// end also stops the services, so that the servers stay down.
+func (c *machines) end(signal syscall.Signal, servers ...*server) (err error) {
+	if signal == syscall.SIGKILL {
+		err = c.strike(servers, (*machine).kill)
+	}
+	return errors.Join(err, c.stopServices(servers))
+}
+
+// strike has something happen to servers at one instant, while no goroutine runs.
+func (c *machines) strike(servers []*server, blow func(*machine) error) (err error) {
+	synctest.Wait()
+	for _, v := range servers {
+		err = errors.Join(err, blow(c.byServer[v]))
+	}
+	return err
+}
+
+// stopServices is systemctl stop.
+func (c *machines) stopServices(servers []*server) (err error) {
+	for _, v := range servers {
+		c.byServer[v].stopService()
+	}
+	for _, v := range servers {
+		err = errors.Join(err, c.byServer[v].awaitInactive())
+	}
+	return err
+}
+
+// freeze holds a server's connections and its disk. Its timers go on, which those of a frozen process do not.
+func (c *machines) freeze(v *server) (thaw func() error) {
+	m := c.byServer[v]
+	sockets := m.life.Load().sockets
+	sockets.SetFrozen(true)
+	mend := m.troubleDisk(&diskTrouble{stalls: true, readsToo: true})
+	return func() error {
+		sockets.SetFrozen(false)
+		mend()
+		return nil
+	}
+}
+
+// cut is a broken cable in half of the rounds in which it goes both ways, and otherwise a proxy that hangs.
+func (c *machines) cut(r *round, blocks func(from, to party) bool) (heal func() (held bool)) {
+	drops := r.random().IntN(2) == 0
+	c.net.Shape(func(from, to *virtual.Machine) virtual.Link {
+		switch a, b := c.partyOf(from), c.partyOf(to); {
+		case !blocks(a, b):
+			return virtual.Link{}
+		case drops && blocks(b, a):
+			return virtual.Link{State: virtual.Dropping}
+		}
+		return virtual.Link{State: virtual.Holding}
+	})
+	return func() bool {
+		if r.reset {
+			c.net.BreakHindered()
+		}
+		return c.net.Shape(nil)
+	}
+}
+
+// diskComplaint matches what a server logs about a disk that is full or fails.
+var diskComplaint = regexp.MustCompile(`the disk is full|has run out of room|cannot read or write its data`)
+
+// excuses only what the storm has done to a disk. A slow one excuses nothing.
+func (c *machines) excuses(v *server, logged []byte) bool {
+	return c.byServer[v].diskWasBad.Load() && diskComplaint.Match(logged)
+}
+
+// close ends all servers, and leaves their stores in their directories.
+func (c *machines) close() error {
+	err := c.end(syscall.SIGKILL, c.servers...)
+	for _, m := range c.byServer {
+		m.shell.Exit()
+	}
+	for _, d := range c.devices {
+		d.Exit()
+	}
+	return err
+}

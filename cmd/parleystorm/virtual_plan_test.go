@@ -1,0 +1,135 @@
+//go:build linux && (slow || nightly)
+
+package main
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+)
+
+// plan is all that a seed chooses in virtual time.
+type plan struct {
+	linkDelay  time.Duration // of a link that is well
+	syncTime   time.Duration // of a disk that is well
+	purgeAfter time.Duration // a short one keeps the log short, so that servers need snapshots
+	rounds     []plannedRound
+}
+
+type plannedRound struct {
+	round
+	kind kind
+}
+
+const (
+	mostKinds = 4 // of one seed. Few kinds meet more often than many (Groce et al., Swarm Testing, 2012)
+	night     = 9 * time.Hour
+)
+
+// drawPlan gives each of a few kinds one round or more.
+func drawPlan(seed uint64, kinds []kind) plan {
+	random := rand.New(rand.NewPCG(seed, 0))
+	p := plan{
+		linkDelay:  between(random, 100*time.Microsecond, 5*time.Millisecond),
+		syncTime:   between(random, 100*time.Microsecond, 10*time.Millisecond),
+		purgeAfter: between(random, 2*time.Second, 30*time.Second).Round(time.Second),
+	}
+	isRemove := func(k kind) bool { return k.name == removeFault }
+	drawn := slices.DeleteFunc(slices.Clone(kinds), isRemove) // it follows add
+	random.Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })
+	drawn = drawn[:min(len(drawn), 2+random.IntN(mostKinds-1))]
+	for range random.IntN(3) {
+		drawn = append(drawn, drawn[random.IntN(len(drawn))])
+	}
+	grown := false
+	for _, k := range drawn {
+		if k.name == addFault {
+			if grown {
+				k = kinds[slices.IndexFunc(kinds, isRemove)]
+			}
+			grown = !grown
+		}
+		p.rounds = append(p.rounds, plannedRound{drawRound(random, k), k})
+	}
+	if grown {
+		remove := kinds[slices.IndexFunc(kinds, isRemove)]
+		p.rounds = append(p.rounds, plannedRound{drawRound(random, remove), remove})
+	}
+	return p
+}
+
+func drawRound(random *rand.Rand, k kind) round {
+	r := round{lasts: drawLength(random, k.longest), leader: random.IntN(3) > 0, pick: random.Uint64(),
+		clientsToo: random.IntN(2) == 0, reset: random.IntN(2) == 0}
+	r.brief = r.lasts < 3*answerWithin
+	switch k.target {
+	case oneServer:
+		r.secondKill = random.IntN(5) == 0
+	case someServers:
+		r.all = random.IntN(3) == 0
+	case oneClient:
+		r.client = clientNames()[random.IntN(len(clientNames()))]
+	case onePerson:
+		r.client = names[random.IntN(len(names))]
+	}
+	return r
+}
+
+// lengths says how many faults of 100 last how long. Most are about as long as Parley's timeouts, and hours cost the most.
+var lengths = []struct {
+	percent  int
+	from, to time.Duration
+}{
+	{20, time.Millisecond, time.Second},
+	{55, time.Second, time.Minute},
+	{21, time.Minute, 10 * time.Minute},
+	{3, 10 * time.Minute, time.Hour},
+	{1, time.Hour, night},
+}
+
+// drawLength draws again while the result is above longest, unless that is 0.
+func drawLength(random *rand.Rand, longest time.Duration) time.Duration {
+	for {
+		n := random.IntN(100)
+		i := 0
+		for ; n >= lengths[i].percent; i++ {
+			n -= lengths[i].percent
+		}
+		if d := between(random, lengths[i].from, lengths[i].to); longest == 0 || d <= longest {
+			return d
+		}
+	}
+}
+
+// between draws so that each order of magnitude is as likely, and keeps two or three digits.
+func between(random *rand.Rand, from, to time.Duration) time.Duration {
+	d := float64(from) * math.Pow(float64(to)/float64(from), random.Float64())
+	return time.Duration(d).Round(time.Duration(math.Pow(10, math.Floor(math.Log10(d))-1)))
+}
+
+// chooseKinds returns the kinds with these names, or all that are not off. A name with a plus is added to those.
+func chooseKinds(list string) ([]kind, error) {
+	all := allKinds()
+	var known []string
+	for _, k := range all {
+		known = append(known, k.name)
+	}
+	added, withDefaults := strings.CutPrefix(list, "+")
+	wanted := strings.FieldsFunc(added, func(r rune) bool { return r == ',' })
+	for _, name := range wanted {
+		if !slices.Contains(known, name) {
+			return nil, fmt.Errorf("-faults has %q, want some of %s", name, strings.Join(known, ","))
+		}
+	}
+	withDefaults = withDefaults || len(wanted) == 0
+	if !withDefaults && slices.Contains(wanted, addFault) != slices.Contains(wanted, removeFault) {
+		return nil, fmt.Errorf("-faults needs both %s and %s, or neither: one undoes the other", addFault, removeFault)
+	}
+	return slices.DeleteFunc(all, func(k kind) bool {
+		isDefault := withDefaults && k.off == ""
+		return !isDefault && !slices.Contains(wanted, k.name)
+	}), nil
+}

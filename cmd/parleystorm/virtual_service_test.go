@@ -1,0 +1,305 @@
+//go:build linux && (slow || nightly)
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime/pprof"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"parley/cmd/internal/exitcode"
+	"parley/cmd/parleyd/parleydtest"
+	"parley/cmd/parleystorm/internal/virtual"
+	"parley/internal/disk/platter"
+	"parley/internal/host"
+)
+
+// machine is that of one server, with a supervisor that follows the shipped systemd unit. The server's store is on a
+// platter. Its other files are in a real directory, so they never stall, and a power cut keeps them whole.
+type machine struct {
+	*virtual.Machine
+	cluster *machines
+	server  *server
+	shell   *virtual.Process // of the operator's commands
+
+	disk       *platter.Platter // nil until the first start
+	trouble    atomic.Pointer[diskTrouble]
+	syncing    chan struct{} // whoever waits here is woken in the middle of a sync
+	diskWasBad atomic.Bool   // it was full or has failed, and the cluster has not come back since
+	clockSkew  atomic.Int64  // milliseconds
+
+	stopService context.CancelFunc
+	inactive    chan struct{}        // closed when the supervisor has ended
+	life        atomic.Pointer[life] // the present one, or the last
+
+	mu    sync.Mutex
+	exits []exit // that the storm has neither caused nor looked at
+}
+
+// life is one process of the server.
+type life struct {
+	sockets   *virtual.Process
+	terminate context.CancelFunc // SIGTERM
+	log       *os.File
+	dead      context.Context // ends when the process can no longer act
+	die       context.CancelFunc
+	killed    atomic.Bool
+}
+
+type exit struct {
+	code      int
+	stopped   bool // by SIGTERM
+	lastWords string
+}
+
+func newMachine(c *machines, v *server, on *virtual.Machine) *machine {
+	m := &machine{Machine: on, cluster: c, server: v, shell: on.NewProcess(), syncing: make(chan struct{}),
+		stopService: func() {}, inactive: make(chan struct{})}
+	close(m.inactive)
+	return m
+}
+
+func (m *machine) storeDir() string { return filepath.Join(m.server.dir, "store") }
+func (m *machine) showStore() error { return m.disk.CopyTo(m.storeDir()) }
+
+func (m *machine) active() bool {
+	select {
+	case <-m.inactive:
+		return false
+	default:
+		return true
+	}
+}
+
+// start is systemctl start.
+func (m *machine) start() (err error) {
+	if m.active() {
+		return nil
+	}
+	if m.disk == nil {
+		if m.disk, err = platter.Load(m.storeDir()); err != nil {
+			return notRunError{err}
+		}
+		m.disk.SetHook(m.reachDisk)
+	}
+	service, stop := context.WithCancel(context.Background())
+	m.stopService = stop
+	m.inactive = make(chan struct{})
+	go pprof.Do(service, pprof.Labels(serverLabel, m.server.String()), m.supervise)
+	return nil
+}
+
+func (m *machine) supervise(service context.Context) {
+	defer close(m.inactive)
+	for unit := m.cluster.unit; ; {
+		code, err := m.live(service)
+		if err != nil {
+			m.cluster.fail(notRunError{err})
+		}
+		if err != nil || !unit.Restarts(code) {
+			return
+		}
+		select {
+		case <-time.After(unit.RestartAfter):
+		case <-service.Done():
+			return
+		}
+	}
+}
+
+// awaitInactive waits for a service that was told to stop.
+func (m *machine) awaitInactive() error {
+	select {
+	case <-m.inactive:
+		return m.checkExits()
+	case <-time.After(m.cluster.unit.StopWithin):
+		return fmt.Errorf("%v still runs %v after it was told to end", m.server, m.cluster.unit.StopWithin)
+	}
+}
+
+// live runs one process, and returns its exit code.
+func (m *machine) live(service context.Context) (code int, err error) {
+	l := &life{sockets: m.NewProcess()}
+	if l.log, err = os.OpenFile(m.server.logPath(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600); err != nil {
+		return 0, err
+	}
+	date := func() int64 { return time.Now().UnixMilli() + m.clockSkew.Load() }
+	ctx := host.With(service, host.Host{Network: l.sockets, Disk: m.disk.Process(m.storeDir()), Date: date, SharesProcess: true})
+	ctx, l.terminate = context.WithCancel(ctx)
+	l.dead, l.die = context.WithCancel(context.Background())
+	m.life.Store(l)
+	m.server.starts.Add(1)
+
+	code = parleydtest.Run(ctx, m.cluster.serveFlags(m), strings.NewReader(""), l.log, l.log)
+	m.cutOff(l)
+	ended := exit{code, service.Err() != nil, lastWords(m.server.logPath())}
+	time.Sleep(time.Millisecond) // goroutines that waited for the disk end now
+	if l.killed.Load() {
+		return virtual.Killed, errors.Join(m.undoAfterlife(), m.showStore())
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.exits = append(m.exits, ended)
+	return code, m.showStore()
+}
+
+// cutOff takes a process's connections, disk and log away.
+func (m *machine) cutOff(l *life) {
+	l.sockets.Exit()
+	m.disk.Kill()
+	_ = l.log.Close() // the second call fails
+	l.die()
+	l.terminate()
+}
+
+// A goroutine cannot be killed. So a killed server is cut off, and then told to stop. What it does to its directory until it has
+// ended is undone, from a copy that was made at the kill.
+
+func (m *machine) copyAtKill() string { return m.server.dir + ".killed" }
+
+// kill is SIGKILL. No goroutine of the server may be running.
+func (m *machine) kill() error {
+	l := m.life.Load()
+	if l == nil || l.dead.Err() != nil {
+		return nil
+	}
+	err := copyDirectory(m.server.dir, m.copyAtKill())
+	l.killed.Store(true)
+	m.cutOff(l)
+	if err != nil {
+		return notRunError{err}
+	}
+	return nil
+}
+
+// cutPower is kill, but the other machines are not told, and the store loses a part of what was not synced.
+func (m *machine) cutPower(random *rand.Rand) (lost bool, err error) {
+	m.SetOff(true)
+	m.life.Load().sockets.Vanish()
+	lost = m.disk.CutPower(random)
+	return lost, m.kill()
+}
+
+func (m *machine) undoAfterlife() error {
+	return errors.Join(os.RemoveAll(m.server.dir), os.Rename(m.copyAtKill(), m.server.dir))
+}
+
+// copyDirectory leaves out the store. People's files never change, so links do for them.
+func copyDirectory(from, to string) error {
+	return fs.WalkDir(os.DirFS(from), ".", func(name string, entry fs.DirEntry, err error) error {
+		source := filepath.Join(from, name)
+		target := filepath.Join(to, name)
+		switch {
+		case err != nil:
+			return err
+		case name == "store":
+			return fs.SkipDir
+		case entry.IsDir():
+			return os.Mkdir(target, 0o700)
+		case strings.HasPrefix(name, "files/"):
+			return os.Link(source, target)
+		}
+		content, err := os.ReadFile(source)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(target, content, 0o600)
+	})
+}
+
+// checkExits returns an error for a process that has ended without a cause, or that needs a person although the manual asks for none.
+func (m *machine) checkExits() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for ; len(m.exits) > 0; m.exits = m.exits[1:] {
+		switch e := m.exits[0]; {
+		case e.stopped && e.code == exitcode.OK:
+		case m.server.wasRemoved(e.code, e.lastWords):
+		case m.gaveUpOnFailingDisk(e):
+		case !e.stopped && !m.cluster.unit.Restarts(e.code):
+			return checkError{comesBack, fmt.Errorf("%v has ended with %d, after which the unit leaves it down:\n%s", m.server, e.code, e.lastWords)}
+		default:
+			return fmt.Errorf("%v ended without a cause (exit code %d):\n%s", m.server, e.code, e.lastWords)
+		}
+	}
+	return nil
+}
+
+// gaveUpOnFailingDisk is the one exit for which the manual asks for a person (docs/operating/troubleshooting.md).
+func (m *machine) gaveUpOnFailingDisk(e exit) bool {
+	return m.diskWasBad.Load() && e.code == exitcode.Disk && strings.Contains(e.lastWords, "the disk did not answer after")
+}
+
+// diskTrouble is how a disk is during a fault.
+type diskTrouble struct {
+	stalls   bool          // operations wait until the trouble is over
+	syncTime time.Duration // beyond the usual
+	fails    bool          // with EIO
+	readsToo bool          // otherwise the page cache answers them
+
+	over chan struct{}
+	felt atomic.Bool
+}
+
+// troubleDisk begins a fault. mend ends it, and says whether an operation has met it.
+func (m *machine) troubleDisk(t *diskTrouble) (mend func() (felt bool)) {
+	t.over = make(chan struct{})
+	m.trouble.Store(t)
+	return func() bool {
+		m.trouble.Store(nil)
+		close(t.over)
+		return t.felt.Load()
+	}
+}
+
+// reachDisk is the platter's hook.
+func (m *machine) reachDisk(kind platter.Kind) error {
+	syncs := kind == platter.Syncing || kind == platter.SyncingDir
+	reads := kind == platter.Reading || kind == platter.Looking || kind == platter.Opening || kind == platter.Mapping
+	if syncs {
+		select {
+		case m.syncing <- struct{}{}:
+		default:
+		}
+		time.Sleep(m.cluster.plan.syncTime)
+	}
+	t := m.trouble.Load()
+	if t == nil || (reads && !t.readsToo) {
+		return nil
+	}
+	t.felt.Store(true)
+	var slow <-chan time.Time
+	switch {
+	case t.fails:
+		return syscall.EIO
+	case t.stalls:
+	case syncs:
+		slow = time.After(t.syncTime)
+	default:
+		return nil
+	}
+	select {
+	case <-slow:
+	case <-t.over:
+	case <-m.life.Load().dead.Done():
+	}
+	return nil
+}
+
+// awaitSync returns in the middle of the next sync, or after a while without one.
+func (m *machine) awaitSync() {
+	select {
+	case <-m.syncing:
+	case <-time.After(5 * time.Second):
+	}
+}

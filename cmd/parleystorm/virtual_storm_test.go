@@ -1,0 +1,182 @@
+//go:build linux && (slow || nightly)
+
+package main
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"parley/internal/host"
+)
+
+// The bounds of the checks, in virtual time.
+const (
+	// answerWithin is how long a request may take while a majority is well. That is enough to notice a silent server and to move.
+	answerWithin = 10 * time.Second
+	// plannedWithin is that bound while an operator stops servers. They hand over first, so nobody has to notice anything.
+	plannedWithin = 3 * time.Second
+	// backWithin is how long each step may take after a fault: people's progress, and then a clean status.
+	backWithin = 2 * time.Minute
+)
+
+// People are brisk when a fault begins and ends, and rest in between. See team.setPace.
+const (
+	brisk    = 25   // an operation every half second, for each person
+	resting  = 3000 // one a minute
+	briskFor = 20 * time.Second
+)
+
+// company is clients that join the people in virtual time.
+type company interface {
+	// join returns when they are at work. The people and the moderator already are.
+	join(c *machines) error
+	// progress returns a check that each has got on since now, but the one that the promise exempts.
+	progress() func() error
+	// finish returns when they have stopped writing, and have checked what they got. The people still work.
+	finish() error
+	// close ends their goroutines and connections, also after a failure, and if join was not called.
+	close()
+}
+
+// newCompany returns the clients of one run.
+func newCompany() []company { return nil }
+
+// clientNames are the devices that a fault can hit.
+func clientNames() []string { return names }
+
+// run is the storm in virtual time, without the judge, who needs no bubble.
+func (c *machines) run() error {
+	c.began = time.Now()
+	c.patience = backWithin
+	c.poll = 250 * time.Millisecond
+	if err := c.found(initOpen); err != nil {
+		return err
+	}
+	before, err := c.calmHoldings()
+	if err != nil {
+		return err
+	}
+	c.team = newTeam(c.ctx, workloadAt(c.level), c.fail)
+	c.team.setPace(brisk)
+	c.team.networkOf = func(name string) host.Network { return c.device(name).Process }
+	c.team.hooks = c.transport("senders")
+	c.team.hooks.DisableKeepAlives = true
+	if err := c.record(c.followPlan); err != nil {
+		return err
+	}
+	c.printFigures()
+	if err := c.checkLeaks(before); err != nil {
+		return err
+	}
+	return c.compareStores()
+}
+
+func (c *machines) followPlan() error {
+	others := newCompany()
+	for _, clients := range others {
+		defer clients.close()
+		if err := clients.join(c); err != nil {
+			return err
+		}
+	}
+	for _, r := range c.plan.rounds {
+		if err := nameCheck(c.playPlanned(r, others)); err != nil {
+			return err
+		}
+	}
+	for _, clients := range others {
+		if err := clients.finish(); err != nil {
+			return err
+		}
+	}
+	return c.await("a message with reactions, replies or a pin", c.team.lacksActivity)
+}
+
+// playPlanned plays a round, and holds the cluster to its promises during and after it.
+func (c *machines) playPlanned(p plannedRound, others []company) error {
+	r := p.round
+	r.fault = &p.kind.fault
+	if p.kind.ownBegin != nil {
+		r.fault.begin = func(_ *storm, r *round) (func() error, error) { return p.kind.ownBegin(c, r) }
+	}
+	c.team.promise.give(p.answerWithin(), r.client)
+	if err := c.play(r); err != nil {
+		return err
+	}
+	c.team.promise.give(p.answerWithin(), "")
+	progress := []func() error{c.team.progress()}
+	for _, clients := range others {
+		progress = append(progress, clients.progress())
+	}
+	for _, check := range progress {
+		if err := c.await("progress after "+r.fault.name, check); err != nil {
+			return err
+		}
+	}
+	return c.awaitCleanStatus()
+}
+
+// answerWithin is 0 for a round that may leave no majority.
+func (p plannedRound) answerWithin() time.Duration {
+	switch {
+	case p.kind.outage || p.all || p.secondKill:
+		return 0
+	case p.kind.planned:
+		return plannedWithin
+	}
+	return answerWithin
+}
+
+// nameCheck says which check a wait has failed.
+func nameCheck(err error) error {
+	wait, is := errors.AsType[*waitError](err)
+	switch {
+	case !is:
+		return err
+	case strings.HasPrefix(wait.what, "progress during"):
+		return checkError{minorityIsEnough, err}
+	}
+	return checkError{comesBack, err}
+}
+
+// outlast lets people rest in the middle of a long fault.
+func (c *machines) outlast(d time.Duration) error {
+	if d > 2*briskFor {
+		if err := c.pause(briskFor); err != nil {
+			return err
+		}
+		c.team.setPace(resting)
+		defer c.team.setPace(brisk)
+		d -= briskFor
+	}
+	return c.pause(d)
+}
+
+// statusOn returns nil if parleyd status exits with 0 on a server's machine.
+func (c *machines) statusOn(v *server) error {
+	_, err := c.parleydAt(v, "", "status", "--data", v.dir)
+	return err
+}
+
+// awaitCleanStatus ends a round. From then on a disk excuses nothing again.
+func (c *machines) awaitCleanStatus() error {
+	first := c.members()[0]
+	err := c.await("a clean status", func() error {
+		err := c.statusOn(first)
+		if err != nil {
+			time.Sleep(time.Second - c.poll) // asking is costly
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := c.readLogs(); err != nil {
+		return err
+	}
+	for _, m := range c.byServer {
+		m.diskWasBad.Store(false)
+	}
+	return nil
+}
