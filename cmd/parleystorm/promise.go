@@ -44,6 +44,13 @@ func (p *promise) give(within time.Duration, away string) {
 	p.away = away
 }
 
+// includeAll ends the exemption of the person whose machine had a fault.
+func (p *promise) includeAll() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.away = ""
+}
+
 func (p *promise) exempts(name string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -34,7 +32,7 @@ type target uint8
 const (
 	oneServer   target = iota // another one may be killed meanwhile
 	someServers               // one, or all at once
-	inTurn                    // all servers, one after the other
+	theCluster                // an operator works on it
 	oneClient
 	onePerson // with the Go client
 )
@@ -54,9 +52,11 @@ var ownKinds = []kind{
 	{fault: fault{name: "slow-link"}, ownBegin: (*machines).slowLink, target: someServers},
 	{fault: fault{name: "new-address"}, ownBegin: (*machines).newAddress, target: someServers, longest: time.Hour},
 	{fault: fault{name: "wrong-clock"}, ownBegin: (*machines).wrongClock, target: someServers},
-	{fault: fault{name: "restart-all"}, ownBegin: (*machines).restartAll, target: inTurn, longest: time.Second, planned: true},
-	{fault: fault{name: "rollout"}, ownBegin: (*machines).rollout, target: inTurn, longest: time.Minute, planned: true,
+	{fault: fault{name: "restart-all"}, ownBegin: (*machines).restartAll, target: theCluster, longest: time.Second, planned: true},
+	{fault: fault{name: "rollout"}, ownBegin: (*machines).rollout, target: theCluster, longest: time.Minute, planned: true,
 		off: "a new pod is ready before all servers reach it"},
+	{fault: fault{name: "chores"}, ownBegin: (*machines).doChores, target: theCluster, longest: time.Second, planned: true},
+	{fault: fault{name: "condemn"}, ownBegin: (*machines).condemn, target: oneServer, longest: time.Minute},
 	{fault: fault{name: "stuck-reader"}, ownBegin: (*machines).stuckReader, target: oneClient},
 	{fault: fault{name: "stuck-upload"}, ownBegin: (*machines).stuckUpload, target: onePerson},
 	{fault: fault{name: "sleep"}, ownBegin: (*machines).sleepingClient, target: oneClient},
@@ -72,6 +72,13 @@ func allKinds() (list []kind) {
 		list = append(list, k)
 	}
 	return append(list, ownKinds...)
+}
+
+func (k kind) beginOn(c *machines, r *round) (end func() error, err error) {
+	if k.ownBegin != nil {
+		return k.ownBegin(c, r)
+	}
+	return k.begin(c.storm, r)
 }
 
 // random returns the same values at each call. They decide the details of a fault.
@@ -215,50 +222,6 @@ func (c *machines) wrongClock(r *round) (func() error, error) {
 			return true
 		}
 	})
-}
-
-// restartAll follows docs/operating/failover.md: the next server stops as soon as status shows the last one again.
-func (c *machines) restartAll(*round) (func() error, error) {
-	for _, v := range c.members() {
-		restart, err := c.down(syscall.SIGTERM, v)
-		if err = errors.Join(err, restart()); err != nil {
-			return nil, err
-		}
-		if err := c.await(fmt.Sprintf("status to show %v again", v), func() error { return c.statusOn(v) }); err != nil {
-			return nil, err
-		}
-	}
-	return nothingToEnd, nil
-}
-
-// rollout does what Kubernetes does with the chart: a new pod has a new address, and the next one stops as soon as that is ready.
-func (c *machines) rollout(r *round) (func() error, error) {
-	random := r.random()
-	for _, v := range c.members() {
-		if err := c.move(random, r.lasts, v); err != nil {
-			return nil, err
-		}
-		if err := c.await(fmt.Sprintf("%v to be ready", v), func() error { return c.askReadiness(v) }); err != nil {
-			return nil, err
-		}
-		c.say("  %v is ready at its new address", v)
-	}
-	return nothingToEnd, nil
-}
-
-// askReadiness is the chart's probe, from the pod's own node.
-func (c *machines) askReadiness(v *server) error {
-	m := c.byServer[v]
-	kubelet := http.Client{Transport: &http.Transport{DialContext: m.shell.DialContext, DisableKeepAlives: true}, Timeout: 3 * time.Second}
-	answer, err := kubelet.Get("http://" + m.Name + metricsPort + "/readyz?voter")
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return errors.New(strings.ToLower(answer.Status))
-	}
-	return nil
 }
 
 // stuckReader has a client stop reading from its sockets.

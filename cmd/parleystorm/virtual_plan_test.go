@@ -21,7 +21,8 @@ type plan struct {
 
 type plannedRound struct {
 	round
-	kind kind
+	kind       kind
+	aftershock time.Duration // a server crashes so long after the fault's end, while the cluster recovers; 0: none does
 }
 
 const (
@@ -52,17 +53,21 @@ func drawPlan(seed uint64, kinds []kind) plan {
 			}
 			grown = !grown
 		}
-		p.rounds = append(p.rounds, plannedRound{drawRound(random, k), k})
+		p.rounds = append(p.rounds, drawRound(random, k))
 	}
 	if grown {
 		remove := kinds[slices.IndexFunc(kinds, isRemove)]
-		p.rounds = append(p.rounds, plannedRound{drawRound(random, remove), remove})
+		p.rounds = append(p.rounds, drawRound(random, remove))
 	}
 	return p
 }
 
-func drawRound(random *rand.Rand, k kind) round {
-	r := round{lasts: drawLength(random, k.longest), leader: random.IntN(3) > 0, pick: random.Uint64(),
+func drawRound(random *rand.Rand, k kind) plannedRound {
+	r := plannedRound{kind: k}
+	if random.IntN(4) == 0 {
+		r.aftershock = between(random, time.Millisecond, 5*time.Second)
+	}
+	r.round = round{lasts: drawLength(random, k.longest), leader: random.IntN(3) > 0, pick: random.Uint64(),
 		clientsToo: random.IntN(2) == 0, reset: random.IntN(2) == 0}
 	r.brief = r.lasts < 3*answerWithin
 	switch k.target {

@@ -99,6 +99,9 @@ func (m *machine) start() (err error) {
 	return nil
 }
 
+// forgetDisk has the next start take the store from the directory, where a command has changed it.
+func (m *machine) forgetDisk() { m.disk = nil }
+
 func (m *machine) supervise(service context.Context) {
 	defer close(m.inactive)
 	for unit := m.cluster.unit; ; {

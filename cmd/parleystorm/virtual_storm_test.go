@@ -96,15 +96,16 @@ func (c *machines) followPlan() error {
 // playPlanned plays a round, and holds the cluster to its promises during and after it.
 func (c *machines) playPlanned(p plannedRound, others []company) error {
 	r := p.round
-	r.fault = &p.kind.fault
-	if p.kind.ownBegin != nil {
-		r.fault.begin = func(_ *storm, r *round) (func() error, error) { return p.kind.ownBegin(c, r) }
+	r.fault = new(p.kind.fault)
+	r.fault.begin = func(_ *storm, r *round) (func() error, error) {
+		end, err := p.kind.beginOn(c, r)
+		return func() error { return c.endRound(r, end, p.aftershock) }, err
 	}
 	c.team.promise.give(p.answerWithin(), r.client)
 	if err := c.play(r); err != nil {
 		return err
 	}
-	c.team.promise.give(p.answerWithin(), "")
+	c.team.promise.includeAll()
 	progress := []func() error{c.team.progress()}
 	for _, clients := range others {
 		progress = append(progress, clients.progress())
@@ -115,6 +116,32 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 		}
 	}
 	return c.awaitCleanStatus()
+}
+
+// endRound ends a fault. Its aftershock is a crash or a power cut of any member.
+func (c *machines) endRound(r *round, end func() error, aftershock time.Duration) error {
+	if err := end(); err != nil || aftershock == 0 {
+		return err
+	}
+	if err := c.pause(aftershock); err != nil {
+		return err
+	}
+	random := r.random()
+	members := c.members()
+	shock := &round{victim: members[random.IntN(len(members))], pick: random.Uint64()}
+	strike := (*machines).crash
+	what := "crashes"
+	if random.IntN(2) == 0 {
+		strike = (*machines).powerCut
+		what = "loses power for a moment"
+	}
+	c.team.promise.give(0, r.client)
+	c.say("  and %v after its end, %v %s", aftershock, shock.victim, what)
+	end, err := strike(c, shock)
+	if err != nil {
+		return err
+	}
+	return end()
 }
 
 // answerWithin is 0 for a round that may leave no majority.
