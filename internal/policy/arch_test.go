@@ -298,7 +298,7 @@ var rooms = []room{
 		"realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire",
 		tests: "cmd/parleyd/parleydtest cmd/parleystorm/internal/virtual internal/disk/platter"},
-	{name: "cmd/parleystorm/internal/virtual"},
+	{name: "cmd/parleystorm/internal/virtual", tests: "golang.org/x/net/nettest"},
 	// It measures others, too, and knows nothing of ours.
 	{name: "cmd/parleybench/gauge", modules: "github.com/HdrHistogram/hdrhistogram-go"},
 }

@@ -2,7 +2,6 @@ package virtual
 
 import (
 	"bytes"
-	"cmp"
 	"io"
 	"net"
 	"net/netip"
@@ -12,24 +11,7 @@ import (
 	"time"
 )
 
-const (
-	// window is how many bytes a writer may be ahead of the reader: both sockets' buffers together.
-	window     = 512 << 10
-	maxSegment = 16 << 10
-
-	// Go turns on TCP's keepalive: a silent connection is probed every 15 s, and ends after nine probes without an answer.
-	probeEvery      = 15 * time.Second
-	keepaliveWithin = 10 * probeEvery
-	// Linux repeats bytes that are not acknowledged for about this long.
-	repeatFor = 15 * time.Minute
-)
-
-const (
-	errReset    = syscall.ECONNRESET
-	errTimedOut = syscall.ETIMEDOUT
-)
-
-// conn is one end of a connection. The network's lock guards it.
+// conn is one end of a connection, as its process sees it. tcp.go has what the system does with it. The network's lock guards it.
 type conn struct {
 	process     *Process
 	ip          netip.Addr // that its machine had when it was made
@@ -37,42 +19,28 @@ type conn struct {
 	peer        *conn
 	ackWithin   time.Duration // see host.Network
 	uninspected bool          // see Network.Inspect
+	unaccepted  bool          // it waits in a listener's queue
 
 	changed     sync.Cond // of anything that Read or Write waits for
+	writeEnded  sync.Cond
+	writing     bool // a Write is under way. Others wait for its end, so that their bytes never mix.
 	readLimit   deadline
 	writeLimit  deadline
 	closed      bool          // by its process
 	failure     syscall.Errno // why the system has forgotten it; 0: it has not
+	failureTold bool          // a call has returned failure
 	received    bytes.Buffer
 	peerHasShut bool
 
-	flying      []segment // to the peer, oldest first
-	flyingBytes int
-	timer       *time.Timer // calls advance
-	timerAt     time.Time   // zero: it is not set
-	probeAt     time.Time   // see probe
-	silentSince time.Time   // when the peer stopped acknowledging; zero: it has not
+	sender
 }
-
-type segment struct {
-	kind      segmentKind
-	bytes     []byte
-	sent, due time.Time
-}
-
-type segmentKind uint8
-
-const (
-	data segmentKind = iota
-	fin
-	reset
-)
 
 // newConn makes an end that has no peer yet. The caller holds the lock.
 func newConn(p *Process, local net.Addr) *conn {
 	n := p.machine.network
 	c := &conn{process: p, ip: p.machine.ip, local: local}
 	c.changed.L = &n.mu
+	c.writeEnded.L = &n.mu
 	c.timer = c.stoppedTimer(func() {
 		c.timerAt = time.Time{}
 		c.advance()
@@ -108,20 +76,34 @@ func (c *conn) Read(b []byte) (int, error) {
 			return 0, c.explain("read", os.ErrDeadlineExceeded)
 		case c.received.Len() > 0 || len(b) == 0:
 			if c.peer.room() == 0 {
+				c.peer.fullSince = time.Time{}
 				c.peer.changed.Broadcast()
 			}
 			return c.received.Read(b)
 		case c.peerHasShut:
 			return 0, io.EOF
 		case c.failure != 0:
+			// Linux tells the failure once, and then io.EOF. Here it stays, so that a broken stream never looks complete.
+			c.failureTold = true
 			return 0, c.explain("read", os.NewSyscallError("read", c.failure))
 		}
 	}
 }
 
-func (c *conn) Write(b []byte) (written int, err error) {
+func (c *conn) Write(b []byte) (int, error) {
 	c.changed.L.Lock()
 	defer c.changed.L.Unlock()
+	for c.writing {
+		c.writeEnded.Wait()
+	}
+	c.writing = true
+	written, err := c.write(b)
+	c.writing = false
+	c.writeEnded.Signal()
+	return written, err
+}
+
+func (c *conn) write(b []byte) (written int, err error) {
 	if inspect := c.process.machine.network.Inspect; inspect != nil && c.uninspected && len(b) > 0 {
 		c.uninspected = false
 		inspect(c.peer.process.machine, b)
@@ -133,7 +115,7 @@ func (c *conn) Write(b []byte) (written int, err error) {
 		case c.writeLimit.passed():
 			return written, c.explain("write", os.ErrDeadlineExceeded)
 		case c.failure != 0:
-			return written, c.explain("write", os.NewSyscallError("write", c.failure))
+			return written, c.explain("write", os.NewSyscallError("write", c.tellWriter()))
 		case written == len(b):
 			return written, nil
 		case c.room() == 0:
@@ -142,12 +124,20 @@ func (c *conn) Write(b []byte) (written int, err error) {
 			size := min(len(b)-written, c.room(), maxSegment)
 			c.send(data, bytes.Clone(b[written:written+size]))
 			written += size
+			c.awaitReader()
 		}
 	}
 }
 
-// room is how many bytes may be written without waiting.
-func (c *conn) room() int { return window - c.flyingBytes - c.peer.received.Len() }
+// tellWriter returns the error of a write to a connection that has failed. Linux says EPIPE if it has told the failure already,
+// or if the reset has followed a FIN.
+func (c *conn) tellWriter() syscall.Errno {
+	if c.failureTold || (c.peerHasShut && c.failure == errReset) {
+		return syscall.EPIPE
+	}
+	c.failureTold = true
+	return c.failure
+}
 
 func (c *conn) explain(op string, err error) error {
 	return &net.OpError{Op: op, Net: c.local.Network(), Source: c.local, Addr: c.peer.local, Err: err}
@@ -163,14 +153,14 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// shut is Close for a caller that holds the lock. Bytes that nobody has read make it a reset, as on Linux.
+// shut is Close for a caller that holds the lock. As on Linux, it is a reset if bytes are unread or nobody has accepted it.
 func (c *conn) shut() {
 	if c.closed {
 		return
 	}
 	c.closed = true
 	last := fin
-	if c.received.Len() > 0 {
+	if c.received.Len() > 0 || c.unaccepted {
 		last = reset
 	}
 	c.received = bytes.Buffer{}
@@ -181,141 +171,6 @@ func (c *conn) shut() {
 	c.writeLimit.set(time.Time{})
 	c.changed.Broadcast()
 	c.advance()
-}
-
-// abort has the system forget the connection. The peer is not told.
-func (c *conn) abort(why syscall.Errno) {
-	c.failure = cmp.Or(c.failure, why)
-	c.flying = nil
-	c.flyingBytes = 0
-	c.changed.Broadcast()
-	c.peer.wakeAt(time.Now()) // it may have to probe
-}
-
-func (c *conn) link() Link {
-	from := c.process.machine
-	to := c.peer.process.machine
-	link := from.network.between(from, to)
-	switch {
-	case from != to && (from.ip != c.ip || to.ip != c.peer.ip):
-		link.State = Dropping
-	case link.State == Open && (c.process.frozen || c.peer.process.frozen):
-		link.State = Holding
-	}
-	return link
-}
-
-func (c *conn) send(kind segmentKind, b []byte) {
-	link := c.link()
-	s := segment{kind: kind, bytes: b, sent: time.Now()}
-	s.due = s.sent.Add(link.Delay)
-	if len(c.flying) > 0 {
-		s.due = later(s.due, c.flying[len(c.flying)-1].due)
-	}
-	if link.BytesPerSecond > 0 {
-		s.due = s.due.Add(time.Duration(len(b)) * time.Second / time.Duration(link.BytesPerSecond))
-	}
-	c.flying = append(c.flying, s)
-	c.flyingBytes += len(b)
-	if len(c.flying) == 1 {
-		c.advance()
-	}
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}
-
-// advance delivers what is due, gives up on a peer that has been silent for too long, and sets the timer for the next of these.
-func (c *conn) advance() {
-	link := c.link()
-	if link.State == Dropping {
-		c.awaitAcks()
-	} else {
-		c.silentSince = time.Time{}
-	}
-	if link.State == Open {
-		c.deliver()
-	}
-	if c.closed && len(c.flying) == 0 && c.peer.closed && len(c.peer.flying) == 0 {
-		for _, end := range []*conn{c, c.peer} {
-			end.timer.Stop()
-			delete(c.process.machine.network.ends, end)
-		}
-	}
-}
-
-func (c *conn) deliver() {
-	now := time.Now()
-	for len(c.flying) > 0 && !c.flying[0].due.After(now) {
-		s := c.flying[0]
-		c.flying[0] = segment{}
-		c.flying = c.flying[1:]
-		c.flyingBytes -= len(s.bytes)
-		c.peer.take(s)
-	}
-	if len(c.flying) > 0 {
-		c.wakeAt(c.flying[0].due)
-	} else {
-		c.probe()
-	}
-}
-
-// probe is keepalive on an open link. Only a probe that finds the peer gone has an effect, so no other is sent.
-func (c *conn) probe() {
-	peerIsGone := c.peer.failure != 0 && len(c.peer.flying) == 0
-	switch {
-	case !peerIsGone || c.failure != 0 || c.closed:
-	case c.probeAt.IsZero():
-		c.probeAt = time.Now().Add(probeEvery)
-		c.wakeAt(c.probeAt)
-	case time.Now().Before(c.probeAt):
-		c.wakeAt(c.probeAt)
-	default:
-		c.abort(errReset)
-	}
-}
-
-// take receives a segment. An end that is gone answers bytes with a reset.
-func (c *conn) take(s segment) {
-	switch {
-	case s.kind == reset:
-		c.abort(errReset)
-	case c.failure != 0 || (c.closed && s.kind == data):
-		c.send(reset, nil)
-	case s.kind == fin:
-		c.peerHasShut = true
-	default:
-		c.received.Write(s.bytes)
-	}
-	c.changed.Broadcast()
-}
-
-// awaitAcks ends the connection when TCP would.
-func (c *conn) awaitAcks() {
-	if c.silentSince.IsZero() {
-		c.silentSince = time.Now()
-	}
-	limit := c.silentSince.Add(min(keepaliveWithin, probeEvery+cmp.Or(c.ackWithin, keepaliveWithin)))
-	if len(c.flying) > 0 {
-		limit = later(c.silentSince, c.flying[0].sent).Add(cmp.Or(c.ackWithin, repeatFor))
-	}
-	if time.Now().Before(limit) {
-		c.wakeAt(limit)
-	} else if c.failure == 0 || len(c.flying) > 0 {
-		c.abort(errTimedOut)
-	}
-}
-
-// wakeAt has advance called at that time, or earlier.
-func (c *conn) wakeAt(at time.Time) {
-	if c.timerAt.IsZero() || at.Before(c.timerAt) {
-		c.timerAt = at
-		c.timer.Reset(time.Until(at))
-	}
 }
 
 // deadline is that of reads, or of writes. Its timer wakes those who wait.

@@ -6,6 +6,7 @@
 package virtual
 
 import (
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -46,16 +47,20 @@ const (
 	// Holding is a proxy that hangs. It accepts connections and acknowledges bytes, and passes them on only when it is well again.
 	Holding
 	// Dropping is a broken cable. Acknowledgements are lost too, so it stops both directions, and TCP gives up after a while.
+	// After a heal, lost bytes wait for their next retransmission: about as long as they have waited already, and at most 2 minutes.
 	Dropping
 )
 
 // NewNetwork returns a network whose packets take the given time, which must be above 0.
 func NewNetwork(delay time.Duration) *Network {
+	if delay <= 0 {
+		panic(fmt.Sprintf("virtual: the network's delay is %v, and must be above 0", delay))
+	}
 	return &Network{delay: delay, names: map[string][]*Machine{}, machines: map[netip.Addr]*Machine{}, ends: map[*conn]struct{}{}}
 }
 
-// Shape decides from now on how each link is; nil makes all of them well. It reports whether the shape before has held anything back.
-// shape must not call the network.
+// Shape decides from now on how each link is; nil makes all of them well. That includes bytes that are on their way.
+// It reports whether the shape before has delayed, held or dropped anything, or ended a connection. shape must not call the network.
 func (n *Network) Shape(shape func(from, to *Machine) Link) (hindered bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -66,33 +71,44 @@ func (n *Network) Shape(shape func(from, to *Machine) Link) (hindered bool) {
 	return hindered
 }
 
-// BreakHindered resets the connections whose link is not open in some direction. What they have on its way is lost.
+// BreakHindered resets the connections that the shape holds or drops in some direction. What they have on its way is lost.
 func (n *Network) BreakHindered() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for c := range n.ends {
-		if n.between(c.process.machine, c.peer.process.machine).State != Open {
+		if n.shaped(c.process.machine, c.peer.process.machine).State != Open {
+			n.hindered = true
 			c.abort(errReset)
 			c.peer.abort(errReset)
 		}
 	}
 }
 
-// between returns the link that the shape gives two machines. The caller holds the lock.
-func (n *Network) between(from, to *Machine) Link {
-	var link Link
-	if n.shape != nil && from != to {
-		link = n.shape(from, to)
-		if n.shape(to, from).State == Dropping {
-			link.State = Dropping
-		}
-		n.hindered = n.hindered || link != Link{}
+// shaped returns the link that the shape gives two machines. The caller holds the lock.
+func (n *Network) shaped(from, to *Machine) Link {
+	if n.shape == nil || from == to {
+		return Link{}
 	}
+	link := n.shape(from, to)
+	if n.shape(to, from).State == Dropping {
+		link.State = Dropping
+	}
+	return link
+}
+
+// between is shaped, with the usual delay and with the machines that are off. The caller holds the lock.
+func (n *Network) between(from, to *Machine) Link {
+	link := n.shaped(from, to)
 	if from != to && (from.off || to.off) {
 		link.State = Dropping
 	}
 	link.Delay += n.delay
 	return link
+}
+
+// noteUse records, for the result of Shape, that something needs the link now. The caller holds the lock.
+func (n *Network) noteUse(from, to *Machine) {
+	n.hindered = n.hindered || n.shaped(from, to) != Link{}
 }
 
 // advanceAll has each connection look at its link again. The caller holds the lock.
@@ -117,7 +133,7 @@ type Machine struct {
 	ip        netip.Addr
 	off       bool
 	lastPort  uint16
-	listeners map[string]*listener      // by port, or by path
+	listeners []*listener               // that are open
 	stale     map[*Machine]staleAddress // what others still take for its address
 }
 
@@ -128,11 +144,11 @@ type staleAddress struct {
 
 // Add makes a machine that is on.
 func (n *Network) Add(name string) *Machine {
-	m := &Machine{Name: name, network: n, listeners: map[string]*listener{}, stale: map[*Machine]staleAddress{}}
-	n.Alias(name, m)
+	m := &Machine{Name: name, network: n, stale: map[*Machine]staleAddress{}}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	m.takeAddress()
+	n.names[name] = append(n.names[name], m)
 	return m
 }
 
@@ -140,12 +156,12 @@ func (m *Machine) takeAddress() {
 	n := m.network
 	delete(n.machines, m.ip)
 	n.addresses++
-	m.ip = netip.AddrFrom4([4]byte{10, 0, byte(n.addresses >> 8), byte(n.addresses)})
+	m.ip = netip.AddrFrom4([4]byte{10, byte(n.addresses >> 16), byte(n.addresses >> 8), byte(n.addresses)})
 	n.machines[m.ip] = m
 }
 
 // Renumber gives the machine a new address, as a new pod gets. Nothing answers at the old one. Each other machine goes on
-// finding the old one under the name, for as long as cachedFor says.
+// finding the old one under the name, for as long as cachedFor says. cachedFor must not call the network.
 func (m *Machine) Renumber(cachedFor func(asker *Machine) time.Duration) {
 	n := m.network
 	n.mu.Lock()

@@ -15,6 +15,7 @@ type Watchdog struct {
 }
 
 // Tick shows the bubble's clock to the watchdog until ctx ends. Call it inside the bubble.
+// Its timer keeps synctest from seeing a deadlock, so every wait in the bubble needs a time limit of its own.
 func (w *Watchdog) Tick(ctx context.Context) {
 	for sleep(ctx, time.Second) == nil {
 		w.ticks.Add(1)

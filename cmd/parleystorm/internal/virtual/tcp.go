@@ -1,0 +1,252 @@
+package virtual
+
+// This file is the system's part of a connection: when segments arrive, and when TCP gives up.
+// There are no acknowledgements. A segment stays with its sender until it arrives. All callers hold the network's lock.
+
+import (
+	"cmp"
+	"syscall"
+	"time"
+)
+
+const (
+	// window is how many bytes a writer may be ahead of the reader: both sockets' buffers together.
+	window     = 512 << 10
+	maxSegment = 16 << 10
+
+	// Go turns on TCP's keepalive: a silent connection is probed every 15 s, and ends after nine probes without an answer.
+	probeEvery      = 15 * time.Second
+	keepaliveWithin = 10 * probeEvery
+
+	// Linux retransmits after a round trip and 200 ms. It doubles that pause up to 2 minutes, and gives up after about 15.
+	shortestPause = 200 * time.Millisecond
+	longestPause  = 2 * time.Minute
+	repeatFor     = 15 * time.Minute
+)
+
+const (
+	errReset    = syscall.ECONNRESET
+	errTimedOut = syscall.ETIMEDOUT
+)
+
+// sender is the direction from one end to its peer. A time that is zero does not apply at present.
+type sender struct {
+	flying      []segment // oldest first
+	flyingBytes int
+	timer       *time.Timer // calls advance
+	timerAt     time.Time
+
+	openSince   time.Time // when segments began to move
+	lastArrival time.Time // of the segment before flying[0]
+	silentSince time.Time // when the peer stopped acknowledging
+	repeatAt    time.Time // the first retransmission after a heal
+	fullSince   time.Time // see awaitReader
+	probeAt     time.Time // see probe
+}
+
+type segment struct {
+	kind  segmentKind
+	bytes []byte
+	sent  time.Time
+}
+
+type segmentKind uint8
+
+const (
+	data segmentKind = iota
+	fin
+	reset
+)
+
+// room is how many bytes may be written without waiting.
+func (c *conn) room() int { return window - c.flyingBytes - c.peer.received.Len() }
+
+func (c *conn) link() Link {
+	from := c.process.machine
+	to := c.peer.process.machine
+	link := from.network.between(from, to)
+	switch {
+	case from != to && (from.ip != c.ip || to.ip != c.peer.ip):
+		link.State = Dropping
+	case link.State == Open && (c.process.frozen || c.peer.process.frozen):
+		link.State = Holding
+	}
+	return link
+}
+
+func (c *conn) noteUse() {
+	c.process.machine.network.noteUse(c.process.machine, c.peer.process.machine)
+}
+
+func (c *conn) send(kind segmentKind, b []byte) {
+	c.flying = append(c.flying, segment{kind: kind, bytes: b, sent: time.Now()})
+	c.flyingBytes += len(b)
+	if len(c.flying) == 1 {
+		c.advance()
+	}
+}
+
+// advance delivers what is due, gives up on a peer that has been silent for too long, and sets the timer for the next of these.
+// Whatever changes a link calls it.
+func (c *conn) advance() {
+	link := c.link()
+	if len(c.flying) > 0 {
+		c.noteUse()
+	}
+	c.planRepeat(link)
+	switch {
+	case link.State == Dropping || time.Now().Before(c.repeatAt):
+		c.openSince = time.Time{}
+		c.awaitAcks()
+	case link.State == Holding:
+		c.openSince = time.Time{}
+		c.silentSince = time.Time{}
+	default:
+		c.openSince = cmp.Or(c.openSince, time.Now())
+		c.silentSince = time.Time{}
+		c.deliver(link)
+	}
+	c.awaitReader()
+	if c.isDone() && c.peer.isDone() {
+		c.forget()
+		c.peer.forget()
+	}
+}
+
+func (c *conn) isDone() bool { return c.closed && len(c.flying) == 0 }
+
+func (c *conn) forget() {
+	c.timer.Stop()
+	delete(c.process.machine.network.ends, c)
+}
+
+func (c *conn) deliver(link Link) {
+	for len(c.flying) > 0 {
+		s := c.flying[0]
+		due := c.arrival(s, link)
+		if time.Now().Before(due) {
+			c.wakeAt(due)
+			return
+		}
+		c.lastArrival = due
+		c.flying[0] = segment{}
+		c.flying = c.flying[1:]
+		c.flyingBytes -= len(s.bytes)
+		c.peer.take(s)
+	}
+	c.probe()
+}
+
+// arrival returns when the oldest segment arrives, if the link stays as it is.
+func (c *conn) arrival(s segment, link Link) time.Time {
+	due := later(later(s.sent, c.openSince).Add(link.Delay), c.lastArrival)
+	if link.BytesPerSecond > 0 {
+		due = due.Add(time.Duration(len(s.bytes)) * time.Second / time.Duration(link.BytesPerSecond))
+	}
+	return due
+}
+
+// take receives a segment. An end that is gone answers bytes with a reset.
+func (c *conn) take(s segment) {
+	switch {
+	case s.kind == reset:
+		c.abort(errReset)
+	case c.failure != 0 || (c.closed && s.kind == data):
+		c.send(reset, nil)
+	case s.kind == fin:
+		c.peerHasShut = true
+	default:
+		c.received.Write(s.bytes)
+	}
+	c.changed.Broadcast()
+}
+
+// probe is keepalive on an open link. Only a probe that finds the peer gone has an effect, so no other is sent.
+func (c *conn) probe() {
+	peerIsGone := c.peer.failure != 0 && len(c.peer.flying) == 0
+	if peerIsGone && c.failure == 0 && !c.closed {
+		c.probeAt = cmp.Or(c.probeAt, time.Now().Add(probeEvery))
+		c.abortAt(c.probeAt, errReset)
+	}
+}
+
+// awaitAcks ends the connection when TCP would.
+func (c *conn) awaitAcks() {
+	if c.failure != 0 && len(c.flying) == 0 {
+		return
+	}
+	c.silentSince = cmp.Or(c.silentSince, time.Now())
+	switch {
+	case len(c.flying) > 0:
+		c.abortAt(c.firstLoss().Add(cmp.Or(c.ackWithin, repeatFor)), errTimedOut)
+	case c.ackWithin > 0: // it replaces the count of probes, but Linux looks at it only when the second probe is due
+		c.abortAt(c.silentSince.Add(max(c.ackWithin, 2*probeEvery)), errTimedOut)
+	default:
+		c.abortAt(c.silentSince.Add(keepaliveWithin), errTimedOut)
+	}
+}
+
+// firstLoss returns when the oldest segment was first lost.
+func (c *conn) firstLoss() time.Time { return later(c.silentSince, c.flying[0].sent) }
+
+// planRepeat finds the retransmission that gets through when a link that has lost segments is healed.
+func (c *conn) planRepeat(link Link) {
+	if link.State == Dropping || c.silentSince.IsZero() || len(c.flying) == 0 {
+		c.repeatAt = time.Time{}
+		return
+	}
+	if c.repeatAt.IsZero() {
+		c.repeatAt = c.firstLoss()
+		for pause := shortestPause + 2*link.Delay; !c.repeatAt.After(time.Now()); pause = min(2*pause, longestPause) {
+			c.repeatAt = c.repeatAt.Add(pause)
+		}
+	}
+	c.wakeAt(c.repeatAt)
+}
+
+// awaitReader ends a connection whose window stays full for ackWithin because the peer does not read (zero window).
+// See TCP_USER_TIMEOUT in tcp(7). Bytes that a link holds or delays do not count.
+func (c *conn) awaitReader() {
+	isFull := c.room() == 0 && (len(c.flying) == 0 || c.peer.process.frozen)
+	if !isFull || c.ackWithin == 0 || c.failure != 0 {
+		c.fullSince = time.Time{}
+		return
+	}
+	c.fullSince = cmp.Or(c.fullSince, time.Now())
+	c.abortAt(c.fullSince.Add(c.ackWithin), errTimedOut)
+}
+
+// abortAt aborts if that time has come. Otherwise it has advance decide again then.
+func (c *conn) abortAt(at time.Time, why syscall.Errno) {
+	if time.Now().Before(at) {
+		c.wakeAt(at)
+		return
+	}
+	c.noteUse()
+	c.abort(why)
+}
+
+// abort has the system forget the connection. The peer is not told.
+func (c *conn) abort(why syscall.Errno) {
+	c.failure = cmp.Or(c.failure, why)
+	c.flying = nil
+	c.flyingBytes = 0
+	c.silentSince = time.Time{}
+	c.changed.Broadcast()
+	c.peer.wakeAt(time.Now()) // it may have to probe
+}
+
+// wakeAt has advance called at that time, or earlier.
+func (c *conn) wakeAt(at time.Time) {
+	if c.timerAt.IsZero() || at.Before(c.timerAt) {
+		c.timerAt = at
+		c.timer.Reset(time.Until(at))
+	}
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
