@@ -25,6 +25,14 @@ type plannedRound struct {
 	aftershock time.Duration // a server crashes so long after the fault's end, while the cluster recovers; 0: none does
 }
 
+// length is how long the faults last together.
+func (p plan) length() (sum time.Duration) {
+	for _, r := range p.rounds {
+		sum += r.lasts
+	}
+	return sum
+}
+
 const (
 	mostKinds = 4 // of one seed. Few kinds meet more often than many (Groce et al., Swarm Testing, 2012)
 	night     = 9 * time.Hour

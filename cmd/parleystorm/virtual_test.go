@@ -144,16 +144,21 @@ func runVirtual(t *testing.T, seed uint64, p plan) *outcome {
 	o := &outcome{}
 	fmt.Fprintln(log, virtualCommand(seed))
 	defer noteCrashesIn(dir, seed)()
-	watch(dir, seed, func(watchdog *virtual.Watchdog) {
-		synctest.Test(t, func(t *testing.T) {
-			time.Sleep(time.Until(firstDate))
-			go watchdog.Tick(t.Context())
-			o.storm = newStorm(context.Background(), options{seed: seed}, dir, io.MultiWriter(log, &o.story))
-			o.err = o.runOn(p, unit)
-			o.virtualTime = time.Since(firstDate)
-			time.Sleep(time.Hour) // the last timers of dead processes ring
+	var watchdog virtual.Watchdog
+	stopWatching := watchClock(&watchdog, dir, seed)
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(firstDate))
+		go watchdog.Tick(t.Context())
+		overdue := time.AfterFunc(p.length()+time.Hour, func() {
+			abandon(errors.New("the storm itself waits, an hour after its faults should have ended"), virtual.Stacks(), dir, seed)
 		})
+		o.storm = newStorm(context.Background(), options{seed: seed}, dir, io.MultiWriter(log, &o.story))
+		o.err = o.runOn(p, unit)
+		o.virtualTime = time.Since(firstDate)
+		overdue.Stop()
+		time.Sleep(time.Hour) // the last timers of dead processes ring
 	})
+	stopWatching()
 	if o.err == nil {
 		o.err = o.judge(t.Context())
 	}
@@ -199,23 +204,24 @@ func noteCrashesIn(dir string, seed uint64) (stop func()) {
 	return func() { _ = os.Remove(path) }
 }
 
-// watch runs a bubble. If its clock stops, nothing can end it, so the process does.
-func watch(dir string, seed uint64, bubble func(*virtual.Watchdog)) {
-	var watchdog virtual.Watchdog
+// watchClock ends the process if the bubble's clock stops before stop is called.
+func watchClock(watchdog *virtual.Watchdog, dir string, seed uint64) (stop func()) {
 	ctx, stop := context.WithCancel(context.Background())
-	defer stop()
 	go func() { // ends with ctx
-		stacks := watchdog.Watch(ctx, *stallFlag)
-		if stacks == nil {
-			return
+		if stacks := watchdog.Watch(ctx, *stallFlag); stacks != nil {
+			const text = "the clock has stood still for %v. These goroutines are not durably blocked:\n\n%s"
+			abandon(fmt.Errorf(text, *stallFlag, virtual.Awake(stacks)), stacks, dir, seed)
 		}
-		story, _ := os.ReadFile(filepath.Join(dir, "storm.log")) // the report is useful without it
-		_ = os.WriteFile(filepath.Join(dir, stacksName), stacks, 0o600)
-		err := fmt.Errorf("the clock has stood still for %v. These goroutines are not durably blocked:\n\n%s", *stallFlag, virtual.Awake(stacks))
-		fmt.Println(describeFailure(err, string(story), seed, dir))
-		os.Exit(exitFailed)
 	}()
-	bubble(&watchdog)
+	return stop
+}
+
+// abandon reports a storm that nothing can end, and ends the process.
+func abandon(why error, stacks []byte, dir string, seed uint64) {
+	story, _ := os.ReadFile(filepath.Join(dir, "storm.log")) // the report is useful without it
+	_ = os.WriteFile(filepath.Join(dir, stacksName), stacks, 0o600)
+	fmt.Println(describeFailure(why, string(story), seed, dir))
+	os.Exit(exitFailed)
 }
 
 var stepLine = regexp.MustCompile(`(?m)^\d\d:\d\d:\d\d\.\d+ .*\n`)

@@ -1,0 +1,160 @@
+//go:build linux && (slow || nightly)
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A seed always gives the same plan, with a few kinds. Over many seeds every kind is drawn but those that are off, and faults last
+// from milliseconds to hours.
+func TestPlan(t *testing.T) {
+	kinds, _ := chooseKinds("")
+	describe := func(p plan) (text string) {
+		for _, r := range p.rounds {
+			text += fmt.Sprintln(r.kind.name, r.round, r.aftershock)
+		}
+		return text
+	}
+	drawn := map[string]bool{}
+	var lengths []time.Duration
+	for seed := range uint64(enoughSeeds) {
+		p := drawPlan(seed, kinds)
+		if describe(p) != describe(drawPlan(seed, kinds)) || describe(p) == describe(drawPlan(seed+1, kinds)) {
+			t.Fatalf("seed %d does not choose the plan", seed)
+		}
+		servers := 3
+		for _, r := range p.rounds {
+			servers += map[string]int{addFault: 2, removeFault: -2}[r.kind.name]
+			tooLong := r.kind.longest != 0 && r.lasts > r.kind.longest
+			if tooLong || servers < 3 || servers > 5 {
+				t.Errorf("seed %d has the plan\n%s", seed, describe(p))
+			}
+			drawn[r.kind.name] = true
+			lengths = append(lengths, r.lasts)
+		}
+	}
+	for _, k := range allKinds() {
+		if drawn[k.name] != (k.off == "") {
+			t.Errorf("%s is drawn: %t; it is off because of %q", k.name, drawn[k.name], k.off)
+		}
+	}
+	if slices.Min(lengths) > 10*time.Millisecond || slices.Max(lengths) < time.Hour {
+		t.Errorf("faults last from %v to %v", slices.Min(lengths), slices.Max(lengths))
+	}
+}
+
+// -faults chooses kinds, or adds them to the usual ones. A bad list names its fault.
+func TestChooseKinds(t *testing.T) {
+	usual, _ := chooseKinds("")
+	for list, want := range map[string]string{
+		"kill,power": "2 <nil>", "+kill": fmt.Sprint(len(usual), " <nil>"), "+disk-stall": fmt.Sprint(len(usual)+1, " <nil>"),
+		"rain": `0 -faults has "rain"`, "add": "0 -faults needs both",
+	} {
+		kinds, err := chooseKinds(list)
+		if got := fmt.Sprint(len(kinds), " ", err); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: got %s, want %s", list, got, want)
+		}
+	}
+}
+
+// -seed takes a number, and -seeds a range.
+func TestChosenSeeds(t *testing.T) {
+	for _, c := range []struct {
+		one, span string
+		want      []uint64
+	}{
+		{"", "", fixedSeeds}, {"7", "", []uint64{7}}, {"", "7", []uint64{7}}, {"", "3-5", []uint64{3, 4, 5}},
+		{"x", "", nil}, {"-1", "", nil}, {"", "5-3", nil}, {"", "1-99999999", nil}, {"1", "1-2", nil},
+	} {
+		if got, err := chosenSeeds(c.one, c.span); !reflect.DeepEqual(got, c.want) || (err == nil) != (c.want != nil) {
+			t.Errorf("-seed=%s -seeds=%s: got %v and %v", c.one, c.span, got, err)
+		}
+	}
+}
+
+// A late answer fails the storm, unless the promise has ended meanwhile, was given only later, or leaves that person out.
+func TestPromise(t *testing.T) {
+	const within = 10 * time.Second
+	for name, c := range map[string]struct {
+		before, meanwhile time.Duration
+		away              string
+		takes             time.Duration
+		fails             bool
+	}{
+		"in time":     {within, within, "", within - 1, false},
+		"late":        {within, within, "", within + 1, true},
+		"another":     {within, within, "bob", within + 1, true},
+		"away":        {within, within, "ann", time.Hour, false},
+		"ended":       {within, 0, "", time.Hour, false},
+		"given later": {0, within, "", time.Hour, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, fail := context.WithCancelCause(t.Context())
+			team := newTeam(ctx, nil, fail)
+			team.promise.give(c.before, c.away)
+			answered := team.expectAnswer("ann", "a request")
+			team.promise.give(c.meanwhile, c.away)
+			time.Sleep(c.takes)
+			answered()
+			time.Sleep(time.Hour)
+			if err := context.Cause(ctx); (err != nil) != c.fails {
+				t.Errorf("%s: the check says %v", name, err)
+			}
+		})
+	}
+}
+
+// A server may hold less than before, and some more connections to its peers. Anything else is a leak.
+func TestHoldingsBeyond(t *testing.T) {
+	const grpc = "goroutines in google.golang.org/grpc.read"
+	before := holdings{"sessions": 1, grpc: 4}
+	for want, now := range map[string]holdings{
+		"[]":                                    {"sessions": 0, grpc: 8},
+		"[n1 has 2 sessions, and had 1]":        {"sessions": 2},
+		"[n1 has 1 goroutines in f, and had 0]": {"goroutines in f": 1},
+		"[n1 has 9 " + grpc + ", and had 4]":    {grpc: 9},
+	} {
+		if got := fmt.Sprint(now.beyond(before, "n1")); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+// Many seeds together must have had every kind of fault.
+func TestTallyLacksAFault(t *testing.T) {
+	kinds, _ := chooseKinds("kill,power")
+	all := newTally()
+	all.happened["kill"] = 1
+	if err := all.lacks(kinds); err == nil || !strings.Contains(err.Error(), "the fault power had no effect") {
+		t.Errorf("lacks %v", err)
+	}
+}
+
+// BenchmarkRestingTeam measures how much faster than real time a storm runs whose clients rest for an hour: each acts about once
+// a minute. The founding, the last reading and the judge are included.
+func BenchmarkRestingTeam(b *testing.B) {
+	rest := kind{fault: fault{name: "rest"}, ownBegin: func(*machines, *round) (func() error, error) { return nothingToEnd, nil }}
+	p := plan{linkDelay: time.Millisecond, syncTime: time.Millisecond, purgeAfter: 30 * time.Second,
+		rounds: []plannedRound{{round: round{lasts: time.Hour}, kind: rest}}}
+	all := newTally()
+	storm := func(t *testing.T) {
+		result := runVirtual(t, 1, p)
+		all.add(result)
+		result.report(t, false)
+	}
+	for b.Loop() {
+		// A bubble needs a testing.T.
+		if !testing.RunTests(func(_, _ string) (bool, error) { return true, nil }, []testing.InternalTest{{Name: b.Name(), F: storm}}) {
+			b.Fatal("the storm has failed")
+		}
+	}
+	b.ReportMetric(all.virtualTime.Seconds()/all.realTime.Seconds(), "x-real-time")
+}
