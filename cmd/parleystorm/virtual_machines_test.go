@@ -45,6 +45,7 @@ type machines struct {
 	certFile string // the page's certificate and its key
 	trusted  *x509.CertPool
 	accepted atomic.Int64
+	bots     *bots // nil until they have joined
 
 	byServer map[*server]*machine
 	parties  sync.Map // *virtual.Machine to party, for servers

@@ -4,6 +4,7 @@ package main
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,10 +41,10 @@ type company interface {
 }
 
 // newCompany returns the clients of one run.
-func newCompany() []company { return nil }
+func newCompany() []company { return []company{&bots{}} }
 
 // clientNames are the devices that a fault can hit.
-func clientNames() []string { return names }
+func clientNames() []string { return slices.Concat(names, []string{botName}) }
 
 // run is the storm in virtual time, without the judge, who needs no bubble.
 func (c *machines) run() error {

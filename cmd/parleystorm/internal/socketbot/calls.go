@@ -1,0 +1,180 @@
+package socketbot
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	// attemptWithin is how long the bot waits for one server, which may hold a call for about 8 seconds.
+	attemptWithin = 15 * time.Second
+	// avoidFor is how long the bot prefers other servers to one that has failed.
+	avoidFor = 30 * time.Second
+
+	firstPause   = 100 * time.Millisecond
+	longestPause = 5 * time.Second
+
+	keyArgument = "client_msg_id"
+)
+
+// arguments are those of a method.
+type arguments map[string]string
+
+// reply is the JSON of a method's answer.
+type reply map[string]any
+
+// at follows a path such as "messages.0.text". It returns nil if nothing is there.
+func (r reply) at(path string) any {
+	var value any = map[string]any(r)
+	for step := range strings.SplitSeq(path, ".") {
+		object, _ := value.(map[string]any)
+		list, _ := value.([]any)
+		value = object[step]
+		if i, err := strconv.Atoi(step); err == nil && i < len(list) {
+			value = list[i]
+		}
+	}
+	return value
+}
+
+// text returns the value at a path as a text, which is empty if nothing is there.
+func (r reply) text(path string) string {
+	if value := r.at(path); value != nil {
+		return fmt.Sprint(value)
+	}
+	return ""
+}
+
+// call is try for a method that must succeed.
+func (b *Bot) call(method string, args arguments) (reply, error) {
+	r, err := b.try(method, args)
+	if err == nil && r.at("ok") != true {
+		err = fmt.Errorf("%s with %v is refused: %v", method, args, r)
+	}
+	return r, err
+}
+
+// try repeats a call until a server decides it, and returns that answer, which may be a refusal.
+func (b *Bot) try(method string, args arguments) (r reply, _ error) {
+	if args[keyArgument] != "" {
+		b.mu.Lock()
+		b.ledger.Changing()
+		b.mu.Unlock()
+	}
+	kind, body := args.encode()
+	status, text, err := b.request(http.MethodPost, "/api/"+method, kind, body)
+	if err != nil {
+		return nil, err
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	if status != http.StatusOK || decoder.Decode(&r) != nil {
+		return nil, fmt.Errorf("%s with %v is answered with %d %q", method, args, status, text)
+	}
+	return r, nil
+}
+
+// encode uses JSON for a call with a text, as the library for Python does, and otherwise a form.
+func (args arguments) encode() (contentType string, body []byte) {
+	if args["text"] != "" {
+		body, _ = json.Marshal(args) // texts cannot fail
+		return "application/json; charset=utf-8", body
+	}
+	form := url.Values{}
+	for name, value := range args {
+		form.Set(name, value)
+	}
+	return "application/x-www-form-urlencoded", []byte(form.Encode())
+}
+
+// request tries one server after another, until one decides. It fails only if the bot is closed.
+func (b *Bot) request(verb, path, contentType string, body []byte) (status int, text []byte, err error) {
+	for failures := 0; b.backOff(failures); failures++ {
+		server := b.chooseServer()
+		status, text, err = b.attempt(verb, server+path, contentType, body)
+		if err == nil && !mayPass(status) {
+			return status, text, nil
+		}
+		b.cfg.Count("retry")
+		b.avoid(server)
+	}
+	return 0, nil, b.ctx.Err()
+}
+
+// mayPass says whether a status tells of trouble that can end by itself. Only an upload gets the last two: it has stalled, or the
+// disk is full.
+func mayPass(status int) bool {
+	switch status {
+	case http.StatusServiceUnavailable, http.StatusTooManyRequests, http.StatusRequestTimeout, http.StatusInsufficientStorage:
+		return true
+	}
+	return false
+}
+
+func (b *Bot) attempt(verb, address, contentType string, body []byte) (status int, text []byte, _ error) {
+	ctx, cancel := context.WithTimeout(b.ctx, attemptWithin)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, verb, address, bytes.NewReader(body))
+	if err != nil {
+		return 0, nil, err
+	}
+	request.Header.Set("Authorization", "Bearer "+b.cfg.Token)
+	request.Header.Set("Content-Type", contentType)
+	response, err := b.cfg.Transport.RoundTrip(request)
+	if err != nil {
+		b.cfg.Transport.CloseIdleConnections() // they may be as dead
+		return 0, nil, err
+	}
+	defer response.Body.Close()
+	text, err = io.ReadAll(response.Body)
+	return response.StatusCode, text, err
+}
+
+// backOff pauses longer after each failure. It returns false if the bot is closed.
+func (b *Bot) backOff(failures int) bool {
+	if failures > 0 {
+		select {
+		case <-time.After(min(firstPause<<min(failures-1, 10), longestPause)):
+		case <-b.ctx.Done():
+		}
+	}
+	return b.ctx.Err() == nil
+}
+
+// chooseServer takes the servers in turn, so that a read seldom goes where the last change went.
+func (b *Bot) chooseServer() (server string) {
+	servers := b.cfg.Servers()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for range len(servers) + 1 { // if all have failed, this ends at the next one
+		b.turn++
+		server = servers[b.turn%len(servers)]
+		if time.Since(b.failedAt[server]) > avoidFor {
+			break
+		}
+	}
+	return server
+}
+
+func (b *Bot) avoid(server string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.failedAt[server] = time.Now()
+}
+
+// pathOf leaves out the server of a URL. Every server takes the URLs that another one has given.
+func pathOf(address string) string {
+	parsed, err := url.Parse(address)
+	if err != nil {
+		return "/" // whose answer is then reported
+	}
+	return parsed.RequestURI()
+}

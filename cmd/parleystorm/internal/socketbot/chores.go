@@ -1,0 +1,280 @@
+package socketbot
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Chores are what the bot does on its own, to use the other methods. Each change has a key, and each read must show all changes that
+// were acknowledged. So every answer is known, whatever has failed in between.
+
+// Workshop is where one goroutine has a bot do chores. Nobody else may change what it names.
+type Workshop struct {
+	bot    *Bot
+	random *rand.Rand
+	name   string // of the bot
+
+	self, partner string // ids of accounts
+	partnerName   string
+	room, lobby   string // ids of the bot's private room, and of a public one that it is not in
+	chores, keys  int    // so far
+	err           error  // the first wrong answer. Later steps do nothing
+}
+
+var chores = []struct {
+	name string
+	do   func(*Workshop)
+}{
+	{"edit", (*Workshop).editMessage},
+	{"upload", (*Workshop).shareFile},
+	{"react", (*Workshop).reactAndPin},
+	{"people", (*Workshop).lookUpPeople},
+	{"thread", (*Workshop).readThread},
+	{"room", (*Workshop).runRoom},
+	{"blocks", (*Workshop).postBlocks},
+	{"join", (*Workshop).visitLobby},
+}
+
+// NewWorkshop makes a private room for the bot of that name, and invites its partner. The lobby must exist.
+func (b *Bot) NewWorkshop(random *rand.Rand, name, partner, lobby string) (*Workshop, error) {
+	w := &Workshop{bot: b, random: random, name: name, partnerName: partner, chores: random.IntN(len(chores))}
+	w.self = w.read("auth.test", nil, "user", name).text("user_id")
+	w.partner = w.read("conversations.info", arguments{"channel": "@" + partner}, "channel.is_im", "true").text("channel.user")
+	w.lobby = w.read("conversations.info", arguments{"channel": lobby}, "channel.is_member", "false").text("channel.id")
+	w.room = w.createRoom(name + "-workshop")
+	return w, w.err
+}
+
+// DoChore does the next one, and returns its name.
+func (w *Workshop) DoChore() (name string, _ error) {
+	w.chores++
+	chore := chores[w.chores%len(chores)]
+	chore.do(w)
+	return chore.name, w.err
+}
+
+// read calls a method. want has pairs of a path and the text that the answer must have there. Unless it begins with "error", the call
+// must succeed.
+func (w *Workshop) read(method string, args arguments, want ...string) (r reply) {
+	if w.err != nil {
+		return nil
+	}
+	if len(want) == 0 || want[0] != "error" {
+		want = append(want, "ok", "true")
+	}
+	r, w.err = w.bot.try(method, args)
+	for pair := range slices.Chunk(want, 2) {
+		if got := r.text(pair[0]); got != pair[1] {
+			w.failf("%s with %v has %q as %s, want %q: %v", method, args, got, pair[0], pair[1], r)
+		}
+	}
+	return r
+}
+
+// change is read with a new key. It repeats some calls that have succeeded, as if their answers were lost.
+func (w *Workshop) change(method string, args arguments, want ...string) reply {
+	w.keys++
+	args = maps.Clone(args)
+	args[keyArgument] = fmt.Sprint("chore-", w.keys)
+	r := w.read(method, args, want...)
+	if w.random.IntN(4) == 0 {
+		w.read(method, args, append(want, "ts", r.text("ts"))...)
+	}
+	return r
+}
+
+func (w *Workshop) failf(format string, args ...any) {
+	w.err = cmp.Or(w.err, fmt.Errorf(format, args...))
+}
+
+// list returns a field of all items of a list, which it reads in small pages.
+func (w *Workshop) list(method string, args arguments, items, field string) (values []string) {
+	for args["limit"] = "2"; ; {
+		page := w.read(method, args)
+		for i := 0; page.at(fmt.Sprint(items, ".", i)) != nil; i++ {
+			values = append(values, page.text(strings.TrimSuffix(fmt.Sprint(items, ".", i, ".", field), ".")))
+		}
+		args["cursor"] = page.text("response_metadata.next_cursor")
+		if args["cursor"] == "" {
+			return values
+		}
+	}
+}
+
+func (w *Workshop) wantList(what string, got []string, want ...string) {
+	if !slices.Equal(got, want) {
+		w.failf("%s are %q, want %q", what, got, want)
+	}
+}
+
+func (w *Workshop) text(word string) string { return fmt.Sprint(word, " of chore ", w.chores) }
+
+// post returns the ts of a new message in the bot's room.
+func (w *Workshop) post(args arguments, want ...string) string {
+	args["channel"] = w.room
+	return w.change("chat.postMessage", args, append(want, "channel", w.room, "message.user", w.self)...).text("ts")
+}
+
+// wantNewest checks the newest message of the bot's room.
+func (w *Workshop) wantNewest(want ...string) reply {
+	for i := 0; i < len(want); i += 2 {
+		want[i] = "messages.0." + want[i]
+	}
+	return w.read("conversations.history", arguments{"channel": w.room, "limit": "1"}, want...)
+}
+
+func (w *Workshop) editMessage() {
+	ts := w.post(arguments{"text": w.text("draft")})
+	w.wantNewest("ts", ts, "text", w.text("draft"), "bot_id", w.self)
+	w.change("chat.update", arguments{"channel": w.room, "ts": ts, "text": w.text("final")}, "text", w.text("final"))
+	w.wantNewest("ts", ts, "text", w.text("final"), "edited.user", w.self)
+	w.read("chat.getPermalink", arguments{"channel": w.room, "message_ts": ts}, "channel", w.room)
+	w.change("chat.delete", arguments{"channel": w.room, "ts": ts}, "ts", ts)
+	w.read("chat.getPermalink", arguments{"channel": w.room, "message_ts": ts}, "error", "message_not_found")
+}
+
+func (w *Workshop) reactAndPin() {
+	ts := w.post(arguments{"text": w.text("news")})
+	item := arguments{"channel": w.room, "timestamp": ts}
+	reaction := arguments{"channel": w.room, "timestamp": ts, "name": "tada"}
+	w.change("reactions.add", reaction)
+	w.change("reactions.add", reaction, "error", "already_reacted")
+	w.change("pins.add", item)
+	w.wantNewest("ts", ts, "reactions.0.name", "tada", "reactions.0.count", "1", "pinned_to.0", w.room)
+	w.change("reactions.remove", reaction)
+	w.change("pins.remove", item)
+	w.wantNewest("ts", ts, "reactions", "", "pinned_to", "")
+}
+
+func (w *Workshop) readThread() {
+	root := w.post(arguments{"text": w.text("question")})
+	var replies []string
+	for i := range 3 {
+		replies = append(replies, w.post(arguments{"text": w.text(fmt.Sprint("reply ", i)), "thread_ts": root}, "message.thread_ts", root))
+	}
+	last := w.post(arguments{"text": w.text("summary")})
+	got := w.list("conversations.replies", arguments{"channel": w.room, "ts": root}, "messages", "ts")
+	w.wantList("the messages of a thread", got, slices.Concat([]string{root}, replies)...)
+	got = w.list("conversations.history", arguments{"channel": w.room, "oldest": root, "inclusive": "true"}, "messages", "ts")
+	w.wantList("the messages from "+root+" on", got, last, root)
+}
+
+const (
+	someBlocks = `[{"type": "header", "text": {"type": "plain_text", "text": "Report"}},
+		{"type": "section", "text": {"type": "mrkdwn", "text": "<@%s> see <https://a.example|the plan> &amp; more"}},
+		{"type": "rich_text", "elements": [{"type": "rich_text_list", "style": "bullet", "elements": [
+			{"type": "rich_text_section", "elements": [{"type": "text", "text": "first", "style": {"bold": true}}]}]}]},
+		{"type": "context", "elements": [{"type": "mrkdwn", "text": "small print"}]},
+		{"type": "actions", "elements": [{"type": "button", "text": {"type": "plain_text", "text": "Approve"}}]}]`
+	someAttachments = `[{"color": "good", "title": "Backup", "fields": [{"title": "Size", "value": "12 GB"}]}]`
+)
+
+func (w *Workshop) postBlocks() {
+	content := arguments{"text": "fallback", "blocks": fmt.Sprintf(someBlocks, w.partner), "attachments": someAttachments}
+	ts := w.post(content, "warning", "parts_left_out")
+	w.wantParts(ts, "*Report*", "<@"+w.partner+">", "<https://a.example|the plan> &amp; more", "*first*", "Approve", "12 GB")
+	w.change("chat.update", arguments{"channel": w.room, "ts": ts, "markdown_text": "**all** is [done](https://b.example)"})
+	w.wantParts(ts, "*all* is <https://b.example|done>", "12 GB")
+	w.change("chat.postEphemeral", arguments{"channel": w.room, "user": w.partner, "text": w.text("whisper")})
+}
+
+func (w *Workshop) wantParts(ts string, parts ...string) {
+	text := w.wantNewest("ts", ts).text("messages.0.text")
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			w.failf("the message %s lacks %q: %q", ts, part, text)
+		}
+	}
+}
+
+func (w *Workshop) lookUpPeople() {
+	team := w.read("auth.test", nil, "user_id", w.self, "bot_id", w.self).text("team_id")
+	w.read("team.info", nil, "team.id", team)
+	w.read("bots.info", arguments{"bot": w.self}, "bot.name", w.name)
+	w.read("users.info", arguments{"user": w.partner}, "user.name", w.partnerName, "user.deleted", "false")
+	w.read("users.profile.get", nil, "profile.display_name", w.name)
+	w.read("users.lookupByEmail", arguments{"email": "ada@example.com"}, "error", "users_not_found")
+	w.read("conversations.open", arguments{"users": w.partner}, "channel.user", w.partner)
+	everybody := w.list("users.list", arguments{}, "members", "id")
+	w.wantList("the bots among all users", only(everybody, w.self, w.partner), sorted(w.self, w.partner)...)
+}
+
+func sorted(ids ...string) []string { return slices.Sorted(slices.Values(ids)) }
+
+// only returns those items of a list that are among ids, sorted.
+func only(list []string, ids ...string) []string {
+	return slices.DeleteFunc(sorted(list...), func(id string) bool { return !slices.Contains(ids, id) })
+}
+
+func (w *Workshop) createRoom(name string) (id string) {
+	id = w.change("conversations.create", arguments{"name": name, "is_private": "true"}, "channel.name", name).text("channel.id")
+	w.change("conversations.invite", arguments{"channel": id, "users": w.partner}, "channel.num_members", "2")
+	return id
+}
+
+func (w *Workshop) runRoom() {
+	id := w.createRoom(fmt.Sprint(w.name, "-", w.chores))
+	w.change("conversations.setTopic", arguments{"channel": id, "topic": w.text("topic")}, "channel.topic.value", w.text("topic"))
+	members := w.list("conversations.members", arguments{"channel": id}, "members", "")
+	w.wantList("the members of a new room", sorted(members...), sorted(w.self, w.partner)...)
+	w.change("conversations.archive", arguments{"channel": id})
+	w.read("conversations.info", arguments{"channel": id}, "channel.is_archived", "true")
+	active := w.list("conversations.list", arguments{"types": "private_channel", "exclude_archived": "true"}, "channels", "id")
+	w.wantList("the active ones of two rooms", only(active, id, w.room), w.room)
+}
+
+func (w *Workshop) visitLobby() {
+	lobby := arguments{"channel": w.lobby}
+	w.change("conversations.join", lobby, "channel.is_member", "true")
+	w.wantList("the bot's public rooms", w.list("users.conversations", arguments{}, "channels", "id"), w.lobby)
+	w.change("conversations.leave", lobby)
+	w.change("chat.postMessage", arguments{"channel": w.lobby, "text": w.text("farewell")}, "error", "not_in_channel")
+}
+
+func (w *Workshop) shareFile() {
+	content := make([]byte, 1+w.random.IntN(1<<w.random.IntN(16)))
+	for i := range content {
+		content[i] = byte(w.random.Uint32())
+	}
+	id := w.upload(content)
+	files := fmt.Sprintf(`[{"id": %q, "title": "Figures"}]`, id)
+	w.change("files.completeUploadExternal", arguments{"files": files, "channel_id": w.room, "initial_comment": w.text("file")})
+	size := fmt.Sprint(len(content))
+	ts := w.wantNewest("subtype", "file_share", "files.0.size", size).text("messages.0.ts")
+	address := w.read("files.info", arguments{"file": id}, "file.title", "Figures", "file.size", size).text("file.url_private")
+	if status, got := w.transfer(http.MethodGet, address, nil); status != http.StatusOK || !bytes.Equal(got, content) {
+		w.failf("the download of %s, %s bytes, gives the status %d and %d other bytes: %.200q", id, size, status, len(got), got)
+	}
+	w.change("chat.delete", arguments{"channel": w.room, "ts": ts})
+	w.read("files.info", arguments{"file": id}, "error", "file_not_found")
+}
+
+// upload returns the id of a new file. It begins again if a fault has outlasted the URL.
+func (w *Workshop) upload(content []byte) (id string) {
+	for w.err == nil {
+		began := time.Now()
+		ticket := w.read("files.getUploadURLExternal", arguments{"filename": "figures.bin", "length": fmt.Sprint(len(content))})
+		status, text := w.transfer(http.MethodPost, ticket.text("upload_url"), content)
+		if status == http.StatusOK {
+			return ticket.text("file_id")
+		}
+		if status != http.StatusForbidden || time.Since(began) < time.Hour {
+			w.failf("an upload of %d bytes is answered with %d %q", len(content), status, text)
+		}
+	}
+	return ""
+}
+
+func (w *Workshop) transfer(verb, address string, body []byte) (status int, text []byte) {
+	if w.err == nil {
+		status, text, w.err = w.bot.request(verb, pathOf(address), "application/octet-stream", body)
+	}
+	return status, text
+}
