@@ -85,7 +85,7 @@ func (p *person) uploadOf(size int64) *sharedFile {
 	f := &sharedFile{seed: p.random.Uint64(), by: p}
 	u := client.Upload{Name: p.text() + ".bin", Size: size, Content: bytes.NewReader(contentOf(f.seed, size)), Key: f.seed | 1}
 	err := p.persist(func() (err error) {
-		f.File, err = p.client.Upload(p.ctx, u)
+		f.File, err = p.via().Upload(p.ctx, u)
 		return err
 	})
 	if err != nil || f.Name != u.Name || f.Size != size || f.State != chat.FileStored {
@@ -203,7 +203,7 @@ func (p *person) download(f *sharedFile) bool {
 	var got bytes.Buffer
 	err := p.persist(func() error {
 		got.Reset()
-		_, err := p.client.Download(p.ctx, client.Download{File: f.Key(), To: &got, Size: f.Size})
+		_, err := p.via().Download(p.ctx, client.Download{File: f.Key(), To: &got, Size: f.Size})
 		return err
 	})
 	if wrong := f.checkDownload(p.name, wasTakenBack, got.Bytes(), err); wrong != nil {

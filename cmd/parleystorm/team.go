@@ -46,7 +46,8 @@ type team struct {
 	workload     []operation
 	fileWorkload []operation // none below feature level chat.Teams
 	people       []*person
-	moderator    *person // nil: nobody erases in bulk, or posts
+	pageUsers    []*person // they chat in a browser, and only in virtual time
+	moderator    *person   // nil: nobody erases in bulk, or posts
 	done         sync.WaitGroup
 	finishing    atomic.Bool
 	pace         atomic.Pointer[pace]
@@ -79,6 +80,7 @@ type person struct {
 	*team
 	name   string
 	client *client.Client
+	page   requester // takes the place of client for a person who chats in a browser
 	random *rand.Rand
 
 	said      int                 // texts so far
@@ -90,6 +92,20 @@ type person struct {
 	acked    atomic.Int64  // commands that were decided
 	event    atomic.Uint64 // the last that its feed has brought
 	finished atomic.Bool
+}
+
+// requester takes a person's commands, reads and files to the cluster.
+type requester interface {
+	Start(client.Request)
+	Upload(context.Context, client.Upload) (chat.File, error)
+	Download(context.Context, client.Download) (chat.File, error)
+}
+
+func (p *person) via() requester {
+	if p.page != nil {
+		return p.page
+	}
+	return p.client
 }
 
 // message is the place of one.
@@ -236,7 +252,7 @@ func (t *team) finish() {
 }
 
 func (t *team) unfinished() error {
-	for _, p := range t.everybody() {
+	for _, p := range slices.Concat(t.everybody(), t.pageUsers) {
 		if !p.finished.Load() {
 			return fmt.Errorf("%s still waits for an answer or an event; the feed stands at %d", p.name, p.event.Load())
 		}
@@ -403,7 +419,7 @@ func (p *person) start(r client.Request) (wait func() replica.Reply) {
 		answered()
 		outcome <- o
 	}
-	p.client.Start(r)
+	p.via().Start(r)
 	return func() replica.Reply {
 		select {
 		case o := <-outcome:

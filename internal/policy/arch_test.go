@@ -297,8 +297,10 @@ var rooms = []room{
 	{name: "cmd/parleystorm", ours: "cmd/internal/exitcode internal/host " + machines + " linearizability/crosscheck linearizability linearizability/transcribe " +
 		"realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire",
-		tests: "cmd/parleyd/parleydtest cmd/parleystorm/internal/virtual internal/disk/platter " +
+		tests: "cmd/parleyd/parleydtest cmd/parleystorm/internal/page cmd/parleystorm/internal/virtual internal/disk/platter " +
 			"cmd/parleystorm/internal/socketbot"},
+	{name: "cmd/parleystorm/internal/page", ours: "core/chat core/replica core/session internal/pagerules realnet/client realnet/wire",
+		modules: websocket + " google.golang.org/protobuf"},
 	{name: "cmd/parleystorm/internal/virtual", tests: "golang.org/x/net/nettest"},
 	{name: "cmd/parleystorm/internal/socketbot", modules: websocket},
 	// It measures others, too, and knows nothing of ours.
@@ -326,7 +328,7 @@ func deterministic(name string) bool {
 
 // Nothing that a binary contains may reach these.
 var testOnly = strings.Fields("testing internal/mentiontest internal/refpage internal/proctest internal/tier " +
-	"cmd/parleyd/parleydtest cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
+	"cmd/parleyd/parleydtest cmd/parleystorm/internal/page cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
 	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest " +
 	"realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest internal/disk/platter " +
 	examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)

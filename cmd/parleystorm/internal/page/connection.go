@@ -1,0 +1,335 @@
+package page
+
+// This file is connection.js: it has the sockets, the requests and the timer that the rules ask for.
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/internal/pagerules"
+	"parley/realnet/wire"
+)
+
+type connection struct {
+	rules   *pagerules.Page
+	servers []string // their addresses, by their places in the rules
+	began   time.Time
+	timer   *time.Timer // of the rules
+
+	socket, inquiry *socket              // nil: none is open or opening
+	search          []context.CancelFunc // of its requests
+	endCookies      context.CancelFunc   // nil: no cookie was passed on yet
+	epoch           uint64               // of the cluster
+}
+
+// socket is a WebSocket from the moment at which it begins to open.
+type socket struct {
+	ctx      context.Context
+	close    context.CancelFunc
+	address  string
+	serverID uint64      // from its hello
+	outgoing chan []byte // like a browser, the page never waits for a write
+
+	calls    []openCall // oldest first
+	lastCall uint64
+	anchored bool // the cluster has accepted the outbox's anchor on it
+}
+
+type openCall struct {
+	id    uint64
+	since time.Duration
+	then  func(*replica.Reply)
+}
+
+const (
+	probeID = 0
+	// maxOutgoing is far more frames than a page writes before it gives up a server that does not read.
+	maxOutgoing = 1024
+)
+
+// lost is the reply to a call whose socket has ended.
+var lost = replica.Reply{Class: session.Unknown, Code: string(replica.Unavailable)}
+
+func (p *Page) now() time.Duration { return time.Since(p.began) }
+
+func (p *Page) followRules(servers []string, home int) {
+	p.servers = servers
+	p.rules = pagerules.New(pagerules.Config{Servers: len(servers), Home: home, Visible: p.cfg.Visible, Seed: p.cfg.Seed})
+}
+
+// learnServers takes the list that a server sends on the socket, and that server's own address. The rules know a fixed list, so new
+// rules take over the open socket.
+func (p *Page) learnServers(servers []string, own string) {
+	if !slices.Contains(servers, own) { // it is no member any more
+		servers = append(servers, own)
+	}
+	if slices.Equal(servers, p.servers) {
+		return
+	}
+	p.followRules(servers, slices.Index(servers, own))
+	var done pagerules.Output
+	p.rules.Step(p.now(), pagerules.Connect{}, &done)
+	p.rules.Step(p.now(), pagerules.Opened{}, &done)
+	p.tellBusy()
+	p.step(pagerules.Frame{Attached: true})
+	p.updateCookies()
+}
+
+// step steps the rules, and does what they ask.
+func (p *Page) step(in pagerules.Input) {
+	var out pagerules.Output
+	p.rules.Step(p.now(), in, &out)
+	p.timer.Reset(p.rules.Deadline() - p.now())
+	searched := len(p.search) > 0
+	if out.EndSearch {
+		for _, cancel := range p.search {
+			cancel()
+		}
+		p.search = nil
+	}
+	if out.EndInquiry {
+		p.inquiry.close()
+		p.inquiry = nil
+	}
+	if out.Close {
+		p.dropSocket()
+	}
+	switch {
+	case out.Dial:
+		p.socket = p.dial(p.servers[p.rules.Server()])
+		if searched {
+			p.updateCookies()
+		}
+	case out.Inquire:
+		p.inquiry = p.dial(p.servers[p.rules.Standby()])
+		p.askForBeats(p.inquiry, pagerules.VisibleBeat)
+	case out.Adopt:
+		p.socket = p.inquiry
+		p.inquiry = nil
+		p.identify()
+	}
+	if out.Beats > 0 && p.socket != nil {
+		p.askForBeats(p.socket, out.Beats)
+	}
+	if out.Probe {
+		p.send(p.socket, &wire.ClientFrame{Calls: []*wire.Call{whoami()}})
+	}
+	for _, r := range out.Ask {
+		p.startRequest(r)
+	}
+}
+
+func whoami() *wire.Call {
+	return &wire.Call{Id: probeID, What: &wire.Call_Whoami{Whoami: &wire.Whoami{}}}
+}
+
+func (p *Page) askForBeats(s *socket, every time.Duration) {
+	p.send(s, &wire.ClientFrame{Beats: &wire.Beats{EveryMs: uint32(every.Milliseconds())}})
+}
+
+func (p *Page) startRequest(r pagerules.Request) {
+	ctx, cancel := context.WithCancel(p.ctx)
+	p.search = append(p.search, cancel)
+	address := p.servers[r.Server]
+	p.workers.Go(func() {
+		verdict := p.askSession(ctx, address)
+		p.post(ctx, func() { p.step(pagerules.Answered{Request: r, Verdict: verdict}) })
+	})
+}
+
+func (p *Page) dial(address string) *socket {
+	s := &socket{address: address, outgoing: make(chan []byte, maxOutgoing)}
+	s.ctx, s.close = context.WithCancel(p.ctx)
+	p.workers.Go(func() {
+		p.serve(s)
+		p.post(s.ctx, func() {
+			if s == p.socket {
+				p.step(pagerules.Closed{})
+			}
+		})
+	})
+	return s
+}
+
+// serve returns when a socket has ended. An inquiry may become the page's socket meanwhile.
+func (p *Page) serve(s *socket) {
+	options := &websocket.DialOptions{HTTPClient: p.browser, HTTPHeader: http.Header{"Origin": {p.cfg.URL}}}
+	ws, _, err := websocket.Dial(s.ctx, s.address+"/api/socket?device="+p.device, options)
+	if err != nil {
+		return
+	}
+	defer ws.CloseNow()
+	ws.SetReadLimit(-1)
+	p.workers.Go(func() { s.writeAll(ws) })
+	p.post(s.ctx, func() {
+		if s == p.socket {
+			p.step(pagerules.Opened{})
+			p.identify()
+		}
+	})
+	for {
+		_, text, err := ws.Read(s.ctx)
+		if err != nil {
+			return
+		}
+		p.post(s.ctx, func() { p.receive(s, text) })
+	}
+}
+
+func (s *socket) writeAll(ws *websocket.Conn) {
+	for {
+		select {
+		case text := <-s.outgoing:
+			_ = ws.Write(s.ctx, websocket.MessageText, text) // the reader notices an end, too
+		case <-s.ctx.Done():
+			return
+		}
+	}
+}
+
+func (p *Page) send(s *socket, f *wire.ClientFrame) {
+	select {
+	case s.outgoing <- encode(f):
+	default:
+		p.failf("%d frames wait for %s, and the page has not left it", maxOutgoing, s.address)
+	}
+}
+
+func (p *Page) dropSocket() {
+	s := p.socket
+	s.close()
+	p.socket = nil
+	p.closeFeed("the socket has ended")
+	for _, c := range s.calls {
+		c.then(&lost)
+	}
+}
+
+// identify has a majority confirm the device and what the page has shown, and then asks for the feed.
+func (p *Page) identify() {
+	s := p.socket
+	p.call(p.anchoredCall(replica.Call{Query: replica.Whoami{}}), func(who *replica.Reply) {
+		switch {
+		case s != p.socket:
+		case who.Code != "":
+			p.step(pagerules.Frame{Ended: true}) // a search finds out more
+		default:
+			p.askForFeed(who.Pos)
+		}
+	})
+}
+
+func (p *Page) anchoredCall(c replica.Call) replica.Call {
+	c.Pos.Epoch = p.epoch
+	c.Anchor = p.anchor
+	return c
+}
+
+// call makes one attempt on the socket. then always gets a reply.
+func (p *Page) call(c replica.Call, then func(*replica.Reply)) {
+	s := p.socket
+	s.lastCall++
+	c.ID = s.lastCall
+	w, err := encodeCall(&c)
+	if err != nil {
+		p.failf("encode a call: %w", err)
+		return
+	}
+	s.calls = append(s.calls, openCall{c.ID, p.now(), then})
+	p.send(s, &wire.ClientFrame{Calls: []*wire.Call{w}})
+	p.tellBusy()
+}
+
+func (p *Page) tellBusy() {
+	busy := pagerules.Busy{Since: pagerules.Never}
+	if calls := p.socket.calls; len(calls) > 0 {
+		busy.Since = calls[0].since
+	}
+	p.step(busy)
+}
+
+// receive takes a frame. Each part of it may end the socket.
+func (p *Page) receive(s *socket, text []byte) {
+	f, err := decodeFrame(text)
+	if err != nil {
+		p.failf("read a frame of %s: %w: %.300s", s.address, err, text)
+		return
+	}
+	if f.Hello != nil {
+		s.serverID = f.Hello.GetId()
+	}
+	if s != p.socket {
+		if slices.Contains(f.Beat.GetLost(), p.socket.serverID) {
+			p.step(pagerules.Lost{})
+		}
+		return
+	}
+	if b := f.Beat; b != nil {
+		p.step(pagerules.Beat{Current: b.GetCurrent(), Return: time.Duration(b.GetReturnMs()) * time.Millisecond, Lost: len(b.GetLost())})
+	}
+	p.step(pagerules.Frame{Attached: len(f.Attached) > 0})
+	if f.address != "" {
+		p.learnServers(f.servers, f.address)
+	}
+	for _, a := range f.Attached {
+		p.notePosition(a.GetIndex(), a.GetCheck())
+		p.openFeed(a.GetAfter())
+		p.resume()
+	}
+	p.takePushes(f.Pushes)
+	for _, r := range f.Replies {
+		if s == p.socket {
+			p.takeReply(r)
+		}
+	}
+	for _, c := range f.Closings {
+		if !slices.Contains([]wire.Why{wire.Why_WHY_RESUME, wire.Why_WHY_NO_SESSION}, c.GetWhy()) {
+			p.failf("%s ends the feed for good: %v", s.address, c)
+		}
+	}
+	if s == p.socket && (f.failure != "" || len(f.Closings) > 0) {
+		p.step(pagerules.Frame{Ended: true})
+	}
+}
+
+func (p *Page) notePosition(index, check uint64) {
+	if index > p.anchor.Index && (check != 0 || p.anchor.Check == 0) {
+		p.anchor = session.Anchor{Index: index, Check: check}
+	}
+}
+
+func (p *Page) takeReply(w *wire.Reply) {
+	s := p.socket
+	r, _, err := wire.DecodeReply(w)
+	if err != nil {
+		p.failf("read a reply of %s: %w", s.address, err)
+		return
+	}
+	if r.Code == string(replica.WrongEpoch) {
+		p.failf("%s says that the cluster has lost what the page has shown, up to position %d", s.address, p.anchor.Index)
+		return
+	}
+	p.notePosition(w.GetIndex(), w.GetCheck())
+	if r.ID == probeID {
+		verdict := pagerules.Ready
+		if code := replica.Code(r.Code); code == replica.Unavailable || code == replica.NotLeader {
+			verdict = pagerules.NotReady
+		}
+		p.step(pagerules.Frame{Probe: verdict})
+		return
+	}
+	i := slices.IndexFunc(s.calls, func(c openCall) bool { return c.id == r.ID })
+	if i < 0 {
+		return
+	}
+	then := s.calls[i].then
+	s.calls = slices.Delete(s.calls, i, i+1)
+	p.tellBusy()
+	then(&r)
+}

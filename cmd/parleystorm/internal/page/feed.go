@@ -1,0 +1,112 @@
+package page
+
+import (
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/internal/pagerules"
+	"parley/realnet/client"
+	"parley/realnet/wire"
+)
+
+// Messages of rooms are acknowledged after one to two times ackAfter, or when there are more than ackEvents.
+const (
+	ackAfter  = 7 * time.Second
+	ackEvents = 32
+	maxMarks  = 100 // in a frame
+	feedSub   = 1
+)
+
+type feed struct {
+	stretch  uint64 // names the feed on the present socket in the history; 0: there is none
+	n, acked uint64 // the last event, and the last one that was acknowledged
+	screen   []uint64
+}
+
+// Show tells the servers which conversation a visible page has on its screen.
+func (p *Page) Show(id chat.ConversationID) {
+	p.post(p.ctx, func() {
+		if p.cfg.Visible {
+			p.screen = []uint64{uint64(id)}
+			p.tellScreen()
+		}
+	})
+}
+
+func (p *Page) tellScreen() {
+	if p.rules.Online() {
+		p.send(p.socket, &wire.ClientFrame{Screen: &wire.Screen{Conversations: p.screen}})
+	}
+}
+
+func (p *Page) askForFeed(from replica.Pos) {
+	attach := &wire.Attach{Sub: feedSub, FromCursor: true, Epoch: from.Epoch, Index: uint64(from.Index),
+		Rooms: true, Reads: true, Live: true, Level: uint32(chat.NewestLevel)}
+	p.send(p.socket, &wire.ClientFrame{Attaches: []*wire.Attach{attach}})
+}
+
+func (p *Page) openFeed(after uint64) {
+	p.stretch = newRecordID()
+	p.n = after
+	p.acked = after
+	p.record(client.Observation{Kind: client.FeedOpened, Feed: p.stretch, After: after, Server: p.socket.address})
+	p.tellScreen()
+}
+
+func (p *Page) closeFeed(why string) {
+	if p.stretch != 0 {
+		p.record(client.Observation{Kind: client.FeedClosed, Feed: p.stretch, Why: why})
+		p.stretch = 0
+	}
+}
+
+// takePushes acknowledges all but the messages of rooms at once.
+func (p *Page) takePushes(pushes []*wire.Push) {
+	settled := p.n == p.acked
+	mayWait := uint64(ackEvents)
+	var marks []chat.Mark
+	for _, w := range pushes {
+		push, err := wire.DecodePush(w)
+		if err != nil {
+			p.failf("read a push of %s: %w", p.socket.address, err)
+			return
+		}
+		p.notePosition(w.GetIndex(), w.GetCheck())
+		if !push.IsEvent() {
+			continue
+		}
+		e := push.Event
+		if e.N != p.n+1 {
+			p.failf("%s sends event %d after event %d", p.socket.address, e.N, p.n)
+			return
+		}
+		p.n = e.N
+		p.record(client.Observation{Kind: client.Pushed, Feed: p.stretch, N: e.N, Push: &push})
+		if push.Room == "" && (e.Kind == chat.MessageEvent || e.Kind == chat.CatchUpEvent) {
+			marks = append(marks, chat.Mark{Conversation: e.Conversation, Seq: e.To})
+		}
+		if push.Room == "" || push.Message == nil {
+			mayWait = 0
+		}
+		if len(marks) == maxMarks {
+			p.acknowledge(marks)
+			marks = nil
+		}
+	}
+	if p.n-p.acked > mayWait {
+		p.acknowledge(marks)
+	} else if settled && p.n > p.acked {
+		spread := ackAfter * time.Duration(pagerules.Chance(p.cfg.Seed, p.now())) / pagerules.Chances
+		p.after(p.socket.ctx, ackAfter+spread, func() { p.acknowledge(nil) })
+	}
+}
+
+func (p *Page) acknowledge(marks []chat.Mark) {
+	if p.n == p.acked {
+		return
+	}
+	p.acked = p.n
+	p.record(client.Observation{Kind: client.Acked, Feed: p.stretch, N: p.n})
+	p.send(p.socket, &wire.ClientFrame{Acks: []*wire.Ack{wire.EncodeAck(&replica.Ack{Sub: feedSub, N: p.n, Marks: marks})}})
+}

@@ -1,0 +1,178 @@
+package page
+
+// Commands follow outbox.js: only the first has a number, and it is repeated until the cluster has decided it. Queries follow ask in
+// connection.js.
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/realnet/client"
+)
+
+const (
+	beyondAll   = 1 << 52         // a Void with this number is answered with the device's next one
+	repeatAfter = 3 * time.Second // without an answer
+	shortPause  = 250 * time.Millisecond
+	maxPause    = 10 * time.Second
+	maxHistory  = 100 // messages that a server gives a page at once
+)
+
+type outbox struct {
+	commands []*request  // without an answer, in order
+	next     uint64      // the number of the first; 0: the cluster has to tell
+	pause    *time.Timer // until the next attempt; nil: it may be made now
+
+	queries []*request // that wait for a connection
+}
+
+// request is a command or a query, with all its attempts.
+type request struct {
+	client.Request
+	op    uint64 // in the history; 0: no attempt was made
+	after uint64 // a position that the page knew before the first attempt
+}
+
+// Start is that of a client.Client, for a Command or a Query. Done must not block, and is not called if the page ends first.
+func (p *Page) Start(r client.Request) {
+	if q, ok := r.Query.(replica.History); ok {
+		q.Limit = min(q.Limit, maxHistory)
+		r.Query = q
+	}
+	p.post(p.ctx, func() {
+		if r.Command == nil {
+			p.ask(&request{Request: r})
+			return
+		}
+		p.commands = append(p.commands, &request{Request: r})
+		p.pump()
+	})
+}
+
+// resume sends what has waited for a connection.
+func (p *Page) resume() {
+	p.endPause()
+	waiting := p.queries
+	p.queries = nil
+	for _, r := range waiting {
+		p.ask(r)
+	}
+}
+
+func (p *Page) begin(r *request, dseq uint64) {
+	if r.op == 0 {
+		r.op = newRecordID()
+		r.after = p.anchor.Index
+		p.record(client.Observation{Kind: client.Called, Op: r.op, DSeq: dseq, Command: r.Command, Query: r.Query})
+	}
+}
+
+func (p *Page) settle(r *request, dseq uint64, reply *replica.Reply) {
+	p.record(client.Observation{Kind: client.Answered, Op: r.op, DSeq: dseq, Reply: *reply})
+	r.Done(client.Outcome{DSeq: dseq, Reply: *reply})
+}
+
+func isDecided(r *replica.Reply) bool {
+	return r.Class == session.Applied || r.Class == session.Rejected
+}
+
+func isTemporary(r *replica.Reply) bool {
+	return slices.Contains([]replica.Code{replica.Unavailable, replica.NotLeader, replica.Busy, replica.Rate}, replica.Code(r.Code))
+}
+
+func pauseAfter(r *replica.Reply) time.Duration {
+	return cmp.Or(time.Duration(r.AfterMs)*time.Millisecond, shortPause)
+}
+
+func (p *Page) ask(r *request) {
+	if !p.rules.Online() {
+		p.queries = append(p.queries, r)
+		return
+	}
+	p.begin(r, 0)
+	p.call(replica.Call{Query: r.Query}, func(reply *replica.Reply) {
+		switch {
+		case isTemporary(reply):
+			p.after(p.ctx, pauseAfter(reply), func() { p.ask(r) })
+		case isDecided(reply):
+			p.settle(r, 0, reply)
+		default:
+			p.failf("a %T is refused with %s %s", r.Query, reply.Code, reply.Why)
+		}
+	})
+}
+
+// pump makes the attempt that is due. On each socket, the first one shows the anchor and asks for the next number.
+func (p *Page) pump() {
+	switch s := p.socket; {
+	case !p.rules.Online() || p.pause != nil:
+	case !s.anchored:
+		p.pauseFor(repeatAfter)
+		probe := replica.Call{Command: chat.Void{}, DSeq: beyondAll}
+		p.call(p.anchoredCall(probe), func(reply *replica.Reply) { p.takeNumber(s, reply) })
+	case len(p.commands) > 0:
+		r := p.commands[0]
+		p.begin(r, p.next)
+		p.pauseFor(repeatAfter)
+		attempt := replica.Call{Command: r.Command, DSeq: p.next, Through: p.next - 1}
+		p.call(p.anchoredCall(attempt), func(reply *replica.Reply) { p.takeAnswer(r, reply) })
+	}
+}
+
+func (p *Page) pauseFor(d time.Duration) {
+	if p.pause != nil {
+		p.pause.Stop()
+	}
+	var mine *time.Timer
+	mine = p.after(p.ctx, min(d, maxPause), func() {
+		if p.pause == mine {
+			p.endPause()
+		}
+	})
+	p.pause = mine
+}
+
+func (p *Page) endPause() {
+	if p.pause != nil {
+		p.pause.Stop()
+	}
+	p.pause = nil
+	p.pump()
+}
+
+func (p *Page) takeNumber(s *socket, reply *replica.Reply) {
+	switch session.Code(reply.Code) {
+	case session.SeqGap:
+		s.anchored = true
+		p.next = cmp.Or(p.next, reply.Expected)
+		p.endPause()
+	case session.NoSession:
+		p.failf("%s does not know the device: %s", s.address, reply.Why)
+	default:
+		p.pauseFor(pauseAfter(reply))
+	}
+}
+
+// takeAnswer takes the reply to any attempt of a command. Only this page numbers the device's commands, and nobody restores the
+// cluster. So the rules for a number that was lost or used twice must never apply.
+func (p *Page) takeAnswer(r *request, reply *replica.Reply) {
+	misnumbered := slices.Contains([]session.Code{session.SeqGap, session.SeqReused, session.Window}, session.Code(reply.Code))
+	switch {
+	case len(p.commands) == 0 || p.commands[0] != r: // another attempt was faster
+	case !isDecided(reply) && (isTemporary(reply) || reply.Code == string(replica.NoSpace)):
+		p.pauseFor(pauseAfter(reply))
+	case !isDecided(reply) || misnumbered:
+		p.failf("command %d, a %T, is refused with %s %s", p.next, r.Command, reply.Code, reply.Why)
+	case reply.Replayed && uint64(reply.Pos.Index) <= r.after:
+		p.failf("command %d was first sent after position %d, and gets the answer of position %d", p.next, r.after, reply.Pos.Index)
+	default:
+		p.settle(r, p.next, reply)
+		p.commands = p.commands[1:]
+		p.next++
+		p.endPause()
+	}
+}

@@ -1,0 +1,239 @@
+package page
+
+// This file is servers.js: requests over HTTP, signing in, and a cookie for each server's name.
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/internal/pagerules"
+	"parley/realnet/client"
+	"parley/realnet/wire"
+)
+
+const (
+	requestWithin = 45 * time.Second
+	cookieWithin  = 8 * time.Second
+	loadWithin    = 8 * time.Second
+	// slowestLine is the bytes a second for which a request gets more time.
+	slowestLine = 16 << 10
+)
+
+// Request is one over HTTP.
+type Request struct {
+	Method, Path string
+	Header       http.Header
+	Body         []byte
+	Expected     int64 // bytes of the answer, if it is long
+}
+
+// Answer is a whole one.
+type Answer struct {
+	Status int
+	Header http.Header
+	Body   []byte
+}
+
+func (a Answer) String() string { return fmt.Sprintf("%d %.200q", a.Status, a.Body) }
+
+// exchange makes one request as a browser does. Its error means that no server has answered.
+func (p *Page) exchange(ctx context.Context, address string, r Request, within time.Duration) (Answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, within+time.Duration(int64(len(r.Body))+r.Expected)*time.Second/slowestLine)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, r.Method, address+r.Path, bytes.NewReader(r.Body))
+	if err != nil {
+		return Answer{}, err
+	}
+	maps.Copy(request.Header, r.Header)
+	crossOrigin := address != p.cfg.URL
+	if crossOrigin || r.Method != http.MethodGet {
+		request.Header.Set("Origin", p.cfg.URL)
+	}
+	response, err := p.browser.Do(request)
+	if err != nil {
+		return Answer{}, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	a := Answer{response.StatusCode, response.Header, body}
+	allowed := a.Header.Get("Access-Control-Allow-Origin") == p.cfg.URL && a.Header.Get("Access-Control-Allow-Credentials") == "true"
+	if crossOrigin && !allowed && a.Status != http.StatusServiceUnavailable { // a server that stops has no more to say
+		p.failf("a browser would hide the answer to %s %s%s from the page, for lack of CORS headers: %v", r.Method, address, r.Path, a)
+	}
+	return a, err
+}
+
+// Fetch makes one attempt at the server of the page's socket, and gives up when the page leaves that. If another attempt may help, its
+// error is a *client.NotAppliedError.
+func (p *Page) Fetch(ctx context.Context, r Request) (Answer, error) {
+	online := make(chan *socket, 1)
+	p.post(p.ctx, func() {
+		if p.rules.Online() {
+			online <- p.socket
+		}
+		close(online)
+	})
+	var s *socket
+	select {
+	case s = <-online:
+	case <-p.ctx.Done():
+	}
+	if s == nil {
+		return decided(Answer{}, errOffline)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.ctx, cancel)()
+	return decided(p.exchange(ctx, s.address, r, requestWithin))
+}
+
+// Load is Fetch under the shared name, which alone has the page's files.
+func (p *Page) Load(ctx context.Context, path string, header http.Header) (Answer, error) {
+	return decided(p.exchange(ctx, p.cfg.URL, Request{Method: http.MethodGet, Path: path, Header: header}, loadWithin))
+}
+
+// temporaryStatuses are those after which the real page tries again.
+var temporaryStatuses = []int{http.StatusServiceUnavailable, http.StatusRequestTimeout, http.StatusInsufficientStorage}
+
+func decided(a Answer, err error) (Answer, error) {
+	if err == nil && slices.Contains(temporaryStatuses, a.Status) {
+		err = fmt.Errorf("the server answers %v", a)
+	}
+	if err != nil {
+		return a, &client.NotAppliedError{Code: string(replica.Unavailable), Cause: err}
+	}
+	return a, nil
+}
+
+// SignIn opens a device with a chat.Signup or a chat.Login. It makes one attempt, so the cluster must be well.
+func (p *Page) SignIn(command chat.Command) error {
+	defer p.cfg.Transport.CloseIdleConnections()
+	call, err := encodeCall(&replica.Call{Command: command})
+	if err != nil {
+		return err
+	}
+	const first = 1
+	op := newRecordID()
+	p.record(client.Observation{Kind: client.Called, Op: op, DSeq: first, Command: command})
+	a, err := p.exchange(p.ctx, p.cfg.URL, Request{Method: http.MethodPost, Path: "/api/session", Body: encode(call)}, requestWithin)
+	if err != nil {
+		return fmt.Errorf("sign in: %w", err)
+	}
+	var w wire.Reply
+	var opened struct{ Device string }
+	if decode(a.Body, &w) != nil || json.Unmarshal(a.Body, &opened) != nil || opened.Device == "" {
+		return fmt.Errorf("a %T is answered with %v", command, a)
+	}
+	reply, _, err := wire.DecodeReply(&w)
+	if err != nil {
+		return fmt.Errorf("sign in: %w", err)
+	}
+	p.record(client.Observation{Kind: client.Answered, Op: op, DSeq: first, Reply: reply})
+	p.device = opened.Device
+	p.epoch = reply.Pos.Epoch
+	return nil
+}
+
+// askSession makes one request of a search. The rules assume a cookie for each server, so one that has none yet counts as silent.
+func (p *Page) askSession(ctx context.Context, address string) pagerules.Verdict {
+	host, _ := url.Parse(address) // the request fails, too
+	hasCookie := host != nil && len(p.browser.Jar.Cookies(host)) > 0
+	a, err := p.exchange(ctx, address, Request{Method: http.MethodGet, Path: "/api/session"}, requestWithin)
+	var told struct {
+		Hello        json.RawMessage
+		Code, Device string
+		Ready        bool
+	}
+	if err != nil || json.Unmarshal(a.Body, &told) != nil || told.Hello == nil {
+		return pagerules.NoAnswer
+	}
+	signedOut := told.Code == string(session.NoSession) || told.Code == string(chat.Fenced)
+	switch {
+	case told.Device != p.device && hasCookie:
+		p.failf("%s does not accept the cookie that it has set", address)
+	case told.Device != p.device:
+	case signedOut:
+		p.failf("%s signs the page out with %s", address, told.Code)
+	case told.Ready && told.Code == "":
+		return pagerules.Ready
+	default:
+		return pagerules.NotReady
+	}
+	return pagerules.NoAnswer
+}
+
+// updateCookies gives each other name the cookie of the device, by tickets of the socket's server. It goes on until all have it.
+func (p *Page) updateCookies() {
+	if p.endCookies != nil {
+		p.endCookies()
+	}
+	var ctx context.Context
+	ctx, p.endCookies = context.WithCancel(p.ctx)
+	isCurrent := func(address string) bool { return address == p.socket.address }
+	p.passTickets(ctx, slices.DeleteFunc(append(slices.Clone(p.servers), p.cfg.URL), isCurrent), time.Second)
+}
+
+func (p *Page) passTickets(ctx context.Context, left []string, pause time.Duration) {
+	issuer := p.servers[p.rules.Server()]
+	if p.socket != nil {
+		issuer = p.socket.address
+	}
+	p.workers.Go(func() {
+		left := p.setCookies(ctx, issuer, left)
+		if len(left) > 0 {
+			p.after(ctx, pause, func() { p.passTickets(ctx, left, min(2*pause, 15*time.Second)) })
+		}
+	})
+}
+
+type tickets struct {
+	Tickets []ticket `json:"tickets"`
+}
+
+type ticket struct {
+	Address string `json:"address"`
+	Ticket  string `json:"ticket"`
+}
+
+// setCookies makes one attempt, and returns the addresses at which it has failed.
+func (p *Page) setCookies(ctx context.Context, issuer string, addresses []string) (left []string) {
+	var issued tickets
+	p.postJSON(ctx, issuer, "/api/tickets?device="+p.device, nil, &issued)
+	left = make([]string, len(addresses))
+	var attempts sync.WaitGroup
+	for i, address := range addresses {
+		isForOther := func(t ticket) bool { return address != p.cfg.URL && address != t.Address }
+		fitting := slices.DeleteFunc(slices.Clone(issued.Tickets), isForOther)
+		attempts.Go(func() {
+			var redeemed struct{ Device string }
+			if len(fitting) > 0 {
+				p.postJSON(ctx, address, "/api/cookie", tickets{fitting}, &redeemed)
+			}
+			if redeemed.Device != p.device {
+				left[i] = address
+			}
+		})
+	}
+	attempts.Wait()
+	return slices.DeleteFunc(left, func(address string) bool { return address == "" })
+}
+
+// postJSON leaves answer empty unless a server gives one.
+func (p *Page) postJSON(ctx context.Context, address, path string, body, answer any) {
+	text, _ := json.Marshal(body) // strings cannot fail
+	if a, err := p.exchange(ctx, address, Request{Method: http.MethodPost, Path: path, Body: text}, cookieWithin); err == nil {
+		_ = json.Unmarshal(a.Body, answer)
+	}
+}
