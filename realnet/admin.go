@@ -131,7 +131,8 @@ func (s *Server) barrier(ctx context.Context) (raft.Index, error) {
 		if r.Class == session.Applied {
 			return r.Pos.Index, nil
 		}
-		// No leader, or none that a majority follows: there may be one soon.
+		// No leader, or none that a majority follows: there may be one soon. A server that repairs its data says so at once.
+		rest(ctx, askAgain) // if ctx ends, askSelf says so
 	}
 }
 
