@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/realnet/client"
 )
 
@@ -99,10 +100,19 @@ func (p *person) uploadOf(size int64) *sharedFile {
 // persist repeats a transfer until the cluster has decided it.
 func (p *person) persist(transfer func() error) error {
 	for {
-		if err := transfer(); !errors.As(err, new(*client.NotAppliedError)) || !p.think(pollEvery) {
+		if err := transfer(); !p.mayPass(err) || !p.think(pollEvery) {
 			return err
 		}
 	}
+}
+
+// mayPass says that a transfer has failed for a reason that the storm has caused.
+func (t *team) mayPass(err error) bool {
+	refusal, isRefusal := errors.AsType[*client.FileError](err)
+	if isRefusal && refusal.Code == string(replica.NoSpace) {
+		return t.noRoom.Load()
+	}
+	return errors.As(err, new(*client.NotAppliedError))
 }
 
 func (p *person) shareSome() bool {

@@ -19,7 +19,6 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/host"
 	"parley/linearizability/transcribe"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -37,10 +36,10 @@ type team struct {
 	ctx          context.Context
 	stop         context.CancelFunc
 	fail         func(error)
-	keys         atomic.Pointer[realnet.ClusterKeys] // with the addresses of the present members, for new devices
-	webs         atomic.Pointer[[]string]            // where the present members take webhooks
-	hooks        *http.Transport                     // of the senders
-	networkOf    func(name string) host.Network      // of a person's device
+	keys         atomic.Pointer[realnet.ClusterKeys]         // with the addresses of the present members, for new devices
+	webs         atomic.Pointer[[]string]                    // where the present members take webhooks
+	hooks        *http.Transport                             // of the senders
+	equip        func(name string, cfg *client.Config) error // completes a new device
 	record       func(client.Observation)
 	recorder     *recording.Recorder
 	workload     []operation
@@ -50,6 +49,7 @@ type team struct {
 	moderator    *person   // nil: nobody erases in bulk, or posts
 	done         sync.WaitGroup
 	finishing    atomic.Bool
+	noRoom       atomic.Bool // a majority of the disks is full, or was a moment ago
 	pace         atomic.Pointer[pace]
 	promise      promise
 	writers      atomic.Int64 // people who may still give commands
@@ -121,7 +121,7 @@ func newTeam(ctx context.Context, workload []operation, fail func(error)) *team 
 	t := &team{fail: fail, workload: workload, rooms: []string{"#general"}, popular: []message{firstOfGeneral},
 		attached: map[place][]attachment{}, filesAt: map[place][]*sharedFile{}, succeeded: map[string]int{}, events: map[string]int{},
 		secrets: map[string]bool{}, posts: map[string]uint64{}, hooks: hookTransport()}
-	t.networkOf = func(string) host.Network { return nil }
+	t.equip = func(string, *client.Config) error { return nil }
 	t.setPace(1)
 	t.ctx, t.stop = context.WithCancel(ctx)
 	return t
@@ -160,8 +160,10 @@ func (t *team) add(name string, keys realnet.ClusterKeys, record func(client.Obs
 func (t *team) newPerson(name string, keys realnet.ClusterKeys, record func(client.Observation)) (*person, error) {
 	invite := keys.Invitation(nil)
 	cfg := client.Config{Servers: invite.Servers, Keys: trust.NewKeyring(invite.ClusterKeys(), nil), Secret: secretOf(name), Record: record}
-	cfg.Network = t.networkOf(name)
 	copy(cfg.Device[:], name)
+	if err := t.equip(name, &cfg); err != nil {
+		return nil, err
+	}
 	c, err := client.New(cfg)
 	if err != nil {
 		return nil, err
@@ -174,7 +176,7 @@ func secretOf(name string) [32]byte { return sha256.Sum256([]byte(name)) }
 func (t *team) close() {
 	t.stop()
 	for _, p := range t.everybody() {
-		_ = p.client.Close() // it has no outbox file to fail on
+		_ = p.client.Close() // the storm is decided
 	}
 	t.done.Wait()
 }

@@ -57,6 +57,7 @@ var ownKinds = []kind{
 		off: "a new pod is ready before all servers reach it"},
 	{fault: fault{name: "chores"}, ownBegin: (*machines).doChores, target: theCluster, longest: time.Second, planned: true},
 	{fault: fault{name: "condemn"}, ownBegin: (*machines).condemn, target: oneServer, longest: time.Minute},
+	{fault: fault{name: "rot"}, ownBegin: (*machines).rot, target: oneServer, longest: time.Minute},
 	{fault: fault{name: "stuck-reader"}, ownBegin: (*machines).stuckReader, target: oneClient},
 	{fault: fault{name: "stuck-upload"}, ownBegin: (*machines).stuckUpload, target: onePerson},
 	{fault: fault{name: "sleep"}, ownBegin: (*machines).sleepingClient, target: oneClient},
@@ -153,6 +154,7 @@ func (c *machines) slowDisk(r *round) (func() error, error) {
 func (c *machines) fillDisk(r *round) (func() error, error) {
 	free := []int64{0, 0, 100 << 10, 8 << 20, 40 << 20, 100 << 20}[r.random().IntN(6)]
 	c.say("  %d KiB are left", free>>10)
+	c.team.noRoom.Store(r.all)
 	return c.onEach(r, func(m *machine) func() bool {
 		m.diskWasBad.Store(true)
 		m.disk.SetFree(free)

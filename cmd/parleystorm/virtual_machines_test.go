@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -12,6 +13,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -45,7 +47,8 @@ type machines struct {
 	certFile string // the page's certificate and its key
 	trusted  *x509.CertPool
 	accepted atomic.Int64
-	bots     *bots // nil until they have joined
+	outbox   io.Closer // nil: nobody has one yet
+	bots     *bots     // nil until they have joined
 
 	byServer map[*server]*machine
 	parties  sync.Map // *virtual.Machine to party, for servers
@@ -69,11 +72,11 @@ func newMachines(s *storm, p plan, unit virtual.Unit) (*machines, error) {
 	return c, c.makeCertificate()
 }
 
-// inspect demands TLS of everybody but the operator, who asks for /readyz.
+// inspect demands TLS of everybody but the operator, who asks the port for monitoring.
 func (c *machines) inspect(to *virtual.Machine, first []byte) {
 	if first[0] == tlsHandshake {
 		c.accepted.Add(1)
-	} else if !strings.HasPrefix(string(first), "GET /readyz") {
+	} else if !bytes.Contains(first, []byte("\r\nHost: "+to.Name+metricsPort)) {
 		c.fail(fmt.Errorf("a connection to %s is in clear text: %.30q", to.Name, first))
 	}
 }
@@ -136,6 +139,9 @@ func (c *machines) partyOf(m *virtual.Machine) party {
 // serveFlags are those of the storm on processes, with a page under the server's own name.
 func (c *machines) serveFlags(m *machine) []string {
 	flags := strings.Fields("serve --share 100 --ballast 1MiB --file-grace 1s")
+	if c.plan.logsInputs {
+		flags = append(flags, "--diary", m.server.dir+".inputs")
+	}
 	return append(flags, "--data", m.server.dir, "--purge-after", c.plan.purgeAfter.String(), "--metrics", m.Name+metricsPort,
 		"--web", m.Name+webPort, "--web-cert", c.certFile, "--web-url", "https://"+domain, "--web-name", m.Name)
 }
@@ -247,6 +253,9 @@ func (c *machines) close() error {
 	}
 	for _, d := range c.devices {
 		d.Exit()
+	}
+	if c.outbox != nil {
+		err = errors.Join(err, c.outbox.Close())
 	}
 	return err
 }

@@ -45,10 +45,13 @@ func (c *machines) rollout(r *round) (func() error, error) {
 }
 
 // askReadiness is the chart's probe, from the pod's own node.
-func (c *machines) askReadiness(v *server) error {
+func (c *machines) askReadiness(v *server) error { return c.askMonitor(v, "/readyz?voter") }
+
+// askMonitor returns nil if the server's port for monitoring answers a request with 200.
+func (c *machines) askMonitor(v *server, path string) error {
 	m := c.byServer[v]
-	kubelet := http.Client{Transport: &http.Transport{DialContext: m.shell.DialContext, DisableKeepAlives: true}, Timeout: 3 * time.Second}
-	answer, err := kubelet.Get("http://" + m.Name + metricsPort + "/readyz?voter")
+	client := http.Client{Transport: &http.Transport{DialContext: m.shell.DialContext, DisableKeepAlives: true}, Timeout: 3 * time.Second}
+	answer, err := client.Get("http://" + m.Name + metricsPort + path)
 	if err != nil {
 		return err
 	}
@@ -80,18 +83,40 @@ func (c *machines) doChores(r *round) (func() error, error) {
 			return nil, fmt.Errorf("an operator's command fails in a cluster that is well: %w", err)
 		}
 	}
-	return nothingToEnd, nil
+	return nothingToEnd, errors.Join(c.askMonitor(r.victim, "/metrics"), c.askMonitor(r.victim, "/healthz"))
+}
+
+// whileStopped stops a server, checks its data as an operator would, and has it changed. It returns what starts the server again.
+func (c *machines) whileStopped(v *server, change func() error) (restart func() error, err error) {
+	if restart, err = c.down(syscall.SIGTERM, v); err != nil {
+		return nil, err
+	}
+	for _, args := range [][]string{{"verify", "--deep"}, {"log", "inspect"}} {
+		if _, err := c.parleydAt(v, "", append(args, "--data", v.dir)...); err != nil {
+			return nil, fmt.Errorf("the data of a server that was well does not pass: %w", err)
+		}
+	}
+	defer c.byServer[v].forgetDisk()
+	return restart, change()
 }
 
 // condemn has a server discard its data, which it must fetch again.
 func (c *machines) condemn(r *round) (func() error, error) {
-	restart, err := c.down(syscall.SIGTERM, r.victim)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := c.operate(r.victim, "", "condemn"); err != nil {
-		return nil, err
-	}
-	c.byServer[r.victim].forgetDisk()
-	return restart, nil
+	return c.whileStopped(r.victim, func() error {
+		_, err := c.operate(r.victim, "", "condemn")
+		return err
+	})
+}
+
+// rot changes a byte in the second half of a database. The first half has the server's vote, whose loss needs a person.
+func (c *machines) rot(r *round) (func() error, error) {
+	return c.whileStopped(r.victim, func() error {
+		path := filepath.Join(c.byServer[r.victim].storeDir(), "node.db")
+		content, err := os.ReadFile(path)
+		if err != nil {
+			return notRunError{err}
+		}
+		content[len(content)-1-r.random().IntN(len(content)/2)] ^= 1 << (r.pick % 8)
+		return os.WriteFile(path, content, 0o600)
+	})
 }

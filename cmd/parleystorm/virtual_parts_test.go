@@ -25,7 +25,7 @@ func TestPlan(t *testing.T) {
 	}
 	drawn := map[string]bool{}
 	var lengths []time.Duration
-	for seed := range uint64(enoughSeeds) {
+	for seed := range uint64(500) {
 		p := drawPlan(seed, kinds)
 		if describe(p) != describe(drawPlan(seed, kinds)) || describe(p) == describe(drawPlan(seed+1, kinds)) {
 			t.Fatalf("seed %d does not choose the plan", seed)

@@ -16,6 +16,7 @@ type plan struct {
 	linkDelay  time.Duration // of a link that is well
 	syncTime   time.Duration // of a disk that is well
 	purgeAfter time.Duration // a short one keeps the log short, so that servers need snapshots
+	logsInputs bool          // servers run with --diary
 	rounds     []plannedRound
 }
 
@@ -45,6 +46,7 @@ func drawPlan(seed uint64, kinds []kind) plan {
 		linkDelay:  between(random, 100*time.Microsecond, 5*time.Millisecond),
 		syncTime:   between(random, 100*time.Microsecond, 10*time.Millisecond),
 		purgeAfter: between(random, 2*time.Second, 30*time.Second).Round(time.Second),
+		logsInputs: random.IntN(10) == 0,
 	}
 	isRemove := func(k kind) bool { return k.name == removeFault }
 	drawn := slices.DeleteFunc(slices.Clone(kinds), isRemove) // it follows add
@@ -91,25 +93,25 @@ func drawRound(random *rand.Rand, k kind) plannedRound {
 	return r
 }
 
-// lengths says how many faults of 100 last how long. Most are about as long as Parley's timeouts, and hours cost the most.
+// lengths says how many faults of 1,000 last how long. Most are about as long as Parley's timeouts, and hours cost the most.
 var lengths = []struct {
-	percent  int
+	share    int
 	from, to time.Duration
 }{
-	{20, time.Millisecond, time.Second},
-	{55, time.Second, time.Minute},
-	{21, time.Minute, 10 * time.Minute},
-	{3, 10 * time.Minute, time.Hour},
-	{1, time.Hour, night},
+	{200, time.Millisecond, time.Second},
+	{580, time.Second, time.Minute},
+	{195, time.Minute, 10 * time.Minute},
+	{20, 10 * time.Minute, time.Hour},
+	{5, time.Hour, night},
 }
 
 // drawLength draws again while the result is above longest, unless that is 0.
 func drawLength(random *rand.Rand, longest time.Duration) time.Duration {
 	for {
-		n := random.IntN(100)
+		n := random.IntN(1000)
 		i := 0
-		for ; n >= lengths[i].percent; i++ {
-			n -= lengths[i].percent
+		for ; n >= lengths[i].share; i++ {
+			n -= lengths[i].share
 		}
 		if d := between(random, lengths[i].from, lengths[i].to); longest == 0 || d <= longest {
 			return d

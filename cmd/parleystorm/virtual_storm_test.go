@@ -4,11 +4,12 @@ package main
 
 import (
 	"errors"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"parley/internal/host"
+	"parley/realnet/client"
 )
 
 // The bounds of the checks, in virtual time.
@@ -60,7 +61,7 @@ func (c *machines) run() error {
 	}
 	c.team = newTeam(c.ctx, workloadAt(c.level), c.fail)
 	c.team.setPace(brisk)
-	c.team.networkOf = func(name string) host.Network { return c.device(name).Process }
+	c.team.equip = c.equip
 	c.team.hooks = c.transport("senders")
 	c.team.hooks.DisableKeepAlives = true
 	if err := c.record(c.followPlan); err != nil {
@@ -71,6 +72,22 @@ func (c *machines) run() error {
 		return err
 	}
 	return c.compareStores()
+}
+
+// equip puts a client on its own machine. The first person keeps its outbox in a file, as the terminal does.
+func (c *machines) equip(name string, cfg *client.Config) error {
+	cfg.Network = c.device(name).Process
+	if name != names[0] {
+		return nil
+	}
+	path := filepath.Join(c.dir, name+".outbox")
+	outbox, err := client.OpenOutbox(path, path+".lock", cfg.Device)
+	if err != nil {
+		return notRunError{err}
+	}
+	cfg.Store = outbox
+	c.outbox = outbox
+	return nil
 }
 
 func (c *machines) followPlan() error {
@@ -187,7 +204,7 @@ func (c *machines) statusOn(v *server) error {
 	return err
 }
 
-// awaitCleanStatus ends a round. From then on a disk excuses nothing again.
+// awaitCleanStatus ends a round. From then on everybody must be answered, and a disk excuses nothing.
 func (c *machines) awaitCleanStatus() error {
 	first := c.members()[0]
 	err := c.await("a clean status", func() error {
@@ -203,6 +220,8 @@ func (c *machines) awaitCleanStatus() error {
 	if err := c.readLogs(); err != nil {
 		return err
 	}
+	c.team.promise.give(answerWithin, "")
+	c.team.noRoom.Store(false)
 	for _, m := range c.byServer {
 		m.diskWasBad.Store(false)
 	}
