@@ -30,6 +30,7 @@ const (
 	originHeader  = "parley-origin" // of a forwarded command: the network of the client that gave it
 	sharedOrigin  = "pages"         // stands there for the shared stream
 	forwardWithin = 15 * time.Second
+	sharedIdle    = time.Minute // without a command; then the shared stream ends. It is above forwardWithin, so no call still waits
 )
 
 // leaderConn is the one connection on which a gateway forwards the commands of all pages.
@@ -45,6 +46,7 @@ type leaderStream struct {
 	conn    *grpc.ClientConn
 	ctx     context.Context // ends with the stream
 	end     context.CancelFunc
+	idle    *time.Timer   // ends the shared stream
 	opened  chan struct{} // closed when stream is set
 	stream  wire.Chat_SessionClient
 	greeted chan struct{} // closed when the leader's hello is set
@@ -86,7 +88,10 @@ func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) 
 		return nil, err
 	}
 	if s := g.leader.shared; origin == sharedOrigin && s != nil && s.conn == cc && s.ctx.Err() == nil {
-		return s, nil
+		inTime := s.idle.Reset(sharedIdle)
+		if inTime {
+			return s, nil
+		}
 	}
 	s := &leaderStream{conn: cc, opened: make(chan struct{}), greeted: make(chan struct{}),
 		sending: make(chan struct{}, 1), ownHello: gatewayHello(hello.GetCluster()), waiting: map[uint64]chan *wire.Reply{}}
@@ -98,6 +103,7 @@ func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) 
 		g.server.awaitOtherLeader(s.ctx, leader)
 	})
 	if origin == sharedOrigin {
+		s.idle = time.AfterFunc(sharedIdle, s.end)
 		g.leader.shared = s
 	}
 	return s, nil
