@@ -42,10 +42,10 @@ type company interface {
 }
 
 // newCompany returns the clients of one run.
-func newCompany() []company { return []company{&bots{}} }
+func newCompany() []company { return []company{&pages{}, &bots{}} }
 
 // clientNames are the devices that a fault can hit.
-func clientNames() []string { return slices.Concat(names, []string{botName}) }
+func clientNames() []string { return slices.Concat(names, pageNames, []string{botName}) }
 
 // run is the storm in virtual time, without the judge, who needs no bubble.
 func (c *machines) run() error {

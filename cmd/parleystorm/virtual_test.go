@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -287,7 +288,7 @@ func (a *tally) add(o *outcome) {
 	addCounts(a.happened, o.happened)
 	addCounts(a.team.succeeded, o.team.succeeded)
 	addCounts(a.team.events, o.team.events)
-	a.team.workload = o.team.workload
+	a.team.workload = slices.Concat(o.team.workload, pageWorkload, fetchWorkload)
 	a.team.fileWorkload = o.team.fileWorkload
 	a.team.moderator = &person{}
 }
