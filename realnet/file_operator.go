@@ -57,19 +57,19 @@ func sendUpload(dir string, stream grpc.BidiStreamingClient[wire.UploadPart, wir
 	}
 	switch {
 	case err != nil:
-		return chat.File{}, socketError(dir, err, ErrUndecided)
+		return chat.File{}, socketError(stream.Context(), dir, err, ErrUndecided)
 	case answer.GetRefusal() != nil:
-		return chat.File{}, transferError(dir, answer.GetRefusal())
+		return chat.File{}, transferError(stream.Context(), dir, answer.GetRefusal())
 	}
 	return wire.DecodeFile(answer.GetFile())
 }
 
 // transferError is a *RefusedError unless the reason passes by itself.
-func transferError(dir string, r *wire.Reply) error {
+func transferError(ctx context.Context, dir string, r *wire.Reply) error {
 	var err error = &RefusedError{chat.Code(r.GetCode())}
 	if r.GetClass() != wire.Class_CLASS_REJECTED && r.GetCode() != string(replica.NoSpace) {
 		err = errors.New(r.GetCode())
-		if !Runs(dir) {
+		if !RunsContext(ctx, dir) {
 			err = ErrNotRunning
 		}
 	}
@@ -88,7 +88,7 @@ func DownloadFile(ctx context.Context, dir string, f chat.File) (io.ReadCloser, 
 	}
 	d := &operatorDownload{dir: dir, conn: cc}
 	if d.stream, err = wire.NewAdminClient(cc).DownloadFile(ctx, &wire.DownloadRequest{Key: f.Key().String()}); err != nil {
-		err = socketError(dir, err, errNoMajority)
+		err = socketError(ctx, dir, err, errNoMajority)
 	} else {
 		err = d.next() // the file, or a refusal
 	}
@@ -113,9 +113,9 @@ func (d *operatorDownload) next() error {
 	case err == io.EOF:
 		return err
 	case err != nil:
-		return socketError(d.dir, err, errNoMajority)
+		return socketError(d.stream.Context(), d.dir, err, errNoMajority)
 	case part.GetRefusal() != nil:
-		return transferError(d.dir, part.GetRefusal())
+		return transferError(d.stream.Context(), d.dir, part.GetRefusal())
 	}
 	d.rest = part.GetData()
 	return nil

@@ -116,6 +116,11 @@ type FilePeer struct {
 
 // DialFilePeers prepares connections to the other members, with the key of the server in dir. Each connects when it is first used.
 func DialFilePeers(dir string) (peers []FilePeer, err error) {
+	return DialFilePeersContext(context.Background(), dir)
+}
+
+// DialFilePeersContext is DialFilePeers for a caller that has a context. Its end does not close the connections.
+func DialFilePeersContext(ctx context.Context, dir string) (peers []FilePeer, err error) {
 	h, err := LoadHome(dir)
 	if err != nil {
 		return nil, err
@@ -136,7 +141,7 @@ func DialFilePeers(dir string) (peers []FilePeer, err error) {
 		if m.ID == h.ID || !fingerprint.Known(keys.of(m.ID)) {
 			continue
 		}
-		conn, failed := dialMember(host.Host{}, m.Address, keys.of(m.ID), own)
+		conn, failed := dialMember(host.From(ctx), m.Address, keys.of(m.ID), own)
 		if failed != nil {
 			err = errors.Join(err, fmt.Errorf("connect to %s: %w", NodeName(m.ID), failed))
 			continue

@@ -46,7 +46,7 @@ func (im *Import) Close() error { return im.conn.Close() }
 func (im *Import) Site(ctx context.Context) (site chat.ImportSite, err error) {
 	answer, err := im.admin.ImportSite(ctx, &wire.ImportSiteRequest{}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	if err != nil {
-		return site, socketError(im.dir, err, errNoMajority)
+		return site, socketError(ctx, im.dir, err, errNoMajority)
 	}
 	if err := json.Unmarshal(answer.GetJson(), &site); err != nil {
 		return site, fmt.Errorf("read the server's description of the cluster: %w", err)
@@ -66,13 +66,15 @@ func (a *admin) ImportSite(ctx context.Context, _ *wire.ImportSiteRequest) (*wir
 
 // Operate is the function Operate on this connection.
 func (im *Import) Operate(ctx context.Context, cmd chat.Command) (chat.Result, error) {
-	return im.result(im.admin.Operate(ctx, &wire.OperatorCommand{Command: chat.EncodeCommand(cmd)}))
+	answer, err := im.admin.Operate(ctx, &wire.OperatorCommand{Command: chat.EncodeCommand(cmd)})
+	return im.result(ctx, answer, err)
 }
 
 // Messages stores a batch, within the bounds of replica.ImportMessages. After a refusal the result names the message that was refused;
 // those before it are stored. Give one batch at a time.
 func (im *Import) Messages(ctx context.Context, list []chat.ImportMessage) (chat.Result, error) {
-	return im.result(im.admin.ImportMessages(ctx, wire.EncodeImportBatch(list)))
+	answer, err := im.admin.ImportMessages(ctx, wire.EncodeImportBatch(list))
+	return im.result(ctx, answer, err)
 }
 
 // ImportMessages implements the wire's Admin.
@@ -96,7 +98,7 @@ func (im *Import) Read(ctx context.Context, id chat.ConversationID, ordinals []u
 	case status.Code(err) == codes.Unimplemented:
 		return nil, errors.ErrUnsupported
 	case err != nil:
-		return nil, socketError(im.dir, err, errNoMajority)
+		return nil, socketError(ctx, im.dir, err, errNoMajority)
 	case id != 0:
 		err = gob.NewDecoder(bytes.NewReader(answer.GetGob())).Decode(&list)
 	}
@@ -145,9 +147,9 @@ func (g *Gateway) ImportedNames(ctx context.Context, ids map[string]bool) (map[s
 	return readChat(ctx, g.server, func(s *chat.State) map[string]string { return s.ImportedNames(ids) })
 }
 
-func (im *Import) result(answer *wire.Reply, err error) (chat.Result, error) {
+func (im *Import) result(ctx context.Context, answer *wire.Reply, err error) (chat.Result, error) {
 	if err != nil {
-		return chat.Result{}, socketError(im.dir, err, ErrUndecided)
+		return chat.Result{}, socketError(ctx, im.dir, err, ErrUndecided)
 	}
 	return resultOf(answer)
 }
@@ -159,7 +161,7 @@ func (im *Import) Upload(ctx context.Context, key uint64, name string, size int6
 	defer cancel()
 	stream, err := im.admin.UploadFile(ctx)
 	if err != nil {
-		return chat.File{}, socketError(im.dir, err, ErrUndecided)
+		return chat.File{}, socketError(ctx, im.dir, err, ErrUndecided)
 	}
 	return sendUpload(im.dir, stream, &wire.UploadHead{Key: key, Name: chat.FileName(name), Size: size}, body)
 }

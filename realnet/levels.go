@@ -141,11 +141,11 @@ func adminError(err, undecided error) error {
 }
 
 // socketError is adminError for a connection that lasts: the server in dir may have ended since it began.
-func socketError(dir string, err, undecided error) error {
+func socketError(ctx context.Context, dir string, err, undecided error) error {
 	switch code := status.Code(err); {
 	case code == codes.Canceled:
 		return context.Canceled
-	case code == codes.Unavailable && !Runs(dir):
+	case code == codes.Unavailable && !RunsContext(ctx, dir):
 		return fmt.Errorf("ask %s: %w", filepath.Join(dir, adminName), ErrNotRunning)
 	}
 	return adminError(err, undecided)

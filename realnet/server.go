@@ -23,6 +23,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/disk"
 	"parley/internal/host"
+	"parley/realnet/client"
 	"parley/realnet/internal/buildinfo"
 	"parley/realnet/internal/certs"
 	"parley/realnet/internal/datadir"
@@ -90,8 +91,12 @@ type ServerConfig struct {
 
 	ClientSecretFile string // has the client secret of company sign-in; empty: the file in Dir
 
-	Network host.Network // makes the server's connections; nil: the operating system does
-	Disk    disk.Disk    // holds the store, unless OpenStore is set; nil: the operating system's
+	// Network has the server's port, its links to the other members, the page's given addresses and the operator's socket, which
+	// parleyd's commands then do not find. Push services, authorities, providers and buckets are reached past it.
+	// nil: the operating system's.
+	Network client.Network
+	// Disk holds the store, unless OpenStore is set. Only Parley's own tests have another than the operating system's, which is nil.
+	Disk disk.Disk
 }
 
 // Diary is told what a replica is made of, then every input before it is taken, and what came of them before

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -67,8 +68,19 @@ type Config struct {
 	MembersChanged func(addresses []string)
 
 	// Network makes the client's connections; nil: the operating system does.
-	Network host.Network
+	Network Network
 }
+
+// Network makes connections in the place of the operating system, for example through a tunnel. Its value must be comparable,
+// as a pointer is. A client calls the first two of its methods:
+//
+//	Lookup(ctx context.Context, name string) ([]netip.Addr, error)
+//	Dial(ctx context.Context, network, address string, ackWithin time.Duration) (net.Conn, error)
+//	RouteTo(ctx context.Context, address string) (localIP string, err error)
+//	Listen(ctx context.Context, network, address string) (net.Listener, error)
+//
+// Dial should end a connection whose other machine has acknowledged nothing for ackWithin, unless that is 0.
+type Network = host.Network
 
 // Request is one thing asked of a cluster: one of Command, Query, Void and Retry is set.
 type Request struct {
@@ -175,6 +187,9 @@ func New(cfg Config) (*Client, error) {
 	}
 	if cfg.Agent == "" {
 		cfg.Agent = "parley"
+	}
+	if cfg.Network != nil && !reflect.ValueOf(cfg.Network).Comparable() {
+		return nil, fmt.Errorf("the Config.Network is a %T, which cannot be compared: give a pointer to it", cfg.Network)
 	}
 	c := &Client{cfg: cfg, pool: cfg.Pool, closed: make(chan struct{}), notes: make(chan Note, 64)}
 	if c.pool == nil {

@@ -168,7 +168,7 @@ func (x *Index) follow(ctx context.Context) {
 			continue
 		case log.floods(b.stored, begin) && x.waiting.Load() == 0:
 			pause = min((floodShare-1)*time.Since(begin), 5*followEvery)
-			if b.through() == b.stored { // a batch with nothing in it takes no time
+			if b.through() == b.stored { // else an index that has caught up would look again at once
 				pause = max(pause, followEvery)
 			}
 		case b.through() == b.stored:

@@ -19,7 +19,7 @@ func Open(dir string, want Identity, tables []*row.Table) (*Store, error) {
 	return OpenWithProgress(context.Background(), dir, want, tables)
 }
 
-// OpenOn is Open for a store on the disk d.
+// OpenOn is Open for a store on the disk d. Only Parley's own tests have another disk than the system's.
 func OpenOn(d disk.Disk, dir string, want Identity, tables []*row.Table) (*Store, error) {
 	s, err := open(d, dir, want, tables, false)
 	if err != nil {

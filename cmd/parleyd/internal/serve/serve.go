@@ -261,7 +261,8 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	cfg.LeftoverBackups = f.backups.LeftoverBackups
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
-	cfg.Web, cfg.TracePauses, cfg.RecordPauses = f.memory.warning(f.web.domain.Noting(f.web.serve)), !on.SharesProcess, f.recordPauses
+	cfg.Web, cfg.RecordPauses = f.memory.warning(f.web.domain.Noting(f.web.serve)), f.recordPauses
+	cfg.TracePauses = !on.SharesProcess
 	cfg.NoSearch, cfg.PaceLargeRooms = f.noSearch, f.paceLargeRooms
 	cfg.Tuning.StaleFor, cfg.Tuning.PurgeAfter = f.staleFor, f.purgeAfter
 	cfg.Tuning.FileCache = max(int64(f.fileCache), 1) // 0 would be the default

@@ -38,10 +38,10 @@ func (c *creation) holdFiles() (release func()) {
 }
 
 // sourcesOf gives the places that have the files of a backup of this server.
-func (c *creation) sourcesOf(b *backup.Backup) *fileSources {
+func (c *creation) sourcesOf(ctx context.Context, b *backup.Backup) *fileSources {
 	s := new(fileSources)
 	s.addServer(c.data)
-	s.addPeers(c.data)
+	s.addPeers(ctx, c.data)
 	s.addBuckets(c.data, &b.FileRows)
 	return s
 }
@@ -53,7 +53,7 @@ func (c *creation) writeWhole(ctx context.Context, w io.Writer, b *backup.Backup
 		if len(b.Files) == 0 {
 			return writeRows(ctx, w, b, draft)
 		}
-		from := c.sourcesOf(b)
+		from := c.sourcesOf(ctx, b)
 		defer from.close()
 		c.files.wanted = b.Files
 		c.files.missing, err = backupfiles.Stream(ctx, b.Files, from.list, filepath.Dir(draft), func(open func(chat.File) (io.ReadCloser, error)) (err error) {
@@ -161,7 +161,7 @@ func (c *creation) share(ctx context.Context, b *backup.Backup, draft, out strin
 	}
 	folder.Recipients = c.recipients
 	folder.Manifest = backupfiles.Manifest{Cluster: b.Head.Cluster, Node: b.Head.Node, Taken: b.Head.Taken, Index: b.Head.Index, Checksum: c.written}
-	from := c.sourcesOf(b)
+	from := c.sourcesOf(ctx, b)
 	defer from.close()
 	_, err = folder.Add(ctx, name, b.Files, from.list, func() error { return publish(listed) }) // the scheduler finds out what is missing
 	return err

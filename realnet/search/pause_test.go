@@ -1,0 +1,38 @@
+//go:build slow || nightly
+
+package search
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"parley/core/replica"
+	"parley/core/row"
+)
+
+// A snapshot makes the log jump, as a flood does. An index that has caught up with it rests, however quick its last batch was.
+func TestIndexRestsWhenItHasCaughtUp(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithTimeout(t.Context(), 3*followEvery)
+		defer stop()
+		reads := 0
+		rows := func(ranges []row.Range) (replica.Rows, error) {
+			reads++
+			if reads == 100 {
+				t.Error("the index has read the store 100 times within three seconds")
+				stop()
+			}
+			return replica.Rows{Index: 100 * floodRate, Sets: make([][]row.Row, len(ranges))}, nil
+		}
+		x := New(Config{Dir: dir, Rows: rows, Spare: func() int64 { return 1 << 40 }, Log: slog.New(slog.DiscardHandler)}, false)
+		x.follow(ctx)
+		if at := x.progress.Load(); at.off != nil || at.messages != 100*floodRate {
+			t.Errorf("the index is at %+v", at)
+		}
+		x.close()
+	})
+}
