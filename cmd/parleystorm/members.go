@@ -59,7 +59,7 @@ func (s *storm) found(begin func(first *server) []string) error {
 	return s.awaitMembers()
 }
 
-// The exit codes of a parleyd that has met a bug.
+// The exit codes of a program that has met a bug: that of Go's runtime, and EX_SOFTWARE. parleyd itself chooses neither.
 const (
 	parleydPanic = 2
 	parleydBug   = 70

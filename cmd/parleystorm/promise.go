@@ -51,6 +51,12 @@ func (p *promise) includeAll() {
 	p.away = ""
 }
 
+func (p *promise) slowestAnswer() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.slowest
+}
+
 func (p *promise) exempts(name string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

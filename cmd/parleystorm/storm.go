@@ -33,6 +33,8 @@ type storm struct {
 
 	level uint8         // the cluster's feature level
 	poll  time.Duration // between two looks at what the storm waits for
+	// backBy is when all waits after a fault fail, whatever the patience; zero: there is no such time. Only virtual time has one.
+	backBy time.Time
 
 	servers  []*server // all that there ever were, by id
 	team     *team
@@ -257,7 +259,9 @@ func (s *storm) await(what string, obstacle func() error) error {
 		if failure := s.pause(s.poll); failure != nil {
 			return failure
 		}
-		if waited += min(time.Since(begin), time.Second); waited >= s.patience && polls >= 10 {
+		waited += min(time.Since(begin), time.Second)
+		overdue := !s.backBy.IsZero() && time.Now().After(s.backBy)
+		if overdue || (waited >= s.patience && polls >= 10) {
 			return &waitError{s.patience, what, err}
 		}
 	}

@@ -227,18 +227,30 @@ func (t *team) fileProgress() func() error {
 func (t *team) lacks() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var missing []string
-	wanted := slices.Concat(t.workload, t.fileWorkload)
+	wanted := operationNames(t.workload, t.fileWorkload)
 	if t.moderator != nil {
-		wanted = slices.Concat(wanted, moderatorWorkload, senderWorkload)
+		wanted = append(wanted, operationNames(moderatorWorkload, senderWorkload)...)
 	}
-	for _, op := range wanted {
-		if t.succeeded[op.name] == 0 {
-			missing = append(missing, "no operation "+op.name)
+	return tooLittle(wanted, t.succeeded, expectedEvents, t.events)
+}
+
+func operationNames(workloads ...[]operation) (list []string) {
+	for _, op := range slices.Concat(workloads...) {
+		list = append(list, op.name)
+	}
+	return list
+}
+
+// tooLittle names the operations that never succeeded, and the kinds of events that never came.
+func tooLittle(operations []string, succeeded map[string]int, kinds []string, came map[string]int) error {
+	var missing []string
+	for _, name := range operations {
+		if succeeded[name] == 0 {
+			missing = append(missing, "no operation "+name)
 		}
 	}
-	for _, kind := range expectedEvents {
-		if t.events[kind] == 0 {
+	for _, kind := range kinds {
+		if came[kind] == 0 {
 			missing = append(missing, "no event "+kind)
 		}
 	}

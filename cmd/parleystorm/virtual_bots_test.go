@@ -111,6 +111,14 @@ func (b *bots) startWorker(work func()) {
 
 func (b *bots) count(what string) { b.c.team.count(b.c.team.succeeded, "bot-"+what) }
 
+// botOperations lists what count must have seen after many seeds.
+func botOperations() (list []string) {
+	for _, what := range append(socketbot.Chores(), "socket", "disconnect", "envelope", "envelope-again", "answer", "retry", "backlog") {
+		list = append(list, "bot-"+what)
+	}
+	return list
+}
+
 // fail fails the storm, unless err is nil or the bots have left.
 func (b *bots) fail(err error) {
 	switch {

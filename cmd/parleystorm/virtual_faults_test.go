@@ -116,7 +116,8 @@ func nothingToEnd() error { return nil }
 // crash leaves the restart to the supervisor.
 func (c *machines) crash(r *round) (func() error, error) {
 	c.byServer[r.victim].awaitSync()
-	return nothingToEnd, c.strike(c.victims(r), (*machine).kill)
+	err := c.strike(c.victims(r), (*machine).kill)
+	return nothingToEnd, err
 }
 
 func (c *machines) powerCut(r *round) (func() error, error) {
@@ -130,13 +131,14 @@ func (c *machines) powerCut(r *round) (func() error, error) {
 		}
 		return err
 	})
+	stopped := c.stopServices(victims)
 	return func() (err error) {
 		for _, v := range victims {
 			c.byServer[v].SetOff(false)
 			err = errors.Join(err, c.start(v))
 		}
 		return err
-	}, errors.Join(err, c.stopServices(victims))
+	}, errors.Join(err, stopped)
 }
 
 func (c *machines) stallDisk(r *round) (func() error, error) {
@@ -159,8 +161,9 @@ func (c *machines) fillDisk(r *round) (func() error, error) {
 		m.diskWasBad.Store(true)
 		m.disk.SetFree(free)
 		return func() bool {
+			status, err := c.statusOf(m.server) // one that waits for room does not answer
 			m.disk.SetFree(platter.Capacity)
-			return true
+			return err != nil || status.GetFree() <= free
 		}
 	})
 }
@@ -173,7 +176,8 @@ func (c *machines) failDisk(r *round) (func() error, error) {
 		return m.troubleDisk(&diskTrouble{fails: true, readsToo: readsToo})
 	})
 	return func() error {
-		err := errors.Join(mend(), c.pause(time.Second)) // a server that gives up at this moment has ended by then
+		_ = mend()                  // onEach has no error
+		err := c.pause(time.Second) // a server that gives up at this moment has ended by then
 		for _, v := range c.victims(r) {
 			if !c.runs(v) {
 				c.say("  %v has given up on its disk, and the operator starts it", v)

@@ -19,8 +19,10 @@ import (
 // calmFor lets the timeouts pass after which a server gives up a connection whose client has vanished.
 const calmFor = 3 * time.Minute
 
-// serverLabel marks a server's goroutines. Those that they start inherit it.
-const serverLabel = "server"
+// processLabel marks the goroutines of one run of a server. Those that they start inherit it.
+const processLabel = "process"
+
+func (v *server) processName() string { return fmt.Sprint(v, "/", v.starts.Load()) }
 
 // holdings counts what a server holds, by what it is.
 type holdings map[string]int64
@@ -44,7 +46,10 @@ func (c *machines) calmHoldings() (holdings, error) {
 }
 
 func (c *machines) holdingsOf(v *server) (holdings, error) {
-	held := goroutinesOf(v.String())
+	held := goroutinesOf(v.processName())
+	if len(held) == 0 {
+		return nil, notRunError{fmt.Errorf("no goroutine has the label of %v, so leaks cannot be seen", v)}
+	}
 	for name, n := range c.byServer[v].Connections() {
 		if !strings.HasSuffix(name, domain) {
 			held["sockets of clients"] += int64(n)
@@ -97,12 +102,12 @@ func (h holdings) beyond(before holdings, holder string) (excess []string) {
 
 var stackFrame = regexp.MustCompile(`(?m)^#\t0x\w+\t(\S+)\+0x`)
 
-// goroutinesOf counts the goroutines of a server, by the function that each was started for.
-func goroutinesOf(server string) holdings {
+// goroutinesOf counts the goroutines of a process, by the function that each was started for.
+func goroutinesOf(process string) holdings {
 	var profile strings.Builder
 	_ = pprof.Lookup("goroutine").WriteTo(&profile, 1) // a Builder takes everything
 	_, stacks, _ := strings.Cut(profile.String(), "\n")
-	label := fmt.Sprintf("%q:%q", serverLabel, server)
+	label := fmt.Sprintf("%q:%q", processLabel, process)
 	count := holdings{}
 	for stack := range strings.SplitSeq(stacks, "\n\n") {
 		if !strings.Contains(stack, label) {

@@ -50,6 +50,8 @@ type machines struct {
 	outbox   io.Closer // nil: nobody has one yet
 	bots     *bots     // nil until they have joined
 
+	slowestReturn time.Duration // from a fault's end to a clean status
+
 	byServer map[*server]*machine
 	parties  sync.Map // *virtual.Machine to party, for servers
 

@@ -19,7 +19,10 @@ import (
 func (c *machines) restartAll(*round) (func() error, error) {
 	for _, v := range c.members() {
 		restart, err := c.down(syscall.SIGTERM, v)
-		if err = errors.Join(err, restart()); err != nil {
+		if err == nil {
+			err = restart()
+		}
+		if err != nil {
 			return nil, err
 		}
 		if err := c.await(fmt.Sprintf("status to show %v again", v), func() error { return c.statusOn(v) }); err != nil {
@@ -110,7 +113,8 @@ func (c *machines) condemn(r *round) (func() error, error) {
 
 // rot changes a byte in the second half of a database. The first half has the server's vote, whose loss needs a person.
 func (c *machines) rot(r *round) (func() error, error) {
-	return c.whileStopped(r.victim, func() error {
+	before := r.victim.countInLog(foundDamage)
+	restart, err := c.whileStopped(r.victim, func() error {
 		path := filepath.Join(c.byServer[r.victim].storeDir(), "node.db")
 		content, err := os.ReadFile(path)
 		if err != nil {
@@ -119,4 +123,22 @@ func (c *machines) rot(r *round) (func() error, error) {
 		content[len(content)-1-r.random().IntN(len(content)/2)] ^= 1 << (r.pick % 8)
 		return os.WriteFile(path, content, 0o600)
 	})
+	return func() error {
+		if err := restart(); err != nil {
+			return err
+		}
+		err := c.await(fmt.Sprintf("%v to start", r.victim), func() error {
+			_, err := c.statusOf(r.victim)
+			return err
+		})
+		r.noEffect = r.victim.countInLog(foundDamage) == before // the byte was not in use
+		return err
+	}, err
+}
+
+const foundDamage = "stored data is damaged"
+
+func (v *server) countInLog(text string) int {
+	log, _ := os.ReadFile(v.logPath()) // without it, the fault counts as one without effect
+	return strings.Count(string(log), text)
 }

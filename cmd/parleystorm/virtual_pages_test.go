@@ -27,6 +27,9 @@ import (
 // Two more people chat in a browser. Their commands, reads and files go through a page.Page, and everything else is as for the others:
 // the operations, the history, the promise, and the reading at the end.
 
+// pagePush counts the events that pages get.
+const pagePush = "page-push"
+
 // pageNames are those of the visible page and of the hidden one.
 var pageNames = []string{"pam", "pete"}
 
@@ -119,7 +122,7 @@ func (u *pageUser) newBrowser(c *machines, number int, visible bool) *page.Page 
 		u.record(o)
 		if o.Kind == client.Pushed {
 			u.event.Store(o.N)
-			u.count(u.events, "page-push")
+			u.count(u.events, pagePush)
 		}
 	}
 	cfg.Suspend = func() {

@@ -46,6 +46,11 @@ func TestPlan(t *testing.T) {
 			t.Errorf("%s is drawn: %t; it is off because of %q", k.name, drawn[k.name], k.off)
 		}
 	}
+	for _, seed := range fixedSeeds {
+		if length := drawPlan(seed, kinds).length(); length > 5*time.Minute {
+			t.Errorf("the faults of seed %d last %v, which is too long for each run of CI: choose another in fixedSeeds", seed, length)
+		}
+	}
 	if slices.Min(lengths) > 10*time.Millisecond || slices.Max(lengths) < time.Hour {
 		t.Errorf("faults last from %v to %v", slices.Min(lengths), slices.Max(lengths))
 	}

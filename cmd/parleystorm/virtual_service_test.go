@@ -95,7 +95,7 @@ func (m *machine) start() (err error) {
 	service, stop := context.WithCancel(context.Background())
 	m.stopService = stop
 	m.inactive = make(chan struct{})
-	go pprof.Do(service, pprof.Labels(serverLabel, m.server.String()), m.supervise)
+	go m.supervise(service)
 	return nil
 }
 
@@ -143,7 +143,9 @@ func (m *machine) live(service context.Context) (code int, err error) {
 	m.life.Store(l)
 	m.server.starts.Add(1)
 
-	code = parleydtest.Run(ctx, m.cluster.serveFlags(m), strings.NewReader(""), l.log, l.log)
+	pprof.Do(ctx, pprof.Labels(processLabel, m.server.processName()), func(ctx context.Context) {
+		code = parleydtest.Run(ctx, m.cluster.serveFlags(m), strings.NewReader(""), l.log, l.log)
+	})
 	m.cutOff(l)
 	ended := exit{code, service.Err() != nil, lastWords(m.server.logPath())}
 	time.Sleep(time.Millisecond) // goroutines that waited for the disk end now

@@ -18,7 +18,7 @@ const (
 	answerWithin = 10 * time.Second
 	// plannedWithin is that bound while an operator stops servers. They hand over first, so nobody has to notice anything.
 	plannedWithin = 3 * time.Second
-	// backWithin is how long each step may take after a fault: people's progress, and then a clean status.
+	// backWithin is how long after a fault's end all clients have made progress, and status is clean.
 	backWithin = 2 * time.Minute
 )
 
@@ -68,6 +68,8 @@ func (c *machines) run() error {
 		return err
 	}
 	c.printFigures()
+	c.figure("bounds", "the slowest promised answer took %v, and the slowest return after a fault %v",
+		c.team.promise.slowestAnswer().Round(time.Millisecond), c.slowestReturn.Round(time.Second))
 	if err := c.checkLeaks(before); err != nil {
 		return err
 	}
@@ -100,6 +102,7 @@ func (c *machines) followPlan() error {
 	}
 	for _, r := range c.plan.rounds {
 		if err := nameCheck(c.playPlanned(r, others)); err != nil {
+			c.fail(err) // before the clients end, for their stacks
 			return err
 		}
 	}
@@ -119,7 +122,7 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 		end, err := p.kind.beginOn(c, r)
 		return func() error { return c.endRound(r, end, p.aftershock) }, err
 	}
-	c.team.promise.give(p.answerWithin(), r.client)
+	c.team.promise.give(p.answerWithin(len(c.members())), r.client)
 	if err := c.play(r); err != nil {
 		return err
 	}
@@ -138,7 +141,9 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 
 // endRound ends a fault. Its aftershock is a crash or a power cut of any member.
 func (c *machines) endRound(r *round, end func() error, aftershock time.Duration) error {
-	if err := end(); err != nil || aftershock == 0 {
+	defer func() { c.backBy = time.Now().Add(backWithin) }()
+	err := end()
+	if err != nil || aftershock == 0 {
 		return err
 	}
 	if err := c.pause(aftershock); err != nil {
@@ -155,7 +160,7 @@ func (c *machines) endRound(r *round, end func() error, aftershock time.Duration
 	}
 	c.team.promise.give(0, r.client)
 	c.say("  and %v after its end, %v %s", aftershock, shock.victim, what)
-	end, err := strike(c, shock)
+	end, err = strike(c, shock)
 	if err != nil {
 		return err
 	}
@@ -163,11 +168,12 @@ func (c *machines) endRound(r *round, end func() error, aftershock time.Duration
 }
 
 // answerWithin is 0 for a round that may leave no majority.
-func (p plannedRound) answerWithin() time.Duration {
+func (p plannedRound) answerWithin(members int) time.Duration {
+	bearsTwo := members == 5 && p.kind.name != removeFault && !strings.HasPrefix(p.kind.name, "replace")
 	switch {
-	case p.kind.outage || p.all || p.secondKill:
+	case p.kind.outage || p.all || (p.secondKill && !bearsTwo):
 		return 0
-	case p.kind.planned:
+	case p.kind.planned && !p.secondKill:
 		return plannedWithin
 	}
 	return answerWithin
@@ -220,6 +226,8 @@ func (c *machines) awaitCleanStatus() error {
 	if err := c.readLogs(); err != nil {
 		return err
 	}
+	c.slowestReturn = max(c.slowestReturn, backWithin-time.Until(c.backBy))
+	c.backBy = time.Time{}
 	c.team.promise.give(answerWithin, "")
 	c.team.noRoom.Store(false)
 	for _, m := range c.byServer {

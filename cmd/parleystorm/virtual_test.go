@@ -18,12 +18,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"parley/cmd/parleystorm/internal/virtual"
+	"parley/core/chat"
 )
 
 // The storm in virtual time: docs/internals/virtual-storm.md. This file runs seeds and reports on them.
@@ -49,11 +51,7 @@ func prepareForSeeds() {
 	}
 	// The first Notify starts a goroutine that waits for the system. In a bubble it would stop the clock.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	if os.Getenv("GOGC") == "" { // else each server would set the pace of this process's collector
-		debug.SetGCPercent(400)
-		_ = os.Setenv("GOGC", "400")
-	}
-	// Servers have only names. So code that goes past its host's network fails here, and asks no resolver.
+	// Servers are known by their names. So code that goes past its host's network fails here, and asks no resolver.
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		panic("a name was looked up past the virtual network")
 	}}
@@ -144,22 +142,16 @@ func runVirtual(t *testing.T, seed uint64, p plan) *outcome {
 	defer log.Close()
 	o := &outcome{}
 	fmt.Fprintln(log, virtualCommand(seed))
-	defer noteCrashesIn(dir, seed)()
-	var watchdog virtual.Watchdog
-	stopWatching := watchClock(&watchdog, dir, seed)
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(firstDate))
-		go watchdog.Tick(t.Context())
-		overdue := time.AfterFunc(p.length()+time.Hour, func() {
-			abandon(errors.New("the storm itself waits, an hour after its faults should have ended"), virtual.Stacks(), dir, seed)
-		})
+	if os.Getenv("GOGC") == "" { // else each server would set the pace of this process's collector
+		t.Setenv("GOGC", "400")
+		defer debug.SetGCPercent(debug.SetGCPercent(400))
+	}
+	forgetCrashes := noteCrashesIn(dir, seed)
+	o.runBubble(t, dir, seed, func() {
 		o.storm = newStorm(context.Background(), options{seed: seed}, dir, io.MultiWriter(log, &o.story))
 		o.err = o.runOn(p, unit)
-		o.virtualTime = time.Since(firstDate)
-		overdue.Stop()
-		time.Sleep(time.Hour) // the last timers of dead processes ring
-	})
-	stopWatching()
+	}, p.length()+time.Hour)
+	forgetCrashes()
 	if o.err == nil {
 		o.err = o.judge(t.Context())
 	}
@@ -170,15 +162,47 @@ func runVirtual(t *testing.T, seed uint64, p plan) *outcome {
 	return o
 }
 
-// runOn is the part inside the bubble. After a failure it leaves the stacks of all goroutines, and in the end none runs.
+// runBubble abandons the storm if it stops the clock, takes longer than limit, or leaves a goroutine behind.
+func (o *outcome) runBubble(t *testing.T, dir string, seed uint64, storm func(), limit time.Duration) {
+	var watchdog virtual.Watchdog
+	defer watchClock(&watchdog, dir, seed)()
+	defer func() {
+		if deadlock := recover(); deadlock != nil {
+			stacks := virtual.Stacks()
+			abandon(errors.Join(o.err, checkError{nothingLeaks, fmt.Errorf("after all servers have ended: %v", deadlock)}), stacks, dir, seed)
+		}
+	}()
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(firstDate))
+		go watchdog.Tick(t.Context())
+		overdue := time.AfterFunc(limit, func() {
+			abandon(fmt.Errorf("the storm itself still waits after %v", limit), virtual.Stacks(), dir, seed)
+		})
+		storm()
+		o.virtualTime = time.Since(firstDate)
+		overdue.Stop()
+		time.Sleep(time.Hour) // the last timers of dead processes ring
+	})
+}
+
+// runOn is the part inside the bubble. Its first failure leaves the stacks of all goroutines.
 func (s *storm) runOn(p plan, unit virtual.Unit) error {
-	defer s.fail(nil)
+	cancel := s.fail
+	defer cancel(nil)
+	keepStacks := sync.OnceFunc(func() {
+		_ = os.WriteFile(filepath.Join(s.dir, stacksName), virtual.Stacks(), 0o600) // the failure matters more
+	})
+	s.fail = func(err error) {
+		keepStacks()
+		cancel(err)
+	}
 	c, err := newMachines(s, p, unit)
 	if err != nil {
 		return notRunError{err}
 	}
-	if err = c.run(); err != nil {
-		_ = os.WriteFile(filepath.Join(s.dir, stacksName), virtual.Stacks(), 0o600) // the failure matters more
+	err = c.run()
+	if err != nil {
+		s.fail(err)
 	}
 	closed := c.close()
 	return s.withComplaint(cmp.Or(err, closed))
@@ -187,7 +211,7 @@ func (s *storm) runOn(p plan, unit virtual.Unit) error {
 const stacksName = "stacks.txt"
 
 func virtualCommand(seed uint64) string {
-	command := fmt.Sprint("go test -tags slow ./cmd/parleystorm -seed=", seed)
+	command := fmt.Sprint("go test -tags slow -timeout=0 ./cmd/parleystorm -seed=", seed)
 	if *faultsFlag != "" {
 		command += " -faults=" + *faultsFlag
 	}
@@ -228,7 +252,7 @@ func abandon(why error, stacks []byte, dir string, seed uint64) {
 var stepLine = regexp.MustCompile(`(?m)^\d\d:\d\d:\d\d\.\d+ .*\n`)
 
 func describeFailure(err error, story string, seed uint64, dir string) string {
-	return fmt.Sprintf("FAIL  %v\n\nThe faults before it:\n%s\nThe same faults again: %s\nThe history (%s), the logs, the stacks and the data are in %s",
+	return fmt.Sprintf("FAIL  %v\n\nThe faults before it:\n%s\nThe same faults again: %s\nThe history (%s), the logs and the data are in %s",
 		err, strings.Join(stepLine.FindAllString(story, -1), ""), virtualCommand(seed), historyName, dir)
 }
 
@@ -268,29 +292,24 @@ const enoughSeeds = 100
 
 // tally adds up the storms of one run.
 type tally struct {
-	seeds                 int
-	virtualTime, realTime time.Duration
-	happened              map[string]int
-	team                  *team // has the sums, and the workload of the last storm
+	seeds                       int
+	virtualTime, realTime       time.Duration
+	happened, succeeded, events map[string]int
 }
 
 func newTally() *tally {
-	return &tally{happened: map[string]int{}, team: &team{succeeded: map[string]int{}, events: map[string]int{}}}
+	return &tally{happened: map[string]int{}, succeeded: map[string]int{}, events: map[string]int{}}
 }
 
 func (a *tally) add(o *outcome) {
 	a.seeds++
 	a.virtualTime += o.virtualTime
 	a.realTime += o.realTime
-	if o.err != nil {
-		return
+	if o.err == nil {
+		addCounts(a.happened, o.happened)
+		addCounts(a.succeeded, o.team.succeeded)
+		addCounts(a.events, o.team.events)
 	}
-	addCounts(a.happened, o.happened)
-	addCounts(a.team.succeeded, o.team.succeeded)
-	addCounts(a.team.events, o.team.events)
-	a.team.workload = slices.Concat(o.team.workload, pageWorkload, fetchWorkload)
-	a.team.fileWorkload = o.team.fileWorkload
-	a.team.moderator = &person{}
 }
 
 func addCounts(sums, more map[string]int) {
@@ -311,5 +330,7 @@ func (a *tally) lacks(kinds []kind) error {
 			return fmt.Errorf("the storms did too little: the fault %s had no effect in %d seeds", k.name, a.seeds)
 		}
 	}
-	return a.team.lacks()
+	operations := operationNames(workloadAt(chat.NewestLevel), erasingWorkload, fileWorkload, moderatorWorkload, senderWorkload,
+		pageWorkload, fetchWorkload)
+	return tooLittle(slices.Concat(operations, botOperations()), a.succeeded, slices.Concat(expectedEvents, []string{pagePush}), a.events)
 }

@@ -52,6 +52,14 @@ func (b *Bot) NewWorkshop(random *rand.Rand, name, partner, lobby string) (*Work
 	return w, w.err
 }
 
+// Chores lists the names that DoChore returns.
+func Chores() (names []string) {
+	for _, chore := range chores {
+		names = append(names, chore.name)
+	}
+	return names
+}
+
 // DoChore does the next one, and returns its name.
 func (w *Workshop) DoChore() (name string, _ error) {
 	w.chores++

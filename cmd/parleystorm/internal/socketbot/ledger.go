@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The ledger turns the words of docs/programming/api.md into numbers.
+// docs/programming/api.md gives no bounds in time, so these are the storm's own.
 const (
 	// Shortly is how far before the first unacknowledged envelope a new socket may begin. An acknowledgement is *settled* once a
 	// socket has lived so long after it, while the bot was served. That is longer than a server keeps a socket that has no leader,

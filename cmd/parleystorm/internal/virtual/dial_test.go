@@ -14,8 +14,8 @@ import (
 func TestDialTakesARoundTrip(t *testing.T) {
 	play(t, func(s *scene) {
 		near, far := s.connect(0)
-		equal(s, "the server", near.RemoteAddr().String(), "10.0.0.2:80")
-		equal(s, "the server", far.LocalAddr().String(), "10.0.0.2:80")
+		equal(s, "the server", near.RemoteAddr().String(), "198.18.0.2:80")
+		equal(s, "the server", far.LocalAddr().String(), "198.18.0.2:80")
 		equal(s, "the client", far.RemoteAddr().String(), near.LocalAddr().String())
 		s.shape(Link{Delay: time.Second})
 		s.wantAfter(time.Second+2*delay, nil, func() error { return s.dialError(s.client, "b.test:80") })
@@ -32,11 +32,11 @@ func TestDialTimesOut(t *testing.T) {
 		after            time.Duration
 		want             error
 	}{
-		"dropping":   {Link{State: Dropping}, "10.0.0.2:80", 0, time.Hour, 127 * time.Second, syscall.ETIMEDOUT},
+		"dropping":   {Link{State: Dropping}, "198.18.0.2:80", 0, time.Hour, 127 * time.Second, syscall.ETIMEDOUT},
 		"no machine": {Link{}, "10.9.9.9:80", 0, time.Hour, 127 * time.Second, syscall.ETIMEDOUT},
-		"ackWithin":  {Link{State: Dropping}, "10.0.0.2:80", ackWithin, time.Hour, ackWithin, os.ErrDeadlineExceeded},
-		"too slow":   {Link{Delay: ackWithin}, "10.0.0.2:80", ackWithin, time.Hour, ackWithin, os.ErrDeadlineExceeded},
-		"context":    {Link{State: Dropping}, "10.0.0.2:80", 0, 5 * time.Second, 5 * time.Second, context.DeadlineExceeded},
+		"ackWithin":  {Link{State: Dropping}, "198.18.0.2:80", ackWithin, time.Hour, ackWithin, os.ErrDeadlineExceeded},
+		"too slow":   {Link{Delay: ackWithin}, "198.18.0.2:80", ackWithin, time.Hour, ackWithin, os.ErrDeadlineExceeded},
+		"context":    {Link{State: Dropping}, "198.18.0.2:80", 0, 5 * time.Second, 5 * time.Second, context.DeadlineExceeded},
 	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, func(s *scene) {

@@ -43,7 +43,7 @@ func TestListenNeedsAFreeAddress(t *testing.T) {
 		}
 		s.listen(s.server, "tcp", "b.test:32769")
 		l := s.listen(s.server, "tcp", "b.test:0")
-		equal(s, "address", l.Addr().String(), "10.0.0.2:32770")
+		equal(s, "address", l.Addr().String(), "198.18.0.2:32770")
 		s.dial(s.client, l.Addr().String())
 		s.accept(l)
 	})

@@ -156,7 +156,7 @@ func (m *Machine) takeAddress() {
 	n := m.network
 	delete(n.machines, m.ip)
 	n.addresses++
-	m.ip = netip.AddrFrom4([4]byte{10, byte(n.addresses >> 16), byte(n.addresses >> 8), byte(n.addresses)})
+	m.ip = netip.AddrFrom4([4]byte{198, 18, byte(n.addresses >> 8), byte(n.addresses)}) // reserved for tests (RFC 2544)
 	n.machines[m.ip] = m
 }
 

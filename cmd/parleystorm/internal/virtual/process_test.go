@@ -106,9 +106,9 @@ func TestLookupAndRouteTo(t *testing.T) {
 		s.net.Alias("all.test", s.b)
 		s.net.Alias("all.test", s.a)
 		for name, want := range map[string]string{
-			"b.test":    "[10.0.0.2] from 10.0.0.1",
-			"all.test":  "[10.0.0.2 10.0.0.1] from 10.0.0.1",
-			"10.9.9.9":  "[10.9.9.9] from 10.0.0.1",
+			"b.test":    "[198.18.0.2] from 198.18.0.1",
+			"all.test":  "[198.18.0.2 198.18.0.1] from 198.18.0.1",
+			"10.9.9.9":  "[10.9.9.9] from 198.18.0.1",
 			"localhost": "[127.0.0.1] from 127.0.0.1",
 		} {
 			list, lookupErr := s.client.Lookup(s.Context(), name)
