@@ -67,9 +67,11 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 // unplaced is the last message of the piece whose place is not known.
 func (w *sweeper) unplaced() uint64 { return w.piece.To - uint64(len(w.places)) }
 
+// rest waits for as long as the last piece has taken. If the clock has not moved meanwhile, it still waits: else a piece that must
+// be read again would be read without a pause.
 func (w *sweeper) rest(now time.Duration) {
 	w.entry = 0
-	w.nextAt = now + min(now-w.since, longestRest)
+	w.nextAt = now + min(cmp.Or(now-w.since, time.Millisecond), longestRest)
 }
 
 func (w *sweeper) sweepDeadline(m *Machine) time.Duration {
