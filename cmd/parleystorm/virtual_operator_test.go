@@ -95,12 +95,19 @@ func (c *machines) whileStopped(v *server, change func() error) (restart func() 
 		return nil, err
 	}
 	for _, args := range [][]string{{"verify", "--deep"}, {"log", "inspect"}} {
-		if _, err := c.parleydAt(v, "", append(args, "--data", v.dir)...); err != nil {
+		_, err := c.parleydAt(v, "", append(args, "--data", v.dir)...)
+		if err != nil && !onlyLacksFiles(err) {
 			return nil, fmt.Errorf("the data of a server that was well does not pass: %w", err)
 		}
 	}
 	defer c.byServer[v].forgetDisk()
 	return restart, change()
+}
+
+// onlyLacksFiles says that verify has found nothing but files that the server has not fetched yet. Only a majority must have a new one.
+func onlyLacksFiles(err error) bool {
+	text := err.Error()
+	return strings.Contains(text, "its rows are sound, but it lacks") && strings.Count(text, ": file ") == strings.Count(text, "no copy was found")
 }
 
 // condemn has a server discard its data, which it must fetch again.
