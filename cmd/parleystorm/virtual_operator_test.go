@@ -118,29 +118,47 @@ func (c *machines) condemn(r *round) (func() error, error) {
 	})
 }
 
-// rot changes a byte in the second half of a database. The first half has the server's vote, whose loss needs a person.
+// rot changes a bit of a database, behind the page with its header.
 func (c *machines) rot(r *round) (func() error, error) {
+	const firstPage = 4096
+	m := c.byServer[r.victim]
 	before := r.victim.countInLog(foundDamage)
 	restart, err := c.whileStopped(r.victim, func() error {
-		path := filepath.Join(c.byServer[r.victim].storeDir(), "node.db")
+		path := filepath.Join(m.storeDir(), "node.db")
 		content, err := os.ReadFile(path)
 		if err != nil {
 			return notRunError{err}
 		}
-		content[len(content)-1-r.random().IntN(len(content)/2)] ^= 1 << (r.pick % 8)
+		content[firstPage+r.random().IntN(len(content)-firstPage)] ^= 1 << (r.pick % 8)
+		m.wasRotten.Store(true)
 		return os.WriteFile(path, content, 0o600)
 	})
 	return func() error {
 		if err := restart(); err != nil {
 			return err
 		}
-		err := c.await(fmt.Sprintf("%v to start", r.victim), func() error {
-			_, err := c.statusOf(r.victim)
-			return err
-		})
-		r.noEffect = r.victim.countInLog(foundDamage) == before // the byte was not in use
+		err := c.replaceUnlessItStarts(r.victim, r.partner)
+		r.noEffect = !r.victim.leaving && r.victim.countInLog(foundDamage) == before // the bit was not in use
 		return err
 	}, err
+}
+
+// replaceUnlessItStarts follows the hint of a server whose damage cannot be repaired, because it may have forgotten its vote.
+func (c *machines) replaceUnlessItStarts(v, member *server) error {
+	err := c.await(fmt.Sprintf("%v to start or to give up", v), func() (err error) {
+		if c.runs(v) {
+			_, err = c.statusOf(v)
+		}
+		return err
+	})
+	if err != nil || c.runs(v) {
+		return err
+	}
+	c.say("  %v cannot repair its data, and the operator replaces it", v)
+	if err := c.join(member, v); err != nil {
+		return err
+	}
+	return c.awaitMembers()
 }
 
 const foundDamage = "stored data is damaged"

@@ -36,6 +36,7 @@ type machine struct {
 	trouble    atomic.Pointer[diskTrouble]
 	syncing    chan struct{} // whoever waits here is woken in the middle of a sync
 	diskWasBad atomic.Bool   // it was full or has failed, and the cluster has not come back since
+	wasRotten  atomic.Bool   // the storm has changed a bit of its store, and the cluster has not come back since
 	clockSkew  atomic.Int64  // milliseconds
 
 	stopService context.CancelFunc
@@ -230,7 +231,7 @@ func (m *machine) checkExits() error {
 		switch e := m.exits[0]; {
 		case e.stopped && e.code == exitcode.OK:
 		case m.server.wasRemoved(e.code, e.lastWords):
-		case m.gaveUpOnFailingDisk(e):
+		case m.mayNeedPerson(e):
 		case !e.stopped && !m.cluster.unit.Restarts(e.code):
 			return checkError{comesBack, fmt.Errorf("%v has ended with %d, after which the unit leaves it down:\n%s", m.server, e.code, e.lastWords)}
 		default:
@@ -240,9 +241,12 @@ func (m *machine) checkExits() error {
 	return nil
 }
 
-// gaveUpOnFailingDisk is the one exit for which the manual asks for a person (docs/operating/troubleshooting.md).
-func (m *machine) gaveUpOnFailingDisk(e exit) bool {
-	return m.diskWasBad.Load() && e.code == exitcode.Disk && strings.Contains(e.lastWords, "the disk did not answer after")
+// mayNeedPerson is true of the two exits for which docs/operating/troubleshooting.md rightly asks for a person: the disk has
+// failed at each start, or damage cannot be repaired.
+func (m *machine) mayNeedPerson(e exit) bool {
+	failing := m.diskWasBad.Load() && strings.Contains(e.lastWords, "the disk did not answer after")
+	rotten := m.wasRotten.Load() && strings.Contains(e.lastWords, "--instead-of "+m.server.String())
+	return e.code == exitcode.Disk && (failing || rotten)
 }
 
 // diskTrouble is how a disk is during a fault.

@@ -38,8 +38,8 @@ var (
 	stallFlag  = flag.Duration("stopped-after", 2*time.Minute, "fail if a second of virtual time takes so long in real time")
 )
 
-// fixedSeeds are those of a run without -seed.
-var fixedSeeds = []uint64{1, 2, 3}
+// fixedSeeds are those of a run without -seed. They are short, and have many kinds between them.
+var fixedSeeds = []uint64{1012, 1019, 1046}
 
 const unitFile = "../../tools/package/files/parleyd.service"
 
