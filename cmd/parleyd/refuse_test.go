@@ -231,6 +231,7 @@ func TestOpenError(t *testing.T) {
 		{syscall.EMFILE, cli.ExitDisk, "ulimit -n", "ulimit -n"},
 		{syscall.EIO, cli.ExitDisk, "the others go on", "Nobody else has what is on it"},
 		{&realnet.FatalError{Doing: "save", Err: errors.New("late")}, cli.ExitDisk, "the others go on", "Nobody else has what is on it"},
+		{&sqlite.Refused{Reason: sqlite.Newer, Hint: "or the file is damaged"}, cli.ExitConfig, "--instead-of", "the file is damaged"},
 		{errors.New("says it all"), cli.ExitConfig, "", ""},
 	} {
 		for dir, hint := range map[string]string{several: c.several, alone: c.alone} {

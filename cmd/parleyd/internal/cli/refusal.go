@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strings"
 	"syscall"
 
 	"parley/cmd/internal/shell"
@@ -93,6 +94,8 @@ func ExplainDataError(dir string, err error) error {
 		return &Error{ExitDisk, err, hint.of(alone)}
 	case errors.As(err, &refused) && refused.Reason == sqlite.Missing && unknown == nil:
 		return Misconfigured(err, remedy{missingRemedy.several + replaceRemedy(home), missingRemedy.alone}.of(alone))
+	case errors.As(err, &refused) && strings.Contains(refused.Hint, "the file is damaged") && unknown == nil:
+		return Misconfigured(err, remedy{refused.Hint + replaceRemedy(home), refused.Hint}.of(alone)) // damage can look like another version
 	case errors.As(err, &refused):
 		return Misconfigured(err, refused.Hint)
 	case path != "" && (errors.Is(err, fs.ErrPermission) || sqlite.Failed(err)):
