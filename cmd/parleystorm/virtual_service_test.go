@@ -246,7 +246,7 @@ func (m *machine) checkExits() error {
 func (m *machine) mayNeedPerson(e exit) bool {
 	failing := m.diskWasBad.Load() && strings.Contains(e.lastWords, "the disk did not answer after")
 	rotten := m.wasRotten.Load() && strings.Contains(e.lastWords, "--instead-of "+m.server.String())
-	return e.code == exitcode.Disk && (failing || rotten)
+	return (failing && e.code == exitcode.Disk) || (rotten && (e.code == exitcode.Disk || e.code == exitcode.Config))
 }
 
 // diskTrouble is how a disk is during a fault.
