@@ -105,7 +105,7 @@ func (s *processes) run() error {
 	if err := s.record(func() error { return s.untilAllIsDone(trouble) }); err != nil {
 		return err
 	}
-	s.printFigures()
+	s.printFigures(counts)
 	if err := errors.Join(s.judge(s.ctx), s.compareStores()); err != nil || s.files == 0 {
 		return err
 	}
@@ -313,13 +313,14 @@ func (s *storm) figure(name, format string, args ...any) {
 	fmt.Fprintf(s.out, "%-11s %s\n", name, fmt.Sprintf(format, args...))
 }
 
-func (s *storm) printFigures() {
+// printFigures takes how to write the operations that have succeeded.
+func (s *storm) printFigures(describe func(byName map[string]int) string) {
 	t := s.team
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s.figure("time", "%v; the slowest command took %v", time.Since(s.began).Round(time.Second), t.slowest.Round(time.Millisecond))
 	s.figure("faults", "%s", counts(s.happened))
-	s.figure("operations", "%s", counts(t.succeeded))
+	s.figure("operations", "%s", describe(t.succeeded))
 	s.figure("events", "%s", counts(t.events))
 	s.figure("activities", "%d messages; %d reads of them were as the commands made them", len(t.attached), t.compared.Load())
 	if t.moderator != nil {

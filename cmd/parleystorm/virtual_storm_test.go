@@ -4,6 +4,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -67,13 +68,22 @@ func (c *machines) run() error {
 	if err := c.record(c.followPlan); err != nil {
 		return err
 	}
-	c.printFigures()
+	c.printFigures(total)
 	c.figure("bounds", "the slowest promised answer took %v, and the slowest return after a fault %v",
 		c.team.promise.slowestAnswer().Round(time.Millisecond), c.slowestReturn.Round(time.Second))
 	if err := c.checkLeaks(before); err != nil {
 		return err
 	}
 	return c.compareStores()
+}
+
+// total writes "8 of 2 kinds".
+func total(byName map[string]int) string {
+	sum := 0
+	for _, n := range byName {
+		sum += n
+	}
+	return fmt.Sprintf("%d of %d kinds", sum, len(byName))
 }
 
 // equip puts a client on its own machine. The first person keeps its outbox in a file, as the terminal does.
