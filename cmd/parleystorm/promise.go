@@ -77,7 +77,8 @@ func (t *team) expectAnswer(who string, request any) (answered func()) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.changes == changes && t.ctx.Err() == nil {
-			t.fail(checkError{minorityIsEnough, fmt.Errorf("%s has waited %v for the answer to a %T, while a majority was well", who, p.within, request)})
+			err := fmt.Errorf("%s has waited %v for the answer to a %T, while a majority was well", who, p.within, request)
+			t.fail(checkError{minorityIsEnough, err})
 		}
 	})
 	return func() {

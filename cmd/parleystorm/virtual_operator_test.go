@@ -107,7 +107,8 @@ func (c *machines) whileStopped(v *server, change func() error) (restart func() 
 // onlyLacksFiles says that verify has found nothing but files that the server has not fetched yet. Only a majority must have a new one.
 func onlyLacksFiles(err error) bool {
 	text := err.Error()
-	return strings.Contains(text, "its rows are sound, but it lacks") && strings.Count(text, ": file ") == strings.Count(text, "no copy was found")
+	noneIsDamaged := strings.Count(text, ": file ") == strings.Count(text, "no copy was found")
+	return noneIsDamaged && strings.Contains(text, "its rows are sound, but it lacks")
 }
 
 // condemn has a server discard its data, which it must fetch again.

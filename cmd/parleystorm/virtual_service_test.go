@@ -233,7 +233,8 @@ func (m *machine) checkExits() error {
 		case m.server.wasRemoved(e.code, e.lastWords):
 		case m.mayNeedPerson(e):
 		case !e.stopped && !m.cluster.unit.Restarts(e.code):
-			return checkError{comesBack, fmt.Errorf("%v has ended with %d, after which the unit leaves it down:\n%s", m.server, e.code, e.lastWords)}
+			const text = "%v has ended with %d, after which the unit leaves it down:\n%s"
+			return checkError{comesBack, fmt.Errorf(text, m.server, e.code, e.lastWords)}
 		default:
 			return fmt.Errorf("%v ended without a cause (exit code %d):\n%s", m.server, e.code, e.lastWords)
 		}
@@ -246,7 +247,8 @@ func (m *machine) checkExits() error {
 func (m *machine) mayNeedPerson(e exit) bool {
 	failing := m.diskWasBad.Load() && strings.Contains(e.lastWords, "the disk did not answer after")
 	rotten := m.wasRotten.Load() && strings.Contains(e.lastWords, "--instead-of "+m.server.String())
-	return (failing && e.code == exitcode.Disk) || (rotten && (e.code == exitcode.Disk || e.code == exitcode.Config))
+	refusesStore := e.code == exitcode.Disk || e.code == exitcode.Config // damage can look like another version
+	return (failing && e.code == exitcode.Disk) || (rotten && refusesStore)
 }
 
 // diskTrouble is how a disk is during a fault.

@@ -168,8 +168,8 @@ func (o *outcome) runBubble(t *testing.T, dir string, seed uint64, storm func(),
 	defer watchClock(&watchdog, dir, seed)()
 	defer func() {
 		if deadlock := recover(); deadlock != nil {
-			stacks := virtual.Stacks()
-			abandon(errors.Join(o.err, checkError{nothingLeaks, fmt.Errorf("after all servers have ended: %v", deadlock)}), stacks, dir, seed)
+			leak := checkError{nothingLeaks, fmt.Errorf("after all servers have ended: %v", deadlock)}
+			abandon(errors.Join(o.err, leak), virtual.Stacks(), dir, seed)
 		}
 	}()
 	synctest.Test(t, func(t *testing.T) {

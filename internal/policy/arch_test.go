@@ -144,14 +144,17 @@ var rooms = []room{
 	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "internal/durable core/chat realnet/wire",
 		modules: "golang.org/x/crypto/acme"},
 	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
-	{name: "realnet/internal/transport", ours: "internal/host " + inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc google.golang.org/protobuf"},
-	{name: "realnet/trust", ours: "internal/host " + inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
+	{name: "realnet/internal/transport", ours: "internal/host " +
+		inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc google.golang.org/protobuf"},
+	{name: "realnet/trust", ours: "internal/host " +
+		inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
 	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "core/raft core/replica realnet/trust"},
 	{name: "realnet/client", ours: "internal/host " + inRealnet("filelock fingerprint hostport transport words") + machines +
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
-	{name: "realnet", ours: "internal/disk internal/host " + inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
+	{name: "realnet", ours: "internal/disk internal/host " +
+		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
 		"realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2",
@@ -246,7 +249,8 @@ var rooms = []room{
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest", ours: "cmd/internal/bucket",
 		modules: "github.com/johannesboyne/gofakes3"},
-	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/exitcode cmd/internal/shell cmd/internal/textio core/chat core/replica realnet realnet/sqlite",
+	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
+		"core/chat core/replica realnet realnet/sqlite",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli") +
 		"cmd/internal/overview core/chat core/raft core/replica core/row realnet realnet/wire",
@@ -294,7 +298,8 @@ var rooms = []room{
 		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/web realnet/wire",
 		modules: websocket + " github.com/go-json-experiment/json"},
-	{name: "cmd/parleystorm", ours: "cmd/internal/exitcode internal/host " + machines + " linearizability/crosscheck linearizability linearizability/transcribe " +
+	{name: "cmd/parleystorm", ours: "cmd/internal/exitcode internal/host " +
+		machines + " linearizability/crosscheck linearizability linearizability/transcribe " +
 		"realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire",
 		tests: "cmd/parleyd/parleydtest cmd/parleystorm/internal/page cmd/parleystorm/internal/virtual internal/disk/platter " +

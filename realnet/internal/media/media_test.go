@@ -336,7 +336,8 @@ func TestOneDecodeAtATime(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	for range 20 {
-		if _, err := previewer.Preview(ended, &memoryFile{ReaderAt: bytes.NewReader(turnedJPEG(1))}, 100, Fitted); !errors.Is(err, context.Canceled) {
+		_, err := previewer.Preview(ended, &memoryFile{ReaderAt: bytes.NewReader(turnedJPEG(1))}, 100, Fitted)
+		if !errors.Is(err, context.Canceled) {
 			t.Errorf("the second did not wait: %v", err)
 		}
 	}

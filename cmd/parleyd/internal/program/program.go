@@ -101,7 +101,8 @@ func findsData(root *cobra.Command) {
 		"log inspect":     cli.FindServer,
 		"verify":          cli.FindServer,
 	}
-	for name := range strings.FieldsSeq("bot confirm-restore domain export files import invite lead members retention room set sso upgrade user") {
+	const onAnyServer = "bot confirm-restore domain export files import invite lead members retention room set sso upgrade user"
+	for name := range strings.FieldsSeq(onAnyServer) {
 		finders[name] = cli.FindCluster
 	}
 	for path, find := range finders {
