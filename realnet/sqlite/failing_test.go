@@ -221,7 +221,8 @@ func (u *used) failing(p *platter.Platter, f platter.Failure) bool {
 	}
 	p.Kill()
 	p.Fail(platter.Failure{})
-	for _, loss := range []platter.Loss{platter.Nothing, platter.Everything, platter.Prefix + platter.Loss(f.Nth)%(platter.Losses-platter.Prefix)} {
+	partial := platter.Prefix + platter.Loss(f.Nth)%(platter.Losses-platter.Prefix)
+	for _, loss := range []platter.Loss{platter.Nothing, platter.Everything, partial} {
 		u.look(p.Crash(loss, rand.New(rand.NewPCG(uint64(f.Nth), 1))), f, fmt.Sprintf("lost power, %v kept", loss))
 	}
 	u.look(p.Copy(), f, "started again")
