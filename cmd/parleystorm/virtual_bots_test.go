@@ -339,7 +339,7 @@ func (c *machines) leaveEnvelopes(r *round) (func() error, error) {
 	event := []string{socketbot.MentionEvent, socketbot.MessageEvent}[r.random().IntN(2)]
 	c.say("  %s acknowledges no %s", botName, event)
 	var left atomic.Bool
-	c.bots.bot.Skip(func(e socketbot.Envelope) bool {
+	c.bots.bot.LeaveUnanswered(func(e socketbot.Envelope) bool {
 		if e.Event != event {
 			return false
 		}
@@ -347,7 +347,7 @@ func (c *machines) leaveEnvelopes(r *round) (func() error, error) {
 		return true
 	})
 	return func() error {
-		c.bots.bot.Skip(nil)
+		c.bots.bot.LeaveUnanswered(nil)
 		r.noEffect = !left.Load()
 		return nil
 	}, nil

@@ -84,8 +84,8 @@ func (b *Bot) Note(use func(*Ledger) error) error {
 	return nil
 }
 
-// Skip has the bot never acknowledge the new envelopes that skips chooses, also when they come again. nil ends that for new ones.
-func (b *Bot) Skip(skips func(Envelope) bool) {
+// LeaveUnanswered has the bot never acknowledge the new envelopes that skips chooses, also when they come again. nil ends that for new ones.
+func (b *Bot) LeaveUnanswered(skips func(Envelope) bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.skips = skips
