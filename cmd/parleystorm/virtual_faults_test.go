@@ -163,7 +163,7 @@ func (c *machines) fillDisk(r *round) (func() error, error) {
 		return func() bool {
 			status, err := c.statusOf(m.server) // one that waits for room does not answer
 			m.disk.SetFree(platter.Capacity)
-			return err != nil || status.GetFree() <= free
+			return err != nil || status.GetFree() < platter.Capacity/2
 		}
 	})
 }
