@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"parley/core/replica"
 	"parley/core/row"

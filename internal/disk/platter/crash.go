@@ -142,13 +142,15 @@ func (c change) sectors() int {
 
 // split cuts a write at the borders of sectors.
 func (c change) split() (parts []change) {
-	for len(c.data) > 0 {
-		n := min(int64(len(c.data)), sectorSize-c.off%sectorSize)
+	off := c.off
+	for rest := c.data; len(rest) > 0; {
+		n := min(int64(len(rest)), sectorSize-off%sectorSize)
 		part := c
-		part.data = c.data[:n]
+		part.off = off
+		part.data = rest[:n]
 		parts = append(parts, part)
-		c.off += n
-		c.data = c.data[n:]
+		off += n
+		rest = rest[n:]
 	}
 	return parts
 }

@@ -21,7 +21,7 @@ func TestMetricsWaitForTheirAddress(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stop, err := m.start(slog.New(slog.NewTextHandler(log, nil)))
+	stop, err := m.start(t.Context(), slog.New(slog.NewTextHandler(log, nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +30,7 @@ func TestMetricsWaitForTheirAddress(t *testing.T) {
 	_ = taken.Close()
 	realnettest.Until(t, "metrics", func() bool { return strings.Contains(log.String(), m.address+"/metrics") })
 	for _, address := range []string{"2057", "127.0.0.1:70000"} {
-		if _, err := (&monitoring{address: address}).start(nil); err == nil {
+		if _, err := (&monitoring{address: address}).start(t.Context(), nil); err == nil {
 			t.Errorf("%s is taken for an address", address)
 		}
 	}
