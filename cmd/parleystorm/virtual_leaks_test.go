@@ -16,8 +16,9 @@ import (
 // The check nothingLeaks. When all clients have left and a calm time has passed, no server may hold more than one did before the first
 // client came. Which server leads has changed by then, so each is compared with the most that any had.
 
-// calmFor lets the timeouts pass after which a server gives up a connection whose client has vanished.
-const calmFor = 3 * time.Minute
+// calmFor lets the timeouts of connections pass. The longest is that of a follower to the leader: its stream ends after an idle
+// minute, and the leader closes the connection two minutes later.
+const calmFor = 5 * time.Minute
 
 // processLabel marks the goroutines of one run of a server. Those that they start inherit it.
 const processLabel = "process"
