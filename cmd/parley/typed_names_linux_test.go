@@ -52,6 +52,9 @@ func TestSearchForgivesPeople(t *testing.T) {
 		{"ada", 0, "search invoice -draft,", "invoice draft"},
 		{"ada", 0, "search --json --forgiving invoice from:Борис in:@Борис", `"hits":2,`},
 		{"ada", 0, "search --json --forgiving invoice -draft has:link", `"hits":1,`},
+		{"ada", 0, "search --json --forgiving drafts", `"hits":1,`},
+		{"ada", 0, "search --json --forgiving invoice -from:Борис", `"hits":0,`},
+		{"ada", 0, "search --json --forgiving invoice -in:#general -from:me", `"hits":2,`},
 		{"ada", exit.Data, "search --forgiving has:pin", "has:pin is no filter"},
 	})
 }

@@ -48,6 +48,7 @@ type fetch struct {
 	load      *load      // a feed's Load
 	filter    Filter     // a Search's …
 	namesakes []chat.UID // … with these, as in Match
+	excluded  exclusions // by that Search
 	survey    *survey    // a PreviewErasure's
 	pins      *pinCount  // the same; nil: it does not ask for them
 

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"parley/core/chat"
@@ -26,11 +27,18 @@ type Search struct {
 	Since int64  // Message.Date is at least this …
 	Until int64  // … and below this
 
-	// Forgiving reads Words as people mean them: a word of three letters or more also finds its longer forms, unless it
-	// is in quotes, and -word leaves messages out.
+	// Forgiving reads Words as people mean them: a word of three letters or more also finds its longer forms and its
+	// inflections, unless it is in quotes, and -word leaves messages out.
 	Forgiving bool
 	With      Traits // a message has all of these …
 	Without   Traits // … and none of these
+
+	// NotFrom and NotIn leave out authors and conversations. Each has up to 16 names as From and In take them, one on each line.
+	NotFrom, NotIn string
+
+	// Aliases names what else may stand for a part of Words. Each line has that word, a space, and the part: with "nq Nora", Nora
+	// also finds @nq, which clients show as Nora Quist. The first 32 lines count. Servers up to version 0.5 ignore them.
+	Aliases string
 }
 
 // Traits is a set of properties by which a Search can filter messages.
@@ -85,7 +93,11 @@ type Match struct {
 	Namesakes []chat.UID            // their messages pass as those of Filter.Author do
 	Hidden    []chat.ConversationID // do not look in these public rooms
 
-	Forgiving bool // see Search
+	Forgiving bool   // see Search
+	Aliases   string // see Search
+
+	NotFrom []chat.UID            // leave out the messages of these …
+	NotIn   []chat.ConversationID // … and those in these
 }
 
 // Filter has the filters of a Search, with the author's name looked up.
@@ -111,6 +123,43 @@ func (f Filter) passes(m *chat.Message, namesakes []chat.UID) bool {
 	byAuthor := f.Author == 0 || m.Author == f.Author || slices.Contains(namesakes, m.Author)
 	inPeriod := (f.Since == 0 || m.Date >= f.Since) && (f.Until == 0 || m.Date < f.Until)
 	return byAuthor && inPeriod
+}
+
+// exclusions has what Search.NotFrom and Search.NotIn name.
+type exclusions struct {
+	authors       []chat.UID
+	conversations []chat.ConversationID
+}
+
+// maxExcluded is how many names each of the two may have.
+const maxExcluded = 16
+
+// lookUp refuses a name that means nothing to the reader, because a slip would silently leave nothing out.
+func (x *exclusions) lookUp(s *chat.State, reader chat.UID, q Search) (code chat.Code, why string) {
+	if max(strings.Count(q.NotFrom, "\n"), strings.Count(q.NotIn, "\n")) >= maxExcluded {
+		return BadSearch, "a search leaves out at most 16 people and 16 conversations"
+	}
+	for name := range strings.Lines(q.NotFrom) {
+		authors := s.AuthorsMeant(reader, strings.TrimSuffix(name, "\n"))
+		if len(authors) == 0 {
+			return BadSearch, "-from: names nobody who has or had an account"
+		}
+		x.authors = append(x.authors, authors...)
+	}
+	for name := range strings.Lines(q.NotIn) {
+		switch in, code := s.Find(reader, chat.ParseWhere(strings.TrimSuffix(name, "\n"))); code {
+		case chat.OK:
+			x.conversations = append(x.conversations, in.ID)
+		case chat.NoSuchMessage: // the two have said nothing yet
+		default:
+			return BadSearch, "-in: names no conversation that you can read"
+		}
+	}
+	return chat.OK, ""
+}
+
+func (x *exclusions) covers(m *chat.Message) bool {
+	return slices.Contains(x.authors, m.Author) || slices.Contains(x.conversations, m.Conversation)
 }
 
 // Matched answers a Match.
@@ -144,8 +193,15 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 		f.filter.Author = authors[0]
 		f.namesakes = authors[1:]
 	}
+	if code, why := f.excluded.lookUp(m.chat, uid, q); code != chat.OK {
+		m.reply(c, Reply{Class: session.Rejected, Code: string(code), Why: why, Pos: r.Pos}, out)
+		return
+	}
 	match := Match{Words: q.Words, Before: uint64(m.applied) + 1, Limit: q.limit() + 1, Through: m.applied, Filter: f.filter, Namesakes: f.namesakes}
 	match.Forgiving = q.Forgiving
+	match.Aliases = q.Aliases
+	match.NotFrom = f.excluded.authors
+	match.NotIn = f.excluded.conversations
 	if q.Before != 0 {
 		match.Before = min(match.Before, q.Before)
 	}
@@ -237,7 +293,7 @@ func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
 	}
 	for _, stored := range slices.Backward(rows) {
 		msg, err := chat.MessageOf(stored)
-		if !f.filter.passes(&msg, f.namesakes) {
+		if !f.filter.passes(&msg, f.namesakes) || f.excluded.covers(&msg) {
 			continue
 		}
 		msg = m.present(&f, uid, msg)

@@ -1,6 +1,7 @@
 package replica_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -94,6 +95,13 @@ func TestSearchFilters(t *testing.T) {
 	finds(replica.Search{Since: 1000, Until: 2000}, "one;")
 	finds(replica.Search{From: "bob", Since: 1001}, "three;")
 	finds(replica.Search{From: "eve"}, "E_BAD_SEARCH")
+	finds(replica.Search{NotFrom: "bob"}, "two;")
+	finds(replica.Search{NotFrom: "bob\nADA"}, "")
+	finds(replica.Search{NotIn: "ada\n" + chat.General}, "two;one;")
+	finds(replica.Search{From: "bob", NotIn: "bob"}, "three;")
+	finds(replica.Search{NotFrom: "eve"}, "E_BAD_SEARCH")
+	finds(replica.Search{NotIn: "#none"}, "E_BAD_SEARCH")
+	finds(replica.Search{NotFrom: strings.Repeat("bob\n", 16) + "bob"}, "E_BAD_SEARCH")
 	a.do(bob, chat.DeleteAccount{})
 	finds(replica.Search{From: "bob"}, "three;one;")
 	a.do(namesake, chat.Signup{Name: "Bob", Token: chat.Token(namesake.tok)})

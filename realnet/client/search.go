@@ -16,7 +16,8 @@ func ParseSearch(text, me string, now time.Time) (replica.Search, error) {
 }
 
 // ParseForgivingSearch is ParseSearch as the page does it. It sets Search.Forgiving, also knows on:, during:, has:link,
-// has:file and is:thread, and refuses Slack's other filters. Servers up to version 0.4 give E_OLDER_SERVER.
+// has:file, is:thread, -from: and -in:, and refuses Slack's other filters. Servers up to version 0.4 give E_OLDER_SERVER,
+// and those of 0.5 do so for the last two.
 func ParseForgivingSearch(text, me string, now time.Time) (replica.Search, error) {
 	return parseSearch(text, me, now, true)
 }
@@ -25,6 +26,6 @@ func parseSearch(text, me string, now time.Time, forgiving bool) (replica.Search
 	f, err := words.CutFilters(text, me, now, forgiving)
 	return replica.Search{
 		Words: f.Words, In: f.In, From: f.From, Since: f.Since, Until: f.Until,
-		Forgiving: forgiving, With: f.With, Without: f.Without,
+		Forgiving: forgiving, With: f.With, Without: f.Without, NotFrom: f.NotFrom, NotIn: f.NotIn,
 	}, err
 }

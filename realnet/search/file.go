@@ -87,7 +87,10 @@ func anyAuthor(uids []chat.UID) string {
 }
 
 // file is the database.
-type file struct{ *sql.DB }
+type file struct {
+	*sql.DB
+	vocabulary *vocabulary
+}
 
 // openFile opens or makes the database in dir, and says how far it knows the log.
 func openFile(dir, history string) (f file, at position, err error) {
@@ -106,6 +109,7 @@ func openFile(dir, history string) (f file, at position, err error) {
 		return file{}, at, err
 	}
 	f.SetMaxIdleConns(Searchers + 1)
+	f.vocabulary = newVocabulary()
 	history = format + " " + history
 	var stored string
 	if _, err = f.Exec(filePragmas+schema+"INSERT OR IGNORE INTO progress VALUES (1, ?, 0)", history); err == nil {
@@ -171,7 +175,9 @@ func (f file) write(b *batch, partBytes int) error {
 				}
 				added += d.bytes()
 			}
-			u.insert(partOf(parts, d.entry), &d, b.audiences[d.conversation])
+			terms := words.Terms(d.body)
+			f.vocabulary.add(terms)
+			u.insert(partOf(parts, d.entry), &d, terms, b.audiences[d.conversation])
 		}
 		u.exec("UPDATE part SET bytes = bytes + ? WHERE id = (SELECT max(id) FROM part)", added)
 		for day, s := range b.days() {
@@ -182,7 +188,7 @@ func (f file) write(b *batch, partBytes int) error {
 	})
 }
 
-func (u *update) insert(p *part, d *document, a chat.Audience) {
+func (u *update) insert(p *part, d *document, terms string, a chat.Audience) {
 	readers := conversationTerm(d.conversation)
 	if a.Public {
 		readers += " " + publicTerm
@@ -190,7 +196,7 @@ func (u *update) insert(p *part, d *document, a chat.Audience) {
 		readers += " " + accountTerm(a.Pair[0]) + " " + accountTerm(a.Pair[1])
 	}
 	u.exec("INSERT INTO origin VALUES (?, ?, ?, ?, ?, ?)", d.entry, d.author, d.date, d.conversation, d.seq, d.inThread)
-	terms := authorTerm(d.author) + " " + readers + traitTerms(" ", d.traits()) + " " + words.Terms(d.body)
+	terms = authorTerm(d.author) + " " + readers + traitTerms(" ", d.traits()) + " " + terms
 	u.exec("INSERT INTO "+p.table+"(rowid, terms) VALUES (?, ?)", d.entry, terms)
 }
 
@@ -251,6 +257,13 @@ func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (en
 		filters += " AND " + anyAuthor(append([]chat.UID{q.Filter.Author}, q.Namesakes...))
 	}
 	filters += traitTerms(" NOT ", q.Filter.Without)
+	if len(q.NotFrom) > 0 {
+		filters += " NOT " + anyAuthor(q.NotFrom)
+	}
+	for _, id := range q.NotIn {
+		filters += " NOT " + conversationTerm(id)
+	}
+	query = query.WithForms(f.vocabulary.mayHave)
 	first := map[string]uint64{} // by the term that gives access: the first number that may be read
 	if q.Account != 0 {
 		first[publicTerm] = 0

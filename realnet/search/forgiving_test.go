@@ -33,6 +33,84 @@ func TestForgivingWords(t *testing.T) {
 	}
 }
 
+// Each form of a word finds the others, with or without accents, and is highlighted.
+func TestFormsOfWords(t *testing.T) {
+	f := newFixture(t, "ada")
+	f.forgiving = true
+	for _, forms := range []string{
+		"policy policies", "release releasing released", "run runs running", "use using uses", "stopped stops", "copy copied copying",
+		"migrate migration migrated", "deployment deploying", "e-mails e-mail",
+		"Rechnung Rechnungen", "Haus Häuser Hauses", "große großen grosses", "Ergebnis Ergebnisse", "Buch Bücher", "kaufen kaufe",
+		"journal journaux", "valider validée validés validait validee", "finir finissons finie", "nouvelle nouvelles", "heureux heureuse",
+		"canción canciones", "hablar hablamos habló hablando", "nueva nuevos", "escribir escribiendo escribió", "factura facturas",
+		"задача задачу задачами задач", "ошибка ошибки", "новый новая новыми", "сделать сделали", "дом домами", "обновился обновилась",
+	} {
+		for body := range strings.FieldsSeq(forms) {
+			m := f.say("ada", "ada", body)
+			for query := range strings.FieldsSeq(forms) {
+				f.finds("ada", query, m)
+				if f.parse(query).Matches(body) == nil {
+					t.Errorf("%s is not highlighted in %s", query, body)
+				}
+			}
+			f.do("ada", chat.Unsend{In: chat.Where{Name: "ada"}, Seq: m.Seq}, m)
+		}
+	}
+}
+
+// Forms add no other words, and none where a search is exact. They never make a minus leave out more.
+func TestFormsStayWithinTheirWord(t *testing.T) {
+	f := newFixture(t, "ada")
+	m := f.say("ada", "ada", "the police did not plan policies for that date")
+	f.finds("ada", "policy")
+	f.forgiving = true
+	for _, query := range []string{`"policy"`, "policy*", "note", "data", "plane", "forest", "planet"} {
+		f.finds("ada", query)
+		if spans := f.parse(query).Matches(m.Body); spans != nil {
+			t.Errorf("%s highlights %v", query, spans)
+		}
+	}
+	f.finds("ada", "plans -policy", m)
+}
+
+// An index that is opened again finds forms at once, and learns which terms it lacks, one part in each step.
+func TestVocabularyIsReadAgain(t *testing.T) {
+	f := newFixture(t, "ada")
+	f.forgiving = true
+	f.partBytes = 1
+	oldest := f.say("ada", "ada", "policies")
+	for _, body := range []string{"задачу", "third"} {
+		f.finds("ada", "policy", oldest)
+		f.say("ada", "ada", body)
+	}
+	f.finds("ada", "policy", oldest)
+	f.close()
+	for range 4 {
+		f.finds("ada", "policy", oldest)
+	}
+	if v := f.file.vocabulary; !v.mayHave("задачу") || v.mayHave("policied") {
+		t.Errorf("the filter is complete: %v, and has a word: %v", v.isComplete(), v.mayHave("задачу"))
+	}
+}
+
+// A display name finds a mention by its alias. Excluded authors and conversations take no place on a page.
+func TestAliasesAndExclusions(t *testing.T) {
+	f := newFixture(t, "ada", "eve")
+	f.forgiving = true
+	mention := f.say("ada", "ada", "@n.q the contract")
+	named := f.say("eve", "ada", "Nora has the contract")
+	f.finds("ada", "nora contract", named)
+	f.aliases = "n.q Nora\nn.q Nora Quist\n\n\"* OR\nthe"
+	f.finds("ada", "nora contract", named, mention)
+	f.finds("ada", `"Nora Quist"`, mention)
+	f.finds("ada", "contract -nora", mention)
+	f.notFrom = []chat.UID{named.Author}
+	f.finds("ada", "contract", mention)
+	f.notFrom = nil
+	f.notIn = []chat.ConversationID{mention.Conversation}
+	f.finds("ada", "contract", named)
+}
+
 // Traits follow edits and replies, and open no conversation of others. A new index comes to the same.
 func TestTraits(t *testing.T) {
 	f := newFixture(t, "ada", "eve")

@@ -225,6 +225,9 @@ func (x *Index) step() (*batch, error) {
 	case len(b.documents) > 0:
 		err = x.file.write(b, x.partBytes)
 	}
+	if err == nil {
+		err = x.file.readVocabulary()
+	}
 	if err != nil {
 		return nil, errors.Join(err, x.discard(errBroken))
 	}
@@ -313,13 +316,15 @@ func (x *Index) Find(ctx context.Context, q *replica.Match, asked time.Time) rep
 
 // queryOf checks a Match, and reads its words.
 func queryOf(q *replica.Match) (words.Query, error) {
-	switch isNarrowed := q.Account == 0 || q.Filter != (replica.Filter{}); {
+	isNarrowed := q.Account == 0 || q.Filter != (replica.Filter{}) || len(q.NotFrom)+len(q.NotIn) > 0
+	switch {
 	case (q.Filter.With|q.Filter.Without)&^knownTraits != 0:
 		return words.Query{}, errors.New("the search has a filter that this server does not know")
 	case q.Words == "" && isNarrowed:
 		return words.Query{}, nil
 	}
-	return words.ParseQuery(q.Words, q.Forgiving)
+	query, err := words.ParseQuery(q.Words, q.Forgiving)
+	return query.WithAliases(q.Aliases), err
 }
 
 // await lets an index that is nearly there reach an entry.

@@ -31,6 +31,9 @@ type fixture struct {
 	filter replica.Filter // of the next searches
 
 	forgiving bool
+	aliases   string
+	notFrom   []chat.UID
+	notIn     []chat.ConversationID
 }
 
 func newFixture(t testing.TB, names ...string) *fixture {
@@ -101,7 +104,8 @@ func (f *fixture) rows(ranges []row.Range) (replica.Rows, error) {
 
 func (f *fixture) query(who string) *replica.Match {
 	uid, _ := f.chat.Lookup(who)
-	return &replica.Match{Account: uid, Spans: f.chat.PrivateRooms(uid), Before: f.at.Index + 1, Limit: 3, Filter: f.filter}
+	return &replica.Match{Account: uid, Spans: f.chat.PrivateRooms(uid), Before: f.at.Index + 1, Limit: 3, Filter: f.filter,
+		NotFrom: f.notFrom, NotIn: f.notIn}
 }
 
 func (f *fixture) parse(query string) words.Query {
@@ -110,7 +114,7 @@ func (f *fixture) parse(query string) words.Query {
 	if err != nil && query != "" {
 		f.Fatal(err)
 	}
-	return parsed
+	return parsed.WithAliases(f.aliases)
 }
 
 // finds demands that the index, once it is level, gives exactly these as its first three hits.
@@ -368,9 +372,10 @@ func TestIndexIsBuiltAgain(t *testing.T) {
 			f.Saved(&replica.Save{Condemn: true})
 			f.Saved(&replica.Save{Install: new(replica.Snapshot)})
 		},
+		"damaged parts": func(f *fixture) { overwrite(f, 2*4096) },
 		"a search meets damage": func(f *fixture) {
 			overwrite(f, 2*4096) // the list of parts
-			_, _ = f.step()
+			f.must(f.open())
 			for err := errSlow; err == errSlow; {
 				_, _, err = f.find(f.Context(), f.parse("word"), f.query("ada"))
 			}

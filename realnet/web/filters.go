@@ -35,5 +35,9 @@ func (h *handler) filters(w http.ResponseWriter, r *http.Request) {
 		search["with"] = f.With
 		search["without"] = f.Without
 	}
+	if f.NotFrom+f.NotIn != "" {
+		search["notFrom"] = f.NotFrom
+		search["notIn"] = f.NotIn
+	}
 	writeJSON(w, http.StatusOK, object{"search": search})
 }

@@ -232,6 +232,7 @@ var callRows = slices.Concat([]*callRow{
 			return &Call_Search{&Search{
 				Words: q.Words, In: q.In, Before: q.Before, Limit: encodeLimit(q.Limit), From: q.From, Since: q.Since, Until: q.Until,
 				Forgiving: q.Forgiving, With: uint32(q.With), Without: uint32(q.Without),
+				NotFrom: q.NotFrom, NotIn: q.NotIn, Aliases: q.Aliases,
 			}}
 		},
 		func(w *Call) (replica.Search, error) {
@@ -240,10 +241,12 @@ var callRows = slices.Concat([]*callRow{
 				Words: m.GetWords(), In: NormalRoomName(m.GetIn()), Before: m.GetBefore(), Limit: limit(m.GetLimit()),
 				From: m.GetFrom(), Since: m.GetSince(), Until: m.GetUntil(),
 				Forgiving: m.GetForgiving(), With: replica.Traits(m.GetWith()), Without: replica.Traits(m.GetWithout()),
+				NotFrom: m.GetNotFrom(), NotIn: normalRoomNames(m.GetNotIn()), Aliases: m.GetAliases(),
 			}, nil
 		},
 		func(q replica.Search) error {
-			return errors.Join(text("words", q.Words), text("in", q.In), text("from", q.From))
+			return errors.Join(text("words", q.Words), text("in", q.In), text("from", q.From),
+				text("not_from", q.NotFrom), text("not_in", q.NotIn), longText("aliases", q.Aliases))
 		},
 	).sinceBy(searchLevel),
 

@@ -6731,9 +6731,13 @@ type Search struct {
 	Since int64  `protobuf:"varint,201,opt,name=since,proto3" json:"since,omitempty"` // the message's date is at least this; 0: any
 	Until int64  `protobuf:"varint,202,opt,name=until,proto3" json:"until,omitempty"` // the message's date is below this; 0: any
 	// A server whose hello names a level below 9 ignores the next three.
-	Forgiving     bool   `protobuf:"varint,400,opt,name=forgiving,proto3" json:"forgiving,omitempty"` // a word also finds its longer forms unless it is in quotes, and -word excludes
-	With          uint32 `protobuf:"varint,401,opt,name=with,proto3" json:"with,omitempty"`           // the message has all of these bits: 1 a link, 2 a file, 4 it is in a thread or begins one
-	Without       uint32 `protobuf:"varint,402,opt,name=without,proto3" json:"without,omitempty"`     // it has none of these
+	Forgiving bool   `protobuf:"varint,400,opt,name=forgiving,proto3" json:"forgiving,omitempty"` // a word also finds its other forms unless it is in quotes, and -word excludes
+	With      uint32 `protobuf:"varint,401,opt,name=with,proto3" json:"with,omitempty"`           // the message has all of these bits: 1 a link, 2 a file, 4 it is in a thread or begins one
+	Without   uint32 `protobuf:"varint,402,opt,name=without,proto3" json:"without,omitempty"`     // it has none of these
+	// A server whose hello names a level below 10 ignores the next three.
+	NotFrom       string `protobuf:"bytes,900,opt,name=not_from,json=notFrom,proto3" json:"not_from,omitempty"` // authors to leave out, one on each line
+	NotIn         string `protobuf:"bytes,901,opt,name=not_in,json=notIn,proto3" json:"not_in,omitempty"`       // conversations to leave out, one on each line
+	Aliases       string `protobuf:"bytes,902,opt,name=aliases,proto3" json:"aliases,omitempty"`                // each line has a word, a space, and the part of words for which it may stand
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6836,6 +6840,27 @@ func (x *Search) GetWithout() uint32 {
 		return x.Without
 	}
 	return 0
+}
+
+func (x *Search) GetNotFrom() string {
+	if x != nil {
+		return x.NotFrom
+	}
+	return ""
+}
+
+func (x *Search) GetNotIn() string {
+	if x != nil {
+		return x.NotIn
+	}
+	return ""
+}
+
+func (x *Search) GetAliases() string {
+	if x != nil {
+		return x.Aliases
+	}
+	return ""
 }
 
 // Found is a page of what a Search finds, newest first.
@@ -19629,7 +19654,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Whoami\"/\n" +
 	"\x03Set\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xee\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xbd\x02\n" +
 	"\x06Search\x12\x14\n" +
 	"\x05words\x18\x01 \x01(\tR\x05words\x12\x0e\n" +
 	"\x02in\x18\x02 \x01(\tR\x02in\x12\x16\n" +
@@ -19640,7 +19665,10 @@ const file_parley_proto_rawDesc = "" +
 	"\x05until\x18\xca\x01 \x01(\x03R\x05until\x12\x1d\n" +
 	"\tforgiving\x18\x90\x03 \x01(\bR\tforgiving\x12\x13\n" +
 	"\x04with\x18\x91\x03 \x01(\rR\x04with\x12\x19\n" +
-	"\awithout\x18\x92\x03 \x01(\rR\awithout\"Y\n" +
+	"\awithout\x18\x92\x03 \x01(\rR\awithout\x12\x1a\n" +
+	"\bnot_from\x18\x84\a \x01(\tR\anotFrom\x12\x16\n" +
+	"\x06not_in\x18\x85\a \x01(\tR\x05notIn\x12\x19\n" +
+	"\aaliases\x18\x86\a \x01(\tR\aaliases\"Y\n" +
 	"\x05Found\x12\"\n" +
 	"\x04hits\x18\x01 \x03(\v2\x0e.parley.v1.HitR\x04hits\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x18\n" +

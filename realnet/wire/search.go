@@ -2,6 +2,7 @@ package wire
 
 import (
 	"errors"
+	"strings"
 
 	"parley/core/chat"
 	"parley/core/raft"
@@ -11,6 +12,8 @@ import (
 // searchLevel keeps a search from an older server that would ignore some of its fields, or demand words.
 func searchLevel(query any) uint8 {
 	switch q := query.(replica.Search); {
+	case q.NotFrom != "" || q.NotIn != "":
+		return chat.Everyday
 	case q.Forgiving || q.With|q.Without != 0:
 		return chat.Continuity
 	case q.From != "" || q.Since != 0 || q.Until != 0: // it would ignore these
@@ -19,6 +22,15 @@ func searchLevel(query any) uint8 {
 		return chat.Teams
 	}
 	return chat.Rooms
+}
+
+// normalRoomNames is NormalRoomName for each line.
+func normalRoomNames(lines string) string {
+	names := strings.Split(lines, "\n")
+	for i := range names {
+		names[i] = NormalRoomName(names[i])
+	}
+	return strings.Join(names, "\n")
 }
 
 func encodeFound(f *replica.Found) *Found {

@@ -20,7 +20,8 @@ type Filters struct {
 	Since int64  // the first millisecond that is searched, counted from 1970
 	Until int64  // the first one that is not
 
-	With, Without replica.Traits
+	With, Without  replica.Traits
+	NotFrom, NotIn string // as From and In, one on each line
 }
 
 // filterPattern matches a phrase in quotes, which is no filter, or a filter: its minus, its key and its value. A space may follow
@@ -38,8 +39,8 @@ var (
 	wideSigns = strings.NewReplacer("：", ":", "＠", "@", "＃", "#", "－", "-", "−", "-")
 )
 
-// CutFilters takes from:, in:, before: and after: out of a search, and out of a forgiving one also on:, during:, has:
-// and is:. me is the name of who searches, and now has their time zone. Its errors are for that person.
+// CutFilters takes from:, in:, before: and after: out of a search, and out of a forgiving one also on:, during:, has:,
+// is:, -from: and -in:. me is the name of who searches, and now has their time zone. Its errors are for that person.
 func CutFilters(text, me string, now time.Time, forgiving bool) (Filters, error) {
 	var f Filters
 	pattern := exactFilters
@@ -61,17 +62,19 @@ func CutFilters(text, me string, now time.Time, forgiving bool) (Filters, error)
 		switch excludes := at[2] < at[3]; {
 		case !slices.Contains([]string{"from", "in", "before", "after", "on", "during"}, key):
 			err = f.setTrait(key+":"+value, excludes)
+		case excludes && forgiving && (key == "from" || key == "in"):
+			err = f.exclude(key, value, me)
 		case excludes:
 			err = fmt.Errorf("%s: cannot exclude, so leave out the - before it", key)
 		case given[key] != "":
 			err = fmt.Errorf("%s: is there twice, and a search takes one", key)
 		default:
 			err = f.set(key, value, me, now)
+			given[key] = value
 		}
 		if err != nil {
 			return Filters{}, err
 		}
-		given[key] = value
 		kept = kept + plain[end:at[0]] + " "
 		end = at[1]
 	}
@@ -135,6 +138,14 @@ func (f *Filters) set(key, value, me string, now time.Time) error {
 		return f.setDates(key, value, now)
 	}
 	return nil
+}
+
+func (f *Filters) exclude(key, value, me string) error {
+	var named Filters
+	err := named.set(key, value, me, time.Time{})
+	f.NotFrom = strings.Trim(f.NotFrom+"\n"+named.From, "\n")
+	f.NotIn = strings.Trim(f.NotIn+"\n"+named.In, "\n")
+	return err
 }
 
 // setDates narrows the dates, so the order of filters does not matter.

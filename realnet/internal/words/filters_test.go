@@ -47,7 +47,7 @@ func TestCutFilters(t *testing.T) {
 		"in:#":                               "in: needs a room or a person",
 		"in:@":                               "in: needs a room or a person",
 		"in:#a in:#b":                        "in: is there twice",
-		"x -from:me":                         "cannot exclude",
+		"x -before:today":                    "cannot exclude",
 		"after:2026-03-01 before:2026-03-02": "no day is after 2026-03-01 and before 2026-03-02",
 	} {
 		for _, forgiving := range []bool{false, true} {
@@ -91,6 +91,21 @@ func TestForgivingFilters(t *testing.T) {
 		if f, err := CutFilters(text, "eve", now, false); err != nil || f != (Filters{Words: text}) {
 			t.Errorf("%s is %+v to a program: %v", text, f, err)
 		}
+	}
+}
+
+// A forgiving search leaves out any number of people and places.
+func TestExcludingFilters(t *testing.T) {
+	const text = "disk -from:monitor from:ada -from:me -in:alerts -in:@bob"
+	want := Filters{Words: "disk", From: "ada", NotFrom: "monitor\neve", NotIn: "#alerts\nbob"}
+	if got, err := CutFilters(text, "eve", time.Time{}, true); got != want {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+	if _, err := CutFilters("-from:#ops", "eve", time.Time{}, true); err == nil {
+		t.Error("a room is taken for an author")
+	}
+	if _, err := CutFilters(text, "eve", time.Time{}, false); err == nil {
+		t.Error("an exact search excludes")
 	}
 }
 

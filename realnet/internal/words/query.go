@@ -14,17 +14,25 @@ const (
 	maxQueryBytes = 256
 	maxWords      = 16
 	maxTerms      = 64
+	maxAliases    = 32
 	minPrefix     = 3 // characters: FTS5 reads all messages that have a word with the prefix
 )
 
 // Query is what a person has typed. A text matches if it has all phrases, and none of the excluded ones.
-type Query struct{ phrases, excluded []phrase }
+type Query struct {
+	phrases, excluded []phrase
+	english           []string // the words that keep foreign forms out of a text
+}
 
 // phrase is one word of a query, or one part in quotes.
 type phrase struct {
 	words  []string // adjacent
 	prefix bool     // the last one is only the beginning of a word
 	names  []phrase // the text must have these too: C++ is the word c, and the name c++
+
+	inflects bool     // the last word has other forms
+	others   []phrase // each of these will do as well …
+	foreign  []phrase // … and of these, in a text that is not English
 }
 
 // ParseQuery reads a query. Its errors are for the person who typed it. forgiving is replica.Search.Forgiving.
@@ -126,20 +134,62 @@ func parsePhrase(text string, longerForms bool) (p phrase, err error) {
 	for _, name := range t.names {
 		p.names = append(p.names, phrase{words: []string{name.text}, prefix: p.prefix && name.End == last.End})
 	}
+	p.inflects = p.prefix && !strings.HasSuffix(text, "*") && len(p.names) == 0
 	return p, nil
+}
+
+// WithAliases lets some words of a query find a second word too. aliases is replica.Search.Aliases. Excluded words get none.
+func (q Query) WithAliases(aliases string) Query {
+	q.phrases = slices.Clone(q.phrases)
+	lines := strings.Split(aliases, "\n")
+	for _, line := range lines[:min(len(lines), maxAliases)] {
+		if len(line) > maxQueryBytes {
+			continue
+		}
+		alias, typed, _ := strings.Cut(line, " ")
+		other, _ := parsePhrase(strings.TrimRight(alias, "*"), false) // only a * can be wrong
+		meant, _ := parsePhrase(strings.TrimRight(typed, "*"), false)
+		for i := range q.phrases {
+			if p := &q.phrases[i]; len(other.words) > 0 && slices.Equal(p.words, meant.words) {
+				p.others = append(slices.Clip(p.others), other)
+			}
+		}
+	}
+	return q
 }
 
 // FTS5 is the query as an expression for an index of Terms. It finds only what the expression among finds.
 func (q Query) FTS5(among string) string {
 	expression := ""
 	for _, p := range q.phrases {
-		expression += p.fts5() + " AND "
+		expression += q.alternatives(p) + " AND "
 	}
 	expression = "(" + expression + "(" + among + "))"
 	for _, p := range q.excluded {
 		expression += " NOT (" + p.fts5() + ")"
 	}
 	return expression
+}
+
+// alternatives is the expression of a phrase and of all that will do in its place.
+func (q Query) alternatives(p phrase) string {
+	expression := anyOf(append([]phrase{p}, p.others...))
+	if len(p.foreign) == 0 {
+		return expression
+	}
+	foreign := anyOf(p.foreign)
+	if len(q.english) > 0 {
+		foreign += ` NOT ("` + strings.Join(q.english, `" OR "`) + `")`
+	}
+	return "(" + expression + " OR (" + foreign + "))"
+}
+
+func anyOf(phrases []phrase) string {
+	list := make([]string, len(phrases))
+	for i, p := range phrases {
+		list[i] = p.fts5() // AND binds more tightly than OR
+	}
+	return "(" + strings.Join(list, " OR ") + ")"
 }
 
 func (p phrase) fts5() string {
@@ -153,13 +203,13 @@ func (p phrase) fts5() string {
 	return text
 }
 
-// Matches lists the parts of a text that the query's phrases find. They are in order, and do not touch.
+// Matches lists the parts of a text that the query's phrases find, in any form. They are in order, and do not touch.
 func (q Query) Matches(text string) (merged []Span) {
 	t := scan(text)
 	others := slices.Concat(t.names, t.trademarks, t.aliases)
 	shown := shownWords(text, t.words)
 	var spans []Span
-	for _, p := range q.phrases {
+	for _, p := range q.soughtIn(slices.Concat(t.words, others)) {
 		found := append(p.find(t.words), p.find(shown)...)
 		if len(p.words) == 1 {
 			found = append(found, p.find(others)...)
@@ -177,6 +227,23 @@ func (q Query) Matches(text string) (merged []Span) {
 		}
 	}
 	return merged
+}
+
+// soughtIn lists the phrases that count in a text with these terms, with their forms.
+func (q Query) soughtIn(terms []term) (sought []phrase) {
+	has := map[string]bool{}
+	for _, t := range terms {
+		has[t.text] = true
+	}
+	inEnglish := slices.ContainsFunc(englishWords, func(word string) bool { return has[word] })
+	for _, p := range q.WithForms(func(term string) bool { return has[term] }).phrases {
+		sought = append(sought, p)
+		sought = append(sought, p.others...)
+		if !inEnglish {
+			sought = append(sought, p.foreign...)
+		}
+	}
+	return sought
 }
 
 func inOrder(spans []Span) []Span {

@@ -64,6 +64,10 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	ada.offers("*bob,bobsleigh,Search for “bo”")
 	ada.keys(kb.ArrowUp + "\r")
 	ada.sees(".results", "No message matches")
+	ada.write("[name=words]", "dev")
+	ada.offers("dev-ops,*Search for “dev”") // beside results, Enter searches again
+	ada.write("[name=words]", "#dev")
+	ada.offers("*dev-ops,Search for “#dev”")
 	ada.write("[name=words]", "plan from:b")
 	ada.offers("bob")
 	ada.keys("\tin:#dev-ops")
@@ -130,6 +134,29 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	ada.isOnline(true)
 	ada.sees("#spoken", "#dev-ops is marked as read")
 	ada.seesNo("[aria-current] .badge")
+}
+
+// On a phone, Back from a hit leads to the results, and Back from those to the conversation.
+func TestBackReturnsToResults(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
+	bob.createRoom("#ops", "ada")
+	bob.say("#ops", "the plan")
+	ada.becomePhone()
+	ada.openSwitcher()
+	ada.submit("words", "plans")
+	ada.findsInTheEnd("texts('.hits mark').join() === 'plan'")
+	ada.lookIfAsked("hits")
+	ada.until("document.querySelector('.hits a').click(), true")
+	ada.sees("#title", "#ops")
+	ada.seesNo("dialog[open]")
+	ada.until("history.back(), true")
+	ada.until("document.activeElement.matches('dialog[open] .hits a')")
+	ada.until("history.back(), true")
+	ada.seesNo("dialog[open]")
+	ada.sees("#title", "#general")
 }
 
 // The composer offers members first, rooms and emoji. That works with keys, and with a finger and a keyboard that only composes text.

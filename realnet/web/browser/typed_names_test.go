@@ -34,7 +34,7 @@ func TestNamesInEveryScript(t *testing.T) {
 	ada.sees("#toast", "Ольга")
 }
 
-// The page's search finds longer forms, excludes words, knows Slack's filters or names them, and takes display names.
+// The page's search finds other forms, excludes words, people and rooms, knows Slack's filters or names them, and takes display names.
 func TestSearchForgives(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -49,10 +49,16 @@ func TestSearchForgives(t *testing.T) {
 	for _, e := range [][2]string{
 		{"invoice -draft", "invoices"}, {`"invoice"`, "invoice"}, {"inv has:link", "invoices"},
 		{"inv is:thread from:Иван", "invoice"}, {"inv from:＠Иван Петров", "invoice,invoices"},
+		{"drafted", "draft"}, {"from:Иван Петров inv -from:me", "invoice,invoices"}, {"inv -from:Иван", ""}, {"paid", "paid"},
+		{"inv -in:#general", ""},
 	} {
 		ada.submit("words", e[0])
 		ada.findsInTheEnd("texts('.hits mark').join() === $[0]", e[1])
 	}
+	ada.sees(".results", "Try fewer")
+	ivan.say("#general", "@ivan signs")
+	ada.submit("words", "Петров signs")
+	ada.findsInTheEnd("texts('.hits a > bdi').join().includes('signs')")
 	ada.lookIfAsked("forgiving")
 	ada.submit("words", "invoice has:pin")
 	ada.sees(".error", "has:pin is no filter")

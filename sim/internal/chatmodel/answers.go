@@ -343,6 +343,9 @@ func (m *Model) searchScope(a *Account, q replica.Search, pos uint64) (everywher
 	if q.From != "" && m.authorsMeant(a, q.From, pos) == nil {
 		return false, nil, replica.BadSearch
 	}
+	if _, _, known := m.leftOut(a, q, pos); !known {
+		return false, nil, replica.BadSearch
+	}
 	list := append(filter(a.directs, func(v *Conversation) bool { return v.Source != "" && v.readableBy(a, pos) }), // the index may know them as rooms
 		filter(m.rooms, func(v *Conversation) bool { return v.privateAt(pos) && v.readableBy(a, pos) })...)
 	if a.guest.at(pos) { // it is in all that it may read
@@ -364,6 +367,24 @@ func (m *Model) searchScope(a *Account, q replica.Search, pos uint64) (everywher
 		spans = append(spans, chat.Span{Conversation: v.ID, First: from})
 	}
 	return q.In == "" && !a.guest.at(pos), spans, chat.OK
+}
+
+// leftOut gives the authors and the conversations that a search excludes, and whether each of its names means something.
+func (m *Model) leftOut(a *Account, q replica.Search, pos uint64) (authors []chat.UID, places []chat.ConversationID, known bool) {
+	known = true
+	for _, name := range when(q.NotFrom != "", strings.Split(q.NotFrom, "\n")) {
+		meant := m.authorsMeant(a, name, pos)
+		authors = append(authors, meant...)
+		known = known && meant != nil
+	}
+	for _, name := range when(q.NotIn != "", strings.Split(q.NotIn, "\n")) {
+		v, code := m.Find(a, parseWhere(name), pos)
+		if code == chat.OK {
+			places = append(places, v.ID)
+		}
+		known = known && (code == chat.OK || code == chat.NoSuchMessage)
+	}
+	return authors, places, known
 }
 
 // hits gives those messages of an index's answer that an account may see at a moment. The index knows the log up to indexed.

@@ -408,6 +408,10 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 		return slices.Contains(x.lost, entry) && !slices.ContainsFunc(r.Found.Hits, func(h replica.Hit) bool { return h.Message.Index == entry })
 	})
 	authors := m.authorsMeant(d.Account, q.From, pos)
+	notFrom, notIn, _ := m.leftOut(d.Account, q, pos)
+	isLeftOut := func(h replica.Hit) bool {
+		return slices.Contains(notFrom, h.Message.Author) || slices.Contains(notIn, h.Message.Conversation)
+	}
 	wantFilter := replica.Filter{Author: cmp.Or(authors...), Since: q.Since, Until: q.Until, With: q.With, Without: q.Without}
 	var hidden []chat.ConversationID
 	for _, v := range filter(m.rooms, func(v *Conversation) bool {
@@ -423,10 +427,12 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	return cmp.Or(listsDiffer(x.Spans, spans, m.spanText), differ(scope{x.Account, x.Before, r.Found.Next, uint64(r.Found.Indexed)}, want, fields),
 		differ(x.Limit, pageSize(q.Limit, 20, 100)+1, fields), differ(x.Filter, wantFilter, fields), differ(x.Forgiving, q.Forgiving, fields),
 		listsDiffer(x.Namesakes, authors[min(1, len(authors)):], fields), listsDiffer(x.Hidden, hidden, fields),
+		listsDiffer(x.NotFrom, notFrom, fields), listsDiffer(x.NotIn, notIn, fields), differ(x.Aliases, q.Aliases, fields),
 		s.atSomeMoment(pos, func(at moment) *difference {
 			if !d.MayRead(at.pos) {
 				return &difference{"hits", "a refusal: the device was closed or fenced meanwhile"}
 			}
-			return listsDifferBy(sameHit, r.Found.Hits, m.hits(d.Account, q, authors, entries, uint64(x.Indexed), at), m.hitText)
+			hits := m.hits(d.Account, q, authors, entries, uint64(x.Indexed), at)
+			return listsDifferBy(sameHit, r.Found.Hits, slices.DeleteFunc(hits, isLeftOut), m.hitText)
 		}))
 }

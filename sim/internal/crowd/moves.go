@@ -367,6 +367,11 @@ func (c *crowd) search(in string) replica.Search {
 			q.Without = trait
 		}
 	}
+	if n%4 == 1 && c.model.Level() >= chat.Everyday {
+		q.NotFrom = pick(c, "", c.somebody(), c.somebody()+"\n"+c.somebody())
+		q.NotIn = pick(c, "", chat.General, c.somebody()+"\n"+chat.General)
+		q.Aliases = "alias " + q.Words
+	}
 	if v := c.conversation(c.somebody(), false); v != nil && v.Last() > 0 && c.oneIn(4) {
 		q.Before = pick(c, v.Messages...).Index
 	}

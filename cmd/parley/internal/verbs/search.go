@@ -37,8 +37,9 @@ Filters narrow the search, and need no words:
 To find such a text itself, put it in quotes: '"from:ada"'.
 
 At a terminal the search forgives. In a pipe, and with --json or --plain, that needs --forgiving:
-  invoice                also finds invoices; '"invoice"' does not
+  policy                 also finds policies; '"policy"' does not
   -draft                 leaves out the messages with this word
+  -from:@ada  -in:#ops   leaves out this person's, or those in this room
   on:DAY  during:DAY     within that day, month or year
   has:link  has:file  is:thread`,
 		Example:     "  parley search deploy friday\n  parley search 'roll*' --in '#ops'\n  parley search from:@ada in:#ops after:yesterday",
@@ -64,7 +65,7 @@ At a terminal the search forgives. In a pipe, and with --json or --plain, that n
 	cmd.Flags().StringVar(&in, "in", "", "only in `CONV`: alice, '#ops' or ada,bob")
 	cmd.Flags().StringVar(&room, "room", "", "only in the room `NAME`")
 	cmd.Flags().IntVar(&limit, "limit", usualHits, "at most `N` messages (0: all)")
-	cmd.Flags().BoolVar(&forgives, forgivingFlag, false, "find longer forms, and know -word and more filters (default at a terminal)")
+	cmd.Flags().BoolVar(&forgives, forgivingFlag, false, "find other forms of words, and know -word and more filters (default at a terminal)")
 	return cmd
 }
 
@@ -96,6 +97,8 @@ func (request searchRequest) job(ctx context.Context, s *cluster.Session) (r clu
 	switch {
 	case end.More:
 		r.Notes = []string{"there may be older ones: add a word, or use " + s.Complete("parley search WORDS --limit NUMBER")}
+	case len(hits) == 0 && s.Painter().People:
+		r.Notes = []string{"nothing found; " + request.advice()}
 	case len(hits) == 0:
 		r.Notes = []string{"nothing found"}
 	}

@@ -3,9 +3,7 @@ package verbs
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"parley/cmd/parley/internal/cluster"
@@ -47,22 +45,30 @@ func excludes(words string) bool {
 	return excludedWord.MatchString(quotedPart.ReplaceAllString(words, `""`))
 }
 
+func leavesOut(q replica.Search) bool { return q.NotFrom+q.NotIn != "" || excludes(q.Words) }
+
+func (r searchRequest) forgives() bool { return r.mode == forgiving || r.mode == forgivingIfKnown }
+
 func (r searchRequest) run(ctx context.Context, s *cluster.Session) ([]event.Event, render.SearchJSON, error) {
 	if r.mode == byOutput && s.Painter().People {
 		r.mode = forgivingIfKnown
 	}
-	q, err := r.query(ctx, s)
+	var people markup.Directory
+	if r.forgives() {
+		people, _ = s.Directory(ctx) // without it, only account names are understood
+	}
+	q, err := r.query(ctx, s, people)
 	if err != nil {
 		return nil, render.SearchJSON{}, err
 	}
 	hits, end, err := collectHits(ctx, s, q, r.limit)
-	if q.Forgiving && q.From != "" && problem.HasCode(err, string(replica.BadSearch)) {
+	if q.Forgiving && q.From+q.NotFrom+q.NotIn != "" && problem.HasCode(err, string(replica.BadSearch)) {
 		// The server was asked first, because the directory lacks deleted accounts and webhooks.
-		if q.From, err = accountCalled(ctx, s, q.From); err == nil {
+		if err = withAccounts(people, &q.From, &q.NotFrom, &q.NotIn); err == nil {
 			hits, end, err = collectHits(ctx, s, q, r.limit)
 		}
 	}
-	mayBeExact := r.mode == forgivingIfKnown && q.With|q.Without == 0 && !excludes(q.Words)
+	mayBeExact := r.mode == forgivingIfKnown && q.With|q.Without == 0 && !leavesOut(q)
 	if mayBeExact && problem.HasCode(err, string(replica.OlderServer)) {
 		s.Note("the server runs an older version, and finds only whole words")
 		q.Forgiving = false
@@ -71,15 +77,15 @@ func (r searchRequest) run(ctx context.Context, s *cluster.Session) ([]event.Eve
 	return hits, end, err
 }
 
-func (r searchRequest) query(ctx context.Context, s *cluster.Session) (replica.Search, error) {
+func (r searchRequest) query(ctx context.Context, s *cluster.Session, people markup.Directory) (replica.Search, error) {
 	if p := textinput.Check("the search", r.text); p != nil {
 		return replica.Search{}, p
 	}
 	parse := client.ParseSearch
 	text := r.text
-	if r.mode == forgiving || r.mode == forgivingIfKnown {
+	if r.forgives() {
 		parse = client.ParseForgivingSearch
-		text = withoutDisplayNames(ctx, s, text)
+		text = withoutDisplayNames(people, text)
 	}
 	q, err := parse(text, s.Profile.Device.Account, format.Now())
 	switch {
@@ -89,8 +95,9 @@ func (r searchRequest) query(ctx context.Context, s *cluster.Session) (replica.S
 		return q, problem.Usage("both %s and in: name a conversation: give one", r.in)
 	}
 	q.In = cmp.Or(r.in, format.Bare(q.In))
+	q.Aliases = aliasesOf(people, q.Words)
 	if q.In != "" && q.Forgiving && cluster.CheckConversation(q.In) != nil {
-		q.In, err = accountCalled(ctx, s, q.In)
+		q.In, err = accountCalled(people, q.In)
 	}
 	if q.In == "" || err != nil {
 		return q, err
@@ -102,30 +109,15 @@ func badSearch(why error) error {
 	return problem.Refusal(session.Rejected, string(replica.BadSearch), problem.Details{Why: why}).Local()
 }
 
-// withoutDisplayNames turns from:@Nora Quist into from:@nora. It leaves alone what is in quotes, or may be the name of
-// a deleted account.
-func withoutDisplayNames(ctx context.Context, s *cluster.Session, text string) string {
-	if !cluster.MayMention(text) {
-		return text
-	}
-	d, _ := s.Directory(ctx) // without it, the search refuses the name
-	for _, n := range slices.Backward(d.TypedNames(text, "")) {
-		if isQuoted := strings.Count(text[:n.Start], `"`)%2 == 1; !isQuoted && !format.ValidName(format.Bare(n.Typed)) {
-			text = n.Replace(text)
-		}
-	}
-	return text
-}
-
-// accountCalled gives any name back that is no display name, nor a word of one.
-func accountCalled(ctx context.Context, s *cluster.Session, name string) (string, error) {
-	d, _ := s.Directory(ctx)
-	fits := d.Called(name)
+// advice says how to find more, after a search without hits.
+func (r searchRequest) advice() string {
 	switch {
-	case len(fits) == 0, slices.ContainsFunc(fits, func(p markup.Person) bool { return format.SameName(p.Name, name) }):
-		return name, nil
-	case len(fits) > 1:
-		return "", badSearch(fmt.Errorf("%s fits several people: write %s", name, cluster.OneOf(fits)))
+	case excludes(r.text):
+		return "a minus leaves out: to find a word that has one, put it in quotes"
+	case quotedPart.MatchString(r.text):
+		return "quotes keep words exact: try without them"
+	case r.in != "" || len(strings.Fields(r.text)) > 1:
+		return "a message must fit all words and filters: try fewer"
 	}
-	return fits[0].Name, nil
+	return "check the spelling, or try only the beginning of the word"
 }

@@ -2,7 +2,11 @@
 
 package verbs
 
-import "testing"
+import (
+	"testing"
+
+	"parley/internal/markup"
+)
 
 // A minus in quotes excludes nothing, so an older server can still answer that search.
 func TestOnlyAMinusOutsideOfQuotesExcludes(t *testing.T) {
@@ -13,5 +17,22 @@ func TestOnlyAMinusOutsideOfQuotesExcludes(t *testing.T) {
 		if got := excludes(words); got != want {
 			t.Errorf("excludes(%q) = %v, want %v", words, got, want)
 		}
+	}
+}
+
+// A display name works as a filter's value, with or without an @. Elsewhere it also finds the mentions of its account.
+func TestSearchKnowsDisplayNames(t *testing.T) {
+	people := markup.NewDirectory([]markup.Person{{Name: "nq", DisplayName: "Nora Quist"}, {Name: "nv", DisplayName: "Nora Vik"}})
+	for typed, want := range map[string]string{
+		"from:Nora Vik word":               "from:@nv word",
+		"-in:nora quist -from:@Nora Vik x": "-in:@nq -from:@nv x",
+		`from:nq vik "from:Nora Vik"`:      `from:nq vik "from:Nora Vik"`,
+	} {
+		if got := withoutDisplayNames(people, typed); got != want {
+			t.Errorf("%s becomes %s, want %s", typed, got, want)
+		}
+	}
+	if got, want := aliasesOf(people, `@nora, word -vik "Nora Vik"`), "nv Nora Vik\nnq nora\nnv nora"; got != want {
+		t.Errorf("aliases %q, want %q", got, want)
 	}
 }

@@ -2,7 +2,7 @@
 // Otherwise its content is a dialog.
 
 import { $, closeDialog, dialog, el, errorLine, fill, theDialog } from '../lib/dom.js';
-import { on } from '../lib/state.js';
+import { emit, on } from '../lib/state.js';
 
 const wide = matchMedia('(min-width: 1061px)'); // as in thread.css
 const panel = $('panel');
@@ -54,8 +54,30 @@ panel.addEventListener('focusin', () => {
   lastUsed = focused();
 });
 
+/** @type {{mark: number, link: HTMLElement} | null} it has led out of the dialog. That entry of the history has the mark */
+let followed = null;
+
+theDialog().addEventListener('click', (event) => {
+  const link = /** @type {Element} */ (event.target).closest('a');
+  if (!link || !shown?.content.contains(link)) return;
+  followed = { mark: Math.random(), link };
+  history.replaceState({ ...history.state, results: followed.mark }, '');
+});
+
+// Back from a result leads to the results.
+addEventListener('popstate', () => {
+  if (!followed || history.state?.results !== followed.mark || !shown?.content.contains(followed.link)) return;
+  showPanel(shown.title, shown.content);
+  followed.link.focus();
+  followed = null;
+  emit('returnedToPanel');
+});
+
 // Otherwise a narrower window would show the results again, as a dialog over the sign-in form.
-on('ended', closePanel);
+on('ended', () => {
+  followed = null;
+  closePanel();
+});
 
 wide.onchange = () => {
   if (!panel.hidden && theDialog().open) closePanel();

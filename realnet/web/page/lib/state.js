@@ -56,6 +56,7 @@ export const state = {
  *   choices are others now
  * @property {[]} upgraded another feature level is in force
  * @property {[]} renamed the team has another name
+ * @property {[]} returnedToPanel Back has shown the results again, which may be stale
  * @property {[]} erasing a server has erased something in bulk, or a retention has changed.
  *   parts/erasure/erasure.js asks what
  * @property {[isErased: IsErased, accounts: boolean]} erased
@@ -76,6 +77,7 @@ const listeners = {
   reconnected: [],
   outbox: [],
   renamed: [],
+  returnedToPanel: [],
   activity: [],
   typist: [],
   composing: [],

@@ -12,7 +12,11 @@ import { directoryOf, typedNames, withAccount } from '../../chat/typed_names.js'
 const FILTER_OF_LEVEL_7 = /(from|in|before|after)[:：]/i;
 const FILTER_OF_LEVEL_9 = /(^|\s)[-−－]?(on|during|has|is|hasmy|to|with|creator|type)[:：]/i;
 
+const NAME_WITHOUT_SIGN = /(?<=(?:^|\s)[-−－]?(?:from|in)[:：])(?=\p{L})/giu;
+const MAX_ALIASES = 32;
+
 const forgives = () => state.hello.level >= 9;
+const knowsLevel10 = () => state.hello.level >= 10;
 const olderServer = () => new Error('This server runs an older version of Parley. Filters work once it is upgraded.');
 
 /** @param {Sent.Search} query */
@@ -21,12 +25,32 @@ const excludes = ({ words = '' }) => /(^|\s)[-−－][^\s>-]/.test(words.replace
 /** displayNamesIn leaves out what may be the name of a deleted account. @param {string} text */
 const displayNamesIn = (text) => typedNames(text, everybody()).filter(({ typed }) => !/^@[\w.-]+$/.test(typed));
 
+/** withAccounts turns from:Nora Quist and @Nora Quist into from:@nq and @nq. @param {string} text */
+function withAccounts(text) {
+  const signed = text.replace(NAME_WITHOUT_SIGN, (_, at) => {
+    const [name] = typedNames(`@${text.slice(at)}`, everybody());
+    return name?.start === 0 && name.account && name.typed.includes(' ') ? '@' : '';
+  });
+  return displayNamesIn(signed).reduceRight(withAccount, signed);
+}
+
+/** aliasesOf lets a display name find the mentions that show it. Their text has the account's name. */
+function aliasesOf(words = '') {
+  const called = directoryOf(everybody());
+  return words
+    .split(/["“”„«»＂]/)
+    .flatMap((part, i) => (i % 2 ? part : part.split(/\s/)))
+    .map((part) => part.replace(/^[@＠]|[,.:!?]+$/g, ''))
+    .flatMap((name) => called(name).map((p) => `${p.name} ${name}`))
+    .slice(0, MAX_ALIASES)
+    .join('\n');
+}
+
 /** @param {string} typed @returns {Promise<Sent.Search>} */
 export async function readQuery(typed) {
-  // A mention shows the display name, and its text has that of the account.
   const words = typed
     .split('"')
-    .map((part, i) => (i % 2 ? part : displayNamesIn(part).reduceRight(withAccount, part)))
+    .map((part, i) => (i % 2 ? part : withAccounts(part)))
     .join('"');
   const isNew = FILTER_OF_LEVEL_9.test(words);
   if (!isNew && !FILTER_OF_LEVEL_7.test(words)) return { words };
@@ -55,6 +79,7 @@ const isDeletedPartner = (name = '') =>
 function checkServer(query) {
   if (!knowsLevel7() && (query.from || query.since || query.until)) throw olderServer();
   if (!forgives() && (query.with || query.without || excludes(query))) throw olderServer();
+  if (!knowsLevel10() && (query.notFrom || query.notIn)) throw olderServer();
 }
 
 /**
@@ -63,15 +88,20 @@ function checkServer(query) {
  */
 export async function askFor(query) {
   checkServer(query);
-  const search = forgives() ? { ...query, forgiving: true } : query;
+  /** @type {Sent.Search} */
+  const search = {
+    ...query,
+    ...(forgives() && { forgiving: true }),
+    ...(knowsLevel10() && { aliases: aliasesOf(query.words) }),
+  };
   const reply = await askNow({ search }).catch((error) => {
     if (!['E_BAD_SEARCH', 'E_BAD_NAME', 'E_NO_SUCH_USER'].includes(error.code)) throw error;
-    const names = {
-      from: accountCalled(query.from),
-      in: isDeletedPartner(query.in) ? query.in : accountCalled(query.in),
-    };
-    if (names.from === (query.from ?? '') && names.in === query.in) throw error;
-    return askNow({ search: { ...search, ...names } });
+    const again = { ...search };
+    for (const filter of /** @type {const} */ (['from', 'in', 'notFrom', 'notIn']))
+      if (filter !== 'in' || !isDeletedPartner(query.in))
+        again[filter] &&= again[filter].split('\n').map(accountCalled).join('\n');
+    if (JSON.stringify(again) === JSON.stringify(search)) throw error;
+    return askNow({ search: again });
   });
   checkServer(query); // another one may have answered
   return reply;
@@ -80,5 +110,12 @@ export async function askFor(query) {
 /** adviceOn says why a search may have missed something. @param {Sent.Search} query @param {number} hits */
 export function adviceOn(query, hits) {
   if (!forgives()) return ' This server runs an older version of Parley, and finds only whole words.';
-  return !hits && excludes(query) && ' A minus leaves a word out. To find such a word, put it in quotes.';
+  if (hits) return '';
+  const { words = '', ...filters } = query;
+  if (excludes(query)) return ' A minus leaves a word out. To find such a word, put it in quotes.';
+  if (/["“”„«»＂]/.test(words)) return ' Quotes keep words exact. Try without them.';
+  if (query.in && words) return ' Only one conversation was searched. Try all of them.';
+  if (/\S\s+\S/.test(words) || Object.values(filters).some(Boolean))
+    return ' A message must fit all words and filters. Try fewer.';
+  return ' Check the spelling, or try only the beginning of the word.';
 }

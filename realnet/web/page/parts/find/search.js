@@ -166,6 +166,7 @@ on('push', (push) => {
   if (m) showEdited(m);
 });
 on('listed', () => results.isConnected && recheckHits());
+on('returnedToPanel', () => recheckHits());
 setInterval(() => document.hidden || recheckHits(joined()), 60000);
 on('changed', (c) => {
   const found = [...hits.children].flatMap((row) => messages.get(row) ?? []).filter((m) => m.conversation === c.id);

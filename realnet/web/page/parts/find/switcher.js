@@ -11,7 +11,7 @@ import { Directory, EXACT, byFit } from './names.js';
 import { lastWords, moveFocus, searchParts } from './search.js';
 
 const JUMP = /^\s*([@#＠＃]?)([^:"*]*?)\s*$/;
-const FILTER = /(?<=^|\s)(from|in)[:：]([@#＠＃]?)([^\s"]*)$/i;
+const FILTER = /(?<=(?:^|\s)[-−－]?)(from|in)[:：]([@#＠＃]?)([^\s"]*)$/i;
 
 /**
  * startSwitcher takes over a form that chat/on_demand.js has opened, and gives what stands below it.
@@ -25,6 +25,7 @@ export function startSwitcher(form, meanwhile) {
   const directory = new Directory(() => isOffering && offer());
   const { onlyHere, results } = searchParts();
   let isOffering = meanwhile.edited || !input.value; // else the dialog shows the last search
+  let hasResults = false; // then a bare word and Enter search again, and only a # or an @ jumps
 
   /** @param {string} sign @param {string} part */
   const names = (sign, part, withGroups = true) =>
@@ -54,11 +55,8 @@ export function startSwitcher(form, meanwhile) {
       const options = jump ? jumps(jump[1], jump[2]) : [];
       if (options.length > 0 && jump?.[2])
         options.push({ text: '', label: `Search for “${input.value.trim()}”`, icon: () => el('span.hash', '↵') });
-      list.show(
-        'Rooms and people',
-        options,
-        options.find((o) => !o.weak),
-      );
+      const searches = hasResults && jump?.[2] && !jump[1];
+      list.show('Rooms and people', options, searches ? options.at(-1) : options.find((o) => !o.weak));
     }
     results.hidden = list.options.length > 0;
   }
@@ -82,7 +80,10 @@ export function startSwitcher(form, meanwhile) {
     setTimeout(showResults); // the browser has yet to follow the option's link
   }
 
-  const moveToPanel = () => showPanel('Search', form.parentElement ?? form);
+  function moveToPanel() {
+    hasResults = true;
+    showPanel('Search', form.parentElement ?? form);
+  }
 
   // enter does not depend on how fast the user types: a server may know a name that fits better.
   async function enter() {
@@ -119,12 +120,19 @@ export function startSwitcher(form, meanwhile) {
     onlyHere,
     el(
       'small',
-      'A word also finds its longer forms. "Quotes" keep words exact, and -word leaves one out. Filters:',
+      'A word also finds its other forms. "Quotes" keep words exact, and a minus leaves out. Filters:',
       el(
         'span.examples',
-        ['from:@ada', 'in:#ops', 'has:link', 'has:file', 'is:thread', 'on:friday', 'after:2026-03-14'].map((example) =>
-          el('code', example),
-        ),
+        [
+          'from:@ada',
+          'in:#ops',
+          '-in:#alerts',
+          'has:link',
+          'has:file',
+          'is:thread',
+          'on:friday',
+          'after:2026-03-14',
+        ].map((example) => el('code', example)),
       ),
     ),
   );

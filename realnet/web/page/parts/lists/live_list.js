@@ -166,6 +166,7 @@ on('chosen', () =>
 );
 on('counted', () => shown()?.render());
 on('listed', () => shown()?.refresh());
+on('returnedToPanel', () => shown()?.refresh());
 on('push', (push) => {
   const m = pushedMessage(push);
   if (m && push.event.kind === 'EVENT_KIND_EDIT') latest?.edited(m);

@@ -1,0 +1,81 @@
+package verbs
+
+// People type the names that they see, and servers know only those of accounts. The page has the same in parts/find/query.js.
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/format"
+	"parley/internal/markup"
+)
+
+// maxAliases is how many lines of replica.Search.Aliases count.
+const maxAliases = 32
+
+var filterWithName = regexp.MustCompile(`(?i)(?:^|\s)[-−－]?(?:from|in)[:：]`)
+
+// withoutDisplayNames turns from:Nora Quist and @Nora Quist into from:@nq and @nq. It leaves alone what is in quotes, or may be
+// the name of a deleted account.
+func withoutDisplayNames(people markup.Directory, text string) string {
+	isQuoted := func(at int) bool { return strings.Count(text[:at], `"`)%2 == 1 }
+	for _, filter := range slices.Backward(filterWithName.FindAllStringIndex(text, -1)) {
+		at := filter[1]
+		if !isQuoted(at) && beginsWithFullName(people, text[at:]) {
+			text = text[:at] + "@" + text[at:]
+		}
+	}
+	for _, n := range slices.Backward(people.TypedNames(text, "")) {
+		if !isQuoted(n.Start) && !format.ValidName(format.Bare(n.Typed)) {
+			text = n.Replace(text)
+		}
+	}
+	return text
+}
+
+// beginsWithFullName looks for somebody's display name of several words.
+func beginsWithFullName(people markup.Directory, text string) bool {
+	names := people.TypedNames("@"+text, "")
+	return len(names) > 0 && names[0].Start == 0 && names[0].Account != "" && strings.Contains(names[0].Typed, " ")
+}
+
+// aliasesOf lets a display name find the mentions that show it. Their text has the account's name.
+func aliasesOf(people markup.Directory, words string) string {
+	var lines []string
+	for _, part := range append(quotedPart.FindAllString(words, -1), strings.Fields(quotedPart.ReplaceAllString(words, " "))...) {
+		name := strings.Trim(part, `"“”„«»＂@＠,.:!?`)
+		for _, p := range people.Called(name) {
+			lines = append(lines, p.Name+" "+name)
+		}
+	}
+	return strings.Join(lines[:min(len(lines), maxAliases)], "\n")
+}
+
+// withAccounts applies accountCalled to each line of some filters.
+func withAccounts(people markup.Directory, filters ...*string) (err error) {
+	for _, filter := range filters {
+		names := strings.Split(*filter, "\n")
+		for i := range names {
+			if names[i], err = accountCalled(people, names[i]); err != nil {
+				return err
+			}
+		}
+		*filter = strings.Join(names, "\n")
+	}
+	return nil
+}
+
+// accountCalled gives any name back that is no display name, nor a word of one.
+func accountCalled(people markup.Directory, name string) (string, error) {
+	fits := people.Called(name)
+	switch {
+	case len(fits) == 0, slices.ContainsFunc(fits, func(p markup.Person) bool { return format.SameName(p.Name, name) }):
+		return name, nil
+	case len(fits) > 1:
+		return "", badSearch(fmt.Errorf("%s fits several people: write %s", name, cluster.OneOf(fits)))
+	}
+	return fits[0].Name, nil
+}

@@ -1,0 +1,60 @@
+package words
+
+import (
+	"strings"
+	"sync"
+	"unicode"
+
+	"github.com/blevesearch/snowballstem/english"
+	"github.com/blevesearch/snowballstem/french"
+	"github.com/blevesearch/snowballstem/german"
+	"github.com/blevesearch/snowballstem/russian"
+	"github.com/blevesearch/snowballstem/spanish"
+)
+
+// languages has those whose forms a search knows. English comes first, so a form that it shares with another language counts in all
+// texts. An ending too many does no harm, because the stemmer has the last word.
+var languages = sync.OnceValue(func() []language {
+	return []language{
+		{script: unicode.Latin, stemmer: english.Stem, endings: endingsOf(englishEndings)},
+		{script: unicode.Latin, stemmer: german.Stem, endings: endingsOf(germanEndings), notInEnglish: true},
+		{script: unicode.Latin, stemmer: french.Stem, endings: endingsOf(frenchEndings), notInEnglish: true},
+		{script: unicode.Latin, stemmer: spanish.Stem, endings: endingsOf(spanishEndings), notInEnglish: true},
+		{script: unicode.Cyrillic, stemmer: russian.Stem, endings: endingsOf(russianEndings + russianVerbEndings + reflexive(russianVerbEndings))},
+	}
+})
+
+// englishWords are common in English, and rare in the other languages.
+var englishWords = strings.Fields("the to and of is for that you we this with not be are have at can them her off")
+
+const (
+	englishEndings = `s e es ed ing ings y ys ie ies ied ying ly ment ments ion ions ation ations`
+
+	germanEndings = `e s em en er es ern ens st ste stem sten ster stes est este esten ere eren erer eres end ende enden ung ungen`
+
+	frenchEndings = `s e es al ale ales aux x eux euse euses if ifs ive ives er ers ère ères é ée és ées ez iez ions ais ait aient ant
+		ante ants antes èrent erai eras era erons erez eront erais erait erions eriez eraient
+		ir i ie is ies it issons issez issent issait issaient issant irai ira irons iront irait ation ations ement ements`
+
+	spanishEndings = `s o a e os as es ar er ir an en amos emos imos áis éis ís é í ó ió aste iste aron ieron aba abas aban ábamos
+		ía ías ían íamos ado ada ados adas ido ida idos idas ando iendo aré ará arás arán aremos aría arían eré erá erán eremos ería
+		iré irá irán iremos iría ara aran iera ieran arse erse irse ación aciones amiento amientos`
+
+	russianEndings = `а я о е ы и у ю ь й ом ем ой ей ою ею ам ям ах ях ов ев ами ями ью ье ья ьи ьев ьям ьях ьями
+		ия ие ии ию ий ией ием иям иях иями ый ая яя ое ее ые ого его ому ему ым им ую юю ых их ыми ими `
+
+	russianVerbEndings = `ть ти л ла ло ли ю у ешь ет ем ете ут ют ишь ит им ите ат ят й йте и ить ил ила ило или ыть ыл ыла ыло ыли
+		уй уйте ую ует уют н на но ны ен ена ено ены нный нная нное нные `
+)
+
+// reflexive gives the endings of Russian verbs with their reflexive suffix.
+func reflexive(endings string) (list string) {
+	for e := range strings.FieldsSeq(endings) {
+		suffix := "ся "
+		if strings.TrimRight(e, "аеиоуюя") != e {
+			suffix = "сь "
+		}
+		list += e + suffix
+	}
+	return list
+}
