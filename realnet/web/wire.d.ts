@@ -322,6 +322,9 @@ declare namespace Sent {
     forgiving?: boolean;
     with?: number;
     without?: number;
+    notFrom?: string;
+    notIn?: string;
+    aliases?: string;
   };
 
   type RevokeInvite = {
