@@ -56,13 +56,14 @@ INSERT OR IGNORE INTO edits VALUES (1, 0);`
 	pragmas = "_pragma=busy_timeout(1000)&_pragma=synchronous(normal)&_pragma=secure_delete(1)&_pragma=temp_store(memory)" +
 		"&_pragma=journal_size_limit(4194304)&_pragma=cell_size_check(1)&_pragma=cache_size(-1024)"
 
-	// Materialized, so that all work is done in the first step, which a context can interrupt.
+	// Materialized, so that all work is done in the first step, which a context can interrupt. A bare parameter as the limit
+	// would make SQLite prepare the statement twice.
 	matchSQL = `
 WITH hit AS MATERIALIZED (
 	SELECT rowid AS id FROM $part WHERE $part MATCH ?1 AND rowid >= ?2 AND rowid < ?3
 	AND (?5 OR (SELECT date >= ?6 AND date < ?7 AND conversation NOT IN (SELECT value FROM json_each(?8))
 		FROM origin WHERE origin.id = $part.rowid))
-	ORDER BY rowid DESC LIMIT ?4)
+	ORDER BY rowid DESC LIMIT ?4 + 0)
 SELECT id, conversation, seq FROM hit CROSS JOIN origin USING (id) ORDER BY id DESC`
 )
 
