@@ -35,7 +35,10 @@ var workload = []operation{
 	{"burst", 4, (*person).burst},
 	{"impatient", 6, (*person).giveUp},
 	{"edit", 16, func(p *person) bool { m := p.message(); return p.do(chat.Edit{In: m.in, Seq: m.seq, Body: p.text()}) }},
-	{"unsend", 6, func(p *person) bool { m := p.message(); return p.do(chat.Unsend{In: m.in, Seq: m.seq}) }},
+	{"unsend", 6, func(p *person) bool {
+		m := p.message()
+		return len(p.sent) > 0 && p.do(chat.Unsend{In: m.in, Seq: m.seq}) // firstOfGeneral may have the person's files: see takeBack
+	}},
 	{"mark-read", 10, func(p *person) bool { m := p.message(); return p.do(chat.MarkRead{In: m.in, Seq: m.seq}) }},
 	{"mark-unread", 3, func(p *person) bool {
 		m := p.message()
