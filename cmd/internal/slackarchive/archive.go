@@ -1,5 +1,11 @@
 // Package slackarchive reads the files and records of a Slack export, from a zip or a folder. It unpacks nothing, trusts nothing,
 // and knows nothing of clusters: package slackimport decides what the records become.
+//
+// It accepts a byte-order mark, CRLF, UTF-16, and a folder around the export. It also accepts names in either Unicode normal form or
+// in a Windows code page, fields of unexpected types, and messages that are filed under the wrong day.
+//
+// It ignores what systems, editors and version control leave in a folder, such as __MACOSX, Thumbs.db, NAME:Zone.Identifier, NAME~
+// and .git. A file that a message has under such a name is still found.
 package slackarchive
 
 import (
