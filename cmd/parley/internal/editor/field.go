@@ -5,7 +5,7 @@ import (
 	"unicode"
 )
 
-// Field is a text with the editing keys of readline, for a program that reads keys and draws by itself.
+// Field is a text with the editing actions of readline, for a program that reads keys and draws by itself.
 type Field struct {
 	line    lineBuffer
 	earlier []lineBuffer // what undo goes back to, the newest last
@@ -38,7 +38,7 @@ func (f *Field) Set(text string) {
 	f.last = otherChange
 }
 
-// Clear empties the field. Ctrl+Y brings the text back.
+// Clear empties the field. The action put-back brings the text back.
 func (f *Field) Clear() { f.edit(otherChange, func() { f.line.remove(0, len(f.line.text)) }) }
 
 // Insert adds a text at the cursor.
@@ -52,33 +52,31 @@ func (f *Field) Replace(from int, text string) {
 	})
 }
 
-// fieldKeys do the same as in line mode.
-var fieldKeys = map[string]action{
-	"left": keyLeft, "ctrl+b": keyLeft, "right": keyRight,
-	"home": keyHome, "ctrl+a": keyHome, "end": keyEnd, "ctrl+e": keyEnd,
-	"backspace": keyErase, "shift+backspace": keyErase, "ctrl+h": keyErase,
-	"delete": keyDelete, "ctrl+d": keyDelete, "ctrl+y": keyPutBack,
+// fieldActions do the same as in line mode.
+var fieldActions = map[string]action{
+	"left": keyLeft, "right": keyRight, "line-start": keyHome, "line-end": keyEnd,
+	"erase": keyErase, "delete": keyDelete, "put-back": keyPutBack,
 }
 
-// Press does what the key of that name does, if it is one for editing.
-func (f *Field) Press(name string) {
+// Do does the editing action of that name.
+func (f *Field) Do(name string) {
 	switch name {
-	case "ctrl+left", "alt+left", "alt+b":
+	case "word-left":
 		f.MoveTo(f.wordBegin())
-	case "ctrl+right", "alt+right", "alt+f":
+	case "word-right":
 		f.MoveTo(f.wordEnd())
-	case "ctrl+w": // only this key takes all up to a space
+	case "cut-to-space":
 		f.cutTo(f.line.wordBefore())
-	case "alt+backspace", "ctrl+backspace":
+	case "cut-word":
 		f.cutTo(f.wordBegin())
-	case "alt+d":
+	case "cut-next-word":
 		f.cutTo(f.wordEnd())
-	case "ctrl+u":
+	case "cut-to-start":
 		f.cutTo(0)
-	case "ctrl+_", "ctrl+/", "ctrl+shift+-":
+	case "undo":
 		f.undo()
 	default:
-		f.edit(otherChange, func() { f.line.do(fieldKeys[name]) })
+		f.edit(otherChange, func() { f.line.do(fieldActions[name]) })
 	}
 }
 

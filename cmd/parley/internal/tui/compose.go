@@ -90,7 +90,7 @@ func (m *model) submit() {
 	case isCommand:
 		m.typedCommand(d)
 	case p.in.Name == "":
-		m.brief("Choose a conversation first, with Ctrl+K.")
+		m.brief("Choose a conversation first, with " + m.keys.spelled("go-to") + ".")
 	case textinput.CheckBody(text) != nil:
 		m.output = output{}
 		m.refuseText(text, textinput.CheckBody(text))
@@ -252,7 +252,7 @@ func (m *model) saveEdit(at place, d *draft) {
 	m.do(func() error { return m.backend.revise(in, e.Seq, text) }, func(err error) {
 		if err != nil {
 			m.refuseText(text, err)
-			m.print("not saved, but Ctrl+P brings it back: " + safe.Line(text, 40))
+			m.print("not saved, but " + m.keys.spelled("recall") + " brings it back: " + safe.Line(text, 40))
 		}
 	})
 }

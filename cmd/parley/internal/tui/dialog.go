@@ -94,10 +94,11 @@ func (m *model) dismiss() {
 	}
 }
 
-func (d *dialog) typeKey(k tea.KeyPressMsg) {
+// change edits the field, if the dialog has one.
+func (d *dialog) change(edit func(*editor.Field)) {
 	before := d.field.Text()
 	if d.kind == entry || d.kind == secret {
-		typeInto(&d.field, k)
+		edit(&d.field)
 	}
 	if d.field.Text() != before {
 		d.refresh()

@@ -138,6 +138,6 @@ func (m *model) restored() {
 	m.open(m.main.in)
 	m.reloadAll()
 	if interrupted { // what is being typed was not meant for the conversation itself
-		m.push(&dialog{title: "The cluster was restored. Press Esc to go on", kind: choice})
+		m.push(&dialog{title: "The cluster was restored. Press " + m.keys.spelled("back") + " to go on", kind: choice})
 	}
 }

@@ -72,14 +72,6 @@ func (r ruler) moveInField(f *editor.Field, width, step int) bool {
 	return true
 }
 
-func typeInto(f *editor.Field, k tea.KeyPressMsg) {
-	if k.Text != "" {
-		f.Insert(k.Text)
-	} else {
-		f.Press(k.String())
-	}
-}
-
 // mostPasted is far more than a message takes. It keeps a paste by mistake from slowing each key.
 const mostPasted = 256 << 10
 

@@ -18,6 +18,7 @@ type model struct {
 	backend backend
 	paint   render.Painter
 	ruler   ruler
+	keys    keymap
 	now     time.Time // of the last tick
 	cmds    []tea.Cmd // of this Update
 	history int       // counts restores. An answer from an earlier history is dropped
@@ -54,6 +55,7 @@ type answer func()
 
 func newModel(b backend, me, first string, now time.Time) *model {
 	m := &model{backend: b, first: first, now: now, drafts: map[place]*draft{}, marks: newReadMarks()}
+	m.keys = defaultKeys()
 	m.paint = newPainter(func(string) string { return "" })
 	m.paint.Me = me
 	m.main = &pane{place: place{in: &conversation{}}}

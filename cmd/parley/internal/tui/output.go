@@ -113,9 +113,9 @@ func (m *model) drawOutput(width, height int) []string {
 	}
 	o.hidden = max(0, len(o.rows)-(height-2))
 	o.offset = max(0, min(o.offset, o.hidden))
-	title := "Esc closes"
+	title := m.keys.spelled("back") + " closes"
 	if o.hidden > 0 {
-		title += fmt.Sprintf(" · PgUp and PgDn scroll · %d more", o.hidden-o.offset)
+		title += fmt.Sprintf(" · %s and %s scroll · %d more", m.keys.spelled("page-up"), m.keys.spelled("page-down"), o.hidden-o.offset)
 	}
 	return m.ruler.box(faint(title), o.rows[o.offset:o.offset+len(o.rows)-o.hidden], width, faint)
 }

@@ -81,9 +81,9 @@ func (m *model) beginning(p *pane) string {
 	case p.failure != nil:
 		return safe.Text(problem.From(p.failure).Text)
 	case p.in.Name == "" && m.list.loaded:
-		return "Ctrl+K finds people and rooms."
+		return m.keys.spelled("go-to") + " finds people and rooms."
 	case p.in.Name == "" && m.startsOffline():
-		return "Ctrl+K opens a conversation by its whole name, such as #general."
+		return m.keys.spelled("go-to") + " opens a conversation by its whole name, such as #general."
 	case !p.loaded && m.state.Trouble != "":
 		return "The messages come when the servers are back. You can write meanwhile."
 	case !p.loaded || p.hasOlder:

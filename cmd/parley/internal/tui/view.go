@@ -228,9 +228,9 @@ func (m *model) belowMessages(p *pane) string {
 	case p.selected != 0:
 		right = faint(fmt.Sprintf("message %d ", p.selected))
 	case p.loaded && p.top.seq != 0 && m.dialog() == nil:
-		right = accent("↓ more") + faint(" PgDn, End ")
+		right = accent("↓ more") + faint(" "+m.keys.spelled("page-down")+", "+m.keys.spelled("end")+" ")
 	case p.hasUnreadAbove() && m.dialog() == nil:
-		right = accent("↑ unread") + faint(" End skips ")
+		right = accent("↑ unread") + faint(" "+m.keys.spelled("end")+" skips ")
 	}
 	return m.ruler.spread(" "+m.paint.Typists(names), right, p.width)
 }

@@ -1,0 +1,263 @@
+package tui
+
+import (
+	"cmp"
+
+	tea "charm.land/bubbletea/v2"
+
+	"parley/cmd/parley/internal/event"
+)
+
+// action is something that a key does. The keyboard, the key line, F1, the mouse and the file of keys all go by these.
+type action struct {
+	name  string // in the file of keys. People's files depend on it, so it stays
+	keys  string // its default keys, as Bubble Tea names them
+	where scope
+	help  string // its line in F1
+
+	do   func(*model)
+	when func(*model) bool   // nil: always
+	hint func(*model) string // its word in the key line, where that is not empty; may be nil
+	pair string              // the action whose key stands before its own in the key line
+}
+
+// scope is a set of the places that the keys can go to.
+type scope uint8
+
+const (
+	inField scope = 1 << iota
+	onMessage
+	inDialog
+	inQuestion // a dialog that wants yes or no
+	inHelp     // beside inField or onMessage, while help is shown and nothing is typed
+
+	inPanes    = inField | onMessage
+	whileTyped = inField | inDialog
+	everywhere = inPanes | inDialog | inQuestion
+)
+
+// actionTable lists all actions. If two have the same default key, the first that can be done gets it. The key line has
+// this order too, and drops the last ones if it is short.
+//
+// No letter is a default for a message: people press ↑ out of habit and type on, and no word may change a message.
+func actionTable() []action {
+	return []action{
+		{name: "yes", keys: "y", where: inQuestion, help: "agree", hint: says("yes"), do: (*model).accept},
+		{name: "no", keys: "n", where: inQuestion, help: "decline, as any other key does", hint: says("no"), do: (*model).dismiss},
+		{name: "choose", keys: "enter", where: inDialog, help: "take the choice", do: (*model).accept,
+			when: func(m *model) bool { return m.hasItems() || m.dialog().entered != nil },
+			hint: func(m *model) string { return cmp.Or(m.dialog().enterDoes, "ok") }},
+		{name: "send", keys: "enter", where: inField, help: "send, or do a command", do: (*model).submit,
+			hint: saysIf((*model).hasTyped, "send")},
+		{name: "new-line", keys: "ctrl+j alt+enter shift+enter", where: inField, help: "begin a new line", hint: says("new line"),
+			when: (*model).hasTyped, do: func(m *model) { m.draft().Insert("\n") }},
+		{name: "complete", keys: "tab", where: whileTyped, help: "complete @name, #room, :emoji or commands",
+			when: (*model).canComplete, do: func(m *model) { m.completion.next() },
+			hint: saysIf(func(m *model) bool { return m.dialog() != nil }, "complete")},
+		{name: "choice-down", keys: "down ctrl+n tab", where: inDialog, help: "the next choice", hint: says("choose"), pair: "choice-up",
+			when: (*model).hasItems, do: func(m *model) { m.dialog().move(1) }},
+		{name: "choice-up", keys: "up ctrl+p shift+tab", where: inDialog, help: "the previous choice",
+			do: func(m *model) { m.dialog().move(-1) }},
+		{name: "recall", keys: "ctrl+p ctrl+up", where: inField, help: "what you typed here before",
+			do: func(m *model) { m.draft().recall(1) }},
+		{name: "recall-next", keys: "ctrl+n ctrl+down", where: inField, help: "forward again",
+			when: func(m *model) bool { return m.draft().recalled() > 0 }, do: func(m *model) { m.draft().recall(-1) }},
+		{name: "back", keys: "esc", where: inPanes | inDialog, help: "close a list, the output, a quote or the thread",
+			do: (*model).back, hint: (*model).backHint},
+		{name: "close-help", keys: "q", where: inHelp, help: "close this help", do: func(m *model) { m.output = output{} }},
+		{name: "up", keys: "up", where: inField, help: "a line up, and then select a message", do: (*model).upInField,
+			hint: saysIf(func(m *model) bool { return !m.hasTyped() }, "select")},
+		{name: "down", keys: "down", where: inField, help: "a line down", do: func(m *model) { m.moveInDraft(1) }},
+		{name: "stop", keys: "ctrl+c", where: inPanes | inDialog, help: "stop a transfer, or clear the field", do: (*model).stop,
+			hint: saysIf(func(m *model) bool { return m.state.Transfer && m.dialog() == nil }, "stop")},
+		{name: "leave-if-empty", keys: "ctrl+d", where: inField, help: "leave, if the field is empty",
+			when: func(m *model) bool { return !m.hasTyped() }, do: (*model).leave},
+
+		{name: "select-up", keys: "up", where: onMessage, help: "the message above", do: func(m *model) { m.active.moveSelection(-1) }},
+		{name: "select-down", keys: "down", where: onMessage, help: "the message below", do: func(m *model) { m.active.moveSelection(1) }},
+		{name: "thread", keys: "enter", where: onMessage, help: "open its thread", hint: says("thread"),
+			when: func(m *model) bool { return selected(isWritten)(m) && m.active.root == 0 }, do: onSelected((*model).replyInThread)},
+		{name: "save-files", keys: "ctrl+s", where: onMessage, help: "save its files in the current folder", hint: says("save"),
+			when: selected(hasFiles), do: onSelected((*model).saveFiles)},
+		{name: "reply", keys: "ctrl+r", where: onMessage, help: "reply with a quote", hint: says("reply"),
+			when: selected(hasText), do: onSelected((*model).replyWithQuote)},
+		{name: "react", keys: "+", where: onMessage, help: "add or remove a reaction", hint: says("react"),
+			when: selected(hasText), do: onSelected((*model).askForReaction)},
+		{name: "edit", keys: "ctrl+e", where: onMessage, help: "edit it", hint: says("edit"),
+			when: selected(hasOwnText), do: onSelected((*model).edit)},
+		{name: "take-back", keys: "ctrl+d delete", where: onMessage, help: "take it back", hint: says("take back"),
+			when: selected(hasOwnText), do: onSelected((*model).takeBack)},
+		{name: "copy", keys: "ctrl+y", where: onMessage, help: "copy its text", hint: says("copy"),
+			when: selected(hasText), do: onSelected((*model).copyText)},
+		{name: "pin", keys: "ctrl+p", where: onMessage, help: "pin or unpin it", hint: says("pin"),
+			when: selected(hasText), do: onSelected((*model).togglePin)},
+
+		{name: "go-to", keys: "ctrl+k", where: inPanes, help: "go to a conversation, a person or a room", hint: says("go to"),
+			do: (*model).askWhereTo},
+		{name: "next-unread", keys: "ctrl+n", where: inPanes, help: "go to the next unread conversation or thread", hint: says("unread"),
+			do: (*model).openNextUnread},
+		{name: "other-pane", keys: "shift+tab tab", where: inPanes, help: "between the conversation and its thread",
+			hint: says("other pane"), when: func(m *model) bool { return m.thread != nil }, do: (*model).switchPane},
+		{name: "search", keys: "ctrl+f", where: inPanes, help: "search", hint: says("search"), do: (*model).askForSearch},
+		{name: "mentions", keys: "ctrl+g", where: inPanes, help: "the messages that mention you", hint: says("mentions"),
+			do: (*model).showMentions},
+		{name: "threads", keys: "ctrl+t", where: inPanes, help: "the threads that you follow", hint: says("threads"),
+			do: (*model).showThreads},
+		{name: "send-file", keys: "ctrl+o", where: inPanes, help: "send a file", hint: says("file"),
+			when: func(m *model) bool { return m.main.in.Name != "" }, do: (*model).askForFile},
+		{name: "editor", keys: "ctrl+x", where: inPanes, help: "write in $EDITOR", hint: says("editor"), do: (*model).openEditor},
+		{name: "conversation-up", keys: "alt+up", where: inPanes, help: "the conversation above",
+			do: func(m *model) { m.openNeighbour(-1) }},
+		{name: "conversation-down", keys: "alt+down", where: inPanes, help: "the conversation below",
+			do: func(m *model) { m.openNeighbour(1) }},
+		{name: "page-up", keys: "pgup", where: inPanes | inDialog, help: "scroll up", do: func(m *model) { m.turnPage(-1) }},
+		{name: "page-down", keys: "pgdown", where: inPanes | inDialog, help: "scroll down", do: func(m *model) { m.turnPage(1) }},
+		{name: "end", keys: "end", where: inPanes, help: "skip to the newest message, from the end of the field",
+			when: (*model).isAtEndOfField, do: func(m *model) { m.active.toEnd() }},
+		{name: "newest", keys: "ctrl+end", where: inPanes, help: "skip to the newest message", do: func(m *model) { m.active.toEnd() }},
+
+		{name: "help", keys: "f1", where: everywhere, help: "this help", hint: says("help"), do: (*model).showHelp},
+		{name: "leave", keys: "ctrl+q", where: everywhere, help: "leave, and stay signed in", do: (*model).leave,
+			hint: saysIf(func(m *model) bool { return m.scope()&inField != 0 && m.width >= onePaneBelow }, "leave")},
+		{name: "suspend", keys: "ctrl+z", where: everywhere, help: "suspend",
+			do: func(m *model) { m.cmds = append(m.cmds, tea.Exec(suspension{}, nil)) }},
+		{name: "redraw", keys: "ctrl+l", where: everywhere, help: "draw the screen again",
+			do: func(m *model) { m.cmds = append(m.cmds, tea.ClearScreen) }},
+
+		editing("left", "left ctrl+b", "a character left"),
+		editing("right", "right", "a character right"),
+		editing("word-left", "alt+b ctrl+left alt+left", "a word left"),
+		editing("word-right", "alt+f ctrl+right alt+right", "a word right"),
+		editing("line-start", "ctrl+a home", "to the start"),
+		editing("line-end", "ctrl+e end", "to the end"),
+		editing("erase", "backspace shift+backspace ctrl+h", "erase a character"),
+		editing("delete", "delete ctrl+d", "erase the next character"),
+		editing("cut-to-space", "ctrl+w", "cut back to a space"),
+		editing("cut-word", "alt+backspace ctrl+backspace", "cut a word"),
+		editing("cut-next-word", "alt+d", "cut the next word"),
+		editing("cut-to-start", "ctrl+u", "cut back to the start"),
+		editing("put-back", "ctrl+y", "put back what was cut or cleared"),
+		editing("undo", "ctrl+_ ctrl+/ ctrl+shift+-", "undo"),
+	}
+}
+
+// editing makes the action that editor.Field knows by that name.
+func editing(name, keys, help string) action {
+	return action{name: name, keys: keys, where: whileTyped, help: help, do: func(m *model) { m.editField(name) }}
+}
+
+func says(word string) func(*model) string { return func(*model) string { return word } }
+
+func saysIf(holds func(*model) bool, word string) func(*model) string {
+	return func(m *model) string {
+		if holds(m) {
+			return word
+		}
+		return ""
+	}
+}
+
+// selected makes a condition of one about the selected message.
+func selected(fits func(*event.Event) bool) func(*model) bool {
+	return func(m *model) bool { return m.selection() != nil && fits(m.selection()) }
+}
+
+func onSelected(do func(*model, event.Event)) func(*model) {
+	return func(m *model) { do(m, *m.selection()) }
+}
+
+func isWritten(e *event.Event) bool  { return !e.Notice }
+func hasText(e *event.Event) bool    { return isWritten(e) && !e.Unsent() }
+func hasOwnText(e *event.Event) bool { return hasText(e) && e.Own() }
+func hasFiles(e *event.Event) bool   { return len(e.Files) > 0 }
+
+func (m *model) hasTyped() bool { return m.draft().Text() != "" }
+func (m *model) hasItems() bool { return len(m.dialog().items) > 0 }
+
+func (m *model) canComplete() bool {
+	if d := m.dialog(); d != nil {
+		return d.completesAs != "" && len(d.items) == 0
+	}
+	return m.hasTyped()
+}
+
+// isAtEndOfField reports whether End has nothing to do in the field, or the field does not have the keys.
+func (m *model) isAtEndOfField() bool {
+	d := m.draft()
+	atEnd := d.Pos() == len(d.Text())
+	return m.active.selected != 0 || !m.hasTyped() || (atEnd && m.active.top.seq != 0)
+}
+
+func (m *model) back() {
+	switch {
+	case m.dialog() != nil:
+		m.dismiss()
+	case len(m.layout.output) > 0:
+		m.output = output{}
+	case m.active.selected != 0:
+		m.active.selected = 0
+	case m.draft().about != nil:
+		m.draft().cancel()
+	case m.thread != nil:
+		m.closeThread()
+	}
+}
+
+func (m *model) backHint() string {
+	switch {
+	case m.dialog() != nil:
+		return "cancel"
+	case m.active.selected != 0:
+		return "back"
+	case m.draft().about != nil:
+		return "cancel"
+	case m.thread != nil:
+		return "close"
+	}
+	return ""
+}
+
+func (m *model) stop() {
+	switch {
+	case m.dialog() != nil:
+		m.dismiss()
+	case m.state.Transfer:
+		m.backend.Interrupt()
+	case m.active.selected != 0:
+		m.active.selected = 0
+	case m.hasTyped():
+		m.draft().Clear()
+	default: // it may be meant for a transfer that just ended
+		m.brief(m.keys.spelled("leave") + " leaves.")
+	}
+}
+
+func (m *model) moveInDraft(step int) bool {
+	return m.ruler.moveInField(&m.draft().Field, m.active.width-2*boxMargin, step)
+}
+
+func (m *model) upInField() {
+	moved := m.moveInDraft(-1)
+	if !moved {
+		m.active.moveSelection(-1)
+	}
+}
+
+func (m *model) switchPane() {
+	if m.active == m.main {
+		m.focus(m.thread)
+	} else {
+		m.focus(m.main)
+	}
+}
+
+func (m *model) turnPage(step int) {
+	switch d := m.dialog(); {
+	case d != nil && len(d.items) > 0:
+		d.move(step * d.height)
+	case m.output.hidden > 0:
+		m.output.offset += step * (len(m.layout.output) - 2)
+	default:
+		m.active.scroll(step * max(1, m.active.height-2))
+	}
+}
