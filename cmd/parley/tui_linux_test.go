@@ -67,6 +67,7 @@ func openShell(t *testing.T, servers []string) window {
 	self := parley(t, "", nil).Path
 	w.write("tui", fmt.Sprintf("#!/bin/sh\necho $$ >pid\nexec '%s' tui bob\n", self))
 	w.write("editor", "#!/bin/sh\necho \"written at $TERM\" >\"$1\"\n")
+	w.write("browser", "#!/bin/sh\nprintf '%s\\n' \"$@\" >>opened\n") // it opens nothing
 	w.write("tmux.conf", "set -g status off\nset -g set-clipboard on\nset -g default-terminal screen\n")
 	w.tmux("new-session", "-d", "-x", "120", "-y", "36", "-c", w.dir, "sh", "-i")
 	t.Cleanup(func() { w.tmux("kill-server") })
@@ -94,7 +95,7 @@ func (w window) tmux(args ...string) string {
 	cmd := exec.Command("tmux", append([]string{"-u", "-S", filepath.Join(w.dir, "s"), "-f", "tmux.conf"}, args...)...)
 	cmd.Dir = w.dir
 	cmd.Env = parley(w, filepath.Join(w.dir, "ada"), w.servers).Env
-	cmd.Env = append(cmd.Env, "LC_ALL=C.UTF-8", "VISUAL=./editor", "TMUX=")
+	cmd.Env = append(cmd.Env, "LC_ALL=C.UTF-8", "VISUAL=./editor", "BROWSER=./browser", "TMUX=")
 	return proctest.Output(w, cmd)
 }
 
@@ -247,6 +248,8 @@ func TestTUIInTmux(t *testing.T) {
 	w.see("last words")
 	w.press("C-u")
 	w.line(`\logout`)
+	w.see("Type y and Enter")
+	w.line("y")
 	w.see(render.LogoutDone)
 	w.isRestored()
 }

@@ -187,7 +187,7 @@ func (s *Session) Connect() error {
 		box.Close()
 		return err
 	}
-	s.Link = link
+	s.Link = s.withWithdrawals(link)
 	s.outbox = box
 	return nil
 }

@@ -73,3 +73,22 @@ func (d *Dialogue) answerPlan(line string) []Action {
 	}
 	return c.yes(d, c.plan)
 }
+
+// AskFirst holds back the work that a verb has just asked for, until the plan is confirmed. The plan needs no job. A verb that
+// has refused its line, or has a question of its own, is left alone.
+func (d *Dialogue) AskFirst(planner cluster.Planner, work []Action) []Action {
+	if d.mode != busy {
+		return work
+	}
+	withJob := func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
+		p, err := planner(ctx, s)
+		p.Do = func(context.Context, *cluster.Session) (cluster.JobResult, error) { return cluster.JobResult{}, nil }
+		return p, err
+	}
+	return d.confirmPlan(withJob, cluster.Consent{}, func(d *Dialogue, p cluster.Plan) []Action {
+		return d.work(runJob{p.Do, func(d *Dialogue) []Action { // p.Do fails after a restore
+			d.mode = busy
+			return work
+		}})
+	})
+}

@@ -199,6 +199,8 @@ func (d *Dialogue) notSent(l pendingSend, err error) []Action {
 	switch {
 	case errors.Is(err, client.ErrClosed): // the session ended before the answer came
 		return []Action{note{"no answer any more for " + d.paint.Conversation(l.to) + ": " + safe.Text(l.body)}}
+	case d.fullScreen && problem.HasCode(err, "E_VOIDED"): // the view has given the text back
+		return []Action{note{"the message to " + d.paint.Conversation(l.to) + " is withdrawn"}}
 	case p != nil && p.Code == "E_NO_SUCH_USER" && !chat.IsGroup(l.to):
 		d.lose(l.to)
 		acts = d.failure(err, noRecipient)

@@ -115,13 +115,11 @@ func (p *Profile) DropKeys(uid chat.UID) error {
 	return errors.Join(removeFiles(p.Path("uploads"), fmt.Sprintf("%d-*", uid)), removeFiles(p.Path(""), fmt.Sprintf("*.of-%d", uid)))
 }
 
-// removeFiles removes the files of a directory whose names match a pattern.
+// removeFiles removes the files and folders of a directory whose names match a pattern.
 func removeFiles(dir, pattern string) (err error) {
 	names, _ := fs.Glob(os.DirFS(dir), pattern)
 	for _, name := range names {
-		if failed := os.Remove(filepath.Join(dir, name)); !errors.Is(failed, fs.ErrNotExist) {
-			err = errors.Join(err, failed)
-		}
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
 	}
 	return err
 }

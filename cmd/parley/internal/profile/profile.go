@@ -32,6 +32,9 @@ import (
 //	audited   the epoch in which the receipts were compared last
 //	erased    how far the copies of erased messages are dropped
 //	tui.*     the drafts of parley tui, and the names of its conversations
+//	editor-*  a draft of parley tui while it is in an editor
+//	opened.*  the files that parley tui has opened in other programs
+//	withdrawn-*  marks of pending messages that were withdrawn
 //	notify    how line mode tells of new messages
 type Profile struct {
 	dirs   Dirs

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"parley/core/chat"
+	"parley/internal/textfile"
 )
 
 // SavedPlace is a conversation or a thread that parley tui keeps for its next start. It goes by its name, because a
@@ -45,4 +47,41 @@ func (p *Profile) SavePlaces(list []SavedPlace) error {
 		return fmt.Errorf("save the drafts: %w", err)
 	}
 	return nil
+}
+
+func (p *Profile) openedPath() string { return p.Path(fmt.Sprintf("opened.of-%d", p.Device.UID)) }
+
+// OpenedDir makes the folder for the files that parley tui opens in other programs, and returns its absolute path.
+func (p *Profile) OpenedDir() (string, error) {
+	if err := os.MkdirAll(p.openedPath(), 0o700); err != nil {
+		return "", err
+	}
+	return filepath.Abs(p.openedPath())
+}
+
+// DropOpened removes that folder, because the files may be erased later.
+func (p *Profile) DropOpened() error { return os.RemoveAll(p.openedPath()) }
+
+// mostKeysBytes is far more than a line for each action takes.
+const mostKeysBytes = 64 << 10
+
+// KeysFile reads the file in which people change the keys of parley tui. There need be none. All profiles share it.
+func (p *Profile) KeysFile() (path, text string, _ error) {
+	if p.dirs.config == "" {
+		return "", "", nil
+	}
+	path = filepath.Join(p.dirs.config, "tui-keys")
+	switch info, err := os.Stat(path); {
+	case errors.Is(err, fs.ErrNotExist):
+		return path, "", nil
+	case err == nil && !info.Mode().IsRegular():
+		return path, "", fmt.Errorf("read the keys: %s is not a file", path)
+	case err == nil && info.Size() > mostKeysBytes:
+		return path, "", fmt.Errorf("read the keys: %s has more than %d KiB", path, mostKeysBytes>>10)
+	}
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return path, "", fmt.Errorf("read the keys: %w", err)
+	}
+	return path, textfile.Decode(data), nil
 }

@@ -42,7 +42,7 @@ const (
 // No letter is a default for a message: people press ↑ out of habit and type on, and no word may change a message.
 func actionTable() []action {
 	return []action{
-		{name: "yes", keys: "y", where: inQuestion, help: "agree", hint: says("yes"), do: (*model).accept},
+		{name: "yes", keys: "y Y ctrl+y", where: inQuestion, help: "agree", hint: says("yes"), do: (*model).accept},
 		{name: "no", keys: "n", where: inQuestion, help: "decline, as any other key does", hint: says("no"), do: (*model).dismiss},
 		{name: "choose", keys: "enter", where: inDialog, help: "take the choice", do: (*model).accept,
 			when: func(m *model) bool { return m.hasItems() || m.dialog().entered != nil },
@@ -73,10 +73,21 @@ func actionTable() []action {
 		{name: "leave-if-empty", keys: "ctrl+d", where: inField, help: "leave, if the field is empty",
 			when: func(m *model) bool { return !m.hasTyped() }, do: (*model).leave},
 
+		{name: "unsent", keys: "alt+w", where: inPanes, help: "your drafts, and what is pending; withdraws a message", do: (*model).showUnsent,
+			hint: saysIf(func(m *model) bool { return m.state.Trouble != "" && m.pending() > 0 }, "not sent")},
+		{name: "next-hit", keys: "alt+n f3", where: inPanes, help: "the next hit of the last search or list", pair: "previous-hit",
+			hint: saysIf((*model).isAtHit, "hits"), when: (*model).hasHits, do: func(m *model) { m.stepThroughHits(1) }},
+		{name: "previous-hit", keys: "alt+p shift+f3", where: inPanes, help: "the hit before",
+			when: (*model).hasHits, do: func(m *model) { m.stepThroughHits(-1) }},
+
 		{name: "select-up", keys: "up", where: onMessage, help: "the message above", do: func(m *model) { m.active.moveSelection(-1) }},
 		{name: "select-down", keys: "down", where: onMessage, help: "the message below", do: func(m *model) { m.active.moveSelection(1) }},
 		{name: "thread", keys: "enter", where: onMessage, help: "open its thread", hint: says("thread"),
 			when: func(m *model) bool { return selected(isWritten)(m) && m.active.root == 0 }, do: onSelected((*model).replyInThread)},
+		{name: "open", keys: "ctrl+o", where: onMessage, help: "open its link or file", hint: says("open"),
+			when: selected(hasLinksOrFiles), do: onSelected((*model).openLinkOrFile)},
+		{name: "copy-link", keys: "ctrl+u", where: onMessage, help: "copy its link", hint: says("copy link"),
+			when: selected(hasLinks), do: onSelected((*model).copyLinkOf)},
 		{name: "save-files", keys: "ctrl+s", where: onMessage, help: "save its files in the current folder", hint: says("save"),
 			when: selected(hasFiles), do: onSelected((*model).saveFiles)},
 		{name: "reply", keys: "ctrl+r", where: onMessage, help: "reply with a quote", hint: says("reply"),
@@ -106,6 +117,10 @@ func actionTable() []action {
 		{name: "send-file", keys: "ctrl+o", where: inPanes, help: "send a file", hint: says("file"),
 			when: func(m *model) bool { return m.main.in.Name != "" }, do: (*model).askForFile},
 		{name: "editor", keys: "ctrl+x", where: inPanes, help: "write in $EDITOR", hint: says("editor"), do: (*model).openEditor},
+		{name: "links", keys: "alt+u", where: inPanes, help: "open or copy a link on the screen", do: (*model).showLinks},
+		{name: "hide-list", keys: "alt+l", where: inPanes, help: "hide or show the list of conversations",
+			do: func(m *model) { m.listHidden = !m.listHidden }},
+		{name: "previous", keys: "alt+o ctrl+^ ctrl+6", where: inPanes, help: "the conversation that was open before", do: (*model).openPrevious},
 		{name: "conversation-up", keys: "alt+up", where: inPanes, help: "the conversation above",
 			do: func(m *model) { m.openNeighbour(-1) }},
 		{name: "conversation-down", keys: "alt+down", where: inPanes, help: "the conversation below",
@@ -241,6 +256,14 @@ func (m *model) upInField() {
 	if !moved {
 		m.active.moveSelection(-1)
 	}
+}
+
+func (m *model) openPrevious() {
+	if len(m.recent) < 2 {
+		m.brief("No other conversation has been open.")
+		return
+	}
+	m.open(m.recent[1].in)
 }
 
 func (m *model) switchPane() {

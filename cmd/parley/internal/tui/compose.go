@@ -14,6 +14,7 @@ import (
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/safe"
 	"parley/cmd/parley/internal/textinput"
 	"parley/core/chat"
@@ -27,6 +28,8 @@ type draft struct {
 	about   *event.Event // the message that it quotes, or with editing replaces
 	editing bool
 	before  string // the text that an edit has put aside
+
+	dropped []dropped // the files whose paths were pasted
 
 	entered []string // the messages and commands of this run, the newest first, each once
 }
@@ -68,6 +71,9 @@ func (m *model) draft() *draft { return m.draftAt(m.active.place) }
 func (m *model) draftAt(at place) *draft {
 	if m.drafts[at] == nil {
 		m.drafts[at] = &draft{}
+		if at.root != 0 {
+			m.draftRoots[at.in] = append(m.draftRoots[at.in], at.root)
+		}
 	}
 	return m.drafts[at]
 }
@@ -80,8 +86,9 @@ func (at place) forShell() linemode.Place {
 func (m *model) submit() {
 	p := m.active
 	d := m.draft()
-	text, isCommand := m.parseDraft(d.Text())
-	switch {
+	asks := m.offerFiles()
+	switch text, isCommand := m.parseDraft(d.Text()); {
+	case asks:
 	case d.editing:
 		m.saveEdit(p.place, d)
 	case text == "" && p.in.canJoin():
@@ -89,6 +96,14 @@ func (m *model) submit() {
 	case strings.TrimSpace(text) == "":
 	case isCommand:
 		m.typedCommand(d)
+	default:
+		m.sendText(p, text)
+	}
+}
+
+// sendText checks a message, asks what must be asked, and sends it.
+func (m *model) sendText(p *pane, text string) {
+	switch {
 	case p.in.Name == "":
 		m.brief("Choose a conversation first, with " + m.keys.spelled("go-to") + ".")
 	case textinput.CheckBody(text) != nil:
@@ -168,6 +183,8 @@ type outgoing struct {
 	from  place  // where it was typed; zero if a verb or an earlier process has sent it
 	after uint64 // the conversation's last number at that time
 	seq   uint64 // 0: it is not acknowledged
+
+	withdrawn bool // the person has asked for that, and the cluster has yet to say whether in time
 }
 
 func (m *model) send(p *pane, text string) {
@@ -220,10 +237,13 @@ func (m *model) answered(a linemode.Answered) {
 	if a.Err != nil { // the shell says why, and repeats the text
 		m.outgoing = slices.Delete(m.outgoing, i, i+1)
 		refused := problem.From(a.Err).Class == "rejected"
-		if d := m.drafts[o.from]; refused && d != nil && d.Text() == "" && d.about == nil {
+		if d := m.drafts[o.from]; refused && !o.withdrawn && d != nil && d.Text() == "" && d.about == nil {
 			d.Set(o.Body)
 		}
 		return
+	}
+	if o.withdrawn {
+		m.tellTooLate(o)
 	}
 	o.seq = a.Result.Seq
 	for _, later := range m.outgoing[i+1:] {
@@ -249,7 +269,8 @@ func (m *model) saveEdit(at place, d *draft) {
 	}
 	text = m.withAccountNames(text, e.Body)
 	m.tellOfNames(in, text)
-	m.do(func() error { return m.backend.revise(in, e.Seq, text) }, func(err error) {
+	c := &change{what: "edit to " + safe.Line(text, 200), in: at.in, seq: e.Seq}
+	m.change(c, func() error { return m.backend.revise(in, e.Seq, text) }, func(err error) {
 		if err != nil {
 			m.refuseText(text, err)
 			m.print("not saved, but " + m.keys.spelled("recall") + " brings it back: " + safe.Line(text, 40))
@@ -274,25 +295,34 @@ func (m *model) announceTyping() {
 func (m *model) openEditor() {
 	d := m.draft()
 	m.active.selected = 0
-	m.cmds = append(m.cmds, m.backend.runEditor(d.Text(), func(text string, err error) tea.Msg {
+	at := m.active.place
+	before := d.Text()
+	m.cmds = append(m.cmds, m.backend.runEditor(at.saved(d.before), before, func(e profile.Edited, err error) tea.Msg {
 		return answer(func() {
-			if err != nil {
-				m.fail(fmt.Errorf("run $EDITOR: %w; the draft stays as it was", err))
-				return
+			m.saving.takeOver(e)
+			outcome := "the draft stays as it was"
+			if text := cleanLines(e.Text); text != cleanLines(before) {
+				d.MoveTo(len(d.Text()))
+				d.Replace(0, text)
+				outcome = "the draft has what it saved, and " + m.keys.spelled("undo") + " undoes that"
 			}
-			d.Set(cleanLines(text))
+			if m.drafts[at] != d { // a restore has closed its thread meanwhile
+				m.print("not sent, because messages may have other numbers now: " + safe.Text(d.Text()))
+			}
+			if err != nil {
+				m.fail(fmt.Errorf("run $EDITOR: %w; %s", err, outcome))
+			}
 		})
 	}))
 }
 
 func (m *model) askForFile() {
-	const verb = `\upload `
-	d := &dialog{title: "Send a file to " + m.main.in.label, completesAs: verb,
+	d := &dialog{title: "Send a file to " + m.main.in.label, completesAs: uploadVerb,
 		note: "Type its path, or drop it here. Tab completes. A text can follow behind --"}
 	d.entered = func(text string) {
 		m.close(d)
 		m.active.toEnd()
-		m.command(verb + text)
+		m.command(uploadVerb + text)
 	}
 	m.confirmPartner(func() { m.push(d) })
 }

@@ -12,10 +12,11 @@ import (
 
 // dialog takes the place of the field, to ask for something or to offer a list.
 type dialog struct {
-	kind  dialogKind
-	title string
-	note  string // stands where there are no items
-	field editor.Field
+	kind    dialogKind
+	title   string
+	note    string // stands where there are no items
+	field   editor.Field
+	offered bool // the field has an earlier text, which typing replaces
 
 	enterDoes string // for the key line, where "ok" would mislead
 
@@ -94,11 +95,19 @@ func (m *model) dismiss() {
 	}
 }
 
+func (d *dialog) insert(text string) {
+	if d.offered {
+		d.change((*editor.Field).Clear)
+	}
+	d.change(func(f *editor.Field) { f.Insert(text) })
+}
+
 // change edits the field, if the dialog has one.
 func (d *dialog) change(edit func(*editor.Field)) {
 	before := d.field.Text()
 	if d.kind == entry || d.kind == secret {
 		edit(&d.field)
+		d.offered = false
 	}
 	if d.field.Text() != before {
 		d.refresh()
@@ -120,6 +129,9 @@ func (m *model) drawDialog(d *dialog, width, height int) (s sheet) {
 	switch d.kind {
 	case entry:
 		text, cursor := m.ruler.drawField(&d.field, inner-2, 1)
+		if d.offered {
+			text[0] = reversed(text[0])
+		}
 		lines = []string{accent("› ") + text[0]}
 		s.cursor = &tea.Position{X: boxMargin + 2 + cursor.X, Y: 1}
 	case secret:

@@ -1,6 +1,7 @@
 package tui
 
 import (
+	"cmp"
 	"strings"
 	"unicode/utf8"
 
@@ -83,9 +84,13 @@ func (m *model) paste(text string) {
 	case d == nil:
 		m.active.selected = 0
 		m.draft().Insert(text)
-	case d.kind == entry || d.kind == secret:
-		d.field.Insert(strings.ReplaceAll(text, "\n", " "))
-		d.refresh()
+		if files := m.filesNamedBy(text); files.paths != nil {
+			m.draft().dropped = append(m.draft().dropped, files)
+		}
+	case d.completesAs == uploadVerb:
+		d.insert(cmp.Or(m.filesNamedBy(text).quoted(), strings.ReplaceAll(text, "\n", " ")))
+	default:
+		d.insert(strings.ReplaceAll(text, "\n", " "))
 	}
 }
 

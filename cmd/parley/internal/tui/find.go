@@ -13,6 +13,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/replica"
 	"parley/internal/accountname"
+	"parley/realnet/client"
 )
 
 // How many rows the lists have.
@@ -21,7 +22,7 @@ const (
 	longList  = 16
 )
 
-// destination is what Ctrl+K can go to.
+// destination is what the action go-to can go to.
 type destination struct {
 	item
 	name, about string // without case and accents
@@ -116,6 +117,7 @@ func matching(all []destination, typed string) []item {
 	return slices.Concat(exact, begins, has, described)
 }
 
+// askForSearch begins with the last search whose hit was opened.
 func (m *model) askForSearch() {
 	d := &dialog{title: "Search", completesAs: `\search `}
 	d.filter = func(string) []item {
@@ -123,9 +125,15 @@ func (m *model) askForSearch() {
 		return nil
 	}
 	d.entered = func(text string) {
-		m.fill(d, false, "Nothing found.", func() ([]event.Event, error) { return m.backend.search(text) })
+		q, _ := client.ParseForgivingSearch(m.withAccountNames(text, ""), m.paint.Me, m.now) // the search itself says what is wrong
+		m.fill(d, &hits{typed: text, query: q}, "Nothing found.", func() ([]event.Event, error) { return m.backend.search(text) })
 	}
 	m.push(d)
+	if m.hits != nil && m.hits.typed != "" {
+		d.field.Set(m.hits.typed)
+		d.offered = true
+		d.entered(m.hits.typed)
+	}
 }
 
 func (m *model) showMentions() { m.showList("Mentions", "Nobody has mentioned you.", replica.Mentions) }
@@ -137,31 +145,72 @@ func (m *model) showThreads() {
 func (m *model) showList(title, empty string, kind replica.ListKind) {
 	d := &dialog{kind: choice, title: title}
 	m.push(d)
-	m.fill(d, kind == replica.FollowedThreads, empty, func() ([]event.Event, error) { return m.backend.list(kind) })
+	m.fill(d, &hits{threads: kind == replica.FollowedThreads}, empty, func() ([]event.Event, error) { return m.backend.list(kind) })
+}
+
+// hitRow is a message that was found, with its text as the list shows it.
+type hitRow struct {
+	event.Event
+	text string
 }
 
 // fill gives a dialog messages to choose from.
-func (m *model) fill(d *dialog, threads bool, empty string, request func() ([]event.Event, error)) {
+func (m *model) fill(d *dialog, h *hits, empty string, request func() ([]event.Event, error)) {
 	d.note = faint("Loading…")
-	text := d.field.Text()
-	ask(m, request, func(hits []event.Event, err error) {
-		if d.field.Text() != text {
+	h.history = m.history
+	typed := d.field.Text()
+	paint := m.paint
+	r := m.ruler
+	lead := max(0, (m.width-m.layout.sidebar-hitMargins)/3)
+	find := func() (rows []hitRow, _ error) {
+		list, err := request()
+		for _, e := range list {
+			rows = append(rows, hitRow{e, h.excerpt(r, paint.Excerpt(e.Body), lead)})
+		}
+		return rows, err
+	}
+	ask(m, find, func(rows []hitRow, err error) {
+		if d.field.Text() != typed {
 			return
 		}
-		d.items = nil
-		d.chosen = 0
 		d.note = empty
-		d.height = min(len(hits), longList)
 		if err != nil {
 			d.note = safe.Text(problem.From(err).Text)
 		}
-		for _, e := range hits {
-			left := bold(m.ruler.fit(m.label(e.Peer()), 13)) + " " + m.quote(e.AsQuote())
-			right := faint(m.timeOf(e.Date).Format("2 Jan"))
-			if cluster.HasNews(&e) {
-				right = urgent(fmt.Sprintf("%d new", e.Activity.Unread))
-			}
-			d.items = append(d.items, item{left, right, func() { m.openMessage(e, threads) }})
-		}
+		m.listHits(d, h, rows)
 	})
+}
+
+const (
+	widestPlace = 13
+	hitMargins  = 38 // about what a row of a list takes beside the text
+)
+
+// listHits chooses the hit that was opened last, if it is among them.
+func (m *model) listHits(d *dialog, h *hits, rows []hitRow) {
+	d.items = nil
+	d.chosen = 0
+	d.height = min(len(rows), longList)
+	placeWidth := 0
+	for _, e := range rows {
+		placeWidth = min(max(placeWidth, m.ruler.width(m.label(e.Peer()))), widestPlace)
+	}
+	for i, e := range rows {
+		text := oneLine(e.Author()) + ": " + e.text
+		if e.Body == "" {
+			text = m.quote(e.AsQuote())
+		}
+		right := faint(m.timeOf(e.Date).Format("2 Jan"))
+		if cluster.HasNews(&e.Event) {
+			right = urgent(fmt.Sprintf("%d new", e.Activity.Unread))
+		}
+		if d.offered && m.hasHits() && m.hits.isOpened(&e.Event) {
+			d.chosen = i
+		}
+		left := bold(m.ruler.fit(m.label(e.Peer()), placeWidth)) + " " + text
+		d.items = append(d.items, item{left: left, right: right, choose: func() { m.openHit(h, i) }})
+		e.Body = ""
+		e.Quote = nil
+		h.list = append(h.list, e.Event)
+	}
 }

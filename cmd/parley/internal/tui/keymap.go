@@ -10,6 +10,7 @@ import (
 // keymap says which keys each action has.
 type keymap struct {
 	bindings
+	path string // of the file that changes them; empty if there is no place for one
 }
 
 // binding is an action with its present keys.
@@ -17,6 +18,7 @@ type binding struct {
 	action
 	bound []string
 	added []string // those of bound that are not among its defaults. They come before any other action's defaults
+	line  int      // of the file, which has changed them; 0: none has
 }
 
 type bindings []*binding

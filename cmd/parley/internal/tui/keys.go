@@ -10,6 +10,7 @@ import (
 	"charm.land/lipgloss/v2"
 
 	"parley/cmd/parley/internal/editor"
+	"parley/cmd/parley/internal/safe"
 )
 
 // scope says where the keys go.
@@ -41,16 +42,21 @@ func (m *model) possible() (list bindings) {
 }
 
 func (m *model) press(k tea.KeyPressMsg) {
-	if b := m.possible().of(k.String()); b != nil {
-		b.do(m)
-		return
+	possible := m.possible()
+	for _, name := range keyNames(k.Key()) {
+		if b := possible.of(name); b != nil {
+			b.do(m)
+			return
+		}
 	}
 	switch d := m.dialog(); {
+	case isInUnknownLayout(k.Key()):
+		m.usePlainKeys()
 	case d != nil && d.kind == yesOrNo:
 		m.dismiss()
 	case k.Text == "":
 	case d != nil:
-		d.change(func(f *editor.Field) { f.Insert(k.Text) })
+		d.insert(k.Text)
 	default:
 		m.active.selected = 0
 		m.draft().Insert(k.Text)
@@ -67,36 +73,36 @@ func (m *model) editField(name string) {
 	}
 }
 
-// helpSections gives each action to the first section that has all of its scope.
-var helpSections = []struct {
-	title string
-	has   scope
-	order int
-}{
-	{"While you write", inField, 1},
-	{"With a message selected", onMessage, 2},
-	{"In a list or a question", inDialog | inQuestion, 4},
-	{"In any field", whileTyped, 3},
-	{"Anywhere (^ is Ctrl)", everywhere | inHelp, 0},
+// helpSection is the part of F1 for the actions of a scope.
+func helpSection(where scope) int {
+	switch {
+	case where == inField:
+		return 1
+	case where == onMessage:
+		return 2
+	case where == whileTyped:
+		return 3
+	case where&(inPanes|inHelp) == 0:
+		return 4
+	}
+	return 0
 }
 
+var helpTitles = []string{"Anywhere (^ is Ctrl)", "While you write", "With a message selected", "In any field", "In a list or a question"}
+
 func (m *model) showHelp() {
-	sections := make([][]string, len(helpSections))
-	for _, s := range helpSections {
-		sections[s.order] = []string{bold(s.title)}
-	}
-	for _, b := range m.keys.bindings {
-		for _, s := range helpSections {
-			if b.where&^s.has == 0 {
-				sections[s.order] = append(sections[s.order], m.helpLine(b))
-				break
+	m.output = output{isHelp: true}
+	for section, title := range helpTitles {
+		m.print(bold(title))
+		for _, b := range m.keys.bindings {
+			if helpSection(b.where) == section {
+				m.print(m.helpLine(b))
 			}
 		}
-	}
-	m.output = output{isHelp: true}
-	for _, lines := range sections {
-		m.print(lines...)
 		m.print("")
+	}
+	if m.keys.path != "" {
+		m.print("The names in brackets are for changing keys. Write lines such as go-to = alt+k into " + safe.Text(m.keys.path))
 	}
 	m.print(`/help lists the commands. Hold Shift to select text with the mouse.`)
 }

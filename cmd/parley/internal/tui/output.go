@@ -108,7 +108,7 @@ func (m *model) drawOutput(width, height int) []string {
 		return nil
 	}
 	if o.rows == nil || o.width != width {
-		o.rows = m.ruler.wrap(strings.Join(o.lines, "\n"), width-2*boxMargin)
+		o.rows = m.ruler.wrap(linked(strings.Join(o.lines, "\n")), width-2*boxMargin)
 		o.width = width
 	}
 	o.hidden = max(0, len(o.rows)-(height-2))

@@ -26,6 +26,7 @@ type shape struct {
 	width    int
 	heading  bool
 	inThread bool
+	found    *hits // whose matches are marked; may be nil
 }
 
 // row is one line of a pane. The rows of a pane are sorted by seq.
@@ -73,6 +74,7 @@ func (m *model) layOutRows(p *pane) {
 		}
 	}
 	p.placeView()
+	m.showMatch(p)
 }
 
 // beginning is what stands above the messages.
@@ -109,11 +111,14 @@ func (m *model) addMessage(p *pane, previous, msg *message, isNew bool) {
 	if between != "" {
 		p.rows = append(p.rows, row{text: between, seq: msg.Seq})
 	}
-	if s := (shape{m.ruler, p.width - 2, !continues, p.root != 0}); msg.rows == nil || msg.shape != s {
+	if s := (shape{m.ruler, p.width - 2, !continues, p.root != 0, m.searchThatFound(&msg.Event)}); msg.rows == nil || msg.shape != s {
 		msg.rows = m.draw(&msg.Event, s)
 		msg.shape = s
 	}
 	p.rows = append(p.rows, msg.rows...)
+	for _, line := range m.unsentAbout(p, msg.Seq) {
+		p.rows = append(p.rows, row{indent + faint(line), msg.Seq, textRow})
+	}
 }
 
 // dividerAbove is the line for a day, for what is new, or for the replies of a thread. Most messages have none.
@@ -170,7 +175,7 @@ func (m *model) draw(e *event.Event, s shape) (rows []row) {
 	if e.ReplyTo != 0 && !e.Unsent() && (!s.inThread || e.Root() == 0) {
 		add(kind, faint(m.ruler.cut("↳ "+m.quote(e.Quote), s.width-len(indent))))
 	}
-	add(kind, m.body(e))
+	add(kind, s.found.marked(m.body(e)))
 	if a := e.Activity; a != nil && !e.Unsent() && (len(a.Reactions) > 0 || a.PinnedBy != "") {
 		add(kind, reactions(a))
 	}
@@ -206,7 +211,7 @@ func (m *model) body(e *event.Event) string {
 	case e.Unsent():
 		return faint("(" + render.Fate(e.AsQuote()) + ")")
 	case e.Notice:
-		return faint("· " + oneLine(e.Author()+" "+e.Body))
+		return faint("· " + linked(oneLine(e.Author()+" "+e.Body)))
 	}
 	var lines []string
 	if text, _ := event.CutFiles(e.Body, e.Files); text != "" {
@@ -222,7 +227,8 @@ func (m *model) body(e *event.Event) string {
 }
 
 func (m *model) formatted(text string) string {
-	return strings.TrimPrefix(strings.ReplaceAll(m.paint.Text(text), safe.Continuation, "\n"), "\n")
+	painted := strings.TrimPrefix(strings.ReplaceAll(m.paint.Text(text), safe.Continuation, "\n"), "\n")
+	return withHyperlinks(painted, linksIn(text))
 }
 
 // reactions puts one's own in brackets. A space that does not break keeps each with its count.
@@ -256,9 +262,9 @@ func (m *model) outgoingLines(o *outgoing, width int) (lines []string) {
 	if m.height >= roomyHeight {
 		lines = append(lines, "")
 	}
-	state := "pending"
-	if o.seq != 0 {
-		state = "sent"
+	state := o.state()
+	if o.isPending() && !o.withdrawn && m.state.Trouble != "" {
+		state += " · " + m.keys.spelled("unsent") + " withdraws"
 	}
 	lines = append(lines, bold(m.paint.Name(m.paint.Me))+"  "+faint(state))
 	for _, line := range m.ruler.wrap(m.formatted(o.Body), width-len(indent)) {

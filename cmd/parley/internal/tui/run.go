@@ -27,6 +27,7 @@ import (
 	"parley/cmd/parley/internal/hideterm"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/render"
 	"parley/internal/onpanic"
 )
@@ -67,15 +68,13 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	}
 	file := &placeFile{profile: screen.Session.Profile}
 	m := newModel(servers{screen, file, ctx, jobs}, s.Profile.Device.Account, first, time.Now())
-	saved, err := s.Profile.SavedPlaces()
-	m.fail(err)
-	m.resume(saved)
+	m.readProfile(file.profile)
 	// Closing a window sends two hangups, the shell's and the kernel's. The second must not end the process at once.
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	var notSaved error
 	ended := func() {
-		notSaved = file.saveLast(m.toSave())
+		notSaved = saveAndDrop(file.saveLast, m.toSave(), m.saving.edited)
 		signal.Stop(hangups)
 		screen.Leave()
 	}
@@ -85,6 +84,7 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	err = screen.Run(t)
 	io.WriteString(s.Stdout, restoreTitle)
 	s.Warn("the last changes to drafts are lost", notSaved)
+	s.Warn("the copies of opened files stay", file.profile.DropOpened())
 	if errors.Is(t.err, tea.ErrProgramPanic) {
 		return &problem.Error{Exit: exit.Bug, Text: "the screen has crashed", Hint: "this is a bug; the outbox is kept"}
 	}
@@ -94,13 +94,26 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	return cmp.Or(err, t.err)
 }
 
+// readProfile gives the model its keys, and what an earlier run has left. What fails is shown, and keeps nobody from chatting.
+func (m *model) readProfile(p *profile.Profile) {
+	path, keys, err := p.KeysFile()
+	m.fail(err)
+	m.useKeys(path, keys)
+	m.fail(p.DropOpened())
+	saved, err := p.SavedPlaces()
+	m.fail(err)
+	edited, rescued, err := p.LeftInEditors()
+	m.fail(err)
+	m.resume(m.withEdited(saved, edited, rescued))
+}
+
 // These use the terminal's stack of titles. Bubble Tea would leave the title empty.
 const (
 	saveTitle    = "\x1b[22;2t"
 	restoreTitle = "\x1b[23;2t"
 )
 
-// suspension is Ctrl+Z, as a tea.ExecCommand. tea.Suspend waits for ever where no shell has started the program.
+// suspension is the action suspend, as a tea.ExecCommand. tea.Suspend waits for ever where no shell has started the program.
 type suspension struct{}
 
 func (suspension) SetStdin(io.Reader)  {}

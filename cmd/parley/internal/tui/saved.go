@@ -2,10 +2,13 @@ package tui
 
 import (
 	"cmp"
+	"io/fs"
 	"slices"
+	"strings"
 	"sync"
 
 	"parley/cmd/parley/internal/profile"
+	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 )
 
@@ -18,6 +21,34 @@ type saving struct {
 	due     bool // set once a second, and by a send, so that its draft does not come back after a kill
 	running bool
 	failure error // of the last attempt
+
+	edited []profile.Edited // whose texts the drafts have. Each is dropped once those are saved
+}
+
+func (s *saving) takeOver(e profile.Edited) {
+	s.edited = append(s.edited, e)
+	s.due = true
+}
+
+// withEdited adds the texts that an earlier run has left in editors to what it has saved. A later draft replaces an earlier one.
+func (m *model) withEdited(saved []profile.SavedPlace, edited []profile.Edited, rescued []string) []profile.SavedPlace {
+	for _, e := range edited {
+		m.saving.takeOver(e)
+		s := e.Place
+		s.Draft = strings.TrimLeft(s.Draft+"\n"+cleanLines(e.Text), "\n")
+		switch {
+		case s.Draft == "":
+		case s.Name == "":
+			m.draft().giveBack(s.Draft)
+		default:
+			saved = append(saved, s)
+			m.print("The text from your editor is your draft in " + m.label(s.Name) + ". " + m.keys.spelled("unsent") + " lists all drafts.")
+		}
+	}
+	for _, path := range rescued {
+		m.print("Your editor has left a file that may have unsaved text. Recover or delete it: " + safe.Text(path))
+	}
+	return saved
 }
 
 // resume begins with what an earlier run has saved.
@@ -53,9 +84,10 @@ func (m *model) dropUnlisted() {
 	}
 }
 
+// hasDraft counts the drafts in threads too.
 func (m *model) hasDraft(c *conversation) bool {
-	d := m.drafts[place{in: c}]
-	return d != nil && d.Text() != ""
+	hasOne := func(root uint64) bool { return m.drafts[place{c, root}].unsent() != "" }
+	return hasOne(0) || slices.ContainsFunc(m.draftRoots[c], hasOne)
 }
 
 func (at place) saved(draft string) profile.SavedPlace {
@@ -74,11 +106,7 @@ func (m *model) toSave() (list []profile.SavedPlace) {
 	}
 	firstDraft := len(list)
 	for at, d := range m.drafts {
-		text := d.Text()
-		if d.editing {
-			text = d.before
-		}
-		if text != "" && at.in.Name != "" {
+		if text := d.unsent(); text != "" && at.in.Name != "" {
 			list = append(list, at.saved(text))
 		}
 	}
@@ -95,19 +123,29 @@ func (m *model) save() {
 	}
 	s.due = false
 	list := m.toSave()
-	if slices.Equal(list, s.saved) {
+	edited := s.edited
+	if slices.Equal(list, s.saved) && len(edited) == 0 {
 		return
 	}
 	s.running = true
-	m.do(func() error { return m.backend.save(list) }, func(err error) {
+	m.do(func() error { return saveAndDrop(m.backend.save, list, edited) }, func(err error) {
 		if err == nil {
 			s.saved = list
+			s.edited = s.edited[len(edited):]
 		} else if s.failure == nil {
 			m.fail(err)
 		}
 		s.running = false
 		s.failure = err
 	})
+}
+
+func saveAndDrop(save func([]profile.SavedPlace) error, list []profile.SavedPlace, edited []profile.Edited) error {
+	err := save(list)
+	for i := 0; err == nil && i < len(edited); i++ {
+		err = edited[i].Drop()
+	}
+	return err
 }
 
 // unsaved counts the texts that leaving would lose.
@@ -131,7 +169,7 @@ func (f *placeFile) save(list []profile.SavedPlace) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
-		return nil
+		return fs.ErrClosed
 	}
 	return f.profile.SavePlaces(list)
 }

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	tea "charm.land/bubbletea/v2"
-
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
@@ -56,17 +54,17 @@ func (m *model) edit(e event.Event) {
 
 func (m *model) takeBack(e event.Event) {
 	in := m.main.in.FullName()
+	c := &change{what: "take back", in: m.main.in, seq: e.Seq}
 	m.confirm("Take this message back? That cannot be undone.", func() {
 		m.active.selected = 0
-		m.do(func() error { return m.backend.revise(in, e.Seq, "") }, m.fail)
+		m.change(c, func() error { return m.backend.revise(in, e.Seq, "") }, m.fail)
 	})
 }
 
-// copyText asks the terminal, so it also works through ssh. The text may be pasted into one, so it is made safe.
+// copyText makes the text safe, because it may be pasted into a terminal.
 func (m *model) copyText(e event.Event) {
 	text, _ := event.CutFiles(e.Body, e.Files)
-	m.cmds = append(m.cmds, tea.SetClipboard(strings.ReplaceAll(safe.Text(cmp.Or(text, e.Body)), safe.Continuation, "\n")))
-	m.brief("Copied, if the terminal allows it.")
+	m.copy(strings.ReplaceAll(safe.Text(cmp.Or(text, e.Body)), safe.Continuation, "\n"))
 }
 
 func (m *model) saveFiles(e event.Event) { m.command(fmt.Sprint(`\download `, e.Seq)) }
@@ -87,12 +85,14 @@ func (m *model) askForReaction(e event.Event) {
 	given := cmp.Or(e.Activity, &chat.Activity{}).Reactions
 	offer := func(emoji, words string) item {
 		mine := slices.ContainsFunc(given, func(r chat.Reaction) bool { return r.Mine && r.Emoji == emoji })
+		c := &change{what: "react with " + oneLine(emoji), in: m.main.in, seq: e.Seq}
 		it := item{left: oneLine(emoji) + "  " + oneLine(words), choose: func() {
 			m.active.selected = 0
-			m.do(func() error { return m.backend.react(in, e.Seq, emoji, mine) }, m.fail)
+			m.change(c, func() error { return m.backend.react(in, e.Seq, emoji, mine) }, m.fail)
 		}}
 		if mine {
 			it.right = faint("remove")
+			c.what = "remove your " + oneLine(emoji)
 		}
 		return it
 	}

@@ -47,14 +47,14 @@ const tabSpaces = "    "
 func oneLine(text string) string { return safe.Line(text, 1000) }
 
 // ruler measures text as the terminal does: by code points, or by whole characters if it has reported that it can.
-// Its texts are safe, and may have styles.
+// Its texts are safe, and may have styles and hyperlinks.
 type ruler struct{ method ansi.Method }
 
 // next splits off a style or a character. shown is what the terminal gets for it.
 func (r ruler) next(text string) (shown string, size, width int) {
 	switch c := text[0]; {
 	case c == '\x1b':
-		size = max(1, strings.IndexByte(text, 'm')+1)
+		size = sequenceSize(text)
 		return text[:size], size, 0
 	case c == '\t':
 		return tabSpaces, 1, len(tabSpaces)
@@ -76,6 +76,14 @@ func (r ruler) next(text string) (shown string, size, width int) {
 		shown = ""
 	}
 	return shown, len(character), width
+}
+
+// sequenceSize measures the style, or the start or end of a hyperlink, that a text begins with.
+func sequenceSize(text string) int {
+	if strings.HasPrefix(text, linkStart) {
+		return max(1, strings.IndexByte(text, '\a')+1)
+	}
+	return max(1, strings.IndexByte(text, 'm')+1)
 }
 
 // firstJoined splits an emoji that is joined from several, so that 👩‍💻 is shown as 👩💻.
@@ -123,6 +131,9 @@ func (r ruler) take(text string, limit int) (shown string, width int, whole bool
 		b.WriteString(piece)
 		text = text[size:]
 		width = width + w
+	}
+	if text != "" && unclosedLink(b.String()) != "" {
+		b.WriteString(linkEnd)
 	}
 	return b.String(), width, text == ""
 }
@@ -189,7 +200,7 @@ func rowEnd(line string, limit int, next func(string) (string, int, int)) int {
 	return end
 }
 
-// wrap breaks a text into rows. Each has its own styles, because other panes stand between them.
+// wrap breaks a text into rows. Each has its own styles and hyperlinks, because other panes stand between them.
 func (r ruler) wrap(text string, width int) (rows []string) {
 	for line := range strings.SplitSeq(text, "\n") {
 		hang := hangOf(line, width)
@@ -197,8 +208,13 @@ func (r ruler) wrap(text string, width int) (rows []string) {
 		for lead := ""; ; lead = hang {
 			end := rowEnd(line, width-r.width(lead), r.next)
 			piece := style + strings.TrimRight(line[:end], " ")
-			if style = openStyle(piece); style != "" {
+			style = openStyle(piece)
+			if style != "" {
 				piece += ansi.ResetStyle
+			}
+			if link := unclosedLink(piece); link != "" {
+				piece += linkEnd
+				style += link
 			}
 			rows = append(rows, lead+piece)
 			line = line[end:]
@@ -225,7 +241,7 @@ func hangOf(line string, width int) string {
 
 // openStyle is the style that holds at the end of a text.
 func openStyle(text string) string {
-	i := strings.LastIndexByte(text, '\x1b')
+	i := strings.LastIndex(text, "\x1b[")
 	if i < 0 {
 		return ""
 	}

@@ -46,7 +46,8 @@ func (m *model) arrange() {
 	}
 	l := &m.layout
 	height := m.height - bottomRows
-	if m.width >= threePanesFrom || (m.width >= onePaneBelow && m.thread == nil) {
+	listFits := m.width >= threePanesFrom || (m.width >= onePaneBelow && m.thread == nil)
+	if listFits && !m.listHidden {
 		l.sidebar = min(30, max(22, m.width/5))
 		l.entries = m.sidebarEntries(height)
 	}
@@ -89,6 +90,8 @@ func (m *model) drawDraft(p *pane, height int) sheet {
 	title := ""
 	if d.editing {
 		title = bold("Edit your message")
+	} else if files, _ := m.droppedIn(d); files.paths != nil {
+		title = bold(m.keys.spelled("send")+" offers to send the file: ") + files.label()
 	} else if d.about != nil {
 		title = bold("Reply to ") + m.quote(d.about.AsQuote())
 	}
@@ -118,6 +121,7 @@ func (at place) placeholder() string {
 
 func (m *model) View() tea.View {
 	v := tea.View{AltScreen: true, ReportFocus: true, MouseMode: tea.MouseModeCellMotion, WindowTitle: m.windowTitle()}
+	v.KeyboardEnhancements.ReportAlternateKeys = true
 	if m.tooSmall() {
 		v.Content = m.ruler.cut(fmt.Sprintf("Needs %d×%d or more", minWidth, minHeight), m.width)
 		return v
@@ -206,7 +210,7 @@ func (m *model) title(p *pane) string {
 		facts = append(facts, "muted")
 	}
 	if c.Topic != "" {
-		facts = append(facts, oneLine(c.Topic))
+		facts = append(facts, linked(oneLine(c.Topic)))
 	}
 	return titled(" "+cmp.Or(c.label, "Parley")+" ") + " " + faint(strings.Join(facts, " · "))
 }
@@ -226,7 +230,7 @@ func (m *model) belowMessages(p *pane) string {
 	right := ""
 	switch {
 	case p.selected != 0:
-		right = faint(fmt.Sprintf("message %d ", p.selected))
+		right = faint(m.hitNumber(p) + fmt.Sprintf("message %d ", p.selected))
 	case p.loaded && p.top.seq != 0 && m.dialog() == nil:
 		right = accent("↓ more") + faint(" "+m.keys.spelled("page-down")+", "+m.keys.spelled("end")+" ")
 	case p.hasUnreadAbove() && m.dialog() == nil:
@@ -244,7 +248,7 @@ func (m *model) statusLine() string {
 		connection = faint("○ connecting to " + oneLine(m.state.Server))
 	}
 	var parts []string
-	if n := count(m.outgoing, func(o *outgoing) bool { return o.seq == 0 }); n > 0 {
+	if n := m.pending(); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d pending", n))
 	}
 	switch unread := m.unreadElsewhere(); {

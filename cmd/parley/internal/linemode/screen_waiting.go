@@ -1,0 +1,56 @@
+package linemode
+
+import (
+	"slices"
+	"strings"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/realnet/client"
+)
+
+// Withdraw voids a pending message: see cluster.Session.Withdraw. Answered tells the outcome.
+func (s *Screen) Withdraw(c chat.Send, later int) {
+	s.Session.Warn("if you leave before the servers are back, the message is sent after all", s.Session.Withdraw(c, later))
+}
+
+// withWaiting adds to a state what waits for the cluster, beside messages.
+func (s *Screen) withWaiting(state State) State {
+	const mostRunes = 200
+	var lines []string
+	for _, line := range s.stillWaiting() {
+		text := safe.Line(render.Describe(line.Command), mostRunes)
+		if line.Void {
+			text = "withdraw: " + text
+		}
+		lines = append(lines, text)
+	}
+	commands := s.queue
+	if state.Busy != "" && state.Trouble != "" { // else the view shows it as running
+		commands = append([]Command{*s.running}, commands...)
+	}
+	for _, c := range commands {
+		lines = append(lines, safe.Line(c.Line, mostRunes))
+	}
+	state.Waiting = strings.Join(lines, "\n")
+	state.Unsaved = len(commands) > 0
+	return state
+}
+
+// stillWaiting lists what an earlier process has left in the outbox, unless the view has it as Sending.
+func (s *Screen) stillWaiting() []client.PendingLine {
+	s.earlier = slices.DeleteFunc(s.earlier, func(line client.PendingLine) bool {
+		_, isMessage := line.Command.(chat.Send)
+		isWithdrawal := isMessage && line.Void
+		return !isWithdrawal && (isMessage || line.Void || cluster.IsReadMark(line))
+	})
+	if len(s.earlier) > 0 {
+		pending := s.Session.Link.Pending()
+		s.earlier = slices.DeleteFunc(s.earlier, func(line client.PendingLine) bool {
+			return !slices.ContainsFunc(pending, func(other client.PendingLine) bool { return other.DSeq == line.DSeq })
+		})
+	}
+	return s.earlier
+}

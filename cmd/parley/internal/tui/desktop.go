@@ -1,0 +1,141 @@
+package tui
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/localfile"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
+	"parley/core/chat"
+	"parley/realnet/client"
+)
+
+// desktop is the part of the backend that reaches this machine's files and programs.
+type desktop interface {
+	// These return at once.
+	Withdraw(c chat.Send, later int)
+	areFiles(paths []string) bool
+	// runEditor gives the terminal to the person's editor. If the program ends meanwhile, the next start finds the saved text,
+	// as the draft of at, behind at.Draft.
+	runEditor(at profile.SavedPlace, text string, done func(profile.Edited, error) tea.Msg) tea.Cmd
+
+	// These wait.
+	openLink(uri string) error
+	openFile(event.File) error
+}
+
+func (b servers) runEditor(at profile.SavedPlace, text string, done func(profile.Edited, error) tea.Msg) tea.Cmd {
+	getenv := b.Session.Getenv
+	words, _, _ := linemode.CutPaths(cmp.Or(getenv("VISUAL"), getenv("EDITOR")))
+	if len(words) == 0 {
+		words = []string{"vi"}
+	}
+	e, err := b.Session.Profile.BeginEditing(at, text)
+	if err != nil {
+		return func() tea.Msg { return done(e, err) }
+	}
+	cmd := exec.CommandContext(b.ctx, words[0], append(words[1:], e.Path())...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it restores the terminal
+	cmd.WaitDelay = time.Second
+	return tea.ExecProcess(cmd, func(failed error) tea.Msg {
+		wasKilled := b.ctx.Err() != nil || (cmd.ProcessState != nil && !cmd.ProcessState.Exited())
+		err := e.Read(wasKilled)
+		return done(e, cmp.Or(failed, err))
+	})
+}
+
+// lookWithin keeps a path on a network that is down from freezing the screen.
+const lookWithin = 300 * time.Millisecond
+
+func (b servers) areFiles(paths []string) bool {
+	found := make(chan bool, 1)
+	go func() {
+		found <- !slices.ContainsFunc(paths, func(path string) bool {
+			info, err := os.Stat(linemode.ExpandHome(path, b.Session.Getenv))
+			return err != nil || !info.Mode().IsRegular()
+		})
+	}()
+	select {
+	case all := <-found:
+		return all
+	case <-time.After(lookWithin):
+		return false
+	}
+}
+
+func (b servers) openLink(uri string) error {
+	getenv := b.Session.Getenv
+	first, _, _ := strings.Cut(getenv("BROWSER"), string(os.PathListSeparator))
+	words, _, _ := linemode.CutPaths(first)
+	if len(words) == 0 {
+		return openOnDesktop(uri, getenv)
+	}
+	return launch(append(slices.DeleteFunc(words, func(word string) bool { return word == "%s" }), uri))
+}
+
+// openFile downloads a copy, which stays until the program ends.
+func (b servers) openFile(f event.File) error {
+	dir, err := b.Session.Profile.OpenedDir()
+	if err != nil {
+		return err
+	}
+	file, err := localfile.NewPrivateDraft(dir)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if _, err := b.Session.Link.Download(b.ctx, client.Download{File: f.Key(), To: file, Size: f.Size}); err != nil {
+		return problem.OfTransfer(err, f.Name)
+	}
+	path, err := file.Save(f.Name)
+	if err != nil {
+		return err
+	}
+	return openOnDesktop(path, b.Session.Getenv)
+}
+
+// openOnDesktop takes a safe link, or an absolute path.
+func openOnDesktop(what string, getenv func(string) string) error {
+	hasDisplay := getenv("DISPLAY") != "" || getenv("WAYLAND_DISPLAY") != ""
+	switch {
+	case getenv("SSH_CONNECTION") != "" && !hasDisplay:
+		return errors.New("this is an ssh session without a display")
+	case runtime.GOOS == "darwin":
+		return launch([]string{"open", what})
+	case runtime.GOOS == "windows":
+		return launch([]string{"rundll32", "url.dll,FileProtocolHandler", what})
+	}
+	return launch([]string{"xdg-open", what})
+}
+
+// failsWithin is how long an opener is waited for. Some run for as long as their window is open.
+const failsWithin = 3 * time.Second
+
+// launch runs a program without a shell, and without the terminal.
+func launch(words []string) error {
+	cmd := exec.Command(words[0], words[1:]...)
+	detach(cmd)
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Run() }()
+	select {
+	case err := <-ended:
+		if err != nil {
+			return fmt.Errorf("run %s: %w", words[0], err)
+		}
+	case <-time.After(failsWithin):
+	}
+	return nil
+}

@@ -1,0 +1,121 @@
+package tui
+
+import (
+	"cmp"
+	"net/url"
+	"path/filepath"
+	"strings"
+
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+)
+
+// A terminal pastes the path of a file that is dropped on it, or types it. People also paste paths as text, so the field
+// keeps the path, and sending asks which is meant.
+
+// dropped is a part of a draft that names files of this machine.
+type dropped struct {
+	text  string
+	paths []string
+}
+
+const (
+	uploadVerb      = `\upload `
+	mostDroppedText = 16 << 10
+)
+
+// filesNamedBy returns the files that a text consists of. It is zero for any other text.
+func (m *model) filesNamedBy(text string) dropped {
+	text = strings.TrimSpace(text)
+	if text == "" || len(text) > mostDroppedText {
+		return dropped{}
+	}
+	words, rest, whole := linemode.CutPaths(strings.ReplaceAll(text, "\n", " "))
+	if !whole || rest != "" {
+		words = nil
+	}
+	for _, list := range [][]string{words, strings.Split(text, "\n")} { // not every terminal quotes
+		if paths := absolutePaths(list); paths != nil && m.backend.areFiles(paths) {
+			return dropped{text, paths}
+		}
+	}
+	return dropped{}
+}
+
+// absolutePaths is nil unless each word is such a path, or a file: URL of this machine.
+func absolutePaths(words []string) (paths []string) {
+	for _, word := range words {
+		if u, err := url.Parse(word); err == nil && u.Scheme == "file" && cmp.Or(u.Host, "localhost") == "localhost" {
+			word = u.Path
+		}
+		if (!filepath.IsAbs(word) && !strings.HasPrefix(word, "~/")) || strings.Contains(word, "\n") {
+			return nil
+		}
+		paths = append(paths, word)
+	}
+	return paths
+}
+
+// quoted gives the paths as the verb takes them.
+func (f dropped) quoted() string {
+	var words []string
+	for _, path := range f.paths {
+		words = append(words, "'"+strings.ReplaceAll(path, "'", `'"'"'`)+"'")
+	}
+	return strings.Join(words, " ")
+}
+
+func (f dropped) label() string {
+	if len(f.paths) > 1 {
+		return format.Count(len(f.paths), "file")
+	}
+	return oneLine(filepath.Base(f.paths[0]))
+}
+
+// droppedIn returns the files that were dropped into a draft, and its other text. A command and an edit have none.
+func (m *model) droppedIn(d *draft) (all dropped, caption string) {
+	word, _ := linemode.CutWord(d.Text())
+	if d.editing || (strings.IndexAny(word, `\/`) == 0 && m.backend.IsVerb(cmp.Or(ircVerbs[word[1:]], word[1:]))) {
+		return dropped{}, ""
+	}
+	caption = d.Text()
+	for _, f := range d.dropped {
+		if before, after, found := strings.Cut(caption, f.text); found {
+			all.paths = append(all.paths, f.paths...)
+			caption = before + strings.TrimPrefix(after, " ")
+		}
+	}
+	return all, strings.TrimSpace(caption)
+}
+
+// offerFiles asks whether the paths in the field stand for their files. It reports whether there are any.
+func (m *model) offerFiles() bool {
+	p := m.active
+	d := m.draft()
+	files, caption := m.droppedIn(d)
+	if whole := m.filesNamedBy(d.Text()); whole.paths != nil && !d.editing {
+		files = whole
+		caption = ""
+	}
+	if files.paths == nil || p.in.Name == "" {
+		return false
+	}
+	upload := func() {
+		d.remember()
+		d.Set("")
+		d.dropped = nil
+		line := uploadVerb + files.quoted()
+		if strings.Contains(caption, "\n") { // the verb takes one line
+			d.Set(caption)
+		} else if caption != "" {
+			line += " -- " + caption
+		}
+		p.toEnd()
+		m.command(line)
+	}
+	m.offer("Send to "+p.in.label, []item{
+		{left: "the file itself: " + files.label(), choose: func() { m.confirmPartner(upload) }},
+		{left: "its path, as text", choose: func() { m.sendText(p, d.Text()) }},
+	})
+	return true
+}

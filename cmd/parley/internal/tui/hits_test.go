@@ -1,0 +1,61 @@
+//go:build slow || nightly
+
+package tui
+
+import (
+	"strings"
+	"testing"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/linemode"
+)
+
+func (w *team) marks(word string) {
+	w.Helper()
+	if !strings.Contains(w.m.View().Content, reverseOn+word+"\x1b[m") {
+		w.Fatalf("%q is not marked:\n%s", word, w.screen())
+	}
+}
+
+// The match is in sight and marked, in the list and in the message, however far into the text it stands.
+func TestHitShowsItsMatch(t *testing.T) {
+	for _, c := range []struct{ typed, body, marked string }{
+		{"zeppelin", strings.Repeat("many words ", 30) + "the *Zeppelin* project", "Zeppelin"},
+		{"cafe", strings.Repeat("a line\n", 80) + "Café\n" + strings.Repeat("a line\n", 80), "Café"},
+		{"東京", strings.Repeat("今日は", 60) + "東京です", "東京"},
+		{"builds", longLink + "/builds/1", "builds"},
+	} {
+		w := newTeam(t)
+		for range 2 { // the chosen row is in reverse as a whole
+			w.post(ops, "bob", event.Event{Body: c.body, Mention: true})
+		}
+		w.start(80, 24).press("^f " + c.typed + " enter")
+		w.marks(c.marked)
+		w.press("enter")
+		w.marks(c.marked)
+		w.closesItsLinks(w.m.View().Content)
+	}
+}
+
+// Keys lead from hit to hit, and back to their list. Typing there begins a new search.
+func TestKeysLeadThroughHits(t *testing.T) {
+	w := newTeam(t)
+	w.post(general, "bob", event.Event{Body: "ship one", Mention: true})
+	w.post(ops, "bob", event.Event{Body: "ship two", Mention: true})
+	w.start(80, 24).press("^f ship enter enter alt+n")
+	w.sees("hit 2 of 2", 1)
+	w.sees("ship two", 1)
+	w.press("alt+n")
+	w.sees("the last hit", 1)
+	w.press("esc ^f")
+	w.sees("› ship", 1)
+	w.press("enter")
+	w.sees("hit 2 of 2", 1)
+	w.press("alt+p")
+	w.sees("ship one", 1)
+	w.press("^f new")
+	w.sees("› new ", 1)
+	w.tell(linemode.Restored{})
+	w.press("esc alt+n")
+	w.sees("ship two", 0)
+}

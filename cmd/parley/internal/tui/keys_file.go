@@ -1,0 +1,205 @@
+package tui
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+)
+
+// The file of keys has lines such as "go-to = alt+k ctrl+k". Each replaces the default keys of one action.
+
+// mostFaults is how many wrong lines are named. A file with more is probably no file of keys.
+const mostFaults = 8
+
+// useKeys takes the keys of a file, and shows what is wrong in it.
+func (m *model) useKeys(path, text string) {
+	var faults []string
+	m.keys, faults = parseKeys(text)
+	m.keys.path = path
+	if len(faults) == 0 {
+		return
+	}
+	m.print("In " + safe.Text(path) + ":")
+	m.print(faults[:min(len(faults), mostFaults)]...)
+	if more := len(faults) - mostFaults; more > 0 {
+		m.print(fmt.Sprintf("and %d more", more))
+	}
+	m.print("The rest works. " + m.keys.spelled("help") + " lists the actions with their keys.")
+}
+
+// parseKeys leaves out a wrong line, so that its action keeps its keys. faults are safe for a terminal.
+func parseKeys(text string) (k keymap, faults []string) {
+	k = defaultKeys()
+	var changed bindings
+	for i, line := range strings.Split(text, "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		if strings.TrimSpace(line) == "" {
+			continue
+		}
+		b, err := k.parseLine(line)
+		if err == nil {
+			err = changed.admit(b)
+		}
+		if err != nil {
+			faults = append(faults, fmt.Sprintf("line %d: %s", i+1, safe.Line(err.Error(), 200)))
+			continue
+		}
+		b.line = i + 1
+		*k.named(b.name) = *b
+		changed = append(changed, b)
+	}
+	for _, b := range changed {
+		for _, other := range k.bindings {
+			had := len(other.bound)
+			other.bound = slices.DeleteFunc(other.bound, func(key string) bool { return other.line == 0 && b.takes(key, other) })
+			if had > 0 && len(other.bound) == 0 {
+				const fault = "line %d takes the last key of %[2]s; add %[2]s = KEY, or %[2]s = none"
+				faults = append(faults, fmt.Sprintf(fault, b.line, other.name))
+			}
+		}
+	}
+	return k, faults
+}
+
+func (k keymap) parseLine(line string) (*binding, error) {
+	name, keys, hasEquals := strings.Cut(line, "=")
+	name = strings.ToLower(strings.TrimSpace(name))
+	words := strings.Fields(spacedPlus.ReplaceAllString(keys, "$1+"))
+	switch {
+	case !hasEquals || name == "":
+		return nil, fmt.Errorf("%.40q is not ACTION = KEYS, such as go-to = alt+k", strings.TrimSpace(line))
+	case k.named(name) == nil:
+		return nil, k.unknownAction(name)
+	case len(words) == 0:
+		return nil, fmt.Errorf("no key follows; to turn it off, write %s = none", name)
+	case len(words) == 1 && strings.EqualFold(unquoted(words[0]), "none"):
+		words = nil
+	}
+	b := &binding{action: k.named(name).action}
+	for _, word := range words {
+		key, err := parseKey(unquoted(word))
+		if err != nil {
+			return nil, err
+		}
+		if (isCharacter(key) || key == "space") && b.where&whileTyped != 0 {
+			return nil, fmt.Errorf("%q is needed for typing; give %s a key with ctrl or alt", key, name)
+		}
+		if slices.Contains(b.bound, key) {
+			continue
+		}
+		b.bound = append(b.bound, key)
+		if !slices.Contains(strings.Fields(b.keys), key) {
+			b.added = append(b.added, key)
+		}
+	}
+	return b, nil
+}
+
+var spacedPlus = regexp.MustCompile(`(?i)\b(ctrl|alt|shift|super)\s*\+\s*`)
+
+// unquoted drops the quotes and commas of a list, unless they are the key.
+func unquoted(word string) string {
+	bare := strings.TrimRight(strings.TrimLeft(word, `"'`), `"',`)
+	if bare == "" || (strings.HasSuffix(bare, "+") && !strings.HasSuffix(bare, "++") && bare != "+") {
+		return word
+	}
+	return bare
+}
+
+func (k keymap) unknownAction(name string) error {
+	var names []string
+	for _, b := range k.bindings {
+		names = append(names, b.name)
+	}
+	text := fmt.Sprintf("there is no action %.40q", name)
+	if similar := problem.Similar(name, names); len(similar) > 0 {
+		text += "; did you mean " + strings.Join(similar, " or ") + "?"
+	}
+	return errors.New(text)
+}
+
+// admit refuses a line that contradicts an earlier one.
+func (earlier bindings) admit(b *binding) error {
+	for _, other := range earlier {
+		if other.name == b.name {
+			return fmt.Errorf("line %d has the keys of %s already; list them all in one line", other.line, b.name)
+		}
+		for _, key := range b.bound {
+			if slices.Contains(other.bound, key) && (b.takes(key, other) || other.takes(key, b)) {
+				return fmt.Errorf("line %d gives %s to %s already", other.line, longLabel(key), other.name)
+			}
+		}
+	}
+	return nil
+}
+
+// takes reports whether another action must do without a key that b was given. An action for more places keeps its default
+// for the rest of them: with reply = ctrl+k, that key still is go-to in the field.
+func (b *binding) takes(key string, other *binding) bool {
+	isNarrower := b.where&^other.where == 0 && b.where != other.where
+	keepsDefault := isNarrower && !slices.Contains(other.added, key)
+	return slices.Contains(b.added, key) && b.where&other.where != 0 && !keepsDefault
+}
+
+var (
+	modifierNames = []string{"ctrl", "alt", "shift", "super"} // in the order of Bubble Tea
+	namedKey      = regexp.MustCompile(`^(up|down|left|right|home|end|pgup|pgdown|enter|tab|esc|space|backspace|delete|insert|f[1-9]|f1\d|f20)$`)
+	otherSpelling = map[string]string{
+		"control": "ctrl", "option": "alt", "meta": "alt", "cmd": "super", "escape": "esc", "return": "enter", "del": "delete",
+		"pageup": "pgup", "pagedown": "pgdown", "pgdn": "pgdown", "↑": "up", "↓": "down", "←": "left", "→": "right",
+	}
+	shortModifier = regexp.MustCompile(`^(\^|⇧|C-|M-|(?i:ctrl-|alt-|shift-))(.+)$`)
+	longModifiers = map[string]string{"^": "ctrl", "⇧": "shift", "C-": "ctrl", "M-": "alt"}
+	// Most terminals send the same bytes for these keys as for their values.
+	sameBytes = map[string]string{"ctrl+i": "Tab", "ctrl+m": "Enter", "ctrl+[": "Esc"}
+)
+
+// parseKey gives a key the name that Bubble Tea has for it. It also reads keys as F1 and tmux write them: ^K, C-k.
+func parseKey(word string) (string, error) {
+	var held []string
+	rest := word
+	for parts := shortModifier.FindStringSubmatch(rest); parts != nil; parts = shortModifier.FindStringSubmatch(rest) {
+		held = append(held, cmp.Or(longModifiers[parts[1]], strings.TrimSuffix(parts[1], "-")))
+		rest = parts[2]
+	}
+	modifiers, base := cutModifiers(rest)
+	held = append(held, strings.FieldsFunc(modifiers, func(r rune) bool { return r == '+' })...)
+	for i := range held {
+		held[i] = usualSpelling(held[i])
+		if !slices.Contains(modifierNames, held[i]) {
+			return "", fmt.Errorf("%.40q is no key: before a + stands ctrl, alt, shift or super", word)
+		}
+	}
+	name := usualSpelling(base)
+	switch isTyped := isCharacter(name) && unicode.IsPrint([]rune(name)[0]); {
+	case !isTyped && !namedKey.MatchString(name):
+		return "", fmt.Errorf("%.40q is no key; keys look like ctrl+k, alt+up, shift+tab or f2", word)
+	case isTyped && len(held) == 0:
+		return base, nil
+	case isTyped && slices.Equal(held, []string{"shift"}):
+		return strings.ToUpper(base), nil
+	}
+	key := ""
+	for _, modifier := range modifierNames {
+		if slices.Contains(held, modifier) {
+			key += modifier + "+"
+		}
+	}
+	key += name
+	if sameBytes[key] != "" {
+		return "", fmt.Errorf("most terminals cannot tell %s from %s; choose another key", longLabel(key), sameBytes[key])
+	}
+	return key, nil
+}
+
+func usualSpelling(word string) string {
+	word = strings.ToLower(word)
+	return cmp.Or(otherSpelling[word], word)
+}

@@ -1,0 +1,205 @@
+package tui
+
+import (
+	"fmt"
+	"hash/crc32"
+	"path"
+	"slices"
+	"strings"
+
+	tea "charm.land/bubbletea/v2"
+	"github.com/charmbracelet/x/ansi"
+
+	"parley/cmd/internal/safename"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/internal/markup"
+)
+
+// link is an address in a text. It leads where it says: the two differ only by https:// before www.
+type link struct{ shown, target string }
+
+// linksIn lists the links of a text, in order.
+func linksIn(text string) (links []link) {
+	if !strings.ContainsAny(text, ":.") {
+		return nil
+	}
+	for _, line := range markup.Parse(text) {
+		for _, span := range line.Spans {
+			switch {
+			case !isSafeLink(span.Target):
+			case span.Kind == markup.Label: // its target is shown behind its text
+				links = append(links, link{span.Target, span.Target})
+			default:
+				links = append(links, link{span.Text, span.Target})
+			}
+		}
+	}
+	return links
+}
+
+// isSafeLink admits the web and mail. Other schemes can start any program, and an opener takes -x for a flag.
+func isSafeLink(target string) bool {
+	scheme, _, _ := strings.Cut(target, ":")
+	return slices.Contains([]string{"http", "https", "mailto"}, strings.ToLower(scheme)) && safe.Text(target) == target
+}
+
+// uri is the target in ASCII, as OSC 8 demands.
+func (l link) uri() string {
+	var b strings.Builder
+	for _, c := range []byte(l.target) {
+		if c > '~' {
+			fmt.Fprintf(&b, "%%%02X", c)
+		} else {
+			b.WriteByte(c)
+		}
+	}
+	return b.String()
+}
+
+const (
+	linkStart = "\x1b]8;"
+	linkEnd   = linkStart + ";\a"
+
+	longestHyperlink = 2048 // terminals ignore longer ones, and each row repeats the target
+)
+
+// withHyperlinks makes the links in a painted text hyperlinks of the terminal. The id tells it which rows are one link.
+func withHyperlinks(painted string, links []link) string {
+	var b strings.Builder
+	for _, l := range links {
+		before, after, found := strings.Cut(painted, l.shown)
+		if !found {
+			continue
+		}
+		b.WriteString(before)
+		painted = after
+		if uri := l.uri(); len(uri) <= longestHyperlink {
+			id := fmt.Sprintf("id=%x", crc32.ChecksumIEEE([]byte(uri)))
+			b.WriteString(ansi.SetHyperlink(uri, id) + l.shown + linkEnd)
+		} else {
+			b.WriteString(l.shown)
+		}
+	}
+	return b.String() + painted
+}
+
+// linked is withHyperlinks for a safe text that is no message.
+func linked(text string) string { return withHyperlinks(text, linksIn(ansi.Strip(text))) }
+
+// unclosedLink is the sequence of the hyperlink that holds at the end of a text. It is empty if none does.
+func unclosedLink(text string) string {
+	i := strings.LastIndex(text, linkStart)
+	if i < 0 || strings.HasPrefix(text[i:], linkEnd) {
+		return ""
+	}
+	return text[i : i+strings.IndexByte(text[i:], '\a')+1]
+}
+
+// linksOf lists the links of a message, each once.
+func linksOf(e *event.Event) []link {
+	text, _ := event.CutFiles(e.Body, e.Files)
+	return distinct(linksIn(text))
+}
+
+func distinct(links []link) []link {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(links, func(l link) bool {
+		isRepeat := seen[l.target]
+		seen[l.target] = true
+		return isRepeat
+	})
+}
+
+func hasLinks(e *event.Event) bool        { return len(linksOf(e)) > 0 }
+func hasLinksOrFiles(e *event.Event) bool { return hasFiles(e) || hasLinks(e) }
+
+// offer does the only item, or lets the person choose.
+func (m *model) offer(title string, items []item) {
+	if len(items) == 1 {
+		items[0].choose()
+		return
+	}
+	m.push(&dialog{kind: choice, title: title, items: items, height: min(len(items), longList)})
+}
+
+func (m *model) openLinkOrFile(e event.Event) {
+	var items []item
+	for _, l := range linksOf(&e) {
+		items = append(items, item{left: l.shown, choose: func() { m.openLink(l) }})
+	}
+	for _, f := range e.Files {
+		items = append(items, item{left: "↓ " + render.FileName(f), right: render.FileSize(f), choose: func() { m.openFile(f) }})
+	}
+	m.offer("Open", items)
+}
+
+func (m *model) copyLinkOf(e event.Event) {
+	var items []item
+	for _, l := range linksOf(&e) {
+		items = append(items, item{left: l.shown, choose: func() { m.copy(l.target) }})
+	}
+	m.offer("Copy", items)
+}
+
+// showLinks offers the links in sight, from the bottom up. Only so can one reach those of a topic or of a command's output.
+func (m *model) showLinks() {
+	links := linksIn(ansi.Strip(strings.Join(m.output.lines, "\n")))
+	for _, p := range m.layout.panes {
+		previous := uint64(0)
+		for _, r := range slices.Backward(p.inView()) {
+			if i, found := p.index(r.seq); found && r.seq != previous {
+				links = append(links, linksOf(&p.messages[i].Event)...)
+			}
+			previous = r.seq
+		}
+	}
+	var items []item
+	for _, l := range distinct(append(links, linksIn(m.main.in.Topic)...)) {
+		items = append(items,
+			item{left: faint("open ") + l.shown, choose: func() { m.openLink(l) }},
+			item{left: faint("copy ") + l.shown, choose: func() { m.copy(l.target) }})
+	}
+	if len(items) == 0 {
+		m.brief("There is no link on the screen.")
+		return
+	}
+	m.offer("Links", items)
+}
+
+// copy asks the terminal, so it also works through ssh.
+func (m *model) copy(text string) {
+	m.cmds = append(m.cmds, tea.SetClipboard(text))
+	m.brief("Copied, if the terminal allows it.")
+}
+
+// openLink copies a link that this machine cannot open, as through ssh.
+func (m *model) openLink(l link) {
+	m.brief("Opening " + m.ruler.cut(l.shown, m.width/2))
+	m.do(func() error { return m.backend.openLink(l.uri()) }, func(err error) {
+		if err != nil {
+			m.cmds = append(m.cmds, tea.SetClipboard(l.target))
+			m.print("The link does not open here: "+oneLine(problem.From(err).Text), "It is copied, if the terminal allows that.")
+		}
+	})
+}
+
+// onlyShown has the endings of the files that a desktop only shows or plays. Others may be run, or hold scripts or macros.
+var onlyShown = strings.Fields(`.png .jpg .jpeg .gif .webp .avif .heic .bmp .tif .tiff .pdf .txt .log .md .json .diff .patch
+	.mp3 .m4a .ogg .opus .wav .flac .mp4 .m4v .mov .webm .mkv`)
+
+func (m *model) openFile(f event.File) {
+	name := render.FileName(f)
+	if ending := strings.ToLower(path.Ext(safename.Of(f.Name))); !slices.Contains(onlyShown, ending) {
+		m.print(name + " is not opened, because such a file may run a program. " + m.keys.spelled("save-files") + " saves it.")
+		return
+	}
+	m.brief("Opening " + name)
+	m.change(&change{what: "open " + name}, func() error { return m.backend.openFile(f) }, func(err error) {
+		if err != nil {
+			m.print(name+" does not open here: "+oneLine(problem.From(err).Text), m.keys.spelled("save-files")+" saves it.")
+		}
+	})
+}

@@ -1,0 +1,192 @@
+package tui
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/cmd/parley/internal/format"
+	"parley/core/chat"
+)
+
+// All that the person has written or asked for, and the cluster does not have yet: messages, changes of messages,
+// commands and drafts.
+
+// change is a request of a key that waits for the cluster, such as a reaction.
+type change struct {
+	what    string        // safe
+	in      *conversation // with seq and history, the message that it is about; may be nil
+	seq     uint64
+	history int
+}
+
+// change is do for a request that is shown as pending.
+func (m *model) change(c *change, request func() error, then func(error)) {
+	c.history = m.history
+	m.changes = append(m.changes, c)
+	m.do(request, func(err error) {
+		m.changes = slices.DeleteFunc(m.changes, func(other *change) bool { return other == c })
+		then(err)
+	})
+}
+
+func (o *outgoing) isPending() bool { return o.seq == 0 }
+
+func (m *model) waitingCommands() []string {
+	return strings.FieldsFunc(m.state.Waiting, func(r rune) bool { return r == '\n' })
+}
+
+// pending counts what waits for the cluster.
+func (m *model) pending() int {
+	return count(m.outgoing, (*outgoing).isPending) + len(m.changes) + len(m.waitingCommands())
+}
+
+// mayLoseChanges reports whether something waits that the outbox may not have: an edit first reads its message.
+func (m *model) mayLoseChanges() bool {
+	return slices.ContainsFunc(m.changes, func(c *change) bool { return c.in != nil }) || m.state.Unsaved
+}
+
+// unsentAbout gives the lines below a message: its changes that wait, and the draft in its thread.
+func (m *model) unsentAbout(p *pane, seq uint64) (lines []string) {
+	for _, c := range m.changes {
+		if c.in == p.in && c.seq == seq && c.history == m.history {
+			lines = append(lines, "pending: "+c.what)
+		}
+	}
+	if p.root == 0 && m.drafts[place{p.in, seq}].unsent() != "" {
+		lines = append(lines, "a draft waits in its thread")
+	}
+	return lines
+}
+
+// showUnsent lists it all. Enter withdraws a message, or goes to a draft.
+func (m *model) showUnsent() {
+	var items []item
+	add := func(where, text, state string, choose func()) {
+		items = append(items, item{left: strings.TrimSpace(where + " " + text), right: faint(state), choose: choose})
+	}
+	cannotWithdraw := func() { m.brief("Only a message can be withdrawn.") }
+	for _, o := range m.outgoing {
+		if o.isPending() {
+			add(bold(m.label(o.To)), oneLine(o.Body), o.state(), func() { m.askToWithdraw(o) })
+		}
+	}
+	for _, c := range m.changes {
+		where := ""
+		if c.in != nil {
+			where = bold(c.in.label) + fmt.Sprintf(" message %d:", c.seq)
+		}
+		add(where, c.what, "pending", cannotWithdraw)
+	}
+	for _, line := range m.waitingCommands() {
+		add("", line, "pending", cannotWithdraw)
+	}
+	for _, at := range m.draftPlaces() {
+		state := "draft"
+		if at.root != 0 {
+			state = "draft in a thread"
+		}
+		add(bold(at.in.label), oneLine(m.drafts[at].Text()), state, func() { m.openPlace(at) })
+	}
+	m.push(&dialog{kind: choice, title: "Not sent yet", items: items, height: min(len(items), longList),
+		note: "Nothing is pending, and you have no drafts."})
+}
+
+// draftPlaces lists where a field has a text.
+func (m *model) draftPlaces() (list []place) {
+	for at, d := range m.drafts {
+		if at.in.Name != "" && (d.Text() != "" || d.before != "") {
+			list = append(list, at)
+		}
+	}
+	slices.SortFunc(list, func(a, b place) int { return cmp.Or(cmp.Compare(a.in.label, b.in.label), cmp.Compare(a.root, b.root)) })
+	return list
+}
+
+func (m *model) openPlace(at place) {
+	m.open(at.in)
+	if at.root != 0 {
+		m.openThread(at.root, nil)
+	}
+}
+
+func (o *outgoing) state() string {
+	switch {
+	case !o.isPending():
+		return "sent"
+	case o.withdrawn:
+		return "being withdrawn"
+	}
+	return "pending"
+}
+
+func (m *model) askToWithdraw(o *outgoing) {
+	if o.withdrawn {
+		m.brief("The servers have yet to confirm that it is withdrawn.")
+		return
+	}
+	m.confirm("Withdraw this message? Its text returns to the field.", func() { m.withdraw(o) })
+}
+
+// withdraw gives the text back at once, so that it can be corrected offline. If a server has the message already, the
+// cluster decides which came first, and answered tells of that.
+func (m *model) withdraw(o *outgoing) {
+	i := slices.Index(m.outgoing, o)
+	if i < 0 || !o.isPending() {
+		m.tellTooLate(o)
+		return
+	}
+	later := count(m.outgoing[i+1:], func(other *outgoing) bool {
+		return other.isPending() && !other.withdrawn && other.To == o.To && other.Body == o.Body
+	})
+	o.withdrawn = true
+	m.backend.Withdraw(o.Send, later)
+	at := o.from
+	if at.in == nil {
+		at.in = m.findNamed(o.To)
+	}
+	if at.in == nil {
+		at.in = m.merge(chat.Summary{Name: format.WholeGroup(o.To, m.paint.Me), Member: true})
+	}
+	if o.Placement != chat.InConversation {
+		at.root = o.ReplyTo
+	}
+	m.draftAt(at).giveBack(withoutFiles(o.Send))
+	m.saving.due = true
+	if at != m.active.place {
+		m.openPlace(at)
+	}
+}
+
+func (m *model) tellTooLate(o *outgoing) {
+	m.print("Too late to withdraw: the message to " + m.label(o.To) + " has arrived. To take it back, select it and press " +
+		m.keys.spelled("take-back") + ".")
+}
+
+// withoutFiles is the text of a message, without the lines that name its files.
+func withoutFiles(c chat.Send) string {
+	lines := strings.Split(c.Body, "\n")
+	return strings.Join(lines[:max(0, len(lines)-len(c.Files.List()))], "\n")
+}
+
+// giveBack adds a text behind what the draft has.
+func (d *draft) giveBack(text string) {
+	whole := strings.Trim(d.unsent()+"\n"+text, "\n")
+	if d.editing {
+		d.before = whole
+	} else {
+		d.Set(whole)
+	}
+}
+
+// unsent is the text that is meant as a new message. d may be nil.
+func (d *draft) unsent() string {
+	switch {
+	case d == nil:
+		return ""
+	case d.editing:
+		return d.before
+	}
+	return d.Text()
+}

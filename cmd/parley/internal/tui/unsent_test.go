@@ -1,0 +1,119 @@
+//go:build slow || nightly
+
+package tui
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	tea "charm.land/bubbletea/v2"
+
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/profile"
+	"parley/core/chat"
+)
+
+// Messages, changes and commands that wait are counted, and each is shown. Leaving asks first.
+func TestAllThatWaitsIsShown(t *testing.T) {
+	w := sampleTeam(t).start(120, 36)
+	w.tell(linemode.State{Trouble: "no majority", Waiting: "/topic soon"})
+	for key := range strings.FieldsSeq("hello enter up + tada enter up ^e ! enter up ^d y") {
+		w.update(keyOf(key)) // no request gets an answer
+	}
+	w.sees("5 pending", 1)
+	w.sees("pending: ", 3)
+	w.update(keyOf("alt+w"))
+	for _, text := range []string{"#general hello", "4: react with 🎉", "4: edit to thanks!", "4: take back", "/topic soon"} {
+		w.sees(text, 1)
+	}
+	w.update(keyOf("^q"))
+	w.sees("may not be done. Leave?", 1)
+	w.press("n esc")
+	w.sees("2 pending", 1)
+	w.sees("pending: ", 0)
+}
+
+// A withdrawn message returns to the field where it was typed, behind what is there. Its twin is sent.
+func TestWithdrawing(t *testing.T) {
+	w := sampleTeam(t).start(120, 36)
+	w.press("up up up enter same enter other enter same enter begun ^k bob enter alt+w enter y")
+	if got := w.m.draft().Text(); got != "begun\nsame" || w.m.active.root != 1 {
+		t.Errorf("the field of thread %d has %q", w.m.active.root, got)
+	}
+	if len(w.outbox) != 2 || w.outbox[0].Body != "other" {
+		t.Errorf("the outbox has %+v", w.outbox)
+	}
+	w.sees("2 pending", 1)
+
+	w.tooLate = true
+	w.press("alt+w enter y")
+	w.sees("being withdrawn", 1)
+	w.commit()
+	w.tell()
+	w.sees("Too late to withdraw", 1)
+}
+
+// A draft in a thread marks its conversation and its first message, and the list of drafts leads to it.
+func TestDraftInAThreadIsFound(t *testing.T) {
+	w := sampleTeam(t).start(120, 36)
+	w.press("up up up enter half esc")
+	w.sees("a draft waits in its thread", 1)
+	w.press("^k bob enter")
+	w.restart("").sees("draft", 1)
+	w.press("alt+w enter enter")
+	w.hasSent(chat.Send{To: "#general", ToUID: 1, Body: "half", ReplyTo: 1, Placement: chat.InThread})
+}
+
+// What an editor has saved is kept, if it fails and if the program ends meanwhile.
+func TestTextOfTheEditorIsKept(t *testing.T) {
+	w := newTeam(t).start(120, 36)
+	w.editorErr = errors.New("signal: hangup")
+	w.press("begun ^x")
+	w.sees("more", 1)
+	w.press("^_ enter")
+	w.hasSent(chat.Send{To: "#general", ToUID: 1, Body: "begun"})
+
+	old := profile.SavedPlace{Name: "bob", Recipient: otherUID, Draft: "older"}
+	left := profile.Edited{Place: profile.SavedPlace{Name: "bob", Recipient: otherUID}, Text: "newer\n"}
+	w.m = newModel(w, "ada", "bob", noon)
+	w.m.resume(w.m.withEdited([]profile.SavedPlace{old}, []profile.Edited{left}, nil))
+	w.start(120, 36).sees("is your draft in bob", 1)
+	if last := w.saved[len(w.saved)-1]; last.Draft != "newer" || len(w.m.saving.edited) > 0 {
+		t.Errorf("saved %+v, and still holds %+v", last, w.m.saving.edited)
+	}
+}
+
+// However a terminal writes a dropped file, sending offers the file. Other texts are sent as they are.
+func TestDroppedFile(t *testing.T) {
+	const upload = `#general 0 \upload `
+	for _, c := range []struct{ before, pasted, after, want string }{
+		{"", "/a/b.png", "enter enter", upload + "'/a/b.png'"},
+		{"", `'/a/my notes.txt' `, "enter enter", upload + "'/a/my notes.txt'"},
+		{"", `/a/my\ notes.txt /a/b.png`, "enter enter", upload + "'/a/my notes.txt' '/a/b.png'"},
+		{"", "/a/my notes.txt\r\n/a/it's", "enter enter", upload + `'/a/my notes.txt' '/a/it'"'"'s'`},
+		{"", "file:///a/my%20notes.txt", "enter enter", upload + "'/a/my notes.txt'"},
+		{"'/a/b.png'", "", "enter enter", upload + "'/a/b.png'"},
+		{"see:", "/a/b.png ", "this enter enter", upload + "'/a/b.png' -- see:this"},
+		{"^o", "file:///a/b.png", "enter", upload + "'/a/b.png'"},
+		{"", "/a/b.png", "enter down enter", "/a/b.png"},
+		{"", "/a/b.png", "enter esc", ""},
+		{"", "/a/b.png", "^u hi enter", "hi"},
+		{"see:", "/a/gone.png", "enter", "see:/a/gone.png"},
+		{"/send ^j", "/a/b.png", "enter", "#general 0 /send\n/a/b.png"},
+	} {
+		w := newTeam(t).start(80, 24)
+		w.files = []string{"/a/b.png", "/a/my notes.txt", "/a/it's"}
+		w.press(c.before)
+		w.tell(tea.PasteMsg{Content: c.pasted})
+		w.press(c.after)
+		got := slices.Clone(w.did)
+		for _, s := range w.sent {
+			got = append(got, s.Body)
+		}
+		if strings.Join(got, "; ") != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}

@@ -1,0 +1,137 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/safe"
+)
+
+// The full screen asks before a command that ends somebody's access, or that the person cannot undo. Its users know other
+// chat programs, where the same word may do less. Commands that erase have plans, and ask everywhere.
+
+// typedCall is a command whose words the verb has accepted.
+type typedCall struct {
+	mark  string   // / or \, as it was typed
+	room  string   // the one that it names, or else the open conversation
+	words []string // without that room
+}
+
+// word is empty if there are fewer.
+func (c typedCall) word(i int) string {
+	if i >= len(c.words) {
+		return ""
+	}
+	return strings.TrimPrefix(c.words[i], "@")
+}
+
+// screenQuestions has the question of each such verb. An empty one is not asked.
+var screenQuestions = map[string]func(typedCall) string{
+	"kick": func(c typedCall) string {
+		where := "on all devices"
+		if c.word(1) != "" && c.word(1) != allOthers {
+			where = "on the device " + c.word(1)
+		}
+		return fmt.Sprintf("%[1]skick takes nobody out of a room; %[1]sremove %[2]s does. Sign %[2]s out %[3]s?", c.mark, c.word(0), where)
+	},
+	"end": func(c typedCall) string {
+		if c.word(0) == allOthers {
+			return "Sign out all your other devices?"
+		}
+		return "Sign out your device " + c.word(0) + "?"
+	},
+	"logout": func(c typedCall) string {
+		return c.mark + "quit leaves, and you stay signed in. Sign this device out?"
+	},
+	"remove":  func(c typedCall) string { return "Take " + c.word(0) + " out of " + c.room + "?" },
+	"archive": func(c typedCall) string { return "Close " + c.room + " for all its members, and free its name?" },
+	"free":    func(c typedCall) string { return "Give up this old name? Anybody can then take it for another room." },
+	"share": func(c typedCall) string {
+		return "Let all members of " + c.room + " read all that was ever said there?"
+	},
+	"role": func(c typedCall) string {
+		return fmt.Sprintf("Owners can remove members and other owners. Give %s the role %s in %s?", c.word(0), c.word(1), c.room)
+	},
+	"unsend": func(c typedCall) string {
+		return askIf(c.word(0) != "", "Take this message back? That cannot be undone.")
+	},
+	"report": func(c typedCall) string {
+		return askIf(c.word(0) != "", "Show this message to the administrators? That cannot be undone.")
+	},
+	"set": func(c typedCall) string {
+		return askIf(c.word(1) != "", "Change the setting "+c.word(0)+" for everybody in the cluster?")
+	},
+	"hook": func(c typedCall) string {
+		endsURL := slices.Contains(c.words, "revoke") || slices.Contains(c.words, "--new-url")
+		return askIf(endsURL, "The webhook's present URL stops working for good. Go on?")
+	},
+	"bot": func(c typedCall) string {
+		return askIf(c.word(0) == "token" || c.word(0) == "revoke", "The present token of "+c.word(1)+" stops working for good. Go on?")
+	},
+}
+
+func askIf(holds bool, question string) string {
+	if holds {
+		return question
+	}
+	return ""
+}
+
+// verbsThatAsk gives the verbs for the full screen.
+func verbsThatAsk(list linemode.Verbs) linemode.Verbs {
+	for i, v := range list {
+		if v.Do == nil {
+			continue
+		}
+		list[i].Do = func(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+			planner := questionBefore(c, d.Conversation())
+			work := v.Do(d, c)
+			if planner == nil {
+				return work
+			}
+			return d.AskFirst(planner, work)
+		}
+	}
+	return list
+}
+
+// questionBefore is nil for a command that needs none.
+func questionBefore(call linemode.Call, open string) cluster.Planner {
+	c := typedCall{mark: call.Line[:1], room: open, words: strings.Fields(call.Rest)}
+	// Room verbs also take a room without its #, before their other words.
+	arguments, isRoomVerb := map[string]int{"remove": 1, "role": 2, "archive": 0, "leave": 0, "share": 0}[call.Verb]
+	if isRoomVerb && len(c.words) > arguments {
+		c.room = format.Room(c.words[0])
+		c.words = c.words[1:]
+	}
+	if call.Verb == "leave" {
+		return planLeavingPrivate(c.room)
+	}
+	question := ""
+	if ask := screenQuestions[call.Verb]; ask != nil {
+		question = safe.Text(ask(c))
+	}
+	if question == "" {
+		return nil
+	}
+	return func(context.Context, *cluster.Session) (cluster.Plan, error) {
+		return cluster.Plan{Warning: []string{safe.Line(call.Line, 200)}, Question: question}, nil
+	}
+}
+
+// planLeavingPrivate asks unless the room is public, so that one can join it again. The last member is asked by the verb itself.
+func planLeavingPrivate(name string) cluster.Planner {
+	return func(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
+		room, err := s.Summary(ctx, format.NormalRoom(name))
+		if err == nil && room.Private && room.Member && room.Members > 1 {
+			p.Warning = []string{safe.Text(room.Name) + " is private: you can come back only if a member invites you"}
+			p.Question = "Leave it?"
+		}
+		return p, nil
+	}
+}

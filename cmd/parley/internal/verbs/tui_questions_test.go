@@ -1,0 +1,53 @@
+//go:build slow || nightly
+
+package verbs
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/cmd/parley/internal/linemode"
+)
+
+// The full screen asks before a command that ends access or cannot be undone, and not before one that only looks.
+func TestQuestionsOfTheFullScreen(t *testing.T) {
+	for line, want := range map[string]string{
+		"/kick @otto":           "/remove otto does. Sign otto out on all devices?",
+		`\kick otto 3`:          `\remove otto does. Sign otto out on the device 3?`,
+		"/end others":           "all your other devices",
+		"/logout":               "/quit leaves",
+		"/remove otto":          "Take otto out of #ops?",
+		"/remove dev otto":      "Take otto out of #dev?",
+		"/role #dev otto owner": "Give otto the role owner in #dev?",
+		"/archive #dev":         "Close #dev",
+		"/share":                "members of #ops",
+		"/free #old":            "another room",
+		"/unsend 3":             "cannot be undone",
+		"/report 3 rude":        "administrators",
+		"/set max-body 1":       "max-body for everybody",
+		"/hook #ops revoke":     "URL stops working",
+		"/hook take --new-url":  "URL stops working",
+		"/bot token deploy":     "token of deploy",
+		"/unsend":               "",
+		"/set max-body":         "",
+		"/hook take":            "",
+		"/bot list":             "",
+		"/topic hello":          "",
+	} {
+		verb, rest := linemode.CutWord(line[1:])
+		got := ""
+		if planner := questionBefore(linemode.Call{Verb: verb, Rest: rest, Line: line}, "#ops"); planner != nil {
+			plan, _ := planner(t.Context(), nil)
+			got = plan.Question
+		}
+		if !strings.Contains(got, want) || (want == "" && got != "") {
+			t.Errorf("%s: asks %q, want %q", line, got, want)
+		}
+	}
+	for name := range screenQuestions {
+		if !slices.ContainsFunc(LineMode(), func(v linemode.Verb) bool { return strings.HasPrefix(v.Usage+" ", `\`+name+" ") }) {
+			t.Errorf("there is no verb %s", name)
+		}
+	}
+}

@@ -1,0 +1,19 @@
+package client
+
+import (
+	"parley/core/replica"
+	"parley/realnet/internal/words"
+)
+
+// SearchMatches lists the parts of a text that the words of a search find, so that a program can highlight them. Each part
+// is its first byte and the byte behind its last. They are in order, and do not touch.
+func SearchMatches(q replica.Search, text string) (parts [][2]int) {
+	query, err := words.ParseQuery(q.Words, q.Forgiving)
+	if err != nil {
+		return nil
+	}
+	for _, span := range query.Matches(text) {
+		parts = append(parts, [2]int{span.Start, span.End})
+	}
+	return parts
+}
