@@ -226,7 +226,7 @@ var rooms = []room{
 		"linearizability realnet/client",
 		tests: "core/session " + examples},
 	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") +
-		"internal/durable cmd/internal/shell core/chat core/replica core/session realnet/client"},
+		"internal/durable internal/textfile cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
@@ -243,7 +243,7 @@ var rooms = []room{
 		tests: inParley("verbs") + "core/session realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
 	{name: "cmd/parley/internal/tui", ours: inParley("app cluster editor event exit format hideterm linemode problem "+
-		"profile render safe textinput") +
+		"localfile profile render safe textinput") + "cmd/internal/safename realnet/client " +
 		"internal/onpanic core/chat core/replica internal/accountname internal/markup", modules: "charm.land github.com/charmbracelet"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format geotag linemode "+
 		"localfile problem profile render safe textinput tui") +

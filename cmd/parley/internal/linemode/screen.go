@@ -40,7 +40,7 @@ type Screen struct {
 	printed Printed              // not told yet
 	state   State                // as it was told last
 	trouble string               // see State
-	earlier []client.PendingLine // the outbox, before the view could add to it
+	earlier []client.PendingLine // the outbox, before the view could add to it; later, what still waits of it
 	backlog uint64               // events up to here came while nobody was there, and ring no bell
 }
 
@@ -90,6 +90,8 @@ type (
 		Trouble  string // empty while a server serves
 		Busy     string // the running command, or its progress
 		Transfer bool   // Interrupt would end that command
+		Waiting  string // what waits for the cluster beside messages, one safe line each
+		Unsaved  bool   // some of that may not be in the outbox
 	}
 	// Alert is the sequence that rings the bell, or shows a notification.
 	Alert string
@@ -246,6 +248,7 @@ func (s *Screen) advance() {
 	if d.mode == busy && s.running != nil {
 		state.Busy = cmp.Or(m.progress, safe.Line(s.running.Line, 40))
 	}
+	state = s.withWaiting(state)
 	if state != s.state {
 		s.state = state
 		s.tell(state)

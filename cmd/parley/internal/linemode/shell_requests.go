@@ -49,7 +49,8 @@ func (m *shell) answered(l pendingSend, o client.Outcome) {
 	if err == nil {
 		m.Warn("the message was sent, but its receipt is not kept", m.Profile.KeepReceipt(l.command(), o.Reply))
 	}
-	for i := 0; o.Err == nil && err != nil && m.Link != nil && i < len(l.files); i++ { // it was refused
+	wasRefused := (o.Err == nil && err != nil) || problem.HasCode(err, "E_VOIDED")
+	for i := 0; wasRefused && m.Link != nil && i < len(l.files); i++ {
 		m.Link.Start(client.Request{Command: chat.DropFile{File: l.files[i].ID}})
 	}
 	m.step(sendDone{l.id, o.Reply, err})

@@ -4,12 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
-	"os/exec"
-	"syscall"
-	"time"
-
-	tea "charm.land/bubbletea/v2"
 
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
@@ -22,13 +16,14 @@ import (
 
 // backend is all that the model needs of the world.
 type backend interface {
+	desktop
+
 	// These return at once. See linemode.Screen.
 	Send(chat.Send) (id uint64)
 	Do(linemode.Command)
 	Answer(text string)
 	Interrupt()
 	IsVerb(word string) bool
-	runEditor(text string, done func(string, error) tea.Msg) tea.Cmd
 
 	// These wait for a server or the disk, so the model calls them only through ask.
 	Complete(conversation, line string) []string
@@ -157,25 +152,4 @@ func (b servers) typing(q replica.Typing) error {
 	defer cancel()
 	_, err := b.Session.Link.Ask(ctx, q, true)
 	return err
-}
-
-// runEditor gives the terminal to the person's editor. The file is in the profile, which only they can read.
-func (b servers) runEditor(text string, done func(string, error) tea.Msg) tea.Cmd {
-	path := b.Session.Profile.Path("message.md")
-	getenv := b.Session.Getenv
-	words, _, _ := linemode.CutPaths(cmp.Or(getenv("VISUAL"), getenv("EDITOR")))
-	if len(words) == 0 {
-		words = []string{"vi"}
-	}
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		return func() tea.Msg { return done("", err) }
-	}
-	cmd := exec.CommandContext(b.ctx, words[0], append(words[1:], path)...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it restores the terminal
-	cmd.WaitDelay = time.Second
-	return tea.ExecProcess(cmd, func(failed error) tea.Msg {
-		defer os.Remove(path)
-		data, err := os.ReadFile(path)
-		return done(string(data), cmp.Or(failed, err))
-	})
 }

@@ -25,6 +25,7 @@ type model struct {
 
 	width, height int
 	layout        layout
+	listHidden    bool
 	blurred       bool // the terminal has reported that it has no focus
 
 	list   conversationList
@@ -35,8 +36,10 @@ type model struct {
 	recent []*pane // of conversations, the last visited first. They follow the feed
 
 	drafts     map[place]*draft
+	draftRoots map[*conversation][]uint64 // the threads among the places of drafts
 	saving     saving
 	outgoing   []*outgoing
+	changes    []*change
 	completion completion
 	typists    []typist
 	typedAt    time.Time // when the others were last told that this account types
@@ -44,6 +47,7 @@ type model struct {
 
 	dialogs []*dialog // the last one is shown, and gets the keys
 	output  output
+	hits    *hits // nil until one is opened
 	state   linemode.State
 }
 
@@ -56,6 +60,7 @@ type answer func()
 func newModel(b backend, me, first string, now time.Time) *model {
 	m := &model{backend: b, first: first, now: now, drafts: map[place]*draft{}, marks: newReadMarks()}
 	m.keys = defaultKeys()
+	m.draftRoots = map[*conversation][]uint64{}
 	m.paint = newPainter(func(string) string { return "" })
 	m.paint.Me = me
 	m.main = &pane{place: place{in: &conversation{}}}
@@ -195,6 +200,8 @@ func (m *model) leave() {
 	switch drafts := m.unsaved(); {
 	case m.state.Transfer:
 		m.confirm("A file is on its way. Leave?", quit)
+	case m.mayLoseChanges():
+		m.confirm("Changes or commands are pending, and may not be done. Leave?", quit)
 	case drafts > 0:
 		m.confirm("Leave, and discard "+format.Count(drafts, "draft")+"?", quit)
 	default:

@@ -55,7 +55,7 @@ type session struct {
 
 var (
 	anyKeys = strings.Fields(`enter enter enter enter esc esc esc tab up up up down left backspace pgup pgdown end f1
-		alt+up alt+down ^k ^n ^f ^g ^t ^o ^x ^j ^c ^y ^w ^r ^e ^d ^s ^p ^_ y + q @b \`)
+		alt+up alt+down ^k ^n ^f ^g ^t ^o ^x ^j ^c ^y ^w ^r ^e ^d ^s ^p ^_ ^u alt+w alt+n alt+p alt+u alt+l alt+o y + q @b \`)
 	anyTexts = []string{hostile, "❤️ ", "👩‍👧", "🇨🇭", "1️⃣", "👍🏽", "東京", "e\u0301", "\u0301", "\u200d", "\t", "\n", "\n> ",
 		"```", "*bold words* ", "https://example.com/" + strings.Repeat("x", 50), "some words "}
 )
@@ -131,10 +131,11 @@ func (s session) happen() {
 	}
 }
 
-var styles = regexp.MustCompile(`\x1b\[(?:(?:[0-479]|3[1-6]);?)*m`)
+var styles = regexp.MustCompile(`\x1b\[(?:(?:[0-479]|3[1-6]);?)*m|\x1b]8;(?:;|id=\w+;https://[!-~]+)\a`)
 
 func (s session) checkScreen() {
 	v := s.m.View()
+	s.closesItsLinks(v.Content)
 	lines := strings.Split(styles.ReplaceAllString(v.Content, ""), "\n")
 	if len(lines) != s.m.height && !s.m.tooSmall() {
 		s.Fatalf("%d lines in a terminal of %d", len(lines), s.m.height)

@@ -37,6 +37,7 @@ type team struct {
 	down     bool
 	saved    []profile.SavedPlace
 	diskErr  error
+	fakeDesktop
 }
 
 type fakeRoom struct {
@@ -165,7 +166,7 @@ func keyOf(name string) tea.KeyPressMsg {
 		"left": tea.KeyLeft, "backspace": tea.KeyBackspace}[strings.TrimPrefix(name, "alt+")]
 	switch {
 	case strings.HasPrefix(name, "alt+"):
-		return tea.KeyPressMsg{Code: code, Mod: tea.ModAlt}
+		return tea.KeyPressMsg{Code: cmp.Or(code, rune(name[len(name)-1])), Mod: tea.ModAlt}
 	case named:
 		return tea.KeyPressMsg{Code: code}
 	case name[0] == '^':
@@ -212,10 +213,6 @@ func (w *team) revise(in string, seq uint64, body string) error {
 
 func (w *team) react(in string, seq uint64, emoji string, remove bool) error {
 	return w.note("react", in, seq, emoji, remove)
-}
-
-func (w *team) runEditor(text string, done func(string, error) tea.Msg) tea.Cmd {
-	return func() tea.Msg { return done(text+"\nmore\n", nil) }
 }
 
 func (w *team) Complete(_, line string) []string {

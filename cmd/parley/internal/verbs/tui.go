@@ -28,7 +28,9 @@ func tuiCommand(a *app.App) *cobra.Command {
 first: alice, '#ops' or ada,bob. If this device is not logged in, it first asks for your name, and logs in.
 
 The last line shows the main keys, and F1 shows all. The commands of line mode work too: type \help.
-Ctrl+Q leaves, and you stay logged in. Mentions and direct messages ring the bell, unless --notify says otherwise.`,
+Ctrl+Q leaves, and you stay logged in. Mentions and direct messages ring the bell, unless --notify says otherwise.
+
+To change keys, write lines such as go-to = alt+k into ~/.config/parley/tui-keys. F1 has the names of the actions.`,
 		Example: "  parley tui\n  parley tui '#ops' --notify desktop",
 		RunE: func(cmd *cobra.Command, list []string) error {
 			first := format.Bare(strings.Join(list, ""))
@@ -39,7 +41,7 @@ Ctrl+Q leaves, and you stay logged in. Mentions and direct messages ring the bel
 			if err != nil {
 				return err
 			}
-			return tui.Run(cmd.Context(), s, first, screenVerbs(), screenJobs())
+			return tui.Run(cmd.Context(), s, first, verbsThatAsk(screenVerbs()), screenJobs())
 		},
 	}
 }
