@@ -55,8 +55,11 @@ func TestTextLeftInAnEditor(t *testing.T) {
 	writeFile(t, e.Path(), "\ufeffbegun\r\nand saved")
 	writeFile(t, e.Path()+".save", "not saved")
 	list, rescued, err := p.LeftInEditors()
-	if err != nil || len(list) != 1 || list[0].Place != at || list[0].Text != "begun\nand saved" || len(rescued) != 1 {
+	if err != nil || len(list) != 1 || len(rescued) != 1 {
 		t.Fatalf("found %+v and %q: %v", list, rescued, err)
+	}
+	if list[0].Place != at || list[0].Text != "begun\nand saved" {
+		t.Errorf("found %+v", list[0])
 	}
 	if err := list[0].Drop(); err != nil {
 		t.Fatal(err)

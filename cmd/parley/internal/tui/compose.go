@@ -56,9 +56,12 @@ func (d *draft) recall(steps int) {
 	}
 }
 
-// cancel ends a quote or an edit.
+// cancel ends a quote or an edit. What the edit has changed can be recalled.
 func (d *draft) cancel() {
 	if d.editing {
+		if old, _ := event.CutFiles(d.about.Body, d.about.Files); d.Text() != old && d.Text() != "" {
+			d.remember()
+		}
 		d.Set(d.before)
 	}
 	d.about = nil
@@ -236,8 +239,8 @@ func (m *model) answered(a linemode.Answered) {
 	o := m.outgoing[i]
 	if a.Err != nil { // the shell says why, and repeats the text
 		m.outgoing = slices.Delete(m.outgoing, i, i+1)
-		refused := problem.From(a.Err).Class == "rejected"
-		if d := m.drafts[o.from]; refused && !o.withdrawn && d != nil && d.Text() == "" && d.about == nil {
+		returns := problem.From(a.Err).Class == "rejected" && !o.withdrawn
+		if d := m.drafts[o.from]; returns && d != nil && d.Text() == "" && d.about == nil {
 			d.Set(o.Body)
 		}
 		return

@@ -113,7 +113,7 @@ func (m *model) offerFiles() bool {
 		p.toEnd()
 		m.command(line)
 	}
-	m.offer("Send to "+p.in.label, []item{
+	m.choose("Send to "+p.in.label, []item{
 		{left: "the file itself: " + files.label(), choose: func() { m.confirmPartner(upload) }},
 		{left: "its path, as text", choose: func() { m.sendText(p, d.Text()) }},
 	})

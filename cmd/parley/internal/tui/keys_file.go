@@ -150,7 +150,7 @@ func (b *binding) takes(key string, other *binding) bool {
 
 var (
 	modifierNames = []string{"ctrl", "alt", "shift", "super"} // in the order of Bubble Tea
-	namedKey      = regexp.MustCompile(`^(up|down|left|right|home|end|pgup|pgdown|enter|tab|esc|space|backspace|delete|insert|f[1-9]|f1\d|f20)$`)
+	namedKey      = regexp.MustCompile(`^((pg)?(up|down)|left|right|home|end|enter|tab|esc|space|backspace|delete|insert|f[1-9]|f1\d)$`)
 	otherSpelling = map[string]string{
 		"control": "ctrl", "option": "alt", "meta": "alt", "cmd": "super", "escape": "esc", "return": "enter", "del": "delete",
 		"pageup": "pgup", "pagedown": "pgdown", "pgdn": "pgdown", "↑": "up", "↓": "down", "←": "left", "→": "right",

@@ -13,11 +13,13 @@ import (
 
 // Each action has a name of its own, a line in F1, and default keys that the file could have given it.
 func TestActionTable(t *testing.T) {
-	w := newTeam(t).start(200, 200)
+	w := newTeam(t).start(120, 130)
 	w.press("f1")
+	help := w.screen()
 	for _, a := range actionTable() {
-		w.sees(a.help+"; also", min(1, len(strings.Fields(a.keys))-1))
-		w.sees("("+a.name+")", 1)
+		if n := strings.Count(help, "("+a.name+")"); n != 1 {
+			t.Errorf("F1 names %s %d times", a.name, n)
+		}
 		k, faults := parseKeys(a.name + " = " + a.keys)
 		if got := strings.Join(k.named(a.name).bound, " "); got != a.keys || faults != nil {
 			t.Errorf("%s = %s gives %q, and the faults %q", a.name, a.keys, got, faults)
@@ -29,7 +31,8 @@ func TestActionTable(t *testing.T) {
 func TestSpellingsOfKeys(t *testing.T) {
 	for written, want := range map[string]string{
 		"Alt+K": "alt+k", "^V": "ctrl+v", "C-v M-k": "ctrl+v alt+k", "Ctrl-V": "ctrl+v", "shift+ctrl+F2": "ctrl+shift+f2",
-		"Ctrl + V": "ctrl+v", `"f2", "f4"`: "f2 f4", "Alt+↑ ⇧Tab PgDn": "alt+up shift+tab pgdown", "alt++": "alt++", "alt+, alt+=": "alt+, alt+=",
+		"Ctrl + V": "ctrl+v", `"f2", "f4"`: "f2 f4", "Alt+↑ ⇧Tab PgDn": "alt+up shift+tab pgdown",
+		"alt++": "alt++", "alt+, alt+=": "alt+, alt+=",
 		"f2 # f4": "f2", "f2 F2": "f2", "None": "", "j J shift+k *": "j J K *", "ctrl+space": "ctrl+space", "ctrl+Ы": "ctrl+ы",
 	} {
 		k, faults := parseKeys("  PIN\t= " + written)

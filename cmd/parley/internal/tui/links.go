@@ -122,6 +122,10 @@ func (m *model) offer(title string, items []item) {
 		items[0].choose()
 		return
 	}
+	m.choose(title, items)
+}
+
+func (m *model) choose(title string, items []item) {
 	m.push(&dialog{kind: choice, title: title, items: items, height: min(len(items), longList)})
 }
 
@@ -144,9 +148,13 @@ func (m *model) copyLinkOf(e event.Event) {
 	m.offer("Copy", items)
 }
 
+// shortestToken tells the words of an output that people want to copy: a parley:// link, a token, a path.
+const shortestToken = 30
+
 // showLinks offers the links in sight, from the bottom up. Only so can one reach those of a topic or of a command's output.
 func (m *model) showLinks() {
-	links := linksIn(ansi.Strip(strings.Join(m.output.lines, "\n")))
+	printed := ansi.Strip(strings.Join(m.output.lines, "\n"))
+	links := linksIn(printed)
 	for _, p := range m.layout.panes {
 		previous := uint64(0)
 		for _, r := range slices.Backward(p.inView()) {
@@ -157,6 +165,11 @@ func (m *model) showLinks() {
 		}
 	}
 	var items []item
+	for word := range strings.FieldsSeq(printed) {
+		if len(word) >= shortestToken && len(linksIn(word)) == 0 {
+			items = append(items, item{left: faint("copy ") + word, choose: func() { m.copy(word) }})
+		}
+	}
 	for _, l := range distinct(append(links, linksIn(m.main.in.Topic)...)) {
 		items = append(items,
 			item{left: faint("open ") + l.shown, choose: func() { m.openLink(l) }},
@@ -166,7 +179,7 @@ func (m *model) showLinks() {
 		m.brief("There is no link on the screen.")
 		return
 	}
-	m.offer("Links", items)
+	m.choose("Links", items)
 }
 
 // copy asks the terminal, so it also works through ssh.

@@ -39,12 +39,13 @@ var longLink = "https://example.com/" + strings.Repeat("path/", 30) + "?a=1;b=2"
 // Each row of a link is a hyperlink, whose target is the text that is shown.
 func TestLinksAreHyperlinks(t *testing.T) {
 	for body, want := range map[string]map[string]string{
-		"see *" + longLink + "*, ok":                                         {longLink: longLink},
-		"www.example.com.":                                                   {"https://www.example.com": "www.example.com"},
-		"[https://bank.example](https://a.example)":                          {"https://a.example": "https://a.example"},
-		"[me](mailto:a@b.example)":                                           {"mailto:a@b.example": "mailto:a@b.example"},
-		"https://a.example/東京":                                               {"https://a.example/%E6%9D%B1%E4%BA%AC": "https://a.example/東京"},
-		"https://a.example/" + hostile:                                       {"https://a.example/": "https://a.example/"},
+		"see *" + longLink + "*, ok":                {longLink: longLink},
+		"www.example.com.":                          {"https://www.example.com": "www.example.com"},
+		"[https://bank.example](https://a.example)": {"https://a.example": "https://a.example"},
+		"[me](mailto:a@b.example)":                  {"mailto:a@b.example": "mailto:a@b.example"},
+		"https://a.example/東京":                      {"https://a.example/%E6%9D%B1%E4%BA%AC": "https://a.example/東京"},
+		"https://a.example/" + hostile:              {"https://a.example/": "https://a.example/"},
+
 		"file:///etc/passwd [x](javascript:x) ssh://a \x1b]8;id=1;file:a\ab": {},
 	} {
 		w := newTeam(t)
@@ -67,6 +68,13 @@ func TestLinksOutsideMessages(t *testing.T) {
 	w.press("alt+u down down enter alt+u down")
 	if got := w.copied("enter"); got != longLink || w.did[0] != "open "+topic {
 		t.Errorf("copied %q, and did %q", got, w.did)
+	}
+	const reset = "parley://chat.example:7400/reset#0123456789"
+	w.tell(linemode.Printed{Lines: []string{reset}})
+	w.press("alt+u")
+	w.sees("open parley", 0)
+	if got := w.copied("enter"); got != reset {
+		t.Errorf("copied %q", got)
 	}
 }
 

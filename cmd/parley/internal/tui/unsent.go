@@ -126,7 +126,11 @@ func (m *model) askToWithdraw(o *outgoing) {
 		m.brief("The servers have yet to confirm that it is withdrawn.")
 		return
 	}
-	m.confirm("Withdraw this message? Its text returns to the field.", func() { m.withdraw(o) })
+	question := "Withdraw this message? Its text returns to the field."
+	if len(o.Files.List()) > 0 {
+		question += " Its files must be sent anew."
+	}
+	m.confirm(question, func() { m.withdraw(o) })
 }
 
 // withdraw gives the text back at once, so that it can be corrected offline. If a server has the message already, the

@@ -85,6 +85,13 @@ func TestTextOfTheEditorIsKept(t *testing.T) {
 	}
 }
 
+// The text of an edit that was given up can be recalled.
+func TestCancelledEditIsRecalled(t *testing.T) {
+	w := sampleTeam(t).start(80, 24)
+	w.press("up ^e !! esc ^p")
+	w.sees("thanks!!", 1)
+}
+
 // However a terminal writes a dropped file, sending offers the file. Other texts are sent as they are.
 func TestDroppedFile(t *testing.T) {
 	const upload = `#general 0 \upload `
