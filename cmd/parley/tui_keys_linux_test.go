@@ -1,11 +1,13 @@
 package main
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
+	"parley/cmd/parley/internal/exit"
 	"parley/internal/tier"
 )
 
@@ -108,7 +110,7 @@ func TestTUIWithdrawsThroughAKill(t *testing.T) {
 	w.press("M-w")
 	w.see("withdraw: send bob")
 	w.press("C-q")
-	w.see("ended-0")
+	w.see(fmt.Sprint("ended-", exit.Unknown))
 	ok(t, first.Node.Start())
 	w.as("ada", "send", "bob", "last")
 	if history := w.as("bob", "history", "ada"); strings.Contains(history, "mistake") || !strings.Contains(history, "kept") {
