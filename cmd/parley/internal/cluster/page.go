@@ -2,8 +2,10 @@ package cluster
 
 import (
 	"context"
+	"slices"
 
 	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
 	"parley/core/replica"
@@ -31,6 +33,9 @@ func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
 	if err != nil || t == nil {
 		return Page{}, err
 	}
+	if q.Conversation != 0 && t.Room == "" && t.Members == [2]chat.UID{} { // servers answer so for a room that one may not read
+		return Page{}, s.lostRoom(ctx, q.Conversation)
+	}
 	p := Page{Messages: s.PageEvents(reply), More: t.More, Last: t.Last}
 	if older && len(p.Messages) > 0 {
 		p.More = turn(&q, p.Messages) && q.After < t.Last
@@ -52,6 +57,25 @@ func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
 		blocks.dropMention(ctx, &p.Messages[i])
 	}
 	return p, nil
+}
+
+// lostRoom says why the account cannot read a room that it knows.
+func (s *Session) lostRoom(ctx context.Context, id chat.ConversationID) error {
+	reply, err := s.askQuietly(ctx, replica.ListErased{})
+	if err != nil {
+		return err
+	}
+	return LostRoom(reply.Erased != nil && slices.Contains(reply.Erased.Rooms, id))
+}
+
+// LostRoom is the refusal for a room that was deleted, or that the account may not read any more.
+func LostRoom(deleted bool) *problem.Error {
+	p := &problem.Error{Exit: exit.NoSuch, Code: string(chat.NoSuchRoom)}
+	p.Text = "Only members can read this room, and you are not a member."
+	if deleted {
+		p.Text = "This room was deleted, with all its messages."
+	}
+	return p
 }
 
 // Borrow returns a session on the same link, for goroutines that may outlast a logout: their requests then fail.

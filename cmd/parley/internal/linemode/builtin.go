@@ -57,7 +57,7 @@ func (d *Dialogue) Help(Call) []Action {
 		return []Action{hello{d.verbs.sections(InPipes)}}
 	}
 	if d.fullScreen {
-		return []Action{say{text: d.withTypedMark(d.verbs.screenHelp())}}
+		return []Action{say{text: d.withSlashes(d.verbs.screenHelp())}}
 	}
 	return []Action{say{text: d.verbs.Help(), hang: helpColumn}}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/cmd/parley/internal/attention"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/exit"
@@ -58,15 +59,15 @@ type Dialogue struct {
 	talks    map[[2]uint64]recalled
 	rooms    map[string]bool // that were on the screen, in lower case
 
-	seen          event.ReadMarks                   // shown, and not marked as read yet; the shell takes them
-	seenInThreads event.ThreadMarks                 // the same, of threads
-	activities    map[event.MessageID]chat.Activity // the newest that have come or were shown
-	told          []uint64                          // positions of the commands whose results jobs have shown
+	reading    attention.Reader                  // what was shown, and is not marked as read yet; the shell takes it
+	stops      map[attention.Place]uint64        // where a read mark has stopped short, as it was told last
+	activities map[event.MessageID]chat.Activity // the newest that have come or were shown
+	told       []uint64                          // positions of the commands whose results jobs have shown
 
 	notify cluster.NotifyRules // the shell sets them before messages come
 
 	fullScreen bool // a Screen shows the messages, and has keys of its own
-	lastCall   Call // behind a Screen, the hints of a command go by how it was typed
+	lastCall   Call // behind a Screen, the command that is running
 
 	verbs Verbs
 	sent  pendingSends
@@ -347,6 +348,8 @@ func (d *Dialogue) take(in input) []Action {
 		return d.membersCounted(in)
 	case jobDone:
 		return d.jobDone(in)
+	case marksMoved:
+		return d.marksMoved(in)
 	case feedOver:
 		return d.over(in)
 	}
@@ -387,7 +390,7 @@ func (d *Dialogue) failure(err error, words string) []Action {
 // Invalid refuses a line. hint is for people: what to type instead.
 func (d *Dialogue) Invalid(line, hint string) []Action {
 	if d.fullScreen {
-		return []Action{fail{d.withTypedMark(hint), problem.Usage("%q is not a command", line)}}
+		return []Action{fail{d.withSlashes(hint), problem.Usage("%q is not a command", line)}}
 	}
 	return append([]Action{fail{invalidCommand, &problem.Error{Exit: exit.Usage, Text: strconv.Quote(line) + " is not a command",
 		Hint: "parley help line-mode"}}}, d.hint("%s", hint)...)

@@ -17,7 +17,7 @@ import (
 
 // hint is for a terminal; each line of it stands on one of its own.
 func (d *Dialogue) hint(format string, args ...any) []Action {
-	text := d.withTypedMark(fmt.Sprintf(format, args...))
+	text := d.withSlashes(fmt.Sprintf(format, args...))
 	if !d.terminal || text == "" {
 		return nil
 	}
@@ -139,7 +139,7 @@ func (d *Dialogue) toWhom(text string) []Action {
 }
 
 func (d *Dialogue) unknownCommand(word, line string) []Action {
-	otherwise := `\help shows all commands`
+	otherwise := line[:1] + "help shows all commands"
 	if line[0] == '/' {
 		otherwise += ", // begins a text with /"
 	}

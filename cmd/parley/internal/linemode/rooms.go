@@ -149,7 +149,7 @@ func (d *Dialogue) jobDone(in jobDone) []Action {
 		acts = append(acts, say{line.Text, line.Object, timeColumns})
 	}
 	for _, text := range in.result.Notes {
-		acts = append(acts, note{text})
+		acts = append(acts, note{d.withSlashes(text)})
 	}
 	acts = append(acts, d.failure(in.result.Failed, "")...)
 	if in.result.Pos != 0 {

@@ -5,17 +5,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
-	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/replica"
-	"parley/internal/onpanic"
 )
 
-// What the shell of line mode does for rooms.go, and when it moves read marks.
+// What the shell of line mode does for rooms.go.
 
 // startJob does a job when the read marks have moved. The feed waits meanwhile, so that the result comes before its echo.
 func (m *shell) startJob(a runJob) {
@@ -36,49 +33,6 @@ func (m *shell) findRoom(ctx context.Context, line string, recall bool) roomFoun
 		found.past, _ = m.Messages(ctx, replica.History{Conversation: found.room.ID, Latest: true, WithoutReplies: true}, 5) // one can write without
 	}
 	return found
-}
-
-// markShown marks what the dialogue has shown as read. It is called when somebody arrives, types or leaves, so a
-// terminal that nobody looks at reads nothing, and keeps no push from a phone. The channel is closed when this and all earlier calls are done.
-func (m *shell) markShown() <-chan struct{} {
-	marks := m.dialogue.seen
-	link := m.Link
-	before := m.marked
-	done := make(chan struct{})
-	inThreads := m.dialogue.seenInThreads
-	m.dialogue.seen = nil
-	m.dialogue.seenInThreads = nil
-	m.marked = done
-	go func() {
-		defer close(done)
-		defer onpanic.CleanUp()
-		if before != nil {
-			<-before
-		}
-		_ = cluster.MoveMarks(m.ctx, link, marks) // people are told of an outage anyway
-		_ = cluster.MoveThreadMarks(m.ctx, link, inThreads)
-	}()
-	return done
-}
-
-// marksByKeysEvery is how often keys move the read marks. A busy room has a new message for each of them.
-const marksByKeysEvery = time.Second
-
-// keyPressed marks what is shown before the line is finished: an answer may take longer to type than a push waits.
-func (m *shell) keyPressed() {
-	d := &m.dialogue
-	if d.mode == atWork && len(d.seen)+len(d.seenInThreads) > 0 && time.Since(m.markedByKey) >= marksByKeysEvery {
-		m.markedByKey = time.Now()
-		m.markShown()
-	}
-}
-
-// awaitMarks waits for markShown, but does not keep somebody who leaves for long.
-func (m *shell) awaitMarks(marked <-chan struct{}) {
-	select {
-	case <-marked:
-	case <-time.After(m.Settings.Scaled(cluster.SettleWithin)):
-	}
 }
 
 // readState is how far an account has read.

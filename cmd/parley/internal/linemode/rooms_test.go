@@ -55,7 +55,7 @@ func TestRoomAtTerminal(t *testing.T) {
 		{sendDone{id: 2, err: no("E_NOT_MEMBER", problem.Details{Name: "#ops"})},
 			"-- you are not a member of #ops\n-- \\join #ops joins it\n-- not sent to #ops: more", ""},
 	})
-	if got := d.seen[opsRoom.ID]; got != 3 {
+	if got, _ := printedMarks(d); got != 3 {
 		t.Errorf("seen up to message %d, want 3", got)
 	}
 }

@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/attention"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/editor"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
@@ -78,11 +80,17 @@ type (
 	// Printed is what line mode would have printed. Its lines are safe for a terminal.
 	Printed struct {
 		Lines  []string
+		Quoted []Quoted // the messages whose texts they have
 		Failed bool
 		Ends   *Command // the command that is over with this
 		Moves  *Place   // where that command has moved the prompt
 		Prompt string   // a question, which waits for Answer or Interrupt
 		Secret bool
+	}
+	// Quoted names a message. Its conversation is an address, such as @bob or #ops.
+	Quoted struct {
+		In  string
+		Seq uint64
 	}
 	// State is how the connection and the commands stand.
 	State struct {
@@ -124,8 +132,8 @@ func OpenScreen(ctx context.Context, session *cluster.Session, verbs Verbs) (_ *
 type View interface {
 	Open()
 	Tell(news any)
-	// Close gives the terminal back. It returns the read marks that have yet to move.
-	Close() (event.ReadMarks, event.ThreadMarks)
+	// Close gives the terminal back. It returns what was shown, and is not marked as read yet.
+	Close() attention.Reader
 }
 
 // Run runs the shell until the person leaves, or the session ends.
@@ -236,15 +244,14 @@ func (s *Screen) advance() {
 		d.toUID = c.UID
 		d.thread = thread{in: c.Name, root: c.Root}
 		// Only the view knows what was shown.
-		d.seen = nil
-		d.seenInThreads = nil
+		d.reading = attention.Reader{}
 		d.told = nil
 		m.step(typed{c.Line})
 		s.report()
 	}
 	state := State{Server: m.called(s.Session.Link.Server()), Trouble: s.trouble, Transfer: m.cancelTransfer != nil}
 	if d.mode == busy && s.running != nil {
-		state.Busy = cmp.Or(m.progress, safe.Line(s.running.Line, 40))
+		state.Busy = cmp.Or(m.progress, safe.Line(d.withSlashes(s.running.Line), 40))
 	}
 	if state != s.state {
 		s.state = state
@@ -297,6 +304,13 @@ func (s *Screen) show(events []event.Event) {
 		}
 	}
 	m.Warn("line mode will show these messages again", m.reader.Inbox.MarkShown(events...))
+}
+
+// noteQuoted remembers which messages a printed line shows, so that the view can take it away when one is erased.
+func (s *Screen) noteQuoted(object any) {
+	if m, isMessage := object.(render.MessageJSON); isMessage {
+		s.printed.Quoted = append(s.printed.Quoted, Quoted{m.Conv, m.Seq}, Quoted{m.Conv, m.Reply})
+	}
 }
 
 // heard takes news of the connection, and its text for people.

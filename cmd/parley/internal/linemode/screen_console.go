@@ -52,7 +52,7 @@ func (c *screenConsole) fail(words string, p *problem.Error) error {
 // close prints what the view could not show any more.
 func (c *screenConsole) close() {
 	d := &c.screen.shell.dialogue
-	d.seen, d.seenInThreads = c.view.Close()
+	d.reading = c.view.Close()
 	c.closed.Store(true)
 	for _, line := range c.screen.printed.Lines {
 		fmt.Fprintln(c.stderr, line)

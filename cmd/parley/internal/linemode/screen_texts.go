@@ -15,14 +15,20 @@ import (
 // FullScreen reports whether the verb was typed in parley tui.
 func (d *Dialogue) FullScreen() bool { return d.fullScreen }
 
-var verbInText = regexp.MustCompile(`(^|\s)\\([a-z])`)
+var verbInText = regexp.MustCompile(`(?:^|[\s(])\\[a-z-]+`)
 
-// withTypedMark writes the verbs in a text with a slash, if the last one was typed so.
-func (d *Dialogue) withTypedMark(text string) string {
-	if !d.fullScreen || !strings.HasPrefix(d.lastCall.Line, "/") {
+// withSlashes writes the verbs in a text as parley tui does, with a slash. Line mode writes a backslash. Both take either.
+func (d *Dialogue) withSlashes(text string) string {
+	if !d.fullScreen {
 		return text
 	}
-	return verbInText.ReplaceAllString(text, "$1/$2")
+	return verbInText.ReplaceAllStringFunc(text, func(found string) string {
+		space, word, _ := strings.Cut(found, `\`)
+		if d.verbs.find(word).Do == nil {
+			return found
+		}
+		return space + "/" + word
+	})
 }
 
 // screenHelp begins with rooms and messages, and has the account far below.
@@ -46,6 +52,7 @@ func (list Verbs) screenHelp() string {
 	text := rows.section(Anywhere) +
 		"\nIn the open conversation (N is a message's number, . the last):\n" + rows.section(InConversation) +
 		"\nIn the open room, or with #ROOM first:\n" + rows.section(InRoom) +
+		headings[ForList] + rows.section(ForList) +
 		headings[ForNotifications] + rows.section(ForNotifications) +
 		"\nYour account and this device:\n" + rows.section(ForAccount) +
 		headings[ForAdministrators] + rows.section(ForAdministrators)

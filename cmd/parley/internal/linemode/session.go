@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"parley/cmd/parley/internal/attention"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/problem"
@@ -258,8 +259,10 @@ func (m *shell) received(p cluster.Push) {
 	crossings := m.reader.Crossings
 	events, err := m.reader.Take(m.ctx, p)
 	if m.reader.Crossings != crossings { // numbers and positions are used again
-		m.readBefore, m.dialogue.told, m.dialogue.seen = readState{}, nil, nil
-		m.dialogue.seenInThreads, m.dialogue.activities = nil, nil
+		m.readBefore = readState{}
+		m.dialogue.told = nil
+		m.dialogue.reading = attention.Reader{}
+		m.dialogue.activities = nil
 		if m.screen != nil {
 			m.screen.restored()
 		}

@@ -298,6 +298,9 @@ func (m *shell) step(in input) {
 func (m *shell) act(a Action) error {
 	switch a := a.(type) {
 	case say:
+		if m.screen != nil {
+			m.screen.noteQuoted(a.object)
+		}
 		return m.say(a)
 	case hello:
 		if m.script || m.Settings.JSON {

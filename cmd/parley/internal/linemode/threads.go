@@ -34,6 +34,18 @@ func (t thread) place(l pendingSend, placement chat.Placement) pendingSend {
 	return l
 }
 
+// followRoot keeps a text that was edited, taken back or erased from being printed again with each reply.
+func (d *Dialogue) followRoot(e *event.Event) {
+	t := &d.thread
+	switch {
+	case t.root == 0 || e.Former || !format.SameName(e.Peer(), t.in):
+	case e.Kind == event.KindEdit && e.Seq == t.root:
+		t.quote = e.AsQuote()
+	case e.Erased && (e.Kind == event.KindMembership || (e.Seq <= t.root && t.root <= e.To)):
+		t.quote = nil
+	}
+}
+
 // shownReplies is how many replies somebody gets who enters a thread.
 const shownReplies = 20
 
@@ -117,9 +129,11 @@ func (d *Dialogue) showThread(t cluster.Thread) []Action {
 	if root.Activity != nil && root.Activity.Replies > uint64(len(replies)) {
 		acts = append(acts, d.shellHint(fmt.Sprintf("earlier replies: parley history '%s' --thread %d --limit 0", root.Peer(), t.Root))...)
 	}
-	if hasAllUnread(root.Activity, replies) {
-		d.seenInThreads = d.seenInThreads.With(replies...)
-	} else {
+	whole := hasAllUnread(root.Activity, replies)
+	if whole || d.terminal { // a script's mark would pass those that are left out
+		d.reading.ShowInThread(replies...)
+	}
+	if !whole {
 		acts = append(acts, d.hint(`some of those are unread; \mark read marks the thread as read`)...)
 	}
 	return slices.Concat(acts, d.pastLines(replies), d.hint(`what you type is a reply; \thread leaves the thread`))

@@ -86,7 +86,7 @@ func TestFollowedThreadRings(t *testing.T) {
 		d := atTerminal()
 		d.paint = d.paint.ForPeople()
 		play(t, d, []exchange{{came{reply}, `09:00 R[#ops bob] (thread 2, bob: "deploy?") now` + want, ""}})
-		if got := d.seenInThreads[event.MessageID{Conversation: opsRoom.ID, Seq: 2}]; got != 3 {
+		if _, got := printedMarks(d); got != 3 {
 			t.Errorf("the thread is seen up to message %d, want 3", got)
 		}
 	}
@@ -117,6 +117,7 @@ func TestHistoryMarksOnlyWhatItShows(t *testing.T) {
 		root := inOps(2, 2, "deploy?")
 		root.Activity = &chat.Activity{Replies: 3, Following: true, Read: 3, Unread: unread}
 		return func(d *Dialogue) {
+			d.terminal = false // at a terminal, the marks stop by themselves
 			d.showThread(cluster.Thread{Root: 2, Messages: append([]event.Event{root}, both...)})
 		}
 	}
@@ -131,7 +132,7 @@ func TestHistoryMarksOnlyWhatItShows(t *testing.T) {
 	} {
 		d := atTerminal()
 		c.show(d)
-		if room, thread := d.seen[opsRoom.ID], d.seenInThreads[event.MessageID{Conversation: opsRoom.ID, Seq: 2}]; room != c.room || thread != c.thread {
+		if room, thread := printedMarks(d); room != c.room || thread != c.thread {
 			t.Errorf("%s: the room is seen up to %d and the thread up to %d, want %d and %d", name, room, thread, c.room, c.thread)
 		}
 	}

@@ -196,7 +196,7 @@ func (d *Dialogue) pastWith(p *past) []Action {
 // conversationLines shows the last messages of a conversation. They lack most replies, so no thread's mark moves.
 func (d *Dialogue) conversationLines(events []event.Event) []Action {
 	if d.terminal && d.me != "" {
-		d.seen = d.seen.With(events...)
+		d.reading.Show(events...)
 	}
 	return d.pastLines(events)
 }

@@ -79,6 +79,7 @@ const (
 	Anywhere                          // what needs no conversation in the prompt
 	InConversation                    // about the conversation in the prompt
 	InRoom                            // about the room in the prompt
+	ForList                           // stars, closed conversations and saved messages
 	ForNotifications
 	ForAdministrators
 )
@@ -88,6 +89,7 @@ var headings = [...]string{
 	Anywhere:          "\n",
 	InConversation:    "\nIn the conversation of the prompt (N is a message's number, . the last):\n",
 	InRoom:            "\nIn the room of the prompt, or with #ROOM first:\n",
+	ForList:           "\nYour list, on all your devices:\n",
 	ForNotifications:  "\nNotifications, on all your devices:\n",
 	ForAdministrators: "\nFor administrators:\n",
 }

@@ -3,18 +3,18 @@ package tui
 import (
 	"cmp"
 	"context"
-	"errors"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
 
+	"parley/cmd/parley/internal/attention"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/replica"
@@ -41,7 +41,12 @@ type backend interface {
 	mentionNotes(to, body string) []string
 	revise(in string, seq uint64, body string) error
 	react(in string, seq uint64, emoji string, remove bool) error
-	markRead(event.ReadMarks, event.ThreadMarks) error
+	message(event.MessageID) (event.Event, error)
+	savedMessages() ([]event.Event, error)
+	people(names []string) ([]chat.Person, error)
+	facts([]attention.Doubt, []attention.Gap) (facts, error)
+	markShown(attention.Batch) ([]attention.Stop, error)
+	choose(chat.SetChoice) error
 	typing(replica.Typing) error
 	save([]profile.SavedPlace) error
 }
@@ -63,34 +68,81 @@ type servers struct {
 
 // overview has what the servers say about the stale parts of the list.
 type overview struct {
-	conversations []chat.Summary
-	rules         cluster.NotifyRules // with stale.all
-	threads       []event.Event       // with stale.threads: the roots of those with news
+	conversations []chat.Summary      // one that the account may not see has only its id
+	rules         cluster.NotifyRules // with stale.choices
+	choices       attention.Choices   // the same
+	threads       []event.Event       // with stale.threads: the roots of the followed ones
 }
 
-func (b servers) overview(due stale) (o overview, err error) {
+func (b servers) overview(due stale) (o overview, _ error) {
+	s := b.Session
+	var parts []func() (err error)
+	add := func(part func() (err error)) { parts = append(parts, part) }
 	if due.threads {
-		if o.threads, err = b.Session.ThreadsWithNews(b.ctx, 0); err != nil {
-			return o, err
-		}
+		add(func() (err error) {
+			o.threads, err = s.FollowedThreads(b.ctx)
+			return err
+		})
 	}
+	if due.choices {
+		add(func() (err error) {
+			o.rules, err = s.NotifyRules(b.ctx)
+			return err
+		})
+		add(func() (err error) {
+			o.choices, err = s.ChoicesIfKept(b.ctx)
+			return err
+		})
+	}
+	add(func() (err error) {
+		o.conversations, err = b.conversations(due)
+		return err
+	})
+	err := cluster.Together(len(parts), func(i int) error { return parts[i]() })
+	return o, err
+}
+
+func (b servers) conversations(due stale) (list []chat.Summary, _ error) {
 	if due.all {
-		reply, err := b.Session.Ask(b.ctx, replica.ShowNotify{})
-		if err != nil && !problem.HasCode(err, string(replica.OlderServer)) {
-			return o, err
-		}
-		o.rules = cluster.NotifyRulesOf(reply.Notify)
-		o.conversations, err = b.Session.Conversations(b.ctx)
-		return o, err
+		return b.Session.Conversations(b.ctx)
 	}
 	for _, id := range due.ids {
-		l, err := b.Session.Listing(b.ctx, replica.ListConversations{Only: chat.Where{ID: id}}, "")
+		c, err := b.Session.SummaryOf(b.ctx, id)
 		if err != nil {
-			return o, err
+			return nil, err
 		}
-		o.conversations = append(o.conversations, l.Conversations...)
+		list = append(list, c)
 	}
-	return o, nil
+	return list, nil
+}
+
+func (b servers) facts(doubts []attention.Doubt, gaps []attention.Gap) (f facts, err error) {
+	if f.mentions, err = b.Session.MentionsFor(b.ctx, doubts); err != nil {
+		return f, err
+	}
+	f.pages, err = b.Session.PagesOf(b.ctx, gaps)
+	return f, err
+}
+
+func (b servers) message(id event.MessageID) (event.Event, error) {
+	return b.Session.Message(b.ctx, id)
+}
+
+func (b servers) savedMessages() ([]event.Event, error) {
+	return b.Session.SavedMessages(b.ctx, mostHits)
+}
+
+func (b servers) people(names []string) ([]chat.Person, error) {
+	reply, err := b.Session.Link.Ask(b.ctx, replica.ListPeople{Only: strings.Join(names, ",")}, true)
+	if reply.People == nil {
+		return nil, err
+	}
+	return reply.People.List, nil
+}
+
+func (b servers) choose(c chat.SetChoice) error {
+	_, err := b.Session.Link.Do(b.ctx, c)
+	return err
 }
 
 func (b servers) summary(name string) (chat.Summary, error) { return b.Session.Summary(b.ctx, name) }
@@ -147,9 +199,8 @@ func (b servers) react(in string, seq uint64, emoji string, remove bool) error {
 	return err
 }
 
-func (b servers) markRead(marks event.ReadMarks, inThreads event.ThreadMarks) error {
-	link := b.Session.Link
-	return errors.Join(cluster.MoveMarks(b.ctx, link, marks), cluster.MoveThreadMarks(b.ctx, link, inThreads))
+func (b servers) markShown(batch attention.Batch) ([]attention.Stop, error) {
+	return b.Session.MarkShown(b.ctx, batch)
 }
 
 func (b servers) typing(q replica.Typing) error {

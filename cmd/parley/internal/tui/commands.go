@@ -2,7 +2,6 @@ package tui
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 
 	"parley/cmd/parley/internal/format"
@@ -33,10 +32,10 @@ func (m *model) parseDraft(text string) (_ string, isCommand bool) {
 // ircVerbs gives the verbs for the commands of IRC that mean the same.
 var ircVerbs = map[string]string{"msg": "send", "j": "join", "part": "leave", "names": "members", "whois": "people"}
 
-// ircHints answer those that have no such verb. Their argument is the mark of a command.
+// ircHints answer those that have no such verb.
 var ircHints = map[string]string{
-	"away": "%[1]sme status TEXT tells others that you are away, and %[1]spause stops notifications",
-	"nick": "%sme name TEXT changes your display name",
+	"away": "/me status TEXT tells others that you are away, and /pause stops notifications",
+	"nick": "/me name TEXT changes your display name",
 }
 
 // typedCommand does the command in a field. An unknown one stays there, because it may be a text: /tmp is full.
@@ -58,7 +57,7 @@ func (m *model) typedCommand(d *draft) {
 	case word == "query":
 		m.openNamed(name, m.open)
 	case ircHints[word] != "":
-		m.print(fmt.Sprintf(ircHints[word], mark))
+		m.print(ircHints[word])
 	default:
 		m.command(mark + verb + line[len(mark+word):])
 		m.output.isHelp = verb == "help"

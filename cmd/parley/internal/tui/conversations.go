@@ -2,9 +2,11 @@ package tui
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
+	"parley/cmd/parley/internal/attention"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
@@ -19,9 +21,13 @@ type conversation struct {
 	namesake int64    // see cluster.Person
 	agreed   bool     // the person has agreed to write to that namesake
 	savedAs  chat.UID // its recipient in the last run; 0 once the servers have sent the list
+
+	sign     attention.Sign // set by recount
+	accepted bool           // the person has seen that they were added
+	lost     bool           // it is deleted, or the account may not read it any more
 }
 
-// unread leaves out replies, which people find in their threads.
+// unread counts the messages behind the read mark, whether they wait or not. It leaves out those that only threads show.
 func (c *conversation) unread() uint64 { return c.Unread - min(c.Unread, c.UnreadReplies) }
 
 // recipient is chat.Send.ToUID.
@@ -35,23 +41,26 @@ func (c *conversation) recipient() chat.UID {
 // conversationList is the account's conversations, as the servers last described them.
 type conversationList struct {
 	all       []*conversation // rooms, then the others; each by name
-	threads   []event.Event   // the roots of those with news
 	rules     cluster.NotifyRules
+	facts     attention.Facts
 	directory []listed
 	loaded    bool
+	waiting
 
 	stale    stale
 	requests throttle
 
-	roomsTop, directTop int           // the first of each that the sidebar shows
-	revealed            *conversation // the one that was last scrolled into sight
+	sections   [sectionCount]struct{ top, y int } // the first conversation that each has scrolled to, and its first row
+	scrolledIn *conversation                      // the open one when the wheel last turned the list
 }
 
 // stale says what must be asked for again.
 type stale struct {
-	ids          []chat.ConversationID
-	all, threads bool
+	ids                   []chat.ConversationID
+	all, threads, choices bool
 }
+
+var allStale = stale{all: true, threads: true, choices: true}
 
 // mostSingly is how many conversations are asked for one by one. For more, the whole list is cheaper.
 const mostSingly = 8
@@ -66,7 +75,7 @@ func (s *stale) add(id chat.ConversationID) {
 func (m *model) refreshList() {
 	l := &m.list
 	due := m.list.stale
-	if (!due.all && !due.threads && len(due.ids) == 0) || !l.requests.begin() {
+	if (!due.all && !due.threads && !due.choices && len(due.ids) == 0) || !l.requests.begin() {
 		return
 	}
 	l.stale = stale{}
@@ -76,7 +85,7 @@ func (m *model) refreshList() {
 			m.takeOverview(due, o)
 			return
 		}
-		l.stale = stale{all: true, threads: true}
+		l.stale = allStale
 		l.requests.begun = requestsPerTick
 		if !l.loaded {
 			m.main.failure = err
@@ -87,15 +96,13 @@ func (m *model) refreshList() {
 func (m *model) takeOverview(due stale, o overview) {
 	l := &m.list
 	if due.threads {
-		l.threads = o.threads
+		l.facts.SetThreads(o.threads)
 	}
-	if due.all {
+	if due.choices {
 		l.rules = o.rules
-		for _, c := range l.all {
-			c.Member = c.ID == 0 && !chat.IsRoom(c.Name) // the servers list no conversation without a message
-		}
+		l.facts.Choices = o.choices
 	}
-	m.merge(o.conversations...)
+	m.takeSummaries(o.conversations, due.all)
 	if l.loaded {
 		return
 	}
@@ -112,79 +119,109 @@ func (m *model) takeOverview(due stale, o overview) {
 // startsOffline reports whether the first list is not to be expected soon.
 func (m *model) startsOffline() bool { return !m.list.loaded && m.state.Trouble != "" }
 
+// takeSummaries also notices the conversations that the account has lost without an event. all says that the list is whole.
+func (m *model) takeSummaries(list []chat.Summary, all bool) {
+	named := map[chat.ConversationID]bool{} // false: the account may not see it
+	for _, s := range list {
+		named[s.ID] = s.Name != ""
+	}
+	for _, c := range m.list.all {
+		switch isThere, isListed := named[c.ID]; {
+		case c.ID == 0 && all:
+			c.Member = !chat.IsRoom(c.Name) // the servers list no conversation without a message
+		case !isThere && !c.lost && (isListed || (all && c.Member)):
+			c.Member = false
+			m.inPanes(c.ID, (*pane).reload) // that tells whether it can be read
+		}
+	}
+	m.merge(slices.DeleteFunc(list, func(s chat.Summary) bool { return s.Name == "" })...)
+}
+
 // merge puts summaries into the list, and returns the conversation of the last.
 func (m *model) merge(summaries ...chat.Summary) (c *conversation) {
 	l := &m.list
+	byID := make(map[chat.ConversationID]*conversation, len(l.all))
+	byName := map[string]*conversation{} // those without an id
+	nameOf := func(s *chat.Summary) string { return fmt.Sprint(s.Archived, " ", strings.ToLower(s.Name)) }
+	for _, c := range slices.Backward(l.all) {
+		if c.ID != 0 {
+			byID[c.ID] = c
+		} else {
+			byName[nameOf(&c.Summary)] = c
+		}
+	}
 	for _, s := range summaries {
-		i := slices.IndexFunc(l.all, func(c *conversation) bool {
-			if c.ID != 0 {
-				return c.ID == s.ID
-			}
-			return c.Archived == s.Archived && strings.EqualFold(c.Name, s.Name)
-		})
-		if i < 0 {
-			i = len(l.all)
-			l.all = append(l.all, &conversation{})
+		if c = byID[s.ID]; c == nil {
+			c = byName[nameOf(&s)]
+			delete(byName, nameOf(&s))
 		}
-		c = l.all[i]
-		s.Last = max(s.Last, c.Last) // the feed may be ahead of the answer
-		getsID := c.ID != s.ID
-		c.Summary = s
-		c.label = m.label(s.Name)
-		if getsID { // events go by the id, so its panes have missed them
-			m.inPanes(c.ID, (*pane).reload)
+		if c == nil {
+			c = &conversation{}
+			l.all = append(l.all, c)
 		}
+		m.takeSummary(c, s)
 	}
 	l.sort()
 	return c
 }
 
+func (m *model) takeSummary(c *conversation, s chat.Summary) {
+	was := c.Summary
+	s.Last = max(s.Last, c.Last) // the feed may be ahead of the answer
+	c.Summary = s
+	if was.Name != s.Name {
+		c.label = m.label(s.Name)
+	}
+	switch {
+	case was.ID != s.ID || c.lost: // events go by the id, so its panes have missed them
+		m.inPanes(c.ID, (*pane).reload)
+	case s.First > was.First:
+		m.dropBefore(c, s.First)
+	}
+	c.lost = false
+	if was.Member && s.Member && was.Read != s.Read {
+		m.inPanes(c.ID, func(p *pane) { p.followMark(was.Read, s.Read) })
+	}
+}
+
 func (l *conversationList) sort() {
 	slices.SortStableFunc(l.all, func(a, b *conversation) int { return strings.Compare(a.label, b.label) })
+	l.changed = true
+}
+
+// byID returns the conversation that has an id, or nil.
+func (l *conversationList) byID(id chat.ConversationID) *conversation {
+	if i := slices.IndexFunc(l.all, func(c *conversation) bool { return c.ID == id }); i >= 0 {
+		return l.all[i]
+	}
+	return nil
 }
 
 func (m *model) label(name string) string {
 	return oneLine(strings.ReplaceAll(format.WithoutMe(name, m.paint.Me), ",", ", "))
 }
 
-// shown lists the conversations of the sidebar.
+// shown lists the conversations of the sidebar, in its order.
 func (m *model) shown() []*conversation {
-	return slices.DeleteFunc(slices.Clone(m.list.all), func(c *conversation) bool {
-		needsNoAttention := !c.Member || (c.Archived && c.unread() == 0)
-		return c != m.main.in && needsNoAttention && !m.hasDraft(c)
+	m.recount()
+	return slices.DeleteFunc(slices.Clone(m.list.ordered), func(c *conversation) bool {
+		isLeftOut := !c.sign.Waits() && (!c.Member || c.Archived || c.sign.Tucked)
+		return isLeftOut && c != m.main.in && !m.hasDraft(c)
 	})
 }
 
-func (m *model) muted(c *conversation) bool { return m.list.rules.Level(c.ID) == chat.NotifyNothing }
-
-// The urgencies of a conversation.
-const (
-	nothingNew = iota
-	forAnybody // unread messages in a room
-	forMe      // a mention or a direct message
-)
-
-func (m *model) urgency(c *conversation) int {
-	switch {
-	case !c.Member:
-		return nothingNew
-	case c.Mentions > 0:
-		return forMe
-	case c.unread() == 0 || m.muted(c):
-		return nothingNew
-	case chat.IsRoom(c.Name):
-		return forAnybody
-	}
-	return forMe
-}
+func (m *model) muted(c *conversation) bool { return c.sign.Muted }
 
 func (m *model) openFirst() {
-	switch shown := m.shown(); {
+	shown := m.shown()
+	general := m.findNamed(chat.General)
+	switch {
 	case m.first != "":
 		m.openNamed(m.first, m.open)
+	case general != nil:
+		m.open(general)
 	case len(shown) > 0:
-		general := slices.IndexFunc(shown, func(c *conversation) bool { return c.Name == chat.General })
-		m.open(shown[max(general, 0)])
+		m.open(shown[0])
 	}
 }
 
@@ -206,7 +243,11 @@ func (m *model) open(c *conversation) {
 	m.main = p
 	m.active = p
 	m.thread = nil
-	read := max(c.Read, m.marks.conversations[c.ID])
+	m.list.scrolledIn = nil
+	read := c.Read
+	if m.marks.sending.Visits[p.forMarks()] != nil { // the mark is on its way
+		read = max(read, p.read)
+	}
 	p.enter(read, c.unread() > 0 && read < c.Last)
 }
 
@@ -249,11 +290,16 @@ func (m *model) openNamed(name string, open func(*conversation)) {
 	})
 }
 
-// openThread shows a thread of the open conversation. a is the root's activity, and may be nil.
+// openThread shows a thread of the open conversation, at the first reply that waits. a is the root's activity, and may be nil.
 func (m *model) openThread(root uint64, a *chat.Activity) {
-	a = cmp.Or(a, &chat.Activity{})
-	m.thread = &pane{place: place{m.main.in, root}}
-	m.thread.enter(max(a.Read, root), a.Unread > 0)
+	c := m.main.in
+	m.thread = &pane{place: place{c, root}}
+	a = cmp.Or(a, m.list.facts.Thread(m.thread.forMarks()), &chat.Activity{})
+	if i := slices.IndexFunc(c.sign.Leads, func(lead attention.Lead) bool { return lead.Root == root && lead.Seq != 0 }); i >= 0 {
+		m.thread.enter(c.sign.Leads[i].Seq-1, true)
+	} else {
+		m.thread.enter(max(a.Read, root), a.Unread > 0)
+	}
 	m.focus(m.thread)
 }
 
@@ -272,7 +318,10 @@ func (m *model) focus(p *pane) {
 // openMessage shows a message of a list in its place. With thread it opens the thread that the message begins.
 func (m *model) openMessage(e event.Event, thread bool) {
 	show := func(c *conversation) {
-		m.open(c)
+		if c != m.main.in { // a new visit would read what was marked as unread
+			m.open(c)
+		}
+		m.closeThread()
 		m.main.jumpTo(cmp.Or(e.Root(), e.Seq))
 		if e.Root() != 0 {
 			m.openThread(e.Root(), nil)
@@ -281,8 +330,8 @@ func (m *model) openMessage(e event.Event, thread bool) {
 			m.openThread(e.Seq, e.Activity)
 		}
 	}
-	if i := slices.IndexFunc(m.list.all, func(c *conversation) bool { return c.ID == e.Conversation }); i >= 0 {
-		show(m.list.all[i])
+	if c := m.list.byID(e.Conversation); c != nil {
+		show(c)
 		return
 	}
 	m.openNamed(e.Peer(), show)
@@ -292,32 +341,5 @@ func (m *model) openMessage(e event.Event, thread bool) {
 func (m *model) openNeighbour(step int) {
 	if shown := m.shown(); len(shown) > 0 {
 		m.open(shown[(slices.Index(shown, m.main.in)+step+2*len(shown))%len(shown)])
-	}
-}
-
-// openNextUnread goes to what is meant for this account, then to other rooms, and last to threads. Those that were
-// visited lately come behind the others, so a conversation that is left half read does not hold the key.
-func (m *model) openNextUnread() {
-	unread := slices.DeleteFunc(m.shown(), func(c *conversation) bool {
-		return c == m.main.in || c.unread() == 0 || m.urgency(c) == nothingNew
-	})
-	rank := func(c *conversation) int {
-		i := slices.IndexFunc(m.recent, func(p *pane) bool { return p.in == c && p.halfRead })
-		if i >= 0 {
-			return i - mostRecent
-		}
-		return m.urgency(c)
-	}
-	slices.SortStableFunc(unread, func(a, b *conversation) int { return rank(b) - rank(a) })
-	thread := slices.IndexFunc(m.list.threads, func(e event.Event) bool {
-		return m.thread == nil || e.Conversation != m.thread.in.ID || e.Seq != m.thread.root
-	})
-	switch {
-	case len(unread) > 0 && (rank(unread[0]) > 0 || thread < 0):
-		m.open(unread[0])
-	case thread >= 0:
-		m.openMessage(m.list.threads[thread], true)
-	default:
-		m.brief("Nothing else is unread.")
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"parley/cmd/parley/internal/attention"
+	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/safe"
@@ -56,20 +58,44 @@ func (m *model) stopsTyping(name string) {
 }
 
 func (m *model) takeEvent(e event.Event) {
-	m.list.stale.add(e.Conversation)
+	l := &m.list
+	l.stale.add(e.Conversation)
+	l.facts.Follow(&e)
 	switch e.Kind {
 	case event.KindMessage:
 		m.stopsTyping(e.Author())
-		m.list.stale.threads = m.list.stale.threads || e.Root() != 0
+		m.people.heardFrom(e.Author())
+		l.stale.threads = l.stale.threads || e.Root() != 0
 		m.inPanes(e.Conversation, func(p *pane) { p.add(e) })
 	case event.KindEdit:
 		m.inPanes(e.Conversation, func(p *pane) { p.change(func(old *event.Event) bool { return followEdit(old, e) }) })
+		m.edited(e)
+		if e.Root() != 0 { // it may have gained a mention, or lost one
+			l.settled = nil
+			l.stale.threads = true
+			m.marks.Retry(e.Conversation)
+		}
 	case event.KindMembership:
-		m.list.stale.all = true
-		m.inPanes(e.Conversation, (*pane).reload)
+		m.takeMembership(e)
 	case event.KindSkipped:
 		m.inPanes(e.Conversation, (*pane).reload)
+		l.forgetFacts(e.Conversation)
+		l.stale.threads = true
 	}
+}
+
+// takeMembership does not wait for a server to take a room off the screen that is certainly lost.
+func (m *model) takeMembership(e event.Event) {
+	m.list.stale = allStale
+	c := m.list.byID(e.Conversation)
+	isOut := e.Change == chat.RemovedEvent || e.Change == chat.LeftEvent
+	switch {
+	case c != nil && isOut && (e.Erased || c.Private):
+		m.lose(c, cluster.LostRoom(e.Erased))
+	case isOut: // a guest may not read a public room
+		m.takeOff(func(id event.MessageID) bool { return id.Conversation == e.Conversation }, false)
+	}
+	m.inPanes(e.Conversation, (*pane).reload)
 }
 
 func followEdit(old *event.Event, edit event.Event) (changed bool) {
@@ -82,12 +108,15 @@ func (m *model) takeChange(push replica.Push) {
 	case c != nil:
 		m.list.stale.threads = m.list.stale.threads || c.Activity.Replies > 0
 		m.inPanes(c.Conversation, func(p *pane) { p.change(func(e *event.Event) bool { return followActivity(e, c) }) })
-	case push.Erased, push.Read != nil && push.Read.ID == 0: // the second follows a change of server
+	case push.Erased:
+		m.erased()
+		m.reloadAll()
+	case push.Read != nil && push.Read.ID == 0: // it follows a change of server
 		m.reloadAll()
 	case push.Read != nil:
 		m.list.stale.add(push.Read.ID)
 	case push.NotifyChanged:
-		m.list.stale.all = true
+		m.list.stale.choices = true
 	}
 }
 
@@ -100,11 +129,28 @@ func followActivity(e *event.Event, c *replica.ActivityChange) (changed bool) {
 }
 
 func (m *model) reloadAll() {
-	m.list.stale.all = true
-	m.list.stale.threads = true
+	m.list.stale = allStale
+	m.list.forgetFacts(0)
 	for _, p := range m.panes() {
 		p.reload()
 	}
+	for _, d := range m.drafts {
+		if d.about != nil {
+			m.checkQuote(d)
+		}
+	}
+}
+
+// previewEvery is how often a room is read again that the account has not joined. Such a room sends no events.
+const previewEvery = 10 * time.Second
+
+func (m *model) refreshPreview() {
+	c := m.main.in
+	if c.Member || c.lost || c.ID == 0 || m.now.Sub(m.previewedAt) < previewEvery {
+		return
+	}
+	m.previewedAt = m.now
+	m.inPanes(c.ID, (*pane).reload)
 }
 
 // restored forgets all that goes by a number. Conversations are found again by their names.
@@ -126,15 +172,18 @@ func (m *model) restored() {
 		c.Last = 0
 		c.Unread = 0
 		c.UnreadReplies = 0
+		c.Mentions = 0
 	}
 	m.outgoing = slices.DeleteFunc(m.outgoing, func(o *outgoing) bool { return o.seq != 0 })
 	m.dialogs = slices.DeleteFunc(m.dialogs, func(d *dialog) bool { return d.cancelled == nil })
-	m.marks = newReadMarks()
+	m.marks = readMarks{}
 	m.completion = completion{}
 	m.recent = nil
 	m.typists = nil
 	m.list.requests = throttle{}
-	m.list.threads = nil
+	m.list.waiting = waiting{changed: true}
+	m.list.facts = attention.Facts{}
+	m.people.requests = throttle{}
 	m.open(m.main.in)
 	m.reloadAll()
 	if interrupted { // what is being typed was not meant for the conversation itself

@@ -7,6 +7,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
 
+	"parley/cmd/parley/internal/attention"
+	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/render"
@@ -25,9 +27,10 @@ type model struct {
 
 	width, height int
 	layout        layout
-	blurred       bool // the terminal has reported that it has no focus
+	presence      attention.Presence
 
 	list   conversationList
+	people people
 	first  string  // the conversation that was named on the command line, or else was open last time
 	main   *pane   // never nil. Its conversation has no name until one is open
 	thread *pane   // nil, or a thread of main's conversation
@@ -45,6 +48,9 @@ type model struct {
 	dialogs []*dialog // the last one is shown, and gets the keys
 	output  output
 	state   linemode.State
+
+	printedMessages []event.MessageID // whose texts output has
+	previewedAt     time.Time         // see refreshPreview
 }
 
 // tick comes once a second.
@@ -54,13 +60,15 @@ type tick time.Time
 type answer func()
 
 func newModel(b backend, me, first string, now time.Time) *model {
-	m := &model{backend: b, first: first, now: now, drafts: map[place]*draft{}, marks: newReadMarks()}
+	m := &model{backend: b, first: first, now: now, drafts: map[place]*draft{}}
 	m.keys = defaultKeys()
 	m.paint = newPainter(func(string) string { return "" })
 	m.paint.Me = me
 	m.main = &pane{place: place{in: &conversation{}}}
 	m.active = m.main
-	m.list.stale.all = true
+	m.list.stale = stale{all: true, choices: true}
+	m.people.known = map[string]person{}
+	m.presence.Sign(now)
 	return m
 }
 
@@ -96,6 +104,10 @@ func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 }
 
 func (m *model) fromTerminal(msg tea.Msg) {
+	switch msg.(type) {
+	case tea.KeyPressMsg, tea.PasteMsg, tea.MouseClickMsg, tea.MouseWheelMsg, tea.FocusMsg:
+		m.personActs()
+	}
 	switch msg := msg.(type) {
 	case tea.WindowSizeMsg:
 		m.width, m.height = msg.Width, msg.Height
@@ -105,9 +117,9 @@ func (m *model) fromTerminal(msg tea.Msg) {
 			m.ruler = ruler{ansi.GraphemeWidth}
 		}
 	case tea.FocusMsg:
-		m.blurred = false
+		m.presence.Blurred = false
 	case tea.BlurMsg:
-		m.blurred = true
+		m.presence.Blurred = true
 	case tea.KeyPressMsg:
 		m.press(msg)
 	case tea.PasteMsg:
@@ -133,6 +145,8 @@ func (m *model) fromBackend(msg tea.Msg) {
 		m.answered(msg)
 	case linemode.Printed:
 		m.printed(msg)
+		m.noteQuoted(msg.Quoted)
+		m.leaveClosed(msg)
 	case linemode.State:
 		m.state = msg
 		if m.startsOffline() && m.main.in.Name == "" && m.dialog() == nil {
@@ -152,7 +166,10 @@ func (m *model) tick(now time.Time) {
 	m.now = now
 	m.saving.due = true
 	m.list.requests.begun = 0
+	m.list.factRequests.begun = 0
+	m.people.requests.begun = 0
 	m.marks.requests.begun = 0
+	m.refreshPreview()
 	m.typists = slices.DeleteFunc(m.typists, func(t typist) bool { return now.After(t.until) })
 	if m.output.brief && now.Sub(m.output.since) > briefLasts {
 		m.output = output{}
@@ -160,6 +177,10 @@ func (m *model) tick(now time.Time) {
 }
 
 func (m *model) settle() {
+	if len(m.output.lines) == 0 {
+		m.printedMessages = nil
+	}
+	m.recount()
 	m.arrange()
 	for _, p := range m.layout.panes {
 		m.layOutRows(p)
@@ -168,6 +189,8 @@ func (m *model) settle() {
 	}
 	m.sendMarks()
 	m.refreshList()
+	m.refreshFacts()
+	m.refreshPeople()
 	m.suggest()
 	m.save()
 }

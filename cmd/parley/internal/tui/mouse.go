@@ -19,10 +19,8 @@ func (m *model) paneAt(at tea.Mouse) *pane {
 func (m *model) wheel(at tea.Mouse) {
 	step := map[tea.MouseButton]int{tea.MouseWheelUp: -1, tea.MouseWheelDown: 1}[at.Button]
 	switch p := m.paneAt(at); {
-	case at.X < m.layout.sidebar && at.Y < m.layout.directY:
-		m.list.roomsTop += step * wheelRows
 	case at.X < m.layout.sidebar:
-		m.list.directTop += step * wheelRows
+		m.scrollList(at.Y, step*wheelRows)
 	case p != nil:
 		p.scroll(step * min(wheelRows, p.height))
 	case at.Y >= m.layout.dialogY() && m.dialog() != nil:

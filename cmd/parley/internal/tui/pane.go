@@ -41,8 +41,9 @@ type pane struct {
 	selected  uint64   // 0: the keys go to the field
 
 	read     uint64 // shown or skipped up to here
-	skips    bool   // what is above the view is not waited for: see noteShown
-	hasNew   bool   // a line stands above the first message of others behind newAfter
+	passing  passing
+	heldBack bool // top was set to keep an unread message in view, and not by the person
+	hasNew   bool // a line stands above the first message of others behind newAfter
 	newAfter uint64
 	halfRead bool // it had unread messages when it was last on the screen
 
@@ -51,6 +52,15 @@ type pane struct {
 	rows             []row
 	offset           int // the first row in view
 }
+
+// passing says what becomes of the messages above the view, after a jump to the end: see noteShown.
+type passing uint8
+
+const (
+	passesNothing passing = iota
+	passesRead            // none was unread when the visit began
+	passesUnread          // the person has asked for the end, so they count as read
+)
 
 // position is a row, counted from the first of a message. It stays in place when rows are added above.
 type position struct {
@@ -69,18 +79,17 @@ func (p *pane) enter(read uint64, hasUnread bool) {
 	p.read = read
 	p.newAfter = read
 	p.hasNew = hasUnread
-	p.skips = false
 	if hasUnread {
 		p.moveTo(read + 1)
 	} else {
 		p.toEnd()
+		p.passing = passesRead
 	}
 }
 
 func (p *pane) jumpTo(seq uint64) {
 	p.moveTo(seq)
 	p.selected = seq
-	p.skips = false
 }
 
 // contextRows is how many rows stay in view above a message that is jumped to.
@@ -88,6 +97,8 @@ const contextRows = 3
 
 func (p *pane) moveTo(seq uint64) {
 	p.top = position{seq, -contextRows}
+	p.passing = passesNothing
+	p.heldBack = false
 	if len(p.messages) == 0 || (seq < p.messages[0].Seq && p.hasOlder) || seq > p.through+1 {
 		p.discard()
 	}
@@ -97,8 +108,8 @@ func (p *pane) moveTo(seq uint64) {
 func (p *pane) toEnd() {
 	p.top = position{}
 	p.selected = 0
-	p.skips = true
-	p.arrivedAt = p.in.Last // without focus nothing becomes read, and the view must stay here all the same
+	p.passing = passesUnread
+	p.arrivedAt = p.in.Last // without a person nothing becomes read, and the view must stay here all the same
 	if !p.loaded || p.in.Last > p.through+pageSize {
 		p.discard()
 	}
@@ -217,9 +228,13 @@ func (m *model) fetch(p *pane, q replica.History, anew bool) {
 		p.loading = false
 		p.failure = err
 		p.failedAt = m.now
-		if err == nil {
+		switch {
+		case err == nil:
+			p.in.lost = false
 			p.takePage(q, page, anew)
-		} else if problem.From(err).Exit != exit.NotApplied { // the account may read it no longer
+		case problem.HasCode(err, string(chat.NoSuchRoom)):
+			m.lose(p.in, err)
+		case problem.From(err).Exit != exit.NotApplied: // the account may not read it
 			p.messages = nil
 			p.loaded = false
 			p.selected = 0

@@ -1,21 +1,39 @@
 package tui
 
 import (
-	"maps"
-
+	"parley/cmd/parley/internal/attention"
 	"parley/cmd/parley/internal/event"
-	"parley/core/chat"
 )
 
-// readMarks are those that the servers have not confirmed yet.
+// The view says what was on the screen while a person was there. Package attention decides how far that moves the read marks.
+
+// readMarks is what the servers have not heard of yet.
 type readMarks struct {
-	conversations event.ReadMarks
-	threads       event.ThreadMarks
-	requests      throttle
+	attention.Reader
+	sending  attention.Batch // while a request runs
+	requests throttle
 }
 
-func newReadMarks() readMarks {
-	return readMarks{conversations: event.ReadMarks{}, threads: event.ThreadMarks{}}
+// unsent gives all of it, when the program ends.
+func (r *readMarks) unsent() attention.Reader {
+	r.PutBack(r.sending)
+	return r.Reader
+}
+
+func (at place) forMarks() attention.Place {
+	return attention.Place{Conversation: at.in.ID, Root: at.root}
+}
+
+// personActs is called before a key or a click takes effect. Whoever comes back has seen what is on the screen.
+func (m *model) personActs() {
+	wasThere := m.presence.At(m.now)
+	m.presence.Sign(m.now)
+	if wasThere {
+		return
+	}
+	for _, p := range m.layout.panes {
+		m.noteShown(p)
+	}
 }
 
 // firstUnread is the number of the first message of others in the window that was not shown; 0: there is none.
@@ -29,62 +47,132 @@ func (p *pane) firstUnread() uint64 {
 	return 0
 }
 
+func (p *pane) endsAboveView(seq uint64) bool { return p.rowOf(seq+1) <= p.offset }
+func (p *pane) endsBelowView(seq uint64) bool { return p.rowOf(seq+1) > p.offset+p.height }
+
 func (p *pane) hasUnreadAbove() bool {
 	unread := p.firstUnread()
-	return unread != 0 && (p.rowOf(unread+1) <= p.offset || (p.hasOlder && p.messages[0].Seq > p.read+1))
+	return unread != 0 && (p.endsAboveView(unread) || (p.hasOlder && p.messages[0].Seq > p.read+1))
 }
 
-// noteShown moves the read mark over the messages whose last row is in view. A mark is one number, so it stays where
-// it is while an unread message lies above the view, unless the person has skipped to the end.
+// noteShown reports the messages whose last row is in view, each once in a visit. So a message that is marked as unread stays so.
+// It waits while an unread message lies above the view, unless the person has skipped to the end.
 func (m *model) noteShown(p *pane) {
-	unread := p.firstUnread()
-	if m.blurred && unread != 0 && !p.skips {
+	present := m.presence.At(m.now)
+	if !present && p.firstUnread() != 0 && p.passing == passesNothing {
 		p.hasNew = true
 		p.newAfter = p.read
 	}
-	if !p.loaded || m.blurred || len(m.dialogs) > 0 || p.height == 0 {
-		p.skips = p.skips && !p.loaded
+	if !p.loaded {
 		return
 	}
-	if !p.hasUnreadAbove() || p.skips {
-		i, _ := p.index(p.read + 1)
-		for ; i < len(p.messages) && p.rowOf(p.messages[i].Seq+1) <= p.offset+p.height; i++ {
-			m.markRead(p, p.messages[i].Event)
-		}
+	if !present || len(m.dialogs) > 0 || p.height == 0 {
+		p.passing = passesNothing
+		return
 	}
-	p.skips = p.skips && p.hasNewer()
+	m.noteReplies(p)
+	if !p.hasUnreadAbove() || p.passing != passesNothing {
+		m.readOn(p)
+	}
+	if !p.hasNewer() {
+		p.passing = passesNothing
+	}
 	p.halfRead = p.hasNewer() || p.firstUnread() != 0
+	m.acceptRoom(p.in)
 }
 
-func (m *model) markRead(p *pane, e event.Event) {
-	p.read = e.Seq
-	if !p.in.Member {
+// readOn moves p.read to the end of the view.
+func (m *model) readOn(p *pane) {
+	leftOut := false
+	i, _ := p.index(p.read + 1)
+	for ; i < len(p.messages) && !p.endsBelowView(p.messages[i].Seq); i++ {
+		e := &p.messages[i].Event
+		p.read = e.Seq
+		switch {
+		case p.endsAboveView(e.Seq):
+			leftOut = leftOut || !e.Own()
+		case !p.in.Member:
+		case p.root != 0:
+			m.marks.ShowInThread(*e)
+		case e.Seq > p.in.Read:
+			m.marks.Show(*e)
+		}
+	}
+	if p.passing == passesUnread && p.in.Member && (leftOut || m.hasUnread(p.place)) {
+		m.marks.Skip(p.forMarks(), p.read)
+	}
+}
+
+func (m *model) hasUnread(at place) bool {
+	if at.root == 0 {
+		return at.in.unread() > 0
+	}
+	a := m.list.facts.Thread(at.forMarks())
+	return a != nil && a.Unread > 0
+}
+
+// noteReplies reports each reply in view, wherever the thread's mark stands, because one may be a mention.
+func (m *model) noteReplies(p *pane) {
+	view := p.inView()
+	if p.root == 0 || len(view) == 0 || !p.in.Member {
 		return
 	}
-	if p.root != 0 {
-		m.marks.threads.With(e)
+	i, _ := p.index(view[0].seq)
+	for ; i < len(p.messages) && !p.endsBelowView(p.messages[i].Seq); i++ {
+		e := &p.messages[i].Event
+		isNew := e.Seq > p.in.Read && !m.marks.Replies()[event.MessageID{Conversation: e.Conversation, Seq: e.Seq}]
+		if isNew && e.Root() != 0 && !e.Own() {
+			m.marks.ShowInThread(*e)
+			m.list.changed = true
+		}
 	}
-	// A mention in a thread counts until the conversation's mark has passed it.
-	restIsRead := m.main.loaded && !m.main.hasNewer() && m.main.firstUnread() == 0
-	if e.Seq > p.in.Read && (p.root == 0 || restIsRead) {
-		m.marks.conversations.With(e)
+}
+
+// acceptRoom ends the sign of a room to which the account was added, also if it has no message to read.
+func (m *model) acceptRoom(c *conversation) {
+	if !c.sign.Added || c.accepted {
+		return
+	}
+	c.accepted = true
+	m.list.changed = true
+	choice := attention.Accept(&c.Summary)
+	m.do(func() error { return m.backend.choose(choice) }, func(error) {}) // at worst other devices keep the sign
+}
+
+// followMark takes a read mark that another device, or a command, has moved.
+func (p *pane) followMark(was, read uint64) {
+	switch {
+	case p.root != 0:
+	case read < was:
+		p.hasNew = true
+		p.newAfter = read
+	case read > p.read:
+		p.read = read
+		if p.heldBack {
+			p.top = position{}
+		}
 	}
 }
 
 func (m *model) sendMarks() {
 	r := &m.marks
-	if len(r.conversations)+len(r.threads) == 0 || !r.requests.begin() {
+	if !r.IsDue() || !r.requests.begin() {
 		return
 	}
-	marks := maps.Clone(r.conversations)
-	inThreads := maps.Clone(r.threads)
-	m.do(func() error { return m.backend.markRead(marks, inThreads) }, func(error) { // the outbox tries again
+	batch := r.Take()
+	r.sending = batch
+	ask(m, func() ([]attention.Stop, error) { return m.backend.markShown(batch) }, func(stops []attention.Stop, err error) {
 		r.requests.running = false
-		maps.DeleteFunc(r.conversations, func(id chat.ConversationID, seq uint64) bool { return seq <= marks[id] })
-		maps.DeleteFunc(r.threads, func(root event.MessageID, seq uint64) bool { return seq <= inThreads[root] })
-		for id := range marks {
-			m.list.stale.add(id)
+		r.sending = attention.Batch{}
+		if err != nil {
+			r.PutBack(batch)
+			r.requests.begun = requestsPerTick
+			return
 		}
-		m.list.stale.threads = m.list.stale.threads || len(inThreads) > 0
+		r.Done(batch, stops)
+		for at := range batch.Visits {
+			m.list.stale.add(at.Conversation)
+			m.list.stale.threads = m.list.stale.threads || at.Root != 0
+		}
 	})
 }

@@ -34,7 +34,8 @@ func (p *pane) scrollTo(offset int) {
 // scroll ends the selection, so that no key acts on a message out of sight.
 func (p *pane) scroll(rows int) {
 	p.selected = 0
-	p.skips = false
+	p.passing = passesNothing
+	p.heldBack = false
 	p.scrollTo(p.offset + rows)
 }
 
@@ -44,8 +45,9 @@ func (p *pane) placeView() {
 	switch unread := p.firstUnread(); {
 	case p.top.seq != 0:
 		p.scrollTo(p.rowOf(p.top.seq) + p.top.row)
-	case unread > p.arrivedAt && !p.skips && p.rowOf(unread) < p.offset:
+	case unread > p.arrivedAt && p.passing == passesNothing && p.rowOf(unread) < p.offset:
 		p.scrollTo(p.rowOf(unread)) // what nobody has seen does not scroll away by itself
+		p.heldBack = true
 	}
 	if _, found := p.index(p.selected); found {
 		p.scrollTo(min(p.rowOf(p.selected), max(p.offset, p.rowOf(p.selected+1)-p.height)))
@@ -54,6 +56,7 @@ func (p *pane) placeView() {
 
 // moveSelection selects the message above or below. Below the last one is the field.
 func (p *pane) moveSelection(step int) {
+	p.heldBack = false
 	i, _ := p.index(p.selected)
 	if view := p.inView(); p.selected == 0 && len(view) > 0 {
 		i, _ = p.index(view[len(view)-1].seq + 1)

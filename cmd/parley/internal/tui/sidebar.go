@@ -17,40 +17,96 @@ func (m *model) badge(c *conversation) string {
 	if m.hasDraft(c) && c != m.main.in {
 		parts = append(parts, faint("draft"))
 	}
-	if c.Mentions > 0 {
-		parts = append(parts, urgent(fmt.Sprint("@", c.Mentions)))
+	s := c.sign
+	if s.Mentions > 0 && s.Muted {
+		parts = append(parts, faint(fmt.Sprint("@", s.Mentions)))
+	} else if s.Mentions > 0 {
+		parts = append(parts, urgent(fmt.Sprint("@", s.Mentions)))
 	}
-	switch n := c.unread(); {
-	case n == 0 || m.muted(c) || !c.Member:
-	case n > 99:
+	switch {
+	case s.Unread > 99:
 		parts = append(parts, "99+")
-	default:
-		parts = append(parts, fmt.Sprint(n))
+	case s.Unread > 0:
+		parts = append(parts, fmt.Sprint(s.Unread))
+	case s.Added:
+		parts = append(parts, "new")
 	}
 	return strings.Join(parts, " ")
 }
 
-// sidebarEntries gives the rows of the sidebar. Rooms and direct messages scroll apart, so that many rooms hide nobody.
+// The sections of the sidebar.
+const (
+	starredSection = iota
+	roomsSection
+	directSection
+	sectionCount
+)
+
+var sectionTitles = [sectionCount]string{"Starred", "Rooms", "Direct"}
+
+func (c *conversation) section() int {
+	switch {
+	case c.sign.Starred:
+		return starredSection
+	case chat.IsRoom(c.Name):
+		return roomsSection
+	}
+	return directSection
+}
+
+// section is one of those, with its share of the rows.
+type section struct {
+	all    []*conversation
+	others []*conversation // of all, those that have no row reserved. They scroll
+	height int             // for others
+}
+
+// sidebarEntries gives the rows of the sidebar. If not all conversations fit, those in which something waits get their rows
+// first. The others scroll in what is left, each section apart, so that many rooms hide nobody.
 func (m *model) sidebarEntries(height int) []item {
-	var rooms, direct []*conversation
-	mentions := uint64(0)
-	for _, c := range m.shown() {
-		mentions += c.Mentions
-		if chat.IsRoom(c.Name) {
-			rooms = append(rooms, c)
-		} else {
-			direct = append(direct, c)
+	shown := m.shown()
+	entries := m.listsOfMessages()
+	headings := sectionCount
+	if len(shown) == 0 || shown[0].section() != starredSection {
+		headings--
+	}
+	free := max(0, height-len(entries)-headings)
+	roomy := len(shown)+headings <= free
+	reserved := m.reserveRows(shown, free-1) // one is for the open conversation
+	var sections [sectionCount]section
+	for _, c := range shown {
+		s := &sections[c.section()]
+		s.all = append(s.all, c)
+		if !slices.Contains(reserved, c) {
+			s.others = append(s.others, c)
 		}
 	}
-	entries := []item{
-		counted("Mentions", int(mentions), m.showMentions), counted("Threads", len(m.list.threads), m.showThreads),
+	shareRows(&sections, m.main.in.section(), free-len(reserved))
+	m.people.inSight = nil
+	m.people.follow(m.list.directory)
+	for i, s := range sections {
+		m.list.sections[i].y = len(entries)
+		if i == starredSection && len(s.all) == 0 {
+			continue
+		}
+		if roomy {
+			entries = append(entries, item{})
+		}
+		entries = m.addSection(entries, i, s, reserved)
 	}
-	free := height - len(entries) - 4 // each section has a gap and a heading
-	forDirect := min(len(direct), max(free/3, free-len(rooms)))
-	entries = m.addSection(entries, "Rooms", rooms, &m.list.roomsTop, min(len(rooms), free-forDirect))
-	m.layout.directY = len(entries)
-	entries = m.addSection(entries, "Direct", direct, &m.list.directTop, forDirect)
-	m.list.revealed = m.main.in
+	return entries
+}
+
+// listsOfMessages are the rows above the conversations.
+func (m *model) listsOfMessages() []item {
+	l := &m.list
+	entries := []item{counted("Mentions", l.mentions, m.showMentions), counted("Threads", l.threads, m.showThreads)}
+	if n := len(l.facts.Choices.Saved); n > 0 {
+		entries = append(entries, item{"Saved", faint(strconv.Itoa(n)), m.showSaved})
+	}
+	if l.facts.Choices.OnlyUnread {
+		entries = append(entries, item{faint("/only-unread"), faint("on"), func() { m.command("/only-unread off") }})
+	}
 	return entries
 }
 
@@ -61,33 +117,103 @@ func counted(label string, n int, open func()) item {
 	return item{bold(label), urgent(strconv.Itoa(n)), open}
 }
 
-// addSection adds height conversations from top on.
-func (m *model) addSection(entries []item, title string, list []*conversation, top *int, height int) []item {
-	if i := slices.Index(list, m.main.in); i >= 0 && m.list.revealed != m.main.in && (i < *top || i >= *top+height) {
-		*top = i - height/2
+// reserveRows chooses the conversations that stay in sight: those in which something waits, the most urgent first, and then those
+// with a draft. While the person scrolls the list, only the urgent ones stay, or the wheel might have no rows to turn.
+func (m *model) reserveRows(shown []*conversation, most int) (reserved []*conversation) {
+	least := forAnybody
+	if m.list.scrolledIn == m.main.in {
+		least = forMe
+		most = most * 2 / 3
 	}
-	*top = max(0, min(*top, len(list)-height))
-	beyond := m.outOfSight("↑", list[:*top]) + m.outOfSight("↓", list[*top+height:])
-	entries = append(entries, item{}, item{faint(title), beyond, m.askWhereTo})
-	for _, c := range list[*top : *top+height] {
-		it := item{right: m.badge(c), choose: func() { m.open(c) }}
-		it.left = m.shorten(c.label, m.layout.sidebar-4-m.ruler.width(it.right))
-		switch {
-		case c == m.main.in:
-			m.layout.currentY = len(entries)
-		case m.urgency(c) != nothingNew:
-			it.left = bold(it.left)
-		case m.muted(c):
-			it.left = faint(it.left)
+	for _, c := range m.list.withNews {
+		if len(reserved) < most && m.urgency(c) >= least && c != m.main.in {
+			reserved = append(reserved, c)
 		}
-		entries = append(entries, it)
+	}
+	for _, c := range shown {
+		if len(reserved) < most && least == forAnybody && !c.sign.Waits() && c != m.main.in && m.hasDraft(c) {
+			reserved = append(reserved, c)
+		}
+	}
+	return reserved
+}
+
+// shareRows divides the free rows among the sections. open is the one that must get a row.
+func shareRows(sections *[sectionCount]section, open, free int) {
+	give := func(i, rows int) {
+		s := &sections[i]
+		rows = min(rows, free, len(s.others)-s.height)
+		s.height += rows
+		free -= rows
+	}
+	give(open, 1)
+	give(starredSection, free*2/3)
+	give(directSection, free/3)
+	for _, i := range []int{roomsSection, starredSection, directSection} {
+		give(i, free)
+	}
+}
+
+// addSection keeps the open conversation in sight, unless the person has scrolled it away.
+func (m *model) addSection(entries []item, index int, s section, reserved []*conversation) []item {
+	top := m.list.sections[index].top
+	if i := slices.Index(s.others, m.main.in); i >= 0 && m.list.scrolledIn != m.main.in && (i < top || i >= top+s.height) {
+		top = i - s.height/2
+	}
+	top = max(0, min(top, len(s.others)-s.height))
+	m.list.sections[index].top = top
+	window := s.others[top : top+s.height]
+	beyond := m.outOfSight("↑", s.others[:top]) + m.outOfSight("↓", s.others[top+s.height:])
+	entries = append(entries, item{faint(sectionTitles[index]), beyond, m.askWhereTo})
+	for _, c := range s.all {
+		if !slices.Contains(window, c) && !slices.Contains(reserved, c) {
+			continue
+		}
+		if c == m.main.in {
+			m.layout.currentY = len(entries)
+		}
+		entries = append(entries, m.entryOf(c))
 	}
 	return entries
 }
 
+func (m *model) entryOf(c *conversation) item {
+	it := item{right: m.badge(c), choose: func() { m.open(c) }}
+	width := m.layout.sidebar - 4 - m.ruler.width(it.right)
+	sign := ""
+	if chat.IsRoom(c.Name) {
+		it.left = m.shorten(c.label, width)
+	} else if name, online := m.nameInList(c); online {
+		it.left = m.ruler.cut(name, width-2)
+		sign = " " + good(onlineSign)
+	} else {
+		it.left = name
+	}
+	switch {
+	case c == m.main.in:
+	case c.sign.Muted:
+		it.left = faint(it.left)
+	case c.sign.Waits():
+		it.left = bold(it.left)
+	}
+	it.left += sign
+	return it
+}
+
+// scrollList turns the section at a row of the sidebar.
+func (m *model) scrollList(y, rows int) {
+	l := &m.list
+	i := sectionCount - 1
+	for i > 0 && l.sections[i].y > y {
+		i--
+	}
+	l.sections[i].top += rows
+	l.scrolledIn = m.main.in
+}
+
 // shorten keeps the end of a room's name, because related rooms often differ only there.
 func (m *model) shorten(label string, width int) string {
-	if m.ruler.width(label) <= width || !chat.IsRoom(label) {
+	if m.ruler.width(label) <= width {
 		return label
 	}
 	end := ansi.TruncateLeft(label, ansi.StringWidth(label)-width/3, "")

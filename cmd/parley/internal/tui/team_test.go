@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
 
+	"parley/cmd/parley/internal/attention"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
@@ -37,11 +39,14 @@ type team struct {
 	down     bool
 	saved    []profile.SavedPlace
 	diskErr  error
+	choices  []chat.Choice
+	persons  []chat.Person
 }
 
 type fakeRoom struct {
 	chat.Summary
 	messages []event.Event
+	refusal  error // ada may not read it
 }
 
 var noon = time.Date(2026, 3, 12, 12, 0, 0, 0, time.UTC)
@@ -225,7 +230,13 @@ func (w *team) Complete(_, line string) []string {
 	return nil
 }
 
-func (w *team) directory() ([]listed, error) { return []listed{{"bob", "Röbert"}}, nil }
+func (w *team) directory() ([]listed, error) {
+	list := []listed{{"bob", "Röbert"}}
+	for _, p := range w.persons {
+		list = append(list, listed{p.Name, p.DisplayName})
+	}
+	return list, nil
+}
 
 func (w *team) mentionNotes(_, body string) []string {
 	if strings.Contains(body, "@Иван") {
@@ -263,10 +274,14 @@ func (w *team) overview(due stale) (o overview, _ error) {
 	if w.down {
 		return o, context.DeadlineExceeded
 	}
+	o.choices = attention.ChoicesOf(w.choices)
 	for _, r := range w.rooms {
-		if due.all || slices.Contains(due.ids, r.ID) {
-			s, _ := w.summary(r.Name)
+		switch s, _ := w.summary(r.Name); {
+		case !(due.all && r.Member) && !slices.Contains(due.ids, r.ID):
+		case r.refusal == nil:
 			o.conversations = append(o.conversations, s)
+		case !due.all:
+			o.conversations = append(o.conversations, chat.Summary{ID: r.ID})
 		}
 	}
 	return o, nil
@@ -288,7 +303,10 @@ func (w *team) page(q replica.History) (cluster.Page, error) {
 	}
 	named, _ := w.summary(q.With)
 	r := w.room(cmp.Or(q.Conversation, named.ID))
-	list := r.history(q.Root, q.After, cmp.Or(q.Before, r.Last+1))
+	if r.refusal != nil {
+		return cluster.Page{}, r.refusal
+	}
+	list := r.history(q.Root, max(q.After, max(r.First, 1)-1), cmp.Or(q.Before, r.Last+1))
 	p := cluster.Page{Messages: list[:min(len(list), q.Limit)], More: len(list) > q.Limit, Last: r.Last}
 	if q.Latest || q.Before != 0 {
 		p.Messages = list[len(list)-len(p.Messages):]
@@ -299,9 +317,45 @@ func (w *team) page(q replica.History) (cluster.Page, error) {
 	return p, nil
 }
 
-func (w *team) markRead(marks event.ReadMarks, _ event.ThreadMarks) error {
-	for id, seq := range marks {
-		w.room(id).Read = max(w.room(id).Read, seq)
+// markShown has no marks of threads, and knows of no mentions in them. TestAttentionCases has a real server for those.
+func (w *team) markShown(b attention.Batch) ([]attention.Stop, error) {
+	for at, v := range b.Visits {
+		r := w.room(at.Conversation)
+		if at.Root == 0 && v.FirstUnseen(r.history(0, v.Passes(r.Read), r.Last+1)) == 0 {
+			r.Read = max(r.Read, v.Last)
+		}
 	}
+	return nil, nil
+}
+
+func (w *team) facts(_ []attention.Doubt, gaps []attention.Gap) (f facts, _ error) {
+	f.mentions, _ = w.list(replica.Mentions)
+	for _, g := range gaps {
+		f.pages = append(f.pages, w.room(g.Conversation).history(g.Root, g.After, math.MaxInt64))
+	}
+	return f, nil
+}
+
+func (w *team) message(id event.MessageID) (event.Event, error) {
+	if r := w.room(id.Conversation); r.refusal == nil && id.Seq >= r.First {
+		return r.messages[id.Seq-1], nil
+	}
+	return event.Event{}, nil
+}
+
+func (w *team) savedMessages() (list []event.Event, _ error) {
+	for _, id := range attention.ChoicesOf(w.choices).Saved {
+		list = append(list, w.room(id.Conversation).messages[id.Seq-1])
+	}
+	return list, nil
+}
+
+func (w *team) people(names []string) ([]chat.Person, error) {
+	return slices.DeleteFunc(slices.Clone(w.persons), func(p chat.Person) bool { return !slices.Contains(names, p.Name) }), nil
+}
+
+func (w *team) choose(c chat.SetChoice) error {
+	w.choices = append(w.choices, chat.Choice(c))
+	w.feed = append(w.feed, linemode.Received{Live: []replica.Push{{NotifyChanged: true}}})
 	return nil
 }

@@ -123,6 +123,32 @@ func markThread(name string, root, seq uint64) cluster.Job {
 	}
 }
 
+// markThreadUnread marks a thread as unread from reply seq on, or from the last one of others. For a script, and for a message
+// that is no reply there, it marks the conversation.
+func markThreadUnread(name string, root, seq uint64) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
+		if !s.Painter().People {
+			return markUnread(name, seq)(ctx, s)
+		}
+		var e event.Event
+		if seq == cluster.LastMessage {
+			e, err = s.LastOf(ctx, name, root, "from others", func(e *event.Event) bool { return !e.Own() && !e.Unsent() })
+		} else {
+			e, err = s.MessageToAnswer(ctx, name, seq)
+		}
+		if err == nil && e.Placement != chat.InThread { // a reply that both show is read once the conversation's mark has passed it
+			r, err = markUnread(name, e.Seq)(ctx, s)
+		}
+		if err != nil || e.Root() == 0 {
+			return r, err
+		}
+		back := chat.MarkThread{In: chat.Where{ID: e.Conversation}, Root: e.Root(), Seq: e.Seq - 1, Back: true}
+		reply, err := s.Decide(ctx, back, problem.Details{Name: name, Seq: e.Root()})
+		text := fmt.Sprintf("Thread %d in %s is unread from message %d.", e.Root(), s.Painter().Address(name), e.Seq)
+		return cluster.Decided(reply, nil, text), err
+	}
+}
+
 // markAllThreads marks the threads with news as read, and says how many they were.
 func markAllThreads(ctx context.Context, s *cluster.Session) (int, error) {
 	roots, err := s.ThreadsWithNews(ctx, 0)

@@ -27,7 +27,7 @@ func tuiCommand(a *app.App) *cobra.Command {
 		Long: `Fill the terminal with your conversations, one of them, and a thread beside it. CONV is the one to open
 first: alice, '#ops' or ada,bob. If this device is not logged in, it first asks for your name, and logs in.
 
-The last line shows the main keys, and F1 shows all. The commands of line mode work too: type \help.
+The last line shows the main keys, and F1 shows all. The commands of line mode work too: type /help.
 Ctrl+Q leaves, and you stay logged in. Mentions and direct messages ring the bell, unless --notify says otherwise.`,
 		Example: "  parley tui\n  parley tui '#ops' --notify desktop",
 		RunE: func(cmd *cobra.Command, list []string) error {

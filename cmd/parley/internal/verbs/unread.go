@@ -12,6 +12,7 @@ import (
 
 	"parley/cmd/internal/overview"
 	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/attention"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
@@ -33,12 +34,13 @@ The conversation with the newest message comes first.
 
 parley read, line mode and parley mark move the read mark. parley watch, history and search do not.
 
-At a terminal, replies in threads are not counted, and a note says how many threads that you follow have
-news. A pipe and --json count them too; unread_replies says how many they are.`,
+A terminal counts as parley tui and the page do: no replies in a room's threads, nothing that was taken back, and
+only mentions where you have chosen mentions or nothing. A note says how many threads that you follow have news.
+A pipe and --json count every message; unread_replies says how many of them only threads show.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			name := format.Bare(strings.Join(list, ""))
 			if !show {
-				return runSingle(cmd.Context(), a, countUnread(name, "parley threads"))
+				return runSingle(cmd.Context(), a, countUnread(name, "parley threads", nil))
 			}
 			return runSingle(cmd.Context(), a, func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 				return cluster.JobResult{}, showUnread(ctx, s, name)
@@ -50,7 +52,7 @@ news. A pipe and --json count them too; unread_replies says how many they are.`,
 }
 
 func typedUnread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	return d.Run(countUnread(format.Bare(strings.TrimSpace(c.Rest)), `\threads`))
+	return d.Run(countUnread(format.Bare(strings.TrimSpace(c.Rest)), `\threads`, d.ShownReplies()))
 }
 
 // markCommand makes parley mark read and parley mark unread.
@@ -109,7 +111,7 @@ func markAll(ctx context.Context, s *cluster.Session) (cluster.JobResult, error)
 	return r, err
 }
 
-// typedMark is \mark read|unread [CONV] [N]. In a thread, \mark read alone marks the thread.
+// typedMark is \mark read|unread [CONV] [N]. In a thread, \mark read alone marks the thread, and so does \mark unread [N].
 func typedMark(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const how = `\mark unread or \mark read, then #ROOM or @NAME, then perhaps the number of a message`
 	words := strings.Fields(c.Rest)
@@ -119,17 +121,28 @@ func typedMark(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if slices.Equal(words, []string{"read"}) && d.Thread() != 0 {
 		return d.Run(markThread(d.Conversation(), d.Thread(), cluster.LastMessage))
 	}
-	move := map[string]func(string, uint64) cluster.Job{"read": markRead, "unread": markUnread}[words[0]]
+	verb := words[0]
+	move := map[string]func(string, uint64) cluster.Job{"read": markRead, "unread": markUnread}[verb]
 	name, words := cutConversation(words[1:])
 	seq, err := parseSeq(cmp.Or(strings.Join(words, " "), "last"))
+	inThread := name == "" && d.Thread() != 0
 	if name = cmp.Or(name, d.Conversation()); move == nil || name == "" || err != nil {
 		return d.Invalid(c.Line, how)
+	}
+	if inThread && verb == "unread" {
+		return d.Run(markThreadUnread(name, d.Thread(), seq))
 	}
 	return d.Run(move(name, seq))
 }
 
 // listUnread lists the conversation that is named, or else all with unread messages.
 func listUnread(ctx context.Context, s *cluster.Session, name string) ([]chat.Summary, error) {
+	list, err := listNamedOrAll(ctx, s, name)
+	return slices.DeleteFunc(list, func(c chat.Summary) bool { return name == "" && c.Unread == 0 }), err
+}
+
+// listNamedOrAll lists the conversation that is named, or else all, with the newest message first.
+func listNamedOrAll(ctx context.Context, s *cluster.Session, name string) ([]chat.Summary, error) {
 	if name != "" {
 		c, err := s.Summary(ctx, name)
 		if err == nil && chat.IsRoom(name) && !c.Member {
@@ -138,7 +151,6 @@ func listUnread(ctx context.Context, s *cluster.Session, name string) ([]chat.Su
 		return []chat.Summary{c}, err
 	}
 	list, err := s.Conversations(ctx)
-	list = slices.DeleteFunc(list, func(c chat.Summary) bool { return c.Unread == 0 })
 	slices.SortFunc(list, func(a, b chat.Summary) int { return cmp.Compare(b.LastIndex, a.LastIndex) })
 	return list, err
 }
@@ -154,41 +166,67 @@ func unreadFor(s *cluster.Session, c chat.Summary) uint64 {
 }
 
 // countUnread counts in one conversation, or without a name in all. threads is the command that lists the threads with news.
-func countUnread(name, threads string) cluster.Job {
+func countUnread(name, threads string, seen attention.Replies) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		list, err := listUnread(ctx, s, name)
-		if name == "" {
-			list = slices.DeleteFunc(list, func(c chat.Summary) bool { return unreadFor(s, c)+c.Mentions == 0 })
+		list, signs, err := listWaiting(ctx, s, name, seen)
+		if err != nil {
+			return r, err
 		}
 		p := s.Painter()
+		isListed := func(sign attention.Sign) bool { return name != "" || sign.Unread+sign.Mentions > 0 }
 		width := 0
-		for _, c := range list {
-			width = max(width, overview.Width(p.Address(c.FullName())))
-		}
-		for _, c := range list {
-			conv := format.Address(c.FullName())
-			shown := p.Address(c.FullName())
-			text := fmt.Sprintf("%s  %d unread", overview.Pad(shown, width), unreadFor(s, c))
-			if c.Mentions > 0 {
-				text += ", " + format.Count(c.Mentions, "mention")
+		news := 0
+		for i, c := range list {
+			news += signs[i].Threads
+			if isListed(signs[i]) {
+				width = max(width, overview.Width(p.Address(c.FullName())))
 			}
-			if c.Mentions >= chat.KeptNumbers {
-				text += " or more"
+		}
+		for i, c := range list {
+			if isListed(signs[i]) {
+				object := render.UnreadJSON{V: 1, T: "unread", Conv: format.Address(c.FullName()), Unread: c.Unread, Mentions: c.Mentions,
+					Read: c.Read, Last: c.Last, UnreadReplies: c.UnreadReplies}
+				r.Add(object, overview.Pad(p.Address(c.FullName()), width)+"  "+countsText(signs[i]))
 			}
-			r.Add(render.UnreadJSON{V: 1, T: "unread", Conv: conv, Unread: c.Unread, Mentions: c.Mentions, Read: c.Read, Last: c.Last,
-				UnreadReplies: c.UnreadReplies}, text)
 		}
-		var news []event.Event
-		if err == nil && p.People {
-			news, err = s.ThreadsWithNews(ctx, onlyOf(name, list))
-		}
-		if len(news) > 0 {
-			r.Notes = []string{fmt.Sprintf("news in %s that you follow: %s", format.Count(len(news), "thread"), s.Complete(threads))}
-		} else if len(list) == 0 {
+		if news > 0 {
+			r.Notes = []string{fmt.Sprintf("news in %s that you follow: %s", format.Count(news, "thread"), s.Complete(threads))}
+		} else if len(r.Lines) == 0 {
 			r.Notes = []string{nothingUnread}
 		}
-		return r, err
+		return r, nil
 	}
+}
+
+func countsText(sign attention.Sign) string {
+	text := fmt.Sprintf("%d unread", sign.Unread)
+	if sign.Mentions > 0 {
+		text += ", " + format.Count(sign.Mentions, "mention")
+	}
+	if sign.Mentions >= chat.KeptNumbers {
+		text += " or more"
+	}
+	if sign.Muted {
+		text += " (muted)"
+	}
+	return text
+}
+
+// listWaiting is listNamedOrAll with what waits in each conversation. A script gets the servers' counts.
+func listWaiting(ctx context.Context, s *cluster.Session, name string, seen attention.Replies) ([]chat.Summary, []attention.Sign, error) {
+	list, err := listNamedOrAll(ctx, s, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	if s.Painter().People {
+		signs, err := s.Signs(ctx, list, seen)
+		return list, signs, err
+	}
+	signs := make([]attention.Sign, len(list))
+	for i, c := range list {
+		signs[i] = attention.Sign{Unread: int(c.Unread), Mentions: int(c.Mentions)}
+	}
+	return list, signs, nil
 }
 
 // onlyOf is the id of the conversation that listUnread has found for a name, or 0 for all.
@@ -201,7 +239,7 @@ func onlyOf(name string, list []chat.Summary) chat.ConversationID {
 
 // showUnread prints what is behind the read marks. A mark moves only when its messages are printed.
 func showUnread(ctx context.Context, s *cluster.Session, name string) error {
-	list, err := listUnread(ctx, s, name)
+	list, signs, err := listWaiting(ctx, s, name, nil)
 	if err != nil {
 		return err
 	}
@@ -213,8 +251,8 @@ func showUnread(ctx context.Context, s *cluster.Session, name string) error {
 		}
 	}
 	threads := event.MarksOf(roots)
-	for _, c := range slices.Backward(list) {
-		if c.Unread == 0 {
+	for i, c := range slices.Backward(list) {
+		if c.Unread == 0 || (name == "" && !signs[i].Waits()) {
 			continue
 		}
 		shown, err := s.Messages(ctx, replica.History{Conversation: c.ID, After: c.Read, WithoutReplies: people && c.Mentions == 0}, int(c.Last-c.Read))

@@ -35,6 +35,7 @@ type group string
 
 const (
 	groupMessages       group = "Messages:"
+	groupList           group = "Your list:"
 	groupNotifications  group = "Notifications:"
 	groupAccount        group = "Account:"
 	groupAdministration group = "Administration:"
@@ -74,7 +75,7 @@ func (v verb) parent() string {
 
 // addCommands puts the single commands of the table below root.
 func addCommands(root *cobra.Command, a *app.App) {
-	for _, g := range []group{groupMessages, groupNotifications, groupAccount, groupAdministration, groupServers} {
+	for _, g := range []group{groupMessages, groupList, groupNotifications, groupAccount, groupAdministration, groupServers} {
 		root.AddGroup(&cobra.Group{ID: string(g), Title: string(g)})
 	}
 	single := slices.DeleteFunc(slices.Clone(table), func(v verb) bool { return v.use == "" })

@@ -5,6 +5,7 @@
 import { el, theDialog } from '../lib/dom.js';
 import { watchFlicks } from '../lib/touch.js';
 import { goTo, linkToThread } from './places.js';
+import { isPresent } from './presence.js';
 import { rootOf } from './span.js';
 import { View } from './view.js';
 
@@ -30,8 +31,8 @@ export class Scroller {
   // isInSight is false while a thread or the phone's list covers the messages.
   isInSight = () => this.element.clientHeight > 0 && getComputedStyle(this.element).visibility === 'visible';
 
-  // isLooking is false while another window has the focus, and while something covers the messages.
-  isLooking = () => !document.hidden && document.hasFocus() && !theDialog().open && this.isInSight();
+  // isLooking is false while nobody is there, another window has the focus, or something covers the messages.
+  isLooking = () => isPresent() && !document.hidden && document.hasFocus() && !theDialog().open && this.isInSight();
 
   below = () => this.element.scrollHeight - this.element.scrollTop - this.element.clientHeight;
 

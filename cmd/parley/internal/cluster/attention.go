@@ -1,0 +1,232 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"parley/cmd/parley/internal/attention"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// What the servers are asked for the rules of package attention. An older server lacks some of it, and gives empty answers.
+
+// unlessGone drops the refusal for a conversation or a message that is not there, or not for this account.
+func unlessGone(err error) error {
+	if problem.HasCode(err, string(chat.NoSuchRoom), string(chat.NoSuchUser), string(chat.NoSuchMessage)) {
+		return nil
+	}
+	return err
+}
+
+// SummaryOf says how a conversation stands. If the account may not see it, only the ID is set.
+func (s *Session) SummaryOf(ctx context.Context, id chat.ConversationID) (chat.Summary, error) {
+	reply, err := s.askQuietly(ctx, replica.ListConversations{Only: chat.Where{ID: id}})
+	if reply.Listing != nil && len(reply.Listing.Conversations) > 0 {
+		return reply.Listing.Conversations[0], nil
+	}
+	return chat.Summary{ID: id}, unlessGone(err)
+}
+
+// listUntil reads a list of messages, without their quotes, to its end or until it is enough.
+func (s *Session) listUntil(ctx context.Context, kind replica.ListKind, enough func([]event.Event) bool) (list []event.Event, _ error) {
+	for q := (replica.ListMessages{Kind: kind, Limit: HistoryPage}); ; {
+		reply, err := s.askQuietly(ctx, q)
+		if err != nil || reply.Found == nil {
+			return list, err
+		}
+		for _, hit := range reply.Found.Hits {
+			list = append(list, s.HitEvent(hit, reply.Pos))
+		}
+		q.Before = reply.Found.Next
+		if q.Before == 0 || enough(list) {
+			return list, nil
+		}
+	}
+}
+
+// FollowedThreads is for attention.Facts.SetThreads.
+func (s *Session) FollowedThreads(ctx context.Context) ([]event.Event, error) {
+	return s.listUntil(ctx, replica.FollowedThreads, func([]event.Event) bool { return false })
+}
+
+// mostMentions is how far the list of mentions is read. Older ones count as if the conversation itself showed them.
+const mostMentions = 500
+
+// MentionsFor is for attention.Facts.SetMentions.
+func (s *Session) MentionsFor(ctx context.Context, doubts []attention.Doubt) ([]event.Event, error) {
+	if len(doubts) == 0 {
+		return nil, nil
+	}
+	return s.listUntil(ctx, replica.Mentions, func(list []event.Event) bool {
+		isOpen := func(d attention.Doubt) bool { return !d.IsSettledBy(list) }
+		return len(list) >= mostMentions || !slices.ContainsFunc(doubts, isOpen)
+	})
+}
+
+// PagesOf is for attention.Facts.Fill. It gives one page for each gap.
+func (s *Session) PagesOf(ctx context.Context, gaps []attention.Gap) ([][]event.Event, error) {
+	pages := make([][]event.Event, len(gaps))
+	return pages, Together(len(gaps), func(i int) (err error) {
+		pages[i], err = s.pageOf(ctx, gaps[i])
+		return err
+	})
+}
+
+func (s *Session) pageOf(ctx context.Context, g attention.Gap) ([]event.Event, error) {
+	q := replica.History{Conversation: g.Conversation, Root: g.Root, After: g.After, WithoutReplies: g.Root == 0, Limit: HistoryPage}
+	reply, err := s.askQuietly(ctx, q)
+	if err == nil && reply.Thread == nil && q.WithoutReplies { // such a server has no threads
+		q.WithoutReplies = false
+		reply, err = s.askQuietly(ctx, q)
+	}
+	return slices.DeleteFunc(s.PageEvents(reply), func(e event.Event) bool { return e.Seq <= max(g.After, g.Root) }), unlessGone(err)
+}
+
+// NotifyRules asks for the account's notification settings.
+func (s *Session) NotifyRules(ctx context.Context) (NotifyRules, error) {
+	reply, err := s.askQuietly(ctx, replica.ShowNotify{})
+	return NotifyRulesOf(reply.Notify), err
+}
+
+// Signs says what waits in each of some conversations. seen may be nil.
+func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention.Replies) ([]attention.Sign, error) {
+	rules, err := s.NotifyRules(ctx)
+	if err != nil {
+		return nil, err
+	}
+	facts, err := s.threadFacts(ctx, list)
+	if err != nil {
+		return nil, err
+	}
+	if facts.Choices, err = s.ChoicesIfKept(ctx); err != nil {
+		return nil, err
+	}
+	var gaps []attention.Gap
+	for i := range list {
+		gaps = append(gaps, facts.GapsIn(&list[i], rules.Level(list[i].ID))...)
+	}
+	pages, err := s.PagesOf(ctx, gaps)
+	for i, g := range gaps {
+		facts.Fill(g, pages[i])
+	}
+	signs := make([]attention.Sign, len(list))
+	for i := range list {
+		signs[i] = facts.SignOf(&list[i], rules.Level(list[i].ID), seen)
+	}
+	return signs, err
+}
+
+// threadFacts asks which threads the account follows, and which of their replies in some conversations mention it.
+func (s *Session) threadFacts(ctx context.Context, list []chat.Summary) (facts attention.Facts, _ error) {
+	roots, err := s.FollowedThreads(ctx)
+	if err != nil {
+		return facts, err
+	}
+	facts.SetThreads(roots)
+	var doubts []attention.Doubt
+	for i := range list {
+		if d, needed := facts.DoubtAbout(&list[i]); needed {
+			doubts = append(doubts, d)
+		}
+	}
+	mentions, err := s.MentionsFor(ctx, doubts)
+	facts.SetMentions(mentions)
+	return facts, err
+}
+
+// MarkShown moves the read marks over what a person was shown, and says where they have stopped short. It first asks where each
+// mark stands, because another device may have moved it back.
+func (s *Session) MarkShown(ctx context.Context, b attention.Batch) (stops []attention.Stop, _ error) {
+	places := slices.Collect(maps.Keys(b.Visits))
+	var mu sync.Mutex
+	err := Together(len(places), func(i int) error {
+		move := s.markConversation
+		if places[i].Root != 0 {
+			move = s.markThread
+		}
+		stop, err := move(ctx, places[i], b)
+		mu.Lock()
+		defer mu.Unlock()
+		if stop.Seq != 0 {
+			stops = append(stops, stop)
+		}
+		return err
+	})
+	return stops, err
+}
+
+func (s *Session) markConversation(ctx context.Context, at attention.Place, b attention.Batch) (attention.Stop, error) {
+	v := b.Visits[at]
+	c, err := s.SummaryOf(ctx, at.Conversation)
+	if err != nil || !c.Member || v.Last <= c.Read {
+		return attention.Stop{}, err
+	}
+	stop := attention.Stop{Place: at, Name: c.FullName()}
+	if stop.Seq, err = s.firstUnseen(ctx, at, v, c.Read); err != nil {
+		return attention.Stop{}, err
+	}
+	to := before(stop.Seq, v.Last)
+	if attention.MayCountReplies(&c) {
+		facts, err := s.threadFacts(ctx, []chat.Summary{c})
+		if err != nil {
+			return attention.Stop{}, err
+		}
+		if m, found := facts.HiddenMention(&c, b.Replies); found && m.Seq <= to {
+			stop = attention.Stop{Place: at, Name: stop.Name, Seq: m.Seq, Mention: m.Root, Clear: to}
+			to = m.Seq - 1
+		}
+	}
+	if to > c.Read {
+		err = MoveMarks(ctx, s.Link, event.ReadMarks{c.ID: to})
+	}
+	return stop, err
+}
+
+// markThread also tells of a thread that the account does not follow, because that stops a push for a mention there.
+func (s *Session) markThread(ctx context.Context, at attention.Place, b attention.Batch) (attention.Stop, error) {
+	v := b.Visits[at]
+	reply, err := s.askQuietly(ctx, replica.History{Conversation: at.Conversation, Root: at.Root, Latest: true, Limit: 1})
+	page := s.PageEvents(reply)
+	stop := attention.Stop{Place: at}
+	if len(page) > 0 && page[0].Seq == at.Root && HasNews(&page[0]) {
+		stop.Name = page[0].Peer()
+		stop.Seq, err = s.firstUnseen(ctx, at, v, page[0].Activity.Read)
+	}
+	if err != nil || len(page) == 0 {
+		return attention.Stop{}, unlessGone(err)
+	}
+	root := event.MessageID{Conversation: at.Conversation, Seq: at.Root}
+	return stop, MoveThreadMarks(ctx, s.Link, event.ThreadMarks{root: before(stop.Seq, v.Last)})
+}
+
+// before is the number before a stop, or last if there is none.
+func before(stop, last uint64) uint64 {
+	if stop == 0 {
+		return last
+	}
+	return stop - 1
+}
+
+// firstUnseen finds the message at which a mark must stop that stands at read; 0: there is none.
+func (s *Session) firstUnseen(ctx context.Context, at attention.Place, v *attention.Visit, read uint64) (uint64, error) {
+	for after := v.Passes(read); after < v.Last; {
+		page, err := s.pageOf(ctx, attention.Gap{Place: at, After: after})
+		if seq := v.FirstUnseen(page); seq != 0 || len(page) == 0 {
+			return seq, err
+		}
+		after = page[len(page)-1].Seq
+	}
+	return 0, nil
+}
+
+// MarkPrinted moves the read marks over all that a script was given.
+func (s *Session) MarkPrinted(ctx context.Context, b attention.Batch) error {
+	marks, inThreads := b.Printed()
+	return errors.Join(MoveMarks(ctx, s.Link, marks), MoveThreadMarks(ctx, s.Link, inThreads))
+}

@@ -1,0 +1,104 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+
+	"parley/cmd/parley/internal/attention"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// Choices asks for the account's stars, closed conversations and saved messages.
+func (s *Session) Choices(ctx context.Context) (attention.Choices, error) {
+	return choicesIn(s.Query(ctx, replica.ListChoices{}, problem.Details{}))
+}
+
+// ChoicesIfKept is Choices, but a cluster that is too old for them has none.
+func (s *Session) ChoicesIfKept(ctx context.Context) (attention.Choices, error) {
+	return choicesIn(s.askQuietly(ctx, replica.ListChoices{}))
+}
+
+func choicesIn(reply replica.Reply, err error) (attention.Choices, error) {
+	if reply.Choices == nil {
+		return attention.Choices{}, err
+	}
+	return attention.ChoicesOf(reply.Choices.List), err
+}
+
+// Choose changes a choice. If the account has no room for it, those that have no effect any more make some.
+func (s *Session) Choose(ctx context.Context, c chat.SetChoice) (replica.Reply, error) {
+	reply, full := s.Decide(ctx, c, problem.Details{})
+	if !problem.HasCode(full, string(chat.TooManyChoices)) {
+		return reply, full
+	}
+	choices, err := s.Choices(ctx)
+	if err != nil {
+		return reply, err
+	}
+	joined, err := s.Conversations(ctx)
+	if err != nil {
+		return reply, err
+	}
+	useless := choices.Useless(joined)
+	if len(useless) == 0 {
+		return reply, full
+	}
+	if err := s.chooseAll(ctx, useless[:min(len(useless), atOnce)]); err != nil {
+		return reply, err
+	}
+	return s.Decide(ctx, c, problem.Details{})
+}
+
+func (s *Session) chooseAll(ctx context.Context, list []chat.SetChoice) error {
+	return Together(len(list), func(i int) error {
+		_, err := s.Link.Do(ctx, list[i])
+		return err
+	})
+}
+
+// Message reads one message. It is zero if it is erased, or the account may not read it.
+func (s *Session) Message(ctx context.Context, m event.MessageID) (event.Event, error) {
+	reply, err := s.askQuietly(ctx, replica.History{Conversation: m.Conversation, After: m.Seq - 1, Limit: 1})
+	if page := s.PageEvents(reply); len(page) > 0 && page[0].Seq == m.Seq {
+		return page[0], nil
+	}
+	return event.Event{}, unlessGone(err)
+}
+
+// SavedMessages reads them as they are now, the one that was saved last first; limit 0 is all. Like the page, it forgets
+// those that are gone.
+func (s *Session) SavedMessages(ctx context.Context, limit int) (list []event.Event, _ error) {
+	choices, err := s.Choices(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var gone []chat.SetChoice
+	for some := range slices.Chunk(choices.Saved, atOnce) {
+		messages := make([]event.Event, len(some))
+		if err := Together(len(some), func(i int) (err error) {
+			messages[i], err = s.Message(ctx, some[i])
+			return err
+		}); err != nil {
+			return nil, err
+		}
+		for i := range some {
+			if messages[i].Seq != 0 && !messages[i].Unsent() {
+				list = append(list, messages[i])
+			} else {
+				gone = append(gone, attention.Save(some[i], false))
+			}
+		}
+		if limit > 0 && len(list) >= limit {
+			list = list[:limit]
+			break
+		}
+	}
+	if !s.Settings.Stale { // an old answer may lack a message that is there
+		_ = s.chooseAll(ctx, gone) // the next list tries again
+	}
+	s.AddQuotes(ctx, list)
+	return list, nil
+}

@@ -1,0 +1,170 @@
+//go:build slow || nightly
+
+package linemode
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/attention"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/profile"
+	"parley/core/chat"
+	"parley/internal/attentiontest"
+	"parley/realnet/realnettest"
+)
+
+// Line mode reads and counts as the table says that parley tui and the page follow too.
+func TestAttentionCases(t *testing.T) {
+	attentiontest.Play(t, realnettest.Start(t, attentiontest.Options()).Upgraded(), func(t *testing.T, w *attentiontest.World) attentiontest.Client {
+		a := &app.App{Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Getenv: func(string) string { return "" }}
+		device := &profile.Device{UID: w.Ada.UID, Account: w.Ada.Name}
+		s := &cluster.Session{App: a, Profile: &profile.Profile{Device: device}, Link: deviceLink{Device: w.Ada}}
+		m := newShell(t.Context(), s, AllVerbs)
+		m.reader = &cluster.Reader{}
+		m.console = newPipeConsole(a, false)
+		m.dialogue.terminal = true
+		m.step(resumed{w.Ada.Name})
+		return sitter{t, w, m}
+	})
+}
+
+// deviceLink can only ask and give commands.
+type deviceLink struct {
+	*attentiontest.Device
+	noLink
+}
+
+type noLink struct{ app.Link }
+
+// sitter is line mode at a terminal, for a case.
+type sitter struct {
+	t *testing.T
+	*attentiontest.World
+	m *shell
+}
+
+func (s sitter) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// settle runs the shell's loop until nothing is under way.
+func (s sitter) settle() {
+	if s.m.marked != nil {
+		<-s.m.marked
+	}
+	for {
+		for _, task := range s.m.tasks.take() {
+			task()
+		}
+		if s.m.using == 0 {
+			return
+		}
+		<-s.m.tasks.bell
+	}
+}
+
+func (s sitter) Hear(seq uint64, changed bool) {
+	if seq == 0 {
+		return
+	}
+	e, err := s.m.Message(s.t.Context(), event.MessageID{Conversation: s.Conversation, Seq: seq})
+	s.must(err)
+	if changed {
+		e.Kind = event.KindEdit
+	}
+	s.m.step(came{e})
+}
+
+func (s sitter) enter(line string) {
+	s.m.step(typed{line})
+	s.settle()
+}
+
+func (s sitter) Open()       { s.enter(`\history ` + s.Name) }
+func (s sitter) OpenThread() { s.enter(fmt.Sprint(`\thread `, format.Address(s.Name), " ", s.Root)) }
+
+// WalkAway has nothing to do, because line mode moves the marks only at a key.
+func (s sitter) WalkAway() {}
+
+func (s sitter) PressKey() {
+	s.m.markedByKey = time.Time{}
+	s.m.keyPressed()
+	s.settle()
+}
+
+func (s sitter) Sign() attentiontest.Sign {
+	c, err := s.m.SummaryOf(s.t.Context(), s.Conversation)
+	s.must(err)
+	signs, err := s.m.Signs(s.t.Context(), []chat.Summary{c}, s.m.dialogue.ShownReplies())
+	s.must(err)
+	got := signs[0]
+	return attentiontest.Sign{Unread: got.Unread, Mentions: got.Mentions, Threads: got.Threads, Personal: got.Personal, Added: got.Added,
+		Starred: got.Starred, Unlisted: got.Tucked && !got.Waits()}
+}
+
+// printedMarks are those that a script's run would move in #ops, and in its thread of message 2.
+func printedMarks(d *Dialogue) (room, thread uint64) {
+	marks, inThreads := d.reading.Take().Printed()
+	return marks[opsRoom.ID], inThreads[event.MessageID{Conversation: opsRoom.ID, Seq: 2}]
+}
+
+// Line mode says once why a conversation stays unread, and what to type.
+func TestStoppedMarkIsExplained(t *testing.T) {
+	d := atTerminal()
+	d.reading.Show(inOps(2, 5, "hi"))
+	batch := d.reading.Take()
+	at := attention.Place{Conversation: opsRoom.ID}
+	unread := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 3}}}
+	mention := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 4, Mention: 2, Clear: 5}}}
+	play(t, d, []exchange{
+		{unread, `-- #ops stays unread from message 3; \history #ops shows more, \mark read #ops ends that`, ""},
+		{unread, "", ""},
+		{mention, `-- a reply in #ops mentions you; \thread #ops 2 shows its thread`, ""},
+	})
+}
+
+// What was shown is marked at the next key, if no server has answered.
+func TestMarksAreTriedAgain(t *testing.T) {
+	d := atTerminal()
+	d.reading.Show(inOps(2, 5, "hi"))
+	d.step(marksMoved{batch: d.reading.Take(), err: io.EOF})
+	if room, _ := printedMarks(d); room != 5 {
+		t.Errorf("the room is seen up to message %d, want 5", room)
+	}
+}
+
+// The root of the prompt's thread is not quoted again once it is taken back.
+func TestThreadForgetsRootThatIsTakenBack(t *testing.T) {
+	d := atTerminal()
+	root := inOps(2, 2, "secret")
+	d.to = "#ops"
+	d.thread = thread{in: "#ops", root: 2, quote: root.AsQuote()}
+	root.Kind = event.KindEdit
+	root.Edited = true
+	root.Body = ""
+	d.step(came{root})
+	if line := sendLine(d.paint.ForPeople(), d.step(typed{"hi"})[0].(send).letter); strings.Contains(line, "secret") {
+		t.Errorf("the reply is shown as %q", line)
+	}
+}
+
+// The full screen names all verbs with a slash, however the command was given. Other backslashes stay.
+func TestFullScreenHintsHaveSlashes(t *testing.T) {
+	d := atTerminal()
+	d.fullScreen = true
+	notes := cluster.JobResult{Notes: []string{`see \threads (\status too), not \nothing`}}
+	play(t, d, []exchange{
+		{typed{`\history`}, "with whom? /history NAME", ""},
+		{jobDone{result: notes}, `-- see /threads (/status too), not \nothing`, ""},
+	})
+}

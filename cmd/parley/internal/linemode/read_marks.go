@@ -1,0 +1,120 @@
+package linemode
+
+import (
+	"maps"
+	"time"
+
+	"parley/cmd/parley/internal/attention"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/internal/onpanic"
+)
+
+// When line mode moves read marks. Package attention says how far.
+
+// noteShown takes an event of the feed that is printed. Line mode shows a reply both in its conversation and in its thread.
+func (d *Dialogue) noteShown(e *event.Event) {
+	switch {
+	case d.me == "" || e.Former:
+	case e.Kind == event.KindSkipped && !e.Erased: // its line says how to read those that are left out
+		d.reading.Skip(attention.Place{Conversation: e.Conversation}, e.To)
+	case e.Kind == event.KindEdit:
+		d.reading.Retry(e.Conversation)
+	default:
+		d.reading.Show(*e)
+		d.reading.ShowInThread(*e)
+	}
+}
+
+// ShownReplies gives a copy of those that this run has shown.
+func (d *Dialogue) ShownReplies() attention.Replies { return maps.Clone(d.reading.Replies()) }
+
+// markShown marks what the dialogue has shown as read. It is called when somebody arrives, types or leaves, so a
+// terminal that nobody looks at reads nothing, and keeps no push from a phone.
+// The channel is closed when this and all earlier calls are done.
+func (m *shell) markShown() <-chan struct{} {
+	batch := m.dialogue.reading.Take()
+	forPerson := m.dialogue.terminal
+	crossings := m.reader.Crossings
+	before := m.marked
+	done := make(chan struct{})
+	m.marked = done
+	var s *cluster.Session
+	if len(batch.Visits) > 0 && m.Link != nil && m.Profile.Device != nil {
+		s = m.Borrow()
+	}
+	go func() {
+		defer close(done)
+		defer onpanic.CleanUp()
+		if before != nil {
+			<-before
+		}
+		switch {
+		case s == nil:
+		case !forPerson:
+			_ = s.MarkPrinted(m.ctx, batch) // the outbox tries again
+		default:
+			stops, err := s.MarkShown(m.ctx, batch)
+			m.tasks.post(func() {
+				if m.reader.Crossings == crossings && m.Profile.Device != nil && m.Profile.Device.UID == s.Profile.Device.UID {
+					m.step(marksMoved{batch, stops, err})
+				}
+			})
+		}
+	}()
+	return done
+}
+
+// marksMoved is the outcome of markShown at a terminal.
+type marksMoved struct {
+	batch attention.Batch
+	stops []attention.Stop
+	err   error
+}
+
+func (marksMoved) isInput() {}
+
+// marksMoved says once why a conversation stays unread, although its newest messages were shown.
+func (d *Dialogue) marksMoved(in marksMoved) (acts []Action) {
+	if in.err != nil { // people are told of an outage anyway, and the next key tries again
+		d.reading.PutBack(in.batch)
+		return nil
+	}
+	d.reading.Done(in.batch, in.stops)
+	for _, stop := range in.stops {
+		if stop.Root != 0 || in.batch.Visits[stop.Place].Here == 0 || d.stops[stop.Place] == stop.Seq {
+			continue
+		}
+		if d.stops == nil {
+			d.stops = map[attention.Place]uint64{}
+		}
+		d.stops[stop.Place] = stop.Seq
+		in := d.address(stop.Name)
+		if stop.Mention != 0 {
+			acts = append(acts, d.hint(`a reply in %s mentions you; \thread %[1]s %d shows its thread`, in, stop.Mention)...)
+		} else {
+			acts = append(acts, d.hint(`%s stays unread from message %d; \history %[1]s shows more, \mark read %[1]s ends that`, in, stop.Seq)...)
+		}
+	}
+	return acts
+}
+
+// marksByKeysEvery is how often keys move the read marks. A busy room has a new message for each of them.
+const marksByKeysEvery = time.Second
+
+// keyPressed marks what is shown before the line is finished: an answer may take longer to type than a push waits.
+func (m *shell) keyPressed() {
+	d := &m.dialogue
+	if d.mode == atWork && d.reading.IsDue() && time.Since(m.markedByKey) >= marksByKeysEvery {
+		m.markedByKey = time.Now()
+		m.markShown()
+	}
+}
+
+// awaitMarks waits for markShown, but does not keep somebody who leaves for long.
+func (m *shell) awaitMarks(marked <-chan struct{}) {
+	select {
+	case <-marked:
+	case <-time.After(m.Settings.Scaled(cluster.SettleWithin)):
+	}
+}

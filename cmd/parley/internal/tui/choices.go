@@ -1,0 +1,73 @@
+package tui
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/linemode"
+)
+
+// The keys for stars, closed conversations, saved messages and "mark as unread". The verbs do the work, and say what came of it.
+
+func (m *model) isMember() bool { return m.main.in.Member && m.main.in.ID != 0 }
+
+func (m *model) toggleStar() {
+	if m.main.in.sign.Starred {
+		m.command("/unstar")
+	} else {
+		m.command("/star")
+	}
+}
+
+func (m *model) isClosed(c *conversation) bool { return m.list.facts.Choices.Closed(&c.Summary) }
+
+func (m *model) toggleClosed() {
+	if m.isClosed(m.main.in) {
+		m.command("/reopen")
+	} else {
+		m.command("/close")
+	}
+}
+
+// leaveClosed goes on after /close, to a conversation in which nothing waits, so that nothing is read unasked. A late result must
+// not change where the person's next words go.
+func (m *model) leaveClosed(p linemode.Printed) {
+	isClose := p.Ends != nil && !p.Failed && strings.TrimSpace(p.Ends.Line[1:]) == "close"
+	if !isClose || p.Ends.Place != m.active.forShell() || m.hasTyped() || m.dialog() != nil {
+		return
+	}
+	var others []*conversation
+	for _, visited := range m.recent {
+		others = append(others, visited.in)
+	}
+	shown := m.shown()
+	others = append(others, shown...)
+	if i := slices.IndexFunc(others, func(c *conversation) bool {
+		return c != m.main.in && !c.sign.Waits() && slices.Contains(shown, c)
+	}); i >= 0 {
+		m.open(others[i])
+	}
+}
+
+func (m *model) isSaved(e *event.Event) bool { return m.list.facts.Choices.IsSaved(idOf(e)) }
+
+func (m *model) toggleSaved(e event.Event) {
+	if m.isSaved(&e) {
+		m.command(fmt.Sprint("/unsave ", e.Seq))
+	} else {
+		m.command(fmt.Sprint("/save ", e.Seq))
+	}
+}
+
+func (m *model) showSaved() {
+	d := &dialog{kind: choice, title: "Saved"}
+	m.push(d)
+	m.fill(d, false, "Nothing is saved. Select a message, and press "+m.keys.spelled("save-for-later")+".", m.backend.savedMessages)
+}
+
+func (m *model) markUnread(e event.Event) {
+	m.active.selected = 0
+	m.command(fmt.Sprint("/mark unread ", e.Seq))
+}

@@ -1,0 +1,162 @@
+package tui
+
+import (
+	"slices"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/core/chat"
+)
+
+// A text that the account may not read any more leaves the screen. It may stand in a pane, in the quote above a field, in a list
+// of messages, or in what a command has printed.
+
+// lose empties a conversation that cannot be read, and says why.
+func (m *model) lose(c *conversation, why error) {
+	c.lost = true
+	c.Summary = chat.Summary{ID: c.ID, Name: c.Name, Partner: c.Partner, Archived: c.Archived}
+	m.list.changed = true
+	for _, p := range m.panes() {
+		if p.in == c {
+			p.discard()
+			p.stale = false
+			p.selected = 0
+			p.top = position{}
+			p.failure = why
+		}
+	}
+	m.list.directory = slices.DeleteFunc(slices.Clone(m.list.directory), func(l listed) bool { return l.name == c.FullName() })
+	if c.ID != 0 {
+		m.takeOff(func(id event.MessageID) bool { return id.Conversation == c.ID }, true)
+	}
+}
+
+// dropBefore takes the messages away that are erased, or that a private room hides from its newer members.
+func (m *model) dropBefore(c *conversation, first uint64) {
+	m.inPanes(c.ID, func(p *pane) {
+		p.messages = slices.DeleteFunc(p.messages, func(msg *message) bool { return msg.Seq < first })
+		p.reload() // for the quotes
+	})
+	m.takeOff(func(id event.MessageID) bool { return id.Conversation == c.ID && id.Seq < first }, true)
+}
+
+// erased is for an erasure of which it is not known what it has hit. A pane that is out of sight would show its old
+// messages until the new ones have come.
+func (m *model) erased() {
+	for _, p := range m.recent {
+		if p != m.main {
+			p.discard()
+		}
+	}
+	m.takeOff(func(event.MessageID) bool { return true }, false)
+}
+
+// edited follows a new text, or the loss of one, outside the panes.
+func (m *model) edited(e event.Event) {
+	for _, d := range m.drafts {
+		if d.about != nil && d.about.Conversation == e.Conversation && d.about.Seq == e.Seq {
+			m.reviseQuote(d, e)
+		}
+	}
+	hit := func(id event.MessageID) bool { return id == event.MessageID{Conversation: e.Conversation, Seq: e.Seq} }
+	m.closeOutput(hit)
+	m.reviseLists(hit)
+}
+
+// takeOff takes messages away outside the panes. If it is not certain that they are gone, it asks again for those that it can.
+func (m *model) takeOff(hit func(event.MessageID) bool, certain bool) {
+	m.closeOutput(hit)
+	m.reviseLists(hit)
+	for _, d := range m.drafts {
+		switch {
+		case d.about == nil || !hit(idOf(d.about)):
+		case certain:
+			m.reviseQuote(d, event.Event{})
+		default:
+			m.checkQuote(d)
+		}
+	}
+}
+
+func idOf(e *event.Event) event.MessageID {
+	return event.MessageID{Conversation: e.Conversation, Seq: e.Seq}
+}
+
+// checkQuote asks for the message that a draft is about, because an event may have been missed.
+func (m *model) checkQuote(d *draft) {
+	about := d.about
+	id := idOf(about)
+	ask(m, func() (event.Event, error) { return m.backend.message(id) }, func(e event.Event, err error) {
+		if err == nil && d.about == about {
+			m.reviseQuote(d, e)
+		}
+	})
+}
+
+// reviseQuote takes the present state of the message that a draft is about, which is zero if that is gone. What the person has
+// written stays.
+func (m *model) reviseQuote(d *draft, now event.Event) {
+	old, _ := event.CutFiles(d.about.Body, d.about.Files)
+	isGone := now.Seq == 0
+	switch {
+	case d.editing && (isGone || now.Unsent()) && d.Text() == old:
+		d.cancel()
+	case d.editing:
+	case isGone:
+		d.cancel()
+	default:
+		about := *d.about
+		about.Body = now.Body
+		about.Files = now.Files
+		about.Edited = now.Edited
+		about.RemovedBy = now.RemovedBy
+		about.AuthorErased = now.AuthorErased
+		d.about = &about
+	}
+}
+
+// noteQuoted remembers the messages whose texts a command has printed.
+func (m *model) noteQuoted(list []linemode.Quoted) {
+	if len(list) == 0 {
+		return
+	}
+	ids := map[string]chat.ConversationID{}
+	for _, c := range m.list.all {
+		ids[format.Address(c.FullName())] = c.ID
+	}
+	for _, q := range list {
+		m.printedMessages = append(m.printedMessages, event.MessageID{Conversation: ids[q.In], Seq: q.Seq})
+	}
+}
+
+// closeOutput takes what a command has printed away if it has one of these messages. Its lines cannot be revised.
+func (m *model) closeOutput(hit func(event.MessageID) bool) {
+	if slices.ContainsFunc(m.printedMessages, hit) && !m.output.isHelp {
+		m.output = output{}
+		m.printedMessages = nil
+		m.brief("The list is closed: its messages have changed.")
+	}
+}
+
+// reviseLists empties the rows of these messages in the open lists, and asks what they say now. No row moves, because the
+// person may be about to press Enter.
+func (m *model) reviseLists(hit func(event.MessageID) bool) {
+	for _, d := range m.dialogs {
+		for i, id := range d.listed {
+			if i >= len(d.items) || !hit(id) {
+				continue
+			}
+			row := &d.items[i]
+			row.left = faint("…")
+			ask(m, func() (event.Event, error) { return m.backend.message(id) }, func(e event.Event, err error) {
+				switch {
+				case e.Seq != 0:
+					row.left = bold(m.label(e.Peer())) + " " + m.quote(e.AsQuote())
+				case err == nil:
+					row.left = faint("(this message is erased, or you may not read it any more)")
+				}
+			})
+		}
+	}
+}

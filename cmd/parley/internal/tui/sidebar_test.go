@@ -1,0 +1,133 @@
+//go:build slow || nightly
+
+package tui
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	tea "charm.land/bubbletea/v2"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/linemode"
+	"parley/core/chat"
+)
+
+// addMany adds conversations whose names have their ids.
+func (w *team) addMany(form string, n int) (last chat.ConversationID) {
+	for range n {
+		last = chat.ConversationID(len(w.rooms) + 1)
+		w.rooms = append(w.rooms, &fakeRoom{Summary: chat.Summary{ID: last, Name: fmt.Sprintf(form, last), Member: true}})
+	}
+	return last
+}
+
+// sidebar gives its rows, with single spaces.
+func (w *team) sidebar() (rows []string) {
+	for line := range strings.Lines(w.screen()) {
+		if left, _, found := strings.Cut(line, "│"); found && strings.TrimSpace(left) != "" {
+			rows = append(rows, strings.Join(strings.Fields(left), " "))
+		}
+	}
+	return rows
+}
+
+func (w *team) lists(want ...string) {
+	w.Helper()
+	for _, row := range want {
+		if !slices.Contains(w.sidebar(), row) {
+			w.Fatalf("the list lacks %q:\n%s", row, w.screen())
+		}
+	}
+}
+
+// Conversations that are read give way to those in which something waits, and those to what is personal, wherever the list
+// is scrolled to. The open one stays in sight.
+func TestWhatWaitsIsInSight(t *testing.T) {
+	for _, height := range []int{10, 24, 50} {
+		w := newTeam(t)
+		room := w.addMany("#room-%d", 40)
+		person := w.addMany("zed%d", 40)
+		w.start(80, height)
+		w.chatter(room, 1)
+		w.chatter(person, 2)
+		w.tell()
+		w.lists("#room-45 1", "zed85 2", "#general")
+		for id := range chat.ConversationID(30) {
+			w.chatter(room-id-1, 1)
+		}
+		w.post(room, "bob", event.Event{Body: "@ada", Mention: true})
+		w.tell()
+		w.tell()
+		w.lists("#room-45 @1 2", "zed85 2", "#general")
+		if height > 10 {
+			w.tell(tea.MouseWheelMsg{Y: 5, Button: tea.MouseWheelDown})
+			w.lists("#room-45 @1 2", "zed85 2", "#room-10")
+		}
+	}
+}
+
+// Stars stand first, people by their newest message, and a closed conversation only while it is open.
+func TestListFollowsChoices(t *testing.T) {
+	w := sampleTeam(t)
+	w.room(withBob).Read = 2
+	w.room(w.addMany("zed%d", 1)).LastIndex = 9
+	w.choices = []chat.Choice{{Key: "star:5", Value: "1"}, {Key: "closed:3", Value: "2"}, {Key: "saved:1:3", Value: "1"}}
+	w.start(80, 24)
+	want := []string{"Mentions 1", "Threads", "Saved 1", "Starred", "#東京", "Rooms", "#general", "#ops @1 1", "Direct", "zed6", "bob, cy"}
+	if got := w.sidebar(); !slices.Equal(got, want) {
+		t.Errorf("the list is %q, want %q", got, want)
+	}
+	w.press("^k bob enter")
+	w.lists("bob")
+	w.tell(linemode.Printed{Lines: []string{"closed"}, Ends: &linemode.Command{Place: w.m.active.forShell(), Line: "/close"}})
+	w.sees("Message #general", 1)
+}
+
+// The keys for choices undo what holds, and the list of saved messages leads to each.
+func TestKeysForChoices(t *testing.T) {
+	for keys, want := range map[string]string{
+		"alt+s":                    "#general 0 /unstar",
+		"^k bob enter alt+s alt+x": "bob 0 /star; bob 0 /close",
+		"up *":                     "#general 0 /save 4",
+		"alt+v enter *":            "bob 0 /unsave 2",
+		"up up alt+m":              "#general 0 /mark unread 3",
+	} {
+		w := sampleTeam(t)
+		w.choices = []chat.Choice{{Key: "star:1", Value: "1"}, {Key: "saved:3:2", Value: "1"}}
+		w.start(80, 24).press(keys)
+		if got := strings.Join(w.did, "; "); got != want {
+			t.Errorf("%s: got %q, want %q", keys, got, want)
+		}
+	}
+}
+
+// People have their display names, unless those could be taken for others, and a sign while they are online.
+func TestPeopleInTheList(t *testing.T) {
+	w := newTeam(t)
+	w.addMany("eve%d", 3)
+	w.persons = []chat.Person{{Name: "bob", DisplayName: "Bob Ström", Online: true}, {Name: "cy", DisplayName: "Cy Young"},
+		{Name: "eve6", DisplayName: "CY"}, {Name: "eve7", DisplayName: "#ops"}, {Name: "eve8", DisplayName: "Eve ●"}}
+	w.start(80, 24).lists("Bob Ström ●", "Bob, Cy", "eve6", "eve7", "eve8")
+	w.persons[0].Online = false
+	w.tell(tick(w.m.now.Add(personLasts)))
+	w.lists("Bob Ström")
+}
+
+// BenchmarkKeyWithManyConversations types into a screen whose account has 5,000 conversations, each with an unread message.
+func BenchmarkKeyWithManyConversations(b *testing.B) {
+	w := newTeam(b)
+	w.start(120, 36)
+	var list []chat.Summary
+	for i := range 5000 {
+		name := fmt.Sprint([]string{"#room", "person"}[i%2], i)
+		list = append(list, chat.Summary{ID: chat.ConversationID(100 + i), Name: name, Member: true, Unread: 1, Last: 1})
+	}
+	w.m.merge(list...)
+	for b.Loop() {
+		w.m.Update(keyOf("left"))
+		w.m.View()
+	}
+}

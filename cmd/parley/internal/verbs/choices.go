@@ -1,0 +1,298 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/attention"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// Stars, closed conversations and saved messages. They belong to the account, so the page has them too.
+
+// choiceVerbs are the rows of the table for them.
+var choiceVerbs = []verb{
+	conversationRow(star, verb{use: "star CONV", short: "Keep a conversation at the top of your list",
+		line: `\star [#ROOM|@NAME]`, help: "keep the prompt's conversation, or that one, at the top"}),
+	conversationRow(unstar, verb{use: "unstar CONV", short: "Take the star of a conversation away",
+		line: `\unstar [#ROOM|@NAME]`, help: "take its star away"}),
+	listRow(listStars, verb{use: "stars", short: "Print the conversations that have a star",
+		line: `\stars`, help: "the conversations with a star"}),
+	conversationRow(closeConversation, verb{use: "close CONV", short: "Take a person or a group off your list, until the next message",
+		line: `\close [@NAME]`, help: "take a person or a group off the list, until the next message"}),
+	conversationRow(reopen, verb{use: "reopen CONV", short: "Put a closed conversation back on your list",
+		line: `\reopen [@NAME]`, help: "put it back"}),
+	listRow(listClosed, verb{use: "closed", short: "Print the conversations that you have closed",
+		line: `\closed`, help: "the closed conversations"}),
+	{use: "only-unread [on|off]", short: "Leave what is read out of your list, or show it again", group: groupList,
+		arguments: []argument{argWord}, words: []string{"on", "off"}, command: onlyUnreadCommand,
+		line: `\only-unread [on|off]`, help: "list only what is unread", section: linemode.ForList, typed: typedOnlyUnread},
+	{use: "save CONV NUMBER", short: "Save a message for later", group: groupList, arguments: oneMessage, command: messageCommand(saveMessage),
+		line: `\save N`, help: "save message N for later", section: linemode.ForList, typed: typedSave},
+	{use: "unsave CONV NUMBER", short: "Take a message off your saved ones", group: groupList, arguments: oneMessage,
+		command: messageCommand(unsaveMessage),
+		line:    `\unsave N`, help: "take it off the saved ones", section: linemode.ForList, typed: typedSave},
+	{use: "saved", short: "Print your saved messages, the last saved first", group: groupList, command: savedCommand,
+		line: `\saved`, help: "your saved messages", section: linemode.ForList, typed: typedSaved},
+}
+
+// conversationRow completes the row of a verb that takes one conversation. In line mode that of the prompt will do.
+func conversationRow(job func(name string) cluster.Job, v verb) verb {
+	v.group = groupList
+	v.section = linemode.ForList
+	v.arguments = []argument{argConversation}
+	v.command = func(a *app.App) *cobra.Command {
+		return &cobra.Command{Args: args(cobra.ExactArgs(1)), RunE: func(cmd *cobra.Command, list []string) error {
+			return runSingle(cmd.Context(), a, job(format.Bare(list[0])))
+		}}
+	}
+	v.typed = func(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+		switch name := cmp.Or(strings.TrimSpace(c.Rest), d.Conversation()); {
+		case name == "":
+			return d.Invalid(c.Line, whichConversation)
+		case strings.Contains(name, " "):
+			return d.Invalid(c.Line, "it is "+v.line)
+		default:
+			return d.Run(job(format.Bare(name)))
+		}
+	}
+	return v
+}
+
+// listRow completes the row of a verb that takes nothing.
+func listRow(job cluster.Job, v verb) verb {
+	v.group = groupList
+	v.section = linemode.ForList
+	v.command = func(a *app.App) *cobra.Command {
+		return &cobra.Command{Args: args(cobra.NoArgs), RunE: func(cmd *cobra.Command, _ []string) error {
+			return runSingle(cmd.Context(), a, job)
+		}}
+	}
+	v.typed = func(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+		if strings.TrimSpace(c.Rest) != "" {
+			return d.Invalid(c.Line, "nothing may follow "+v.line)
+		}
+		return d.Run(job)
+	}
+	return v
+}
+
+func star(name string) cluster.Job {
+	return chooseFor(name, "starred", "%s has a star.", func(c *chat.Summary) chat.SetChoice { return attention.Star(c, true) })
+}
+
+func unstar(name string) cluster.Job {
+	return chooseFor(name, "unstarred", "%s has no star.", func(c *chat.Summary) chat.SetChoice { return attention.Star(c, false) })
+}
+
+func closeConversation(name string) cluster.Job {
+	if chat.IsRoom(name) {
+		return func(context.Context, *cluster.Session) (cluster.JobResult, error) {
+			return cluster.JobResult{}, &problem.Error{Exit: exit.Usage, Text: "only a person or a group can be closed; mute a room, or leave it",
+				Hint: "parley room leave ROOM"}
+		}
+	}
+	const text = "%s is closed until it has a new message."
+	return chooseFor(name, "closed", text, func(c *chat.Summary) chat.SetChoice { return attention.Close(c, true) })
+}
+
+func reopen(name string) cluster.Job {
+	return chooseFor(name, "reopened", "%s is on your list.", func(c *chat.Summary) chat.SetChoice { return attention.Close(c, false) })
+}
+
+// chooseFor changes a choice about one of the account's conversations. text has a place for its address.
+func chooseFor(name, state, text string, choice func(*chat.Summary) chat.SetChoice) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		if err := cluster.CheckConversation(name); err != nil {
+			return r, err
+		}
+		list, err := listUnread(ctx, s, name)
+		if err != nil {
+			return r, err
+		}
+		c := &list[0]
+		address := format.Address(c.FullName())
+		if c.ID == 0 {
+			return r, &problem.Error{Exit: exit.Data, Code: string(chat.NoSuchMessage), Hint: "parley send TO TEXT",
+				Text: address + " is not on your list before its first message"}
+		}
+		reply, err := s.Choose(ctx, choice(c))
+		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: address}
+		r = cluster.Decided(reply, receipt, fmt.Sprintf(text, s.Painter().Address(c.FullName())))
+		if state == "closed" && s.Painter().People && unreadFor(s, *c) > 0 {
+			r.Notes = []string{"it stays on the list while something in it is unread"}
+		}
+		return r, err
+	}
+}
+
+// listedJSON is a conversation about which the account has made a choice.
+type listedJSON struct {
+	V       int    `json:"v"`
+	T       string `json:"t"` // conversation
+	Conv    string `json:"conv"`
+	Starred bool   `json:"starred"`
+	Closed  bool   `json:"closed"`
+}
+
+func listStars(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+	return listChosen(ctx, s, "no conversation has a star", func(c listedJSON) bool { return c.Starred })
+}
+
+func listClosed(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+	return listChosen(ctx, s, "no conversation is closed", func(c listedJSON) bool { return c.Closed })
+}
+
+func listChosen(ctx context.Context, s *cluster.Session, none string, fits func(listedJSON) bool) (r cluster.JobResult, _ error) {
+	choices, err := s.Choices(ctx)
+	if err != nil {
+		return r, err
+	}
+	list, err := s.Conversations(ctx)
+	slices.SortFunc(list, func(a, b chat.Summary) int { return strings.Compare(a.Name, b.Name) })
+	for _, c := range list {
+		object := listedJSON{1, "conversation", format.Address(c.FullName()), choices.Starred(c.ID), choices.Closed(&c)}
+		if fits(object) {
+			r.Add(object, s.Painter().Address(c.FullName()))
+		}
+	}
+	if len(r.Lines) == 0 {
+		r.Notes = []string{none}
+	}
+	return r, err
+}
+
+// filterJSON says whether the list of conversations leaves out what is read.
+type filterJSON struct {
+	V   int    `json:"v"`
+	T   string `json:"t"` // only_unread
+	On  bool   `json:"on"`
+	Pos uint64 `json:"pos,omitempty"` // of a change
+}
+
+func onlyUnreadCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.MaximumNArgs(1)),
+		Long: `With on, the list of conversations in parley tui and in the page has only those in which something waits,
+those with a draft, and the open one. Without an argument, print whether that is so.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			job, err := onlyUnread(strings.Join(list, ""))
+			if err != nil {
+				return err
+			}
+			return runSingle(cmd.Context(), a, job)
+		},
+	}
+}
+
+func typedOnlyUnread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	job, err := onlyUnread(strings.TrimSpace(c.Rest))
+	if err != nil {
+		return d.Refuse(err)
+	}
+	return d.Run(job)
+}
+
+func onlyUnread(word string) (cluster.Job, error) {
+	if word != "" && word != "on" && word != "off" {
+		return nil, badNotifyWords("only-unread", "only-unread can be on or off, not %.40q", word)
+	}
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
+		choices := attention.Choices{OnlyUnread: word == "on"}
+		var reply replica.Reply
+		if word == "" {
+			choices, err = s.Choices(ctx)
+		} else {
+			reply, err = s.Choose(ctx, attention.OnlyUnread(choices.OnlyUnread))
+		}
+		text := "Your list also has the conversations that are read."
+		if choices.OnlyUnread {
+			text = "Your list has only what is unread."
+		}
+		return cluster.Decided(reply, filterJSON{1, "only_unread", choices.OnlyUnread, uint64(reply.Pos.Index)}, text), err
+	}, nil
+}
+
+func saveMessage(m messageRef) cluster.Job   { return setSaved(m, true) }
+func unsaveMessage(m messageRef) cluster.Job { return setSaved(m, false) }
+
+// typedSave is \save and \unsave.
+func typedSave(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	return typedAbout(d, c, "", func(m messageRef, _ []string) cluster.Job { return setSaved(m, c.Verb == "save") })
+}
+
+// setSaved looks a message up before it saves it, because servers take any number in a choice.
+func setSaved(m messageRef, saved bool) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		_, seq, err := m.find(ctx, s)
+		if err != nil {
+			return r, err
+		}
+		c, err := s.Summary(ctx, m.name)
+		if err != nil {
+			return r, err
+		}
+		id := event.MessageID{Conversation: c.ID, Seq: seq}
+		found := c.ID != 0
+		if found && saved {
+			var e event.Event
+			e, err = s.Message(ctx, id)
+			found = e.Seq != 0 && !e.Unsent()
+		}
+		if err != nil || !found {
+			return r, cmp.Or(err, error(problem.Refusal(0, string(chat.NoSuchMessage), problem.Details{Name: c.FullName(), Seq: seq}).Local()))
+		}
+		reply, err := s.Choose(ctx, attention.Save(id, saved))
+		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "saved", Pos: uint64(reply.Pos.Index), Seq: seq}
+		receipt.Conv = format.Address(c.FullName())
+		text := "Message %d in %s is saved for later."
+		if !saved {
+			receipt.State = "unsaved"
+			text = "Message %d in %s is not saved."
+		}
+		return cluster.Decided(reply, receipt, fmt.Sprintf(text, seq, s.Painter().Address(c.FullName()))), err
+	}
+}
+
+func savedCommand(a *app.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Args: args(cobra.NoArgs),
+		Long: `Print the messages that you have saved, here or in the page. Saving makes no copy, so each has its present text.
+The list forgets a message that was taken back or erased, or that you may not read any more.`,
+	}
+	return withLimit(0, cmd, func(cmd *cobra.Command, _ []string, limit int) error {
+		return runSingle(cmd.Context(), a, listSaved(limit))
+	})
+}
+
+func typedSaved(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	if strings.TrimSpace(c.Rest) != "" {
+		return d.Invalid(c.Line, `\saved lists your saved messages, and \save N saves one`)
+	}
+	return d.Run(listSaved(0))
+}
+
+func listSaved(limit int) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		list, err := s.SavedMessages(ctx, limit)
+		r.AddMessages(s.Painter(), list)
+		if len(list) == 0 {
+			r.Notes = []string{"nothing is saved"}
+		}
+		return r, err
+	}
+}

@@ -1,0 +1,88 @@
+// Package attentiontest is for tests: one table of what is read and what waits, which line mode, parley tui and the page must
+// all follow. Play tells each case to a real server, and to one of these clients.
+package attentiontest
+
+// Sign is what a client says of a conversation.
+type Sign struct {
+	Unread, Mentions, Threads int
+
+	Personal bool // something waits that notifies
+	Added    bool
+	Starred  bool
+	Unlisted bool
+}
+
+// The conversations of cases. Ada has read the first message of each, which Bob has written.
+const (
+	room    = "room"
+	invited = "invited" // a room to which Bob has then added her
+	direct  = "direct"
+	group   = "group"
+)
+
+// Case is a story, and the sign that Ada's client must show at its end. A story has these words, in which N counts its
+// messages, with 1 for the first one of the conversation:
+//
+//	say, reply, also     Bob writes: in the conversation, in the thread of message 1, or in both. @ada or @channel may follow
+//	unsend:N             he takes a message back
+//	own                  Ada writes on her phone. There she does the following too:
+//	follow, star, close, only-unread, everything, mentions, mute
+//	read, read-thread    she marks the conversation or the thread as read
+//	unread:N, unread-thread:N
+//	start                her client starts. Without this word, it does so at the end
+//	open, thread         she has it show the conversation, or the thread
+//	key                  she presses a key
+//	away                 she leaves the client for some minutes. Its window keeps the focus
+type Case struct {
+	Name, In, Story string
+	Want            Sign
+}
+
+// Cases is the table.
+var Cases = []Case{
+	{"a room counts its messages, but not one's own", room, "say own say", Sign{Unread: 2}},
+	{"a direct message is personal", direct, "say", Sign{Unread: 1, Personal: true}},
+	{"a mention is personal", room, "say say@ada", Sign{Unread: 2, Mentions: 1, Personal: true}},
+	{"what was taken back does not wait", direct, "say say unsend:2", Sign{Unread: 1, Personal: true}},
+	{"nor if the client hears of that", room, "start say@ada unsend:2", Sign{}},
+	{"a room to which one was added waits", invited, "", Sign{Added: true}},
+
+	{"everything makes a room personal", room, "everything say", Sign{Unread: 1, Personal: true}},
+	{"everything leaves out other people's threads", room, "everything reply", Sign{}},
+	{"mentions counts nothing else", direct, "mentions say", Sign{}},
+	{"mentions keeps mentions and threads", room, "mentions follow say say@ada reply", Sign{Mentions: 1, Threads: 1, Personal: true}},
+	{"mute leaves silent signs", group, "mute follow say say@ada reply", Sign{Mentions: 1, Threads: 1}},
+	{"a new level holds at once", room, "say start mute", Sign{}},
+
+	{"a room leaves replies to its threads", room, "follow reply reply", Sign{Threads: 1, Personal: true}},
+	{"a group counts them, each once", group, "follow reply also", Sign{Unread: 2, Threads: 1, Personal: true}},
+	{"a reply that was taken back does not wait", room, "follow reply unsend:2", Sign{}},
+	{"a reply in both is read in the conversation", room, "follow also start open key", Sign{}},
+	{"or in its thread", room, "follow also start thread key", Sign{}},
+	{"a conversation does not read its threads", room, "follow reply say start open key", Sign{Threads: 1, Personal: true}},
+	{"a thread does not read its conversation", room, "follow say reply start thread key", Sign{Unread: 1}},
+
+	{"a mention waits in a followed thread", room, "reply@ada say start open key", Sign{Mentions: 1, Threads: 1, Personal: true}},
+	{"until that is read, on any device", room, "reply@ada start read-thread", Sign{}},
+	{"a mention in another thread stops the mark", room, "reply@channel say start open key say key",
+		Sign{Unread: 2, Mentions: 1, Personal: true}},
+	{"until it was shown", room, "reply@channel say start open key thread key", Sign{}},
+	{"or is taken back", room, "reply@channel say start open key unsend:2 key", Sign{}},
+	{"or the conversation is marked as read", room, "reply@channel say start open key read say key", Sign{}},
+
+	{"what is shown to a person is read", direct, "say start open key say key", Sign{}},
+	{"a person who has walked away reads nothing", direct, "start open key away say", Sign{Unread: 1, Personal: true}},
+	{"nor in a thread", room, "follow start thread key away reply", Sign{Threads: 1, Personal: true}},
+	{"until they are back", direct, "start open key away say key", Sign{}},
+
+	{"marked as unread stays so", direct, "say start open key unread:2 say key", Sign{Unread: 2, Personal: true}},
+	{"until the next visit", direct, "say start open key unread:2 say key open key", Sign{}},
+	{"a thread stays unread too", room, "follow reply start thread key unread-thread:2 reply key", Sign{Threads: 1, Personal: true}},
+
+	{"a star holds", room, "start star", Sign{Starred: true}},
+	{"a closed conversation leaves the list", direct, "close", Sign{Unlisted: true}},
+	{"but not while something waits", direct, "say close", Sign{Unread: 1, Personal: true}},
+	{"a message brings it back", direct, "close say read", Sign{}},
+	{"the filter hides what is read", room, "only-unread star", Sign{Starred: true, Unlisted: true}},
+	{"and keeps what waits", room, "only-unread mute say@ada", Sign{Mentions: 1}},
+}

@@ -1,0 +1,208 @@
+package attentiontest
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/realnettest"
+)
+
+// Client is Ada's. Each method returns when the client has nothing more to ask or to tell the server.
+type Client interface {
+	// Hear brings a new or changed message as the feed would. With seq 0 a mark or a choice has changed.
+	Hear(seq uint64, changed bool)
+	Open()
+	OpenThread()
+	PressKey()
+	WalkAway()
+	Sign() Sign
+}
+
+// Password is that of all accounts.
+const Password = "right"
+
+// Options are those of a cluster for Play.
+func Options() realnettest.Options {
+	settings := realnettest.Settings()
+	settings.MultiLogin = true
+	return realnettest.Options{Size: 1, Settings: &settings, NoSearch: true}
+}
+
+// World is a case under way. Each has accounts of its own.
+type World struct {
+	Ada          *Device
+	Conversation chat.ConversationID
+	Name         string // of the conversation, for Ada
+	Root         uint64 // its first message
+
+	t      *testing.T
+	bob    *Device
+	bobsTo string
+	seqs   []uint64 // of the story's messages
+}
+
+// Device has the two methods of a client's link that read and write. Any goroutine may call them.
+type Device struct {
+	Name string
+	UID  chat.UID
+
+	mu     sync.Mutex
+	person *realnettest.Person
+}
+
+// Ask makes a query.
+func (d *Device) Ask(ctx context.Context, q replica.Query, _ bool) (replica.Reply, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.person.Query(ctx, q)
+}
+
+// Do gives a command.
+func (d *Device) Do(ctx context.Context, cmd chat.Command, _ ...string) (replica.Reply, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.person.Command(ctx, cmd)
+}
+
+// Play runs each case as a subtest. start starts Ada's client.
+func Play(t *testing.T, c *realnettest.Cluster, start func(*testing.T, *World) Client) {
+	cy := signUp(t, c, "cy")
+	for i, one := range Cases {
+		t.Run(one.Name, func(t *testing.T) {
+			w := &World{t: t, Ada: signUp(t, c, fmt.Sprint("ada", i)), bob: signUp(t, c, fmt.Sprint("bob", i))}
+			w.begin(one.In, fmt.Sprint("#r", i), cy.Name)
+			before, after, _ := strings.Cut(one.Story, "start")
+			for word := range strings.FieldsSeq(before) {
+				w.happen(word)
+			}
+			client := start(t, w)
+			actions := map[string]func(){"open": client.Open, "thread": client.OpenThread, "key": client.PressKey, "away": client.WalkAway}
+			for word := range strings.FieldsSeq(after) {
+				if act := actions[word]; act != nil {
+					act()
+					continue
+				}
+				seq := w.happen(word)
+				client.Hear(seq, strings.HasPrefix(word, "unsend"))
+			}
+			if got := client.Sign(); got != one.Want {
+				t.Errorf("after %q\n got %+v\nwant %+v", one.Story, got, one.Want)
+			}
+		})
+	}
+}
+
+func signUp(t *testing.T, c *realnettest.Cluster, name string) *Device {
+	p := realnettest.NewPerson(name, Password, c.Addresses())
+	t.Cleanup(p.Close)
+	p.Signup(t)
+	reply, err := p.Query(t.Context(), replica.Whoami{})
+	if err != nil || reply.Identity == nil {
+		t.Fatalf("who is %s? %v %s", name, err, reply.Code)
+	}
+	return &Device{Name: name, UID: reply.Identity.UID, person: p}
+}
+
+func (w *World) must(d *Device, cmd chat.Command) chat.Result {
+	w.t.Helper()
+	reply, err := d.Do(w.t.Context(), cmd)
+	if err != nil || reply.Code != "" {
+		w.t.Fatalf("%s: %+v: %v %s", d.Name, cmd, err, reply.Code)
+	}
+	return reply.Result
+}
+
+func (w *World) begin(kind, roomName, third string) {
+	in := chat.Where{Name: roomName}
+	w.Name = roomName
+	w.bobsTo = roomName
+	switch kind {
+	case direct:
+		w.Name = w.bob.Name
+		w.bobsTo = w.Ada.Name
+	case group:
+		w.Name = strings.Join([]string{w.Ada.Name, w.bob.Name, third}, ",")
+		w.bobsTo = w.Name
+	default:
+		w.must(w.bob, chat.ChangeRoom{Op: chat.CreateRoom, Room: in})
+	}
+	if kind == room {
+		w.must(w.Ada, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
+	}
+	w.Root = w.happen("say")
+	if kind == invited {
+		w.must(w.bob, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: w.Ada.Name})
+	} else {
+		w.happen("read")
+	}
+}
+
+var (
+	placements = map[string]chat.Placement{"say": chat.InConversation, "reply": chat.InThread, "also": chat.InBoth}
+	levels     = map[string]chat.NotifyLevel{"everything": chat.NotifyEverything, "mentions": chat.NotifyMentions, "mute": chat.NotifyNothing}
+)
+
+// happen does what a word of a story says. It gives the number of the message that is new or changed, if there is one.
+func (w *World) happen(word string) uint64 {
+	word, mention, _ := strings.Cut(word, "@")
+	word, number, _ := strings.Cut(word, ":")
+	var seq uint64
+	if n, err := strconv.Atoi(number); err == nil {
+		seq = w.seqs[n-1]
+	}
+	switch word {
+	case "say", "reply", "also":
+		text := map[string]string{"": "hello", "ada": "@" + w.Ada.Name, "channel": "@channel"}[mention]
+		return w.write(w.bob, chat.Send{To: w.bobsTo, Body: text, Placement: placements[word]})
+	case "own":
+		return w.write(w.Ada, chat.Send{To: w.Name, Body: "hello"})
+	case "unsend":
+		w.must(w.bob, chat.Unsend{In: chat.Where{ID: w.Conversation}, Seq: seq})
+		return seq
+	}
+	w.must(w.Ada, w.onPhone(word, seq))
+	return 0
+}
+
+func (w *World) write(d *Device, c chat.Send) uint64 {
+	if c.Placement != chat.InConversation {
+		c.ReplyTo = w.Root
+	}
+	r := w.must(d, c)
+	w.Conversation = r.Conversation
+	w.seqs = append(w.seqs, r.Seq)
+	return r.Seq
+}
+
+func (w *World) onPhone(word string, seq uint64) chat.Command {
+	in := chat.Where{ID: w.Conversation}
+	last := w.seqs[len(w.seqs)-1]
+	switch word {
+	case "follow":
+		return chat.Follow{In: in, Seq: w.Root}
+	case "star":
+		return chat.SetChoice{Key: fmt.Sprint("star:", in.ID), Value: "1"}
+	case "close":
+		return chat.SetChoice{Key: fmt.Sprint("closed:", in.ID), Value: fmt.Sprint(last)}
+	case "only-unread":
+		return chat.SetChoice{Key: word, Value: "1"}
+	case "everything", "mentions", "mute":
+		return chat.SetNotifyLevel{In: in, Level: levels[word]}
+	case "read":
+		return chat.MarkRead{In: in, Seq: last}
+	case "read-thread":
+		return chat.MarkThread{In: in, Root: w.Root, Seq: last}
+	case "unread":
+		return chat.MarkRead{In: in, Seq: seq - 1, Back: true}
+	case "unread-thread":
+		return chat.MarkThread{In: in, Root: w.Root, Seq: seq - 1, Back: true}
+	}
+	w.t.Fatalf("a story has the word %q", word)
+	return nil
+}

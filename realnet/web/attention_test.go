@@ -1,0 +1,82 @@
+//go:build slow || nightly
+
+package web
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/dop251/goja"
+
+	"parley/internal/attentiontest"
+)
+
+// attentionScript is testdata/attention.js, with the page's own code wherever that has a line "// page: FILE", or
+// "// page: FILE PATTERN" for one member of a class that otherwise needs a browser.
+func attentionScript(t *testing.T) string {
+	world, err := os.ReadFile("testdata/attention.js")
+	check(t, err)
+	sources := pageSources()
+	moduleSyntax := regexp.MustCompile(`(?m)^import [^;]*;|^export `)
+	return regexp.MustCompile(`// page: .*`).ReplaceAllStringFunc(string(world), func(line string) string {
+		file, pattern, isPart := strings.Cut(strings.TrimPrefix(line, "// page: "), " ")
+		code := moduleSyntax.ReplaceAllString(sources[file], "")
+		if isPart {
+			code = regexp.MustCompile(`(?ms)` + pattern).FindString(code)
+		}
+		if code == "" {
+			t.Fatalf("nothing fits %q", line)
+		}
+		return code
+	})
+}
+
+// The page reads and counts as the table says that line mode and parley tui follow too.
+func TestAttentionCases(t *testing.T) {
+	c := start(t, Config{}, attentiontest.Options()).Upgraded()
+	program, err := goja.Compile("attention.js", attentionScript(t), true)
+	check(t, err)
+	attentiontest.Play(t, c, func(t *testing.T, w *attentiontest.World) attentiontest.Client {
+		v := visit(t, c, 0)
+		v.want(http.StatusOK, "POST", "/api/session", fmt.Sprintf(`{"login":{"name":%q},"password":%q}`, w.Ada.Name, attentiontest.Password))
+		tab := scriptTab{t, goja.New()}
+		check(t, tab.vm.Set("call", v.socket().call))
+		check(t, tab.vm.Set("world", map[string]any{"me": int(w.Ada.UID), "id": int(w.Conversation), "root": int(w.Root)}))
+		_, err := tab.vm.RunProgram(program)
+		check(t, err)
+		tab.run("settle()")
+		return tab
+	})
+}
+
+// scriptTab is the page in that script.
+type scriptTab struct {
+	t  *testing.T
+	vm *goja.Runtime
+}
+
+func (s scriptTab) run(call string) goja.Value {
+	s.t.Helper()
+	value, err := s.vm.RunString(call)
+	check(s.t, err)
+	promise := value.Export().(*goja.Promise)
+	if promise.State() != goja.PromiseStateFulfilled {
+		s.t.Fatalf("%s: %v", call, promise.Result())
+	}
+	return promise.Result()
+}
+
+func (s scriptTab) Hear(seq uint64, _ bool) { s.run(fmt.Sprintf("hear(%d)", seq)) }
+func (s scriptTab) Open()                   { s.run("show(0)") }
+func (s scriptTab) OpenThread()             { s.run("show(world.root)") }
+func (s scriptTab) PressKey()               { s.run("pressKey()") }
+func (s scriptTab) WalkAway()               { s.run("walkAway()") }
+
+func (s scriptTab) Sign() (sign attentiontest.Sign) {
+	check(s.t, s.vm.ExportTo(s.run("sign()"), &sign))
+	return sign
+}

@@ -1,0 +1,32 @@
+// Whether somebody is at the page. A window keeps the focus when its user walks away, and must then read nothing, or
+// the phone would stay silent. The terminal has the same rule, in package attention.
+
+const PRESENT_MS = 60000; // after a key, a touch or a move of the pointer
+
+let lastSign = performance.now();
+/** @type {(() => void)[]} */
+const returnListeners = [];
+
+export const isPresent = () => performance.now() - lastSign <= PRESENT_MS;
+
+/** @param {() => void} listener */
+export const onReturn = (listener) => returnListeners.push(listener);
+
+function noteSign() {
+  const wasPresent = isPresent();
+  lastSign = performance.now();
+  if (!wasPresent) for (const listener of returnListeners) listener();
+}
+
+for (const type of [
+  'keydown',
+  'pointerdown',
+  'pointermove',
+  'wheel',
+  'click',
+  'input',
+  'hashchange',
+  'visibilitychange',
+])
+  addEventListener(type, noteSign, { capture: true, passive: true });
+addEventListener('focus', noteSign); // only of the window, because scripts move it among the elements
