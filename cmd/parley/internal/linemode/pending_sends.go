@@ -237,11 +237,12 @@ func (d *Dialogue) lose(name string) {
 // came shows what the feed brought.
 func (d *Dialogue) came(e event.Event) []Action {
 	d.followRename(&e)
+	d.followRoot(&e)
 	if d.terminal && e.Kind == event.KindMessage {
 		d.noteActivities(e)
 	}
 	if d.fetched(&e) { // the replies before it have come too
-		d.seenInThreads = d.seenInThreads.With(e)
+		d.reading.ShowInThread(e)
 	}
 	if d.echoes(&e) {
 		return nil
@@ -265,10 +266,7 @@ func (d *Dialogue) shown(events []event.Event) []Action {
 		if e.Kind == event.KindMessage && e.From != e.Me {
 			d.heard = e.Peer()
 		}
-		if d.me != "" { // the feed leaves nothing out, so both marks move
-			d.seen = d.seen.With(*e)
-			d.seenInThreads = d.seenInThreads.With(*e)
-		}
+		d.noteShown(e)
 		acts = append(acts, d.line(e)...)
 	}
 	return acts

@@ -8,6 +8,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"parley/cmd/parley/internal/editor"
+	"parley/cmd/parley/internal/event"
 )
 
 // dialog takes the place of the field, to ask for something or to offer a list.
@@ -27,6 +28,8 @@ type dialog struct {
 	entered     func(text string)        // Enter without items, or y; may be nil
 	cancelled   func()                   // may be nil
 	completesAs string                   // the verb whose arguments Tab completes
+
+	listed []event.MessageID // the message that each item shows, in a list of messages
 }
 
 type dialogKind uint8

@@ -19,9 +19,9 @@ import (
 	"github.com/charmbracelet/colorprofile"
 
 	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/attention"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/editor"
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/hideterm"
@@ -154,8 +154,8 @@ func (t *terminal) Tell(news any) { t.program.Send(news) }
 
 func (t *terminal) quit() { t.Tell(tea.QuitMsg{}) }
 
-func (t *terminal) Close() (event.ReadMarks, event.ThreadMarks) {
+func (t *terminal) Close() attention.Reader {
 	t.quit()
 	t.running.Wait()
-	return t.model.marks.conversations, t.model.marks.threads
+	return t.model.marks.unsent()
 }

@@ -16,7 +16,6 @@ import (
 type layout struct {
 	sidebar    int // its width; 0: there is none
 	entries    []item
-	directY    int // where its second section begins
 	currentY   int // its row of the open conversation; 0: out of sight
 	panes      []*pane
 	fields     []sheet // of the panes; empty while a dialog is open
@@ -104,6 +103,8 @@ func (at place) placeholder() string {
 	switch c := at.in; {
 	case c.Name == "":
 		return ""
+	case c.lost:
+		return "You cannot write here"
 	case c.Archived:
 		return "This conversation is archived"
 	case c.canJoin():
@@ -202,6 +203,12 @@ func (m *model) title(p *pane) string {
 	if c.Guests > 0 {
 		facts = append(facts, format.Count(c.Guests, "guest"))
 	}
+	if c.sign.Starred {
+		facts = append(facts, "starred")
+	}
+	if m.isClosed(c) {
+		facts = append(facts, "closed")
+	}
 	if m.muted(c) {
 		facts = append(facts, "muted")
 	}
@@ -231,6 +238,8 @@ func (m *model) belowMessages(p *pane) string {
 		right = accent("↓ more") + faint(" "+m.keys.spelled("page-down")+", "+m.keys.spelled("end")+" ")
 	case p.hasUnreadAbove() && m.dialog() == nil:
 		right = accent("↑ unread") + faint(" "+m.keys.spelled("end")+" skips ")
+	default:
+		right = m.leadBelow(p)
 	}
 	return m.ruler.spread(" "+m.paint.Typists(names), right, p.width)
 }
@@ -287,9 +296,9 @@ func (m *model) unreadElsewhere() string {
 	return strings.Join(parts, " · ")
 }
 
-// windowTitle counts the conversations with a mention or a direct message.
+// windowTitle counts the conversations in which something waits that notifies.
 func (m *model) windowTitle() string {
-	if n := count(m.list.all, func(c *conversation) bool { return m.urgency(c) == forMe }); n > 0 {
+	if n := count(m.list.withNews, func(c *conversation) bool { return c.sign.Personal }); n > 0 {
 		return fmt.Sprintf("(%d) Parley", n)
 	}
 	return "Parley"
