@@ -26,6 +26,7 @@ import { LinkedMessages } from './linked.js';
 import { finding } from './on_demand.js';
 import { labelOf, onPeople, titleOf } from './people.js';
 import { keepPlace, placeFor } from './places.js';
+import { onReturn } from './presence.js';
 import { markUnread, readConversation, readThread } from './read_marks.js';
 import { isEditable, isMine, renderRow } from './row.js';
 import { Scroller } from './scroller.js';
@@ -88,6 +89,7 @@ export class Timeline {
     document.addEventListener('visibilitychange', () => (document.hidden ? this.#keepPlace() : this.#cameBack()));
     document.addEventListener('close', () => this.#cameBack(), { capture: true }); // of a dialog
     addEventListener('focus', () => this.#cameBack());
+    onReturn(() => this.#cameBack());
     addEventListener('pagehide', () => this.#keepPlace());
     setInterval(() => this.#poll(), 5000);
   }

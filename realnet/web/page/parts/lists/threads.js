@@ -16,6 +16,7 @@ import { loadDraft, noteRoot } from '../../chat/drafts.js';
 import { markSeen } from '../../chat/hidden_mentions.js';
 import { audienceOf, authorOf } from '../../chat/people.js';
 import { linkToThread } from '../../chat/places.js';
+import { isPresent } from '../../chat/presence.js';
 import { markUnread } from '../../chat/read_marks.js';
 import { describeRow, isEditable, isMine, renderRow } from '../../chat/row.js';
 import { when } from '../../chat/text.js';
@@ -312,6 +313,7 @@ export class ThreadsView {
   }
 
   #markRead() {
+    if (!isPresent()) return;
     if (!this.#isReady || !state.online || document.hidden || !document.hasFocus() || theDialog().open) return;
     for (const card of this.#cards) card.markRead(this.#element.getBoundingClientRect());
   }
