@@ -27,6 +27,7 @@ type model struct {
 
 	width, height int
 	layout        layout
+	listHidden    bool
 	presence      attention.Presence
 
 	list   conversationList
@@ -38,8 +39,10 @@ type model struct {
 	recent []*pane // of conversations, the last visited first. They follow the feed
 
 	drafts     map[place]*draft
+	draftRoots map[*conversation][]uint64 // the threads among the places of drafts
 	saving     saving
 	outgoing   []*outgoing
+	changes    []*change
 	completion completion
 	typists    []typist
 	typedAt    time.Time // when the others were last told that this account types
@@ -47,6 +50,7 @@ type model struct {
 
 	dialogs []*dialog // the last one is shown, and gets the keys
 	output  output
+	hits    *hits // nil until one is opened
 	state   linemode.State
 
 	printedMessages []event.MessageID // whose texts output has
@@ -62,6 +66,7 @@ type answer func()
 func newModel(b backend, me, first string, now time.Time) *model {
 	m := &model{backend: b, first: first, now: now, drafts: map[place]*draft{}}
 	m.keys = defaultKeys()
+	m.draftRoots = map[*conversation][]uint64{}
 	m.paint = newPainter(func(string) string { return "" })
 	m.paint.Me = me
 	m.main = &pane{place: place{in: &conversation{}}}
@@ -218,6 +223,8 @@ func (m *model) leave() {
 	switch drafts := m.unsaved(); {
 	case m.state.Transfer:
 		m.confirm("A file is on its way. Leave?", quit)
+	case m.mayLoseChanges():
+		m.confirm("Changes or commands are pending, and may not be done. Leave?", quit)
 	case drafts > 0:
 		m.confirm("Leave, and discard "+format.Count(drafts, "draft")+"?", quit)
 	default:
