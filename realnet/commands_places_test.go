@@ -48,7 +48,7 @@ func wantPlaces(t *testing.T) {
 			CreateBot SetBotToken SetBotOption
 			SignIn Prove LinkProvider Unlink ApproveDevice CreateSinglePassword AddFactor RemoveFactor ResetFactors`},
 		{ofClients, "cmd/parley cmd/internal/departure cmd/internal/overview realnet/trust", "chat.%s{",
-			`Void SetChoice LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
+			`Void LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
 		{ofClients, "realnet/web/page", "{ %s: ", ``},
 		{ofOperators, "cmd/parleyd cmd/internal realnet/trust", "chat.%s{",
 			`SetPassword SetDomain BeginOrder UpdateOrder EndProviderSession NoteRefusal NoteDelivery`},

@@ -10,6 +10,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -47,7 +48,7 @@ type World struct {
 	seqs   []uint64 // of the story's messages
 }
 
-// Device has the two methods of a client's link that read and write. Any goroutine may call them.
+// Device has the methods of a client's link that the rules need. Any goroutine may call them.
 type Device struct {
 	Name string
 	UID  chat.UID
@@ -70,6 +71,11 @@ func (d *Device) Do(ctx context.Context, cmd chat.Command, _ ...string) (replica
 	return d.person.Command(ctx, cmd)
 }
 
+// Status says that the newest feature level is in force.
+func (*Device) Status(context.Context) []client.ServerStatus {
+	return []client.ServerStatus{{Level: chat.NewestLevel}}
+}
+
 // Play runs each case as a subtest. start starts Ada's client.
 func Play(t *testing.T, c *realnettest.Cluster, start func(*testing.T, *World) Client) {
 	cy := signUp(t, c, "cy")
@@ -81,17 +87,17 @@ func Play(t *testing.T, c *realnettest.Cluster, start func(*testing.T, *World) C
 			for word := range strings.FieldsSeq(before) {
 				w.happen(word)
 			}
-			client := start(t, w)
-			actions := map[string]func(){"open": client.Open, "thread": client.OpenThread, "key": client.PressKey, "away": client.WalkAway}
+			ada := start(t, w)
+			actions := map[string]func(){"open": ada.Open, "thread": ada.OpenThread, "key": ada.PressKey, "away": ada.WalkAway}
 			for word := range strings.FieldsSeq(after) {
 				if act := actions[word]; act != nil {
 					act()
 					continue
 				}
 				seq := w.happen(word)
-				client.Hear(seq, strings.HasPrefix(word, "unsend"))
+				ada.Hear(seq, strings.HasPrefix(word, "unsend"))
 			}
-			if got := client.Sign(); got != one.Want {
+			if got := ada.Sign(); got != one.Want {
 				t.Errorf("after %q\n got %+v\nwant %+v", one.Story, got, one.Want)
 			}
 		})

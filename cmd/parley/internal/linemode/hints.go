@@ -139,7 +139,7 @@ func (d *Dialogue) toWhom(text string) []Action {
 }
 
 func (d *Dialogue) unknownCommand(word, line string) []Action {
-	otherwise := line[:1] + "help shows all commands"
+	otherwise := `\help shows all commands`
 	if line[0] == '/' {
 		otherwise += ", // begins a text with /"
 	}

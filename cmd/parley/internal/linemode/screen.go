@@ -188,8 +188,13 @@ func (s *Screen) start(id uint64, l *pendingSend, r client.Request) {
 	s.Session.Link.Start(r)
 }
 
-// Do does a command, after those before it.
-func (s *Screen) Do(c Command) { s.shell.tasks.post(func() { s.queue = append(s.queue, c) }) }
+// Do does a command, after those before it. It is shown with a slash, as all verbs are: see withSlashes.
+func (s *Screen) Do(c Command) {
+	if rest, found := strings.CutPrefix(c.Line, `\`); found {
+		c.Line = "/" + rest
+	}
+	s.shell.tasks.post(func() { s.queue = append(s.queue, c) })
+}
 
 // Answer answers the open question.
 func (s *Screen) Answer(text string) {
@@ -253,7 +258,7 @@ func (s *Screen) advance() {
 	}
 	state := State{Server: m.called(s.Session.Link.Server()), Trouble: s.trouble, Transfer: m.cancelTransfer != nil}
 	if d.mode == busy && s.running != nil {
-		state.Busy = cmp.Or(m.progress, safe.Line(d.withSlashes(s.running.Line), 40))
+		state.Busy = cmp.Or(m.progress, safe.Line(s.running.Line, 40))
 	}
 	state = s.withWaiting(state)
 	if state != s.state {

@@ -25,7 +25,8 @@ import (
 
 // The full screen reads and counts as the table says that line mode and the page follow too.
 func TestAttentionCases(t *testing.T) {
-	attentiontest.Play(t, realnettest.Start(t, attentiontest.Options()).Upgraded(), func(t *testing.T, w *attentiontest.World) attentiontest.Client {
+	c := realnettest.Start(t, attentiontest.Options()).Upgraded()
+	attentiontest.Play(t, c, func(t *testing.T, w *attentiontest.World) attentiontest.Client {
 		a := &app.App{Stdout: io.Discard, Getenv: func(string) string { return "" }}
 		device := &profile.Device{UID: w.Ada.UID, Account: w.Ada.Name}
 		s := &cluster.Session{App: a, Profile: &profile.Profile{Device: device}, Link: deviceLink{Device: w.Ada}}
@@ -35,7 +36,7 @@ func TestAttentionCases(t *testing.T) {
 	})
 }
 
-// deviceLink can only ask and give commands.
+// deviceLink has only the methods of the device.
 type deviceLink struct {
 	*attentiontest.Device
 	noLink

@@ -24,7 +24,7 @@ type conversation struct {
 
 	sign     attention.Sign // set by recount
 	accepted bool           // the person has seen that they were added
-	lost     bool           // it is deleted, or the account may not read it any more
+	lost     error          // why the account may not read it any more; nil if it may
 }
 
 // unread counts the messages behind the read mark, whether they wait or not. It leaves out those that only threads show.
@@ -129,7 +129,7 @@ func (m *model) takeSummaries(list []chat.Summary, all bool) {
 		switch isThere, isListed := named[c.ID]; {
 		case c.ID == 0 && all:
 			c.Member = !chat.IsRoom(c.Name) // the servers list no conversation without a message
-		case !isThere && !c.lost && (isListed || (all && c.Member)):
+		case !isThere && c.lost == nil && (isListed || (all && c.Member)):
 			c.Member = false
 			m.inPanes(c.ID, (*pane).reload) // that tells whether it can be read
 		}
@@ -173,12 +173,12 @@ func (m *model) takeSummary(c *conversation, s chat.Summary) {
 		c.label = m.label(s.Name)
 	}
 	switch {
-	case was.ID != s.ID || c.lost: // events go by the id, so its panes have missed them
+	case was.ID != s.ID || c.lost != nil: // events go by the id, so its panes have missed them
 		m.inPanes(c.ID, (*pane).reload)
 	case s.First > was.First:
 		m.dropBefore(c, s.First)
 	}
-	c.lost = false
+	c.lost = nil
 	if was.Member && s.Member && was.Read != s.Read {
 		m.inPanes(c.ID, func(p *pane) { p.followMark(was.Read, s.Read) })
 	}

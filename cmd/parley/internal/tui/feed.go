@@ -146,7 +146,7 @@ const previewEvery = 10 * time.Second
 
 func (m *model) refreshPreview() {
 	c := m.main.in
-	if c.Member || c.lost || c.ID == 0 || m.now.Sub(m.previewedAt) < previewEvery {
+	if c.Member || c.lost != nil || c.ID == 0 || m.now.Sub(m.previewedAt) < previewEvery {
 		return
 	}
 	m.previewedAt = m.now

@@ -14,7 +14,7 @@ import (
 
 // lose empties a conversation that cannot be read, and says why.
 func (m *model) lose(c *conversation, why error) {
-	c.lost = true
+	c.lost = why
 	c.Summary = chat.Summary{ID: c.ID, Name: c.Name, Partner: c.Partner, Archived: c.Archived}
 	m.list.changed = true
 	for _, p := range m.panes() {

@@ -230,10 +230,12 @@ func (m *model) fetch(p *pane, q replica.History, anew bool) {
 		p.failedAt = m.now
 		switch {
 		case err == nil:
-			p.in.lost = false
+			p.in.lost = nil
 			p.takePage(q, page, anew)
 		case problem.HasCode(err, string(chat.NoSuchRoom)):
 			m.lose(p.in, err)
+		case p.in.lost != nil: // an outage changes nothing about that
+			p.failure = p.in.lost
 		case problem.From(err).Exit != exit.NotApplied: // the account may not read it
 			p.messages = nil
 			p.loaded = false

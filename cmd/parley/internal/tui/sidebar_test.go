@@ -64,7 +64,7 @@ func TestWhatWaitsIsInSight(t *testing.T) {
 		w.lists("#room-45 @1 2", "zed85 2", "#general")
 		if height > 10 {
 			w.tell(tea.MouseWheelMsg{Y: 5, Button: tea.MouseWheelDown})
-			w.lists("#room-45 @1 2", "zed85 2", "#room-10")
+			w.lists("#room-45 @1 2", "zed85 2", "#room-11")
 		}
 	}
 }
@@ -91,8 +91,8 @@ func TestKeysForChoices(t *testing.T) {
 	for keys, want := range map[string]string{
 		"alt+s":                    "#general 0 /unstar",
 		"^k bob enter alt+s alt+x": "bob 0 /star; bob 0 /close",
-		"up *":                     "#general 0 /save 4",
-		"alt+v enter *":            "bob 0 /unsave 2",
+		"up alt+b":                 "#general 0 /save 4",
+		"alt+v enter alt+b":        "bob 0 /unsave 2",
 		"up up alt+m":              "#general 0 /mark unread 3",
 	} {
 		w := sampleTeam(t)

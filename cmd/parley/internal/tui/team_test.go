@@ -262,7 +262,8 @@ func (w *team) summary(name string) (chat.Summary, error) {
 	}
 	s := w.rooms[i].Summary
 	unread := w.rooms[i].messages[w.rooms[i].Read:]
-	s.Unread = uint64(count(unread, func(e event.Event) bool { return !e.Own() && e.Root() == 0 }))
+	s.Unread = uint64(count(unread, func(e event.Event) bool { return !e.Own() }))
+	s.UnreadReplies = uint64(count(unread, func(e event.Event) bool { return !e.Own() && e.Root() != 0 }))
 	s.Mentions = uint64(count(unread, func(e event.Event) bool { return e.Mention }))
 	return s, nil
 }
@@ -308,18 +309,18 @@ func (w *team) page(q replica.History) (cluster.Page, error) {
 	if q.Latest || q.Before != 0 {
 		p.Messages = list[len(list)-len(p.Messages):]
 	}
-	if q.Root != 0 {
+	if q.Root != 0 && q.Root >= r.First {
 		p.Messages = slices.Insert(p.Messages, 0, r.messages[q.Root-1])
 	}
 	return p, nil
 }
 
-// markShown has no marks of threads, and knows of no mentions in them. TestAttentionCases has a real server for those.
+// markShown moves only the marks of conversations, and only over their own messages. TestAttentionCases has a real server.
 func (w *team) markShown(b attention.Batch) ([]attention.Stop, error) {
 	for at, v := range b.Visits {
 		r := w.room(at.Conversation)
 		if at.Root == 0 && v.FirstUnseen(r.history(0, v.Passes(r.Read), r.Last+1)) == 0 {
-			r.Read = max(r.Read, v.Last)
+			r.Read = max(r.Read, v.Passes(r.Read), v.Here)
 		}
 	}
 	return nil, nil
@@ -327,6 +328,7 @@ func (w *team) markShown(b attention.Batch) ([]attention.Stop, error) {
 
 func (w *team) facts(_ []attention.Doubt, gaps []attention.Gap) (f facts, _ error) {
 	f.mentions, _ = w.list(replica.Mentions)
+	slices.Reverse(f.mentions)
 	for _, g := range gaps {
 		f.pages = append(f.pages, w.room(g.Conversation).history(g.Root, g.After, math.MaxInt64))
 	}

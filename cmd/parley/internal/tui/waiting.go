@@ -219,13 +219,13 @@ func (m *model) leadBelow(p *pane) string {
 	return ""
 }
 
-// newsOf is what a list says beside a message that has not been seen, or beside the root of a thread with news. It may be empty.
-func (m *model) newsOf(e *event.Event, isRoot bool) string {
+// newsOf is what a list says beside the root of a thread with news, or beside a mention that has not been seen. It may be empty.
+func (m *model) newsOf(e *event.Event) string {
 	c := m.list.byID(e.Conversation)
 	switch a := e.Activity; {
-	case isRoot && a != nil && a.Unread > 0:
+	case a != nil && a.Unread > 0:
 		return urgent(fmt.Sprintf("%d new", a.Unread))
-	case !isRoot && e.Mention && c != nil && m.list.facts.IsNewMention(&c.Summary, e, m.marks.Replies()):
+	case e.Mention && c != nil && m.list.facts.IsNewMention(&c.Summary, e, m.marks.Replies()):
 		return urgent("new")
 	}
 	return ""

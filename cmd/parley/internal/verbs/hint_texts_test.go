@@ -18,7 +18,7 @@ func checkedProgram() hinttest.Program {
 	return hinttest.Program{Root: newRoot(&app.App{}), Top: repository, Sources: []string{"cmd/parley"}}
 }
 
-var typedVerb = regexp.MustCompile(`(?:^|\s)(\\[a-z]{3,})`)
+var typedVerb = regexp.MustCompile(`(?:^|\s)(\\[a-z][a-z-]+[a-z])`)
 
 // hintFaults adds the verbs of line mode to what hinttest checks.
 func hintFaults(texts []hinttest.Text) (faults []string, commands int) {
