@@ -291,7 +291,7 @@ func (w window) followsMouseAndFocus() {
 		focusOut        = "\x1b[O"
 		focusIn         = "\x1b[I"
 	)
-	unread := regexp.MustCompile(`(?m)^ bob +1 │`).MatchString
+	unread := regexp.MustCompile(`(?m)^ bob( ●)? +1 │`).MatchString
 	w.press("-l", focusOut+clickOnFirstRow)
 	w.see("Nobody has mentioned you")
 	w.press("C-c")

@@ -102,7 +102,7 @@ func actionTable() []action {
 			when: selected(hasText), do: onSelected((*model).copyText)},
 		{name: "pin", keys: "ctrl+p", where: onMessage, help: "pin or unpin it", hint: says("pin"),
 			when: selected(hasText), do: onSelected((*model).togglePin)},
-		{name: "save-for-later", keys: "*", where: onMessage, help: "save it for later, or take it off that list",
+		{name: "save-for-later", keys: "alt+b", where: onMessage, help: "save it for later, or take it off that list",
 			when: selected(hasText), do: onSelected((*model).toggleSaved)},
 		{name: "mark-unread", keys: "alt+m", where: onMessage, help: "mark it as unread",
 			when: selected(hasText), do: onSelected((*model).markUnread)},

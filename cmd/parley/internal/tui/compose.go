@@ -127,7 +127,7 @@ func (m *model) refuseText(text string, err error) {
 }
 
 func (c *conversation) canJoin() bool {
-	return chat.IsRoom(c.Name) && !c.Member && !c.Archived && !c.Private && !c.lost
+	return chat.IsRoom(c.Name) && !c.Member && !c.Archived && !c.Private && c.lost == nil
 }
 
 // confirmPartner asks before a new account with an old name gets anything.

@@ -2,11 +2,9 @@ package tui
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
-	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
@@ -189,6 +187,7 @@ const (
 // listHits chooses the hit that was opened last, if it is among them.
 func (m *model) listHits(d *dialog, h *hits, rows []hitRow) {
 	d.items = nil
+	d.listed = nil
 	d.chosen = 0
 	d.height = min(len(rows), longList)
 	placeWidth := 0
@@ -200,15 +199,13 @@ func (m *model) listHits(d *dialog, h *hits, rows []hitRow) {
 		if e.Body == "" {
 			text = m.quote(e.AsQuote())
 		}
-		right := faint(m.timeOf(e.Date).Format("2 Jan"))
-		if cluster.HasNews(&e.Event) {
-			right = urgent(fmt.Sprintf("%d new", e.Activity.Unread))
-		}
+		right := cmp.Or(m.newsOf(&e.Event), faint(m.timeOf(e.Date).Format("2 Jan")))
 		if d.offered && m.hasHits() && m.hits.isOpened(&e.Event) {
 			d.chosen = i
 		}
 		left := bold(m.ruler.fit(m.label(e.Peer()), placeWidth)) + " " + text
 		d.items = append(d.items, item{left: left, right: right, choose: func() { m.openHit(h, i) }})
+		d.listed = append(d.listed, idOf(&e.Event))
 		e.Body = ""
 		e.Quote = nil
 		h.list = append(h.list, e.Event)

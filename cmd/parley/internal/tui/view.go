@@ -106,7 +106,7 @@ func (at place) placeholder() string {
 	switch c := at.in; {
 	case c.Name == "":
 		return ""
-	case c.lost:
+	case c.lost != nil:
 		return "You cannot write here"
 	case c.Archived:
 		return "This conversation is archived"
