@@ -43,6 +43,7 @@ var rooms = []room{
 	{name: "internal/oidctest"},
 	{name: "internal/geotagtest"},
 	{name: "internal/mentiontest"},
+	{name: "internal/attentiontest", ours: "core/chat core/replica realnet/client realnet/realnettest"},
 	{name: "internal/slackid"},
 	{name: "internal/pagerules", std: coreStd},
 	{name: "internal/tier"},
@@ -176,7 +177,7 @@ var rooms = []room{
 		"internal/onetime internal/openid realnet realnet/emoji realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
-		tests:   "core/raft internal/passkeytest realnet/realnettest realnet/trust " + goja},
+		tests:   "core/raft internal/attentiontest internal/passkeytest realnet/realnettest realnet/trust " + goja},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet/trust realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},
@@ -221,6 +222,7 @@ var rooms = []room{
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
 	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
 	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
+	{name: "cmd/parley/internal/attention", ours: inParley("event") + "core/chat"},
 	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe") +
 		"internal/markup cmd/internal/overview core/chat core/replica realnet/emoji linearizability/crosscheck " +
 		"linearizability realnet/client",
@@ -230,7 +232,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") +
+	{name: "cmd/parley/internal/cluster", ours: inParley("app attention event exit format problem profile render safe") +
 		"internal/onpanic cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/onetime core/raft " +
 		"internal/markup core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
@@ -238,14 +240,15 @@ var rooms = []room{
 		"realnet/loopback realnet/recording"},
 	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") +
 		"linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
-	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
+	{name: "cmd/parley/internal/linemode", ours: inParley("app attention cluster editor event exit format problem profile render safe textinput") +
 		"internal/onpanic core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress",
-		tests: inParley("verbs") + "core/session realnet/trust"},
+		tests: inParley("verbs") + "core/session internal/attentiontest realnet/realnettest realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
-	{name: "cmd/parley/internal/tui", ours: inParley("app cluster editor event exit format hideterm linemode problem "+
+	{name: "cmd/parley/internal/tui", ours: inParley("app attention cluster editor event exit format hideterm linemode problem "+
 		"localfile profile render safe textinput") + "cmd/internal/safename realnet/client " +
-		"internal/onpanic core/chat core/replica internal/accountname internal/markup", modules: "charm.land github.com/charmbracelet"},
-	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format geotag linemode "+
+		"internal/onpanic core/chat core/replica internal/accountname internal/markup", modules: "charm.land github.com/charmbracelet",
+		tests: "internal/attentiontest realnet/realnettest"},
+	{name: "cmd/parley/internal/verbs", ours: inParley("app attention check cluster demo editor event exit format geotag linemode "+
 		"localfile problem profile render safe textinput tui") +
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell " +
 		"cmd/internal/slackexport internal/accountname internal/markup internal/onetime internal/textfile " +
@@ -341,7 +344,7 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing internal/mentiontest internal/refpage internal/proctest internal/tier " +
+var testOnly = strings.Fields("testing internal/attentiontest internal/mentiontest internal/refpage internal/proctest internal/tier " +
 	"cmd/parleyd/parleydtest cmd/parleystorm/internal/page cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
 	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest " +
 	"realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest internal/disk/platter " +

@@ -259,6 +259,22 @@ var messagesChapter = chapter{"messages", "0.3", storyOpening + `
 	since 0.5
 	ada search: look has:file --forgiving
 	ada send: bob --file dot.png --remove-location
+
+	since 0.6
+	ada star: #ops
+	ada star: #nowhere => 67
+	ada stars
+	ada unstar: #ops
+	ada close: bob
+	ada close: #ops => 64
+	ada closed
+	ada reopen: bob
+	ada save: #ops 2
+	ada save: #ops 99 => 65
+	ada saved
+	ada unsave: #ops 2
+	ada only-unread: on
+	ada only-unread
 `}
 
 var accountsChapter = chapter{"accounts", "0.2", storyOpening + `
