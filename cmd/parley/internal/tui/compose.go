@@ -127,7 +127,8 @@ func (m *model) refuseText(text string, err error) {
 }
 
 func (c *conversation) canJoin() bool {
-	return chat.IsRoom(c.Name) && !c.Member && !c.Archived && !c.Private && c.lost == nil
+	isOpenToAll := !c.Archived && !c.Private && c.lost == nil
+	return chat.IsRoom(c.Name) && !c.Member && isOpenToAll
 }
 
 // confirmPartner asks before a new account with an old name gets anything.
