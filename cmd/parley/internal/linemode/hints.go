@@ -17,7 +17,7 @@ import (
 
 // hint is for a terminal; each line of it stands on one of its own.
 func (d *Dialogue) hint(format string, args ...any) []Action {
-	text := d.withTypedMark(fmt.Sprintf(format, args...))
+	text := d.withSlashes(fmt.Sprintf(format, args...))
 	if !d.terminal || text == "" {
 		return nil
 	}

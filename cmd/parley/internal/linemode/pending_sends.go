@@ -199,6 +199,8 @@ func (d *Dialogue) notSent(l pendingSend, err error) []Action {
 	switch {
 	case errors.Is(err, client.ErrClosed): // the session ended before the answer came
 		return []Action{note{"no answer any more for " + d.paint.Conversation(l.to) + ": " + safe.Text(l.body)}}
+	case d.fullScreen && problem.HasCode(err, "E_VOIDED"): // the view has given the text back
+		return []Action{note{"the message to " + d.paint.Conversation(l.to) + " is withdrawn"}}
 	case p != nil && p.Code == "E_NO_SUCH_USER" && !chat.IsGroup(l.to):
 		d.lose(l.to)
 		acts = d.failure(err, noRecipient)
@@ -237,11 +239,12 @@ func (d *Dialogue) lose(name string) {
 // came shows what the feed brought.
 func (d *Dialogue) came(e event.Event) []Action {
 	d.followRename(&e)
+	d.followRoot(&e)
 	if d.terminal && e.Kind == event.KindMessage {
 		d.noteActivities(e)
 	}
 	if d.fetched(&e) { // the replies before it have come too
-		d.seenInThreads = d.seenInThreads.With(e)
+		d.reading.ShowInThread(e)
 	}
 	if d.echoes(&e) {
 		return nil
@@ -265,10 +268,7 @@ func (d *Dialogue) shown(events []event.Event) []Action {
 		if e.Kind == event.KindMessage && e.From != e.Me {
 			d.heard = e.Peer()
 		}
-		if d.me != "" { // the feed leaves nothing out, so both marks move
-			d.seen = d.seen.With(*e)
-			d.seenInThreads = d.seenInThreads.With(*e)
-		}
+		d.noteShown(e)
 		acts = append(acts, d.line(e)...)
 	}
 	return acts

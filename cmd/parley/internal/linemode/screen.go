@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/attention"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/editor"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
@@ -40,7 +42,7 @@ type Screen struct {
 	printed Printed              // not told yet
 	state   State                // as it was told last
 	trouble string               // see State
-	earlier []client.PendingLine // the outbox, before the view could add to it
+	earlier []client.PendingLine // the outbox, before the view could add to it; later, what still waits of it
 	backlog uint64               // events up to here came while nobody was there, and ring no bell
 }
 
@@ -78,11 +80,17 @@ type (
 	// Printed is what line mode would have printed. Its lines are safe for a terminal.
 	Printed struct {
 		Lines  []string
+		Quoted []Quoted // the messages whose texts they have
 		Failed bool
 		Ends   *Command // the command that is over with this
 		Moves  *Place   // where that command has moved the prompt
 		Prompt string   // a question, which waits for Answer or Interrupt
 		Secret bool
+	}
+	// Quoted names a message. Its conversation is an address, such as @bob or #ops.
+	Quoted struct {
+		In  string
+		Seq uint64
 	}
 	// State is how the connection and the commands stand.
 	State struct {
@@ -90,6 +98,8 @@ type (
 		Trouble  string // empty while a server serves
 		Busy     string // the running command, or its progress
 		Transfer bool   // Interrupt would end that command
+		Waiting  string // what waits for the cluster beside messages, one safe line each
+		Unsaved  bool   // some of that may not be in the outbox
 	}
 	// Alert is the sequence that rings the bell, or shows a notification.
 	Alert string
@@ -124,8 +134,8 @@ func OpenScreen(ctx context.Context, session *cluster.Session, verbs Verbs) (_ *
 type View interface {
 	Open()
 	Tell(news any)
-	// Close gives the terminal back. It returns the read marks that have yet to move.
-	Close() (event.ReadMarks, event.ThreadMarks)
+	// Close gives the terminal back. It returns what was shown, and is not marked as read yet.
+	Close() attention.Reader
 }
 
 // Run runs the shell until the person leaves, or the session ends.
@@ -178,8 +188,13 @@ func (s *Screen) start(id uint64, l *pendingSend, r client.Request) {
 	s.Session.Link.Start(r)
 }
 
-// Do does a command, after those before it.
-func (s *Screen) Do(c Command) { s.shell.tasks.post(func() { s.queue = append(s.queue, c) }) }
+// Do does a command, after those before it. It is shown with a slash, as all verbs are: see withSlashes.
+func (s *Screen) Do(c Command) {
+	if rest, found := strings.CutPrefix(c.Line, `\`); found {
+		c.Line = "/" + rest
+	}
+	s.shell.tasks.post(func() { s.queue = append(s.queue, c) })
+}
 
 // Answer answers the open question.
 func (s *Screen) Answer(text string) {
@@ -236,8 +251,7 @@ func (s *Screen) advance() {
 		d.toUID = c.UID
 		d.thread = thread{in: c.Name, root: c.Root}
 		// Only the view knows what was shown.
-		d.seen = nil
-		d.seenInThreads = nil
+		d.reading = attention.Reader{}
 		d.told = nil
 		m.step(typed{c.Line})
 		s.report()
@@ -246,6 +260,7 @@ func (s *Screen) advance() {
 	if d.mode == busy && s.running != nil {
 		state.Busy = cmp.Or(m.progress, safe.Line(s.running.Line, 40))
 	}
+	state = s.withWaiting(state)
 	if state != s.state {
 		s.state = state
 		s.tell(state)
@@ -297,6 +312,13 @@ func (s *Screen) show(events []event.Event) {
 		}
 	}
 	m.Warn("line mode will show these messages again", m.reader.Inbox.MarkShown(events...))
+}
+
+// noteQuoted remembers which messages a printed line shows, so that the view can take it away when one is erased.
+func (s *Screen) noteQuoted(object any) {
+	if m, isMessage := object.(render.MessageJSON); isMessage {
+		s.printed.Quoted = append(s.printed.Quoted, Quoted{m.Conv, m.Seq}, Quoted{m.Conv, m.Reply})
+	}
 }
 
 // heard takes news of the connection, and its text for people.

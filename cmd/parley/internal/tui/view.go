@@ -16,7 +16,6 @@ import (
 type layout struct {
 	sidebar    int // its width; 0: there is none
 	entries    []item
-	directY    int // where its second section begins
 	currentY   int // its row of the open conversation; 0: out of sight
 	panes      []*pane
 	fields     []sheet // of the panes; empty while a dialog is open
@@ -46,7 +45,8 @@ func (m *model) arrange() {
 	}
 	l := &m.layout
 	height := m.height - bottomRows
-	if m.width >= threePanesFrom || (m.width >= onePaneBelow && m.thread == nil) {
+	listFits := m.width >= threePanesFrom || (m.width >= onePaneBelow && m.thread == nil)
+	if listFits && !m.listHidden {
 		l.sidebar = min(30, max(22, m.width/5))
 		l.entries = m.sidebarEntries(height)
 	}
@@ -89,6 +89,8 @@ func (m *model) drawDraft(p *pane, height int) sheet {
 	title := ""
 	if d.editing {
 		title = bold("Edit your message")
+	} else if files, _ := m.droppedIn(d); files.paths != nil {
+		title = bold(m.keys.spelled("send")+" offers to send the file: ") + files.label()
 	} else if d.about != nil {
 		title = bold("Reply to ") + m.quote(d.about.AsQuote())
 	}
@@ -104,6 +106,8 @@ func (at place) placeholder() string {
 	switch c := at.in; {
 	case c.Name == "":
 		return ""
+	case c.lost != nil:
+		return "You cannot write here"
 	case c.Archived:
 		return "This conversation is archived"
 	case c.canJoin():
@@ -118,6 +122,7 @@ func (at place) placeholder() string {
 
 func (m *model) View() tea.View {
 	v := tea.View{AltScreen: true, ReportFocus: true, MouseMode: tea.MouseModeCellMotion, WindowTitle: m.windowTitle()}
+	v.KeyboardEnhancements.ReportAlternateKeys = true
 	if m.tooSmall() {
 		v.Content = m.ruler.cut(fmt.Sprintf("Needs %d×%d or more", minWidth, minHeight), m.width)
 		return v
@@ -202,11 +207,17 @@ func (m *model) title(p *pane) string {
 	if c.Guests > 0 {
 		facts = append(facts, format.Count(c.Guests, "guest"))
 	}
+	if c.sign.Starred {
+		facts = append(facts, "starred")
+	}
+	if m.isClosed(c) {
+		facts = append(facts, "closed")
+	}
 	if m.muted(c) {
 		facts = append(facts, "muted")
 	}
 	if c.Topic != "" {
-		facts = append(facts, oneLine(c.Topic))
+		facts = append(facts, linked(oneLine(c.Topic)))
 	}
 	return titled(" "+cmp.Or(c.label, "Parley")+" ") + " " + faint(strings.Join(facts, " · "))
 }
@@ -226,11 +237,13 @@ func (m *model) belowMessages(p *pane) string {
 	right := ""
 	switch {
 	case p.selected != 0:
-		right = faint(fmt.Sprintf("message %d ", p.selected))
+		right = faint(m.hitNumber(p) + fmt.Sprintf("message %d ", p.selected))
 	case p.loaded && p.top.seq != 0 && m.dialog() == nil:
-		right = accent("↓ more") + faint(" PgDn, End ")
+		right = accent("↓ more") + faint(" "+m.keys.spelled("page-down")+", "+m.keys.spelled("end")+" ")
 	case p.hasUnreadAbove() && m.dialog() == nil:
-		right = accent("↑ unread") + faint(" End skips ")
+		right = accent("↑ unread") + faint(" "+m.keys.spelled("end")+" skips ")
+	default:
+		right = m.leadBelow(p)
 	}
 	return m.ruler.spread(" "+m.paint.Typists(names), right, p.width)
 }
@@ -244,7 +257,7 @@ func (m *model) statusLine() string {
 		connection = faint("○ connecting to " + oneLine(m.state.Server))
 	}
 	var parts []string
-	if n := count(m.outgoing, func(o *outgoing) bool { return o.seq == 0 }); n > 0 {
+	if n := m.pending(); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d pending", n))
 	}
 	switch unread := m.unreadElsewhere(); {
@@ -287,9 +300,9 @@ func (m *model) unreadElsewhere() string {
 	return strings.Join(parts, " · ")
 }
 
-// windowTitle counts the conversations with a mention or a direct message.
+// windowTitle counts the conversations in which something waits that notifies.
 func (m *model) windowTitle() string {
-	if n := count(m.list.all, func(c *conversation) bool { return m.urgency(c) == forMe }); n > 0 {
+	if n := count(m.list.withNews, func(c *conversation) bool { return c.sign.Personal }); n > 0 {
 		return fmt.Sprintf("(%d) Parley", n)
 	}
 	return "Parley"
