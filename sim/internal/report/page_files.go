@@ -14,19 +14,22 @@ var pageFiles embed.FS
 // sharedModules are the scripts of both pages. Each imports only those before it.
 const sharedModules = "elements.js run.js scale.js lanes.js packets.js follow.js moment.js texts.js viewer.js"
 
+// playModules are the scripts that only the playground has.
+const playModules = "transport.js play.js start.js"
+
 // WritePlayground writes the page of parleysim play. Its scripts begin with setup, and ask their server for pictures.
 func WritePlayground(w io.Writer, setup any) error {
-	return writePage(w, setup, "play.js", pageFile("play.html"), "'self'")
+	return writePage(w, setup, playModules, pageFile("play.html"), "'self'")
 }
 
 // writePage joins all parts into one file. connect is where its scripts may send requests.
-func writePage(w io.Writer, data any, mainModule, controls, connect string) error {
+func writePage(w io.Writer, data any, ownModules, controls, connect string) error {
 	text, err := json.Marshal(data)
 	if err != nil {
 		return fmt.Errorf("write a report: %w", err)
 	}
 	var script strings.Builder
-	for name := range strings.FieldsSeq(sharedModules + " " + mainModule) {
+	for name := range strings.FieldsSeq(sharedModules + " " + ownModules) {
 		for line := range strings.Lines(pageFile(name)) {
 			if !strings.HasPrefix(line, "import ") { // the modules become one, so each import must fit a line
 				script.WriteString(line)

@@ -1,19 +1,25 @@
-// The start of parleysim play. The page holds the plans. Its server edits and runs one, and answers with its picture.
+// The playground. The page holds the plans. The simulator edits and runs one, and answers with its picture.
 import { button, byId, capitalize, field, seconds } from './elements.js';
 import { readRun, stateAt } from './run.js';
+import { requestRun } from './transport.js';
 import { Viewer } from './viewer.js';
-
-/** @typedef {{ do: string, at: string, for?: string, on: string, to: string, text?: string }} Edit */
 
 /** @type {Viewer | undefined} */
 let viewer;
-/** The plans that Undo goes back to. @type {string[]} */
+/** The build that has run the plan in view. */
+let currentBuild = '';
+/** @type {((shown: Shown) => void)[]} */
+const runListeners = [];
+/** The plans that Undo goes back to. @type {RunRequest[]} */
 const earlierPlans = [];
 /** Clicks take turns, because each edits the plan that the one before has made. */
 let turn = Promise.resolve();
 
+/** Calls listener after each run has been drawn. @param {(shown: Shown) => void} listener */
+export const onRun = (listener) => runListeners.push(listener);
+
 /** @param {string} text */
-function setStatus(text, className = '') {
+export function setStatus(text, className = '') {
   byId('status').textContent = text;
   byId('status').className = className;
 }
@@ -21,7 +27,6 @@ function setStatus(text, className = '') {
 /** @param {() => Promise<string>} work returns what it has done */
 function takeTurn(work) {
   turn = turn.then(async () => {
-    setStatus('Running the world…', 'busy');
     try {
       const done = await work();
       if (viewer?.run.passed) setStatus(`${done} No checker finds a broken rule.`);
@@ -33,17 +38,14 @@ function takeTurn(work) {
   });
 }
 
-/** @param {string} plan @param {Edit} [edit] */
-async function runPlan(plan, edit) {
-  const answer = await fetch('run', { method: 'POST', body: JSON.stringify({ plan, edit }) }).catch(() => {
-    throw new Error('the simulator does not answer. Save the plan, and start parleysim play again');
-  });
-  if (!answer.ok) throw new Error(await answer.text());
-  return readRun(await answer.text());
-}
+/** @param {RunRequest} request */
+const runPlan = async (request) => readRun(await requestRun(request, (text) => setStatus(text, 'busy')));
 
-/** @param {Run} run @param {boolean} keepView */
-function present(run, keepView) {
+/** @param {Shown} shown */
+function present(shown) {
+  const { run } = shown;
+  const keepView = shown.cause !== 'open';
+  currentBuild = shown.build;
   const servers = run.lanes.filter((name) => name[0] === 'n');
   offer('server', servers);
   offer('sender', run.clients);
@@ -55,6 +57,7 @@ function present(run, keepView) {
   for (const tab of byId('lessons').children) {
     tab.setAttribute('aria-pressed', String(tab.textContent === titleOf(run.plan)));
   }
+  for (const listener of runListeners) listener(shown);
 }
 
 /** Fills a select, and keeps its choice if it can. @param {string} id @param {string[]} values */
@@ -84,12 +87,12 @@ function chooseLane(name) {
   syncControls();
 }
 
-/** @param {string | Promise<string>} plan */
-function openPlan(plan) {
+/** @param {string | Promise<string>} plan @param {string} build which later edits and Undo keep */
+export function openPlan(plan, build = '') {
   takeTurn(async () => {
-    const run = await runPlan(await plan);
-    if (viewer) earlierPlans.push(viewer.run.plan);
-    present(run, false);
+    const run = await runPlan({ plan: await plan, build });
+    if (viewer) earlierPlans.push({ plan: viewer.run.plan, build: currentBuild });
+    present({ run, build, cause: 'open' });
     return 'Ready.';
   });
 }
@@ -100,9 +103,10 @@ function applyEdit(edit, words) {
   const at = Math.round(field('at').valueAsNumber * 1e9);
   takeTurn(async () => {
     if (!viewer) throw new Error('choose a lesson first');
-    const run = await runPlan(viewer.run.plan, { ...edit, at: `${at}ns` });
-    earlierPlans.push(viewer.run.plan);
-    present(run, true);
+    const before = { plan: viewer.run.plan, build: currentBuild };
+    const run = await runPlan({ ...before, edit: { ...edit, at: `${at}ns` } });
+    earlierPlans.push(before);
+    present({ run, build: before.build, cause: 'edit' });
     const sent = run.messages.findLast(
       (call) => Math.abs(call.from - at) < 1e3 && call.on === edit.on && edit.text && call.body?.startsWith(edit.text),
     );
@@ -121,9 +125,9 @@ function strike(kind, words) {
 }
 
 async function undo() {
-  const plan = earlierPlans.at(-1);
-  if (!plan) throw new Error('there is nothing to undo');
-  present(await runPlan(plan), true);
+  const request = earlierPlans.at(-1);
+  if (!request) throw new Error('there is nothing to undo');
+  present({ run: await runPlan(request), build: request.build, cause: 'undo' });
   earlierPlans.pop();
   return 'Undone.';
 }
@@ -167,7 +171,10 @@ byId('file').onchange = () => {
   field('file').value = '';
 };
 
-/** @type {string[]} */
-const plans = JSON.parse(byId('data').textContent);
-byId('lessons').append(...plans.map((plan) => button('', () => openPlan(plan), titleOf(plan))));
-openPlan(plans[0]);
+/** @param {string[]} plans */
+export function offerLessons(plans) {
+  byId('lessons').append(...plans.map((plan) => button('', () => openPlan(plan), titleOf(plan))));
+}
+
+/** Chooses a moment of the run in view. @param {number} t in nanoseconds */
+export const goToMoment = (t) => viewer?.goTo(t);

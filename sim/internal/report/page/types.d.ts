@@ -114,6 +114,30 @@ interface Run extends Picture {
   logs: Record<string, { t: number; index: number }[][]>;
 }
 
+/** One click, as sim/play_edit.go reads it. Times are texts such as "2.5s". */
+interface Edit {
+  do: string;
+  at: string;
+  for?: string;
+  on: string;
+  to: string;
+  text?: string;
+}
+
+/** build names the code that runs the plan. It is empty for the real code. */
+interface RunRequest {
+  plan: string;
+  build: string;
+  edit?: Edit;
+}
+
+/** A run that the playground has drawn, and what has led to it. */
+interface Shown {
+  run: Run;
+  build: string;
+  cause: 'open' | 'edit' | 'undo';
+}
+
 /** It maps times to pixels and back. */
 interface Scale extends Interval {
   x(t: number): number;
