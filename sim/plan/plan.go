@@ -127,10 +127,14 @@ type Op struct {
 	Rest   Span   `json:"rest,omitempty"` // before it
 
 	// A send with a Text is timed: the client gives that one message at At, whatever its script is doing. It is left out if
-	// the client is not signed in then, or if the chaos is over.
+	// the client is not signed in then, or if the chaos is over. A history with an At is timed too: the client reads its
+	// conversation with To.
 	At   Span   `json:"at,omitempty"`
 	Text string `json:"text,omitempty"`
 }
+
+// IsTimed says that the operation happens at At, and is no part of its client's script.
+func (o Op) IsTimed() bool { return o.Text != "" || o.At != 0 }
 
 // Fault is one thing that goes wrong, at a time, for a time.
 type Fault struct {
@@ -184,11 +188,11 @@ func (p *Plan) VoterIDs() []raft.ID {
 	return ids
 }
 
-// Script is what one client does, without its timed sends.
+// Script is what one client does, without its timed operations.
 func (p *Plan) Script(client int) []Op {
 	var ops []Op
 	for _, o := range p.Ops {
-		if o.Client == client && o.Text == "" {
+		if o.Client == client && !o.IsTimed() {
 			ops = append(ops, o)
 		}
 	}

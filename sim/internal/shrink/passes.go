@@ -23,7 +23,7 @@ func (s *shrinker) cutEnd() {
 	ops.Ops = nil
 	begun := slices.Clone(r.Begun)
 	for _, o := range r.Plan.Ops {
-		if o.Text != "" { // a timed send is no part of the script
+		if o.IsTimed() {
 			ops.Ops = append(ops.Ops, o)
 		} else if o.Client < len(begun) && begun[o.Client] > 0 {
 			begun[o.Client]--

@@ -136,10 +136,12 @@ const (
 	HopNewLeader HopKind = "new leader" // Entry is zero if its log lacks the call
 )
 
-// SkippedSend is a timed send that its client could not give.
+// SkippedSend is a timed send or read that its client could not give.
 type SkippedSend struct {
 	Step int
 	ID   uint64
 	By   Who
 	Why  string
+
+	IsRead bool
 }

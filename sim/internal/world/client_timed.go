@@ -6,36 +6,61 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
 
-// scheduleSends puts the plan's timed sends into the queue. They stand outside the scripts and draw no random values,
+// scheduleSends puts the plan's timed sends and reads into the queue. They stand outside the scripts and draw no random values,
 // so adding one changes nothing before its time.
 func (w *World) scheduleSends() {
 	for _, op := range w.Plan.Ops {
-		if op.Text != "" {
+		switch {
+		case op.Text != "":
 			w.After(time.Duration(op.At), "timed send", op.ID, func() { w.Clients[op.Client].sendTimed(op) })
+		case op.IsTimed():
+			w.After(time.Duration(op.At), "timed read", op.ID, func() { w.Clients[op.Client].readTimed(op) })
 		}
 	}
 }
 
 func (c *Client) sendTimed(op plan.Op) {
-	w := c.World
 	why := c.whyNotSend()
 	if why == "" {
 		c.finished = false                                                            // the world must wait for the answer
 		c.Submit(chat.Send{To: AccountName(op.To), Body: op.Text}, false, c.Answered) // no stall holds it back
 		return
 	}
-	by := tape.Client(c.Number)
-	w.say(by, "does not send %q: %s", op.Text, why)
-	if o := w.outliner; o != nil {
-		o.Skipped = append(o.Skipped, tape.SkippedSend{Step: w.tape.Here(), ID: op.ID, By: by, Why: why})
+	c.World.say(tape.Client(c.Number), "does not send %q: %s", op.Text, why)
+	c.noteSkipped(op, why)
+}
+
+// readTimed reads a whole direct conversation. It names it by its members, because the history has only such reads.
+func (c *Client) readTimed(op plan.Op) {
+	me := c.World.model().Named(AccountName(c.Account), chatmodel.Now)
+	other := c.World.model().Named(AccountName(op.To), chatmodel.Now)
+	why := c.whyNotSend()
+	if why == "" && (me == nil || other == nil) {
+		why = "one of the two has no account at that moment"
+	}
+	if why != "" {
+		c.World.say(tape.Client(c.Number), "does not read: %s", why)
+		c.noteSkipped(op, why)
+		return
+	}
+	c.finished = false
+	c.ask(replica.History{Members: [2]chat.UID{min(me.UID, other.UID), max(me.UID, other.UID)}, Limit: 500}, c.Answered)
+}
+
+func (c *Client) noteSkipped(op plan.Op, why string) {
+	if o := c.World.outliner; o != nil {
+		o.Skipped = append(o.Skipped, tape.SkippedSend{Step: c.World.tape.Here(), ID: op.ID, By: tape.Client(c.Number), Why: why,
+			IsRead: op.Text == ""})
 	}
 }
 
-// whyNotSend says what keeps the person from sending a message now, or returns "".
+// whyNotSend says what keeps the person from sending a message or reading now, or returns "".
 func (c *Client) whyNotSend() string {
 	switch {
 	case c.World.healed:

@@ -284,13 +284,17 @@ func (w *World) resetPeers(f plan.Fault) {
 	})
 }
 
-// cutClient keeps a client from reaching some servers, but not all.
+// cutClient keeps a client from reaching some servers, but not all. An Arg names them by its bits, n1 being the lowest.
 func (w *World) cutClient(f plan.Fault) {
 	c := w.clientOf(f)
 	r := w.dice.Roll(linkPurpose, 1<<61|f.ID)
 	left := r.UpTo(len(w.Servers))
 	for place := range w.Servers {
-		if place == left || r.UpTo(3) == 0 {
+		spared := place == left || r.UpTo(3) == 0
+		if f.Arg != 0 {
+			spared = f.Arg>>place&1 == 0
+		}
+		if spared {
 			continue
 		}
 		c.cut[place]++
