@@ -9,44 +9,76 @@ import (
 
 	"parley/sim/internal/disk"
 	"parley/sim/internal/report"
+	"parley/sim/internal/tape"
 )
 
-// edit is one click in the playground. It appends a fault or a timed send to a plan, and touches nothing else. All ids
-// and switches stay, and no switch depends on these kinds. So the run stays the same up to At.
+// edit is one click in the playground. It appends a fault, a timed send or a timed read to a plan. All ids and switches
+// stay, and no switch depends on these kinds. So the run stays the same up to At. Or it removes one fault.
 type edit struct {
-	Do   string `json:"do"` // "send", or the kind of a fault
-	At   Span   `json:"at"`
-	For  Span   `json:"for"`
-	On   Target `json:"on"`
-	To   Target `json:"to"` // the recipient, or the other end of a link
-	Text string `json:"text"`
+	Do    string `json:"do"` // "send", "read", "remove", or the kind of a fault
+	At    Span   `json:"at"`
+	For   Span   `json:"for"`
+	On    Target `json:"on"`
+	To    Target `json:"to"` // the other person, or the other end of a link
+	Text  string `json:"text"`
+	When  Mark   `json:"when"`         // the fault waits for this, from At on
+	Fault uint64 `json:"fault,string"` // the id of the fault to remove; a text, because JavaScript would round it
 
 	id uint64 // of what apply has added
 }
 
-func (e *edit) isSend() bool { return e.Do == string(DoSend) }
+const (
+	doRead   = "read"
+	doRemove = "remove"
+)
+
+// isCall says that a person does something, and nothing breaks.
+func (e *edit) isCall() bool { return e.Do == string(DoSend) || e.Do == doRead }
 
 func (e *edit) apply(p Plan) (Plan, error) {
-	for e.At < p.Chaos && isTaken(&p, e.At) { // events of one instant come in any order, and an earlier click must stay earlier
+	change := e.add
+	if e.Do == doRemove {
+		change = e.removeFault
+	}
+	if err := change(&p); err != nil {
+		return p, err
+	}
+	p.Note = report.ChangedNote(p.Note)
+	return p, p.Check()
+}
+
+func (e *edit) add(p *Plan) error {
+	for e.At < p.Chaos && isTaken(p, e.At) { // events of one instant come in any order, and an earlier click must stay earlier
 		e.At++
 	}
 	if e.At >= p.Chaos {
-		return p, fmt.Errorf("after %v all faults heal, and the simulator checks the recovery. Choose an earlier moment", p.Chaos)
+		return fmt.Errorf("after %v all faults heal, and the simulator checks the recovery. Choose an earlier moment", p.Chaos)
 	}
-	e.id = unusedID(&p)
-	add := e.addFault
-	if e.isSend() {
-		add = e.addSend
+	e.id = unusedID(p)
+	switch e.Do {
+	case string(DoSend):
+		return e.addSend(p)
+	case doRead:
+		return e.addRead(p)
 	}
-	if err := add(&p); err != nil {
-		return p, err
+	return e.addFault(p)
+}
+
+func (e *edit) removeFault(p *Plan) error {
+	rest := slices.DeleteFunc(slices.Clone(p.Faults), func(f Fault) bool { return f.ID == e.Fault })
+	switch n := len(p.Faults) - len(rest); {
+	case n == 0:
+		return fmt.Errorf("the plan has no fault %d", e.Fault)
+	case n > 1:
+		return fmt.Errorf("%d faults of the plan have the id %d. Give each an id of its own", n, e.Fault)
 	}
-	return p, p.Check()
+	p.Faults = rest
+	return nil
 }
 
 func isTaken(p *Plan, at Span) bool {
 	return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.At == at }) ||
-		slices.ContainsFunc(p.Ops, func(op Op) bool { return op.Text != "" && op.At == at })
+		slices.ContainsFunc(p.Ops, func(op Op) bool { return op.IsTimed() && op.At == at })
 }
 
 func unusedID(p *Plan) uint64 {
@@ -90,40 +122,75 @@ func (e *edit) addSend(p *Plan) error {
 	return nil
 }
 
+func (e *edit) addRead(p *Plan) error {
+	readerKind, reader := e.On.Place()
+	otherKind, other := e.To.Place()
+	if readerKind != 'c' || otherKind != 'c' {
+		return errors.New("a read needs the two clients of a conversation")
+	}
+	at := max(e.At, 1) // without a time, it would be a part of the script
+	p.Ops = append(slices.Clip(p.Ops), Op{ID: e.id, Kind: DoHistory, Client: reader, To: other, At: at})
+	return nil
+}
+
 func (e *edit) addFault(p *Plan) error {
-	f := Fault{ID: e.id, Kind: FaultKind(e.Do), At: e.At, For: e.For, On: e.On}
+	f := Fault{ID: e.id, Kind: FaultKind(e.Do), At: e.At, For: e.For, On: e.On, When: e.When}
+	if f.When != "" {
+		f.Nth = 1
+	}
 	switch f.Kind {
-	case Crash, Pause, Isolate:
+	case Crash, Pause, Suspend, Stall, ClientCrash:
+	case Isolate, OneWay, Deaf:
+		if p.Machines() == 1 {
+			return errors.New("a single server has no links")
+		}
 	case PowerCut:
 		f.On = ""
 	case Rot: // while the server runs. Damage has no duration
 		f.For = 0
 		f.Arg = 2 * uint64(slices.IndexFunc(disk.Rots(), func(r disk.Rot) bool { return r.Name == "row changed" }))
 	case CutLink:
-		_, from := e.On.Place()
-		kind, to := e.To.Place()
-		n := p.Machines()
-		if kind != 'n' || to < 1 || to > n || to == from {
+		from := serverOf(p, e.On)
+		to := serverOf(p, e.To)
+		if from == 0 || to == 0 || to == from {
 			return errors.New("a link needs two different servers")
 		}
+		n := p.Machines()
 		f.Arg = uint64((to-from-1+n)%n)<<1 | 1 // how many servers lie between the two; both directions
+	case ClientCut:
+		server := serverOf(p, e.To)
+		if server == 0 {
+			return errors.New("this link needs a client and a server")
+		}
+		f.Arg = 1 << (server - 1)
 	default:
 		return fmt.Errorf("there is no action %q", e.Do)
 	}
-	switch {
-	case f.For == 0 && f.Kind != Rot:
+	if f.For == 0 && f.Kind != Rot {
 		return errors.New("this fault needs a duration")
-	case f.Kind == Isolate && p.Machines() == 1:
-		return errors.New("a single server has no links")
 	}
 	p.Faults = append(slices.Clip(p.Faults), f)
 	return nil
 }
 
+// serverOf returns the number of the server that a target names, or 0 if the plan has none such.
+func serverOf(p *Plan, t Target) int {
+	if kind, n := t.Place(); kind == 'n' && n <= p.Machines() {
+		return n
+	}
+	return 0
+}
+
 // whyNotDone says why the edit has done nothing in the run of its plan, or returns "".
 func (e *edit) whyNotDone(c *Case) string {
-	if f := c.Result.Failure; f != nil && f.At < time.Duration(e.At) {
+	struck := slices.ContainsFunc(c.Result.Pinned.Faults, func(f Fault) bool { return f.ID == e.id })
+	switch f := c.Result.Failure; {
+	case e.Do == doRemove:
+		return ""
+	case f != nil && f.At < time.Duration(e.At):
 		return fmt.Sprintf("the run fails before that moment, at %v", f.At)
+	case e.When != "" && !e.isCall() && !struck:
+		return fmt.Sprintf("the fault waits for %q, and that does not happen between this moment and the end of the chaos", e.When)
 	}
-	return report.WhyNotDone(c.Tape, e.id, e.isSend())
+	return tape.WithNames(report.WhyNotDone(c.Tape, e.id, e.isCall()))
 }

@@ -147,7 +147,7 @@ func TestPlayExplainsRefusals(t *testing.T) {
 		{calm, crash + `{"do":"pause","at":"2.5s","for":"1s","on":"n1"}`, "n1 is down"},
 		{calm, `{"do":"rot","at":"2s","on":"n1"} {"do":"rot","at":"2s","on":"n2"}`, "majority of the disks"},
 		{calm, `{"do":"power-cut","at":"0s","for":"1s"}`, "no server is running"},
-		{calm, `{"do":"send","at":"0s","on":"c0","to":"c1","text":"Hi"}`, "c0 is not running"},
+		{calm, `{"do":"send","at":"0s","on":"c0","to":"c1","text":"Hi"}`, "ada is not running"},
 		{calm, `{"do":"send","at":"2s","on":"c0","to":"c1"}`, "needs a text"},
 		{calm, `{"do":"send","at":"2s","on":"c0","to":"c9","text":"Hi"}`, "no account 9"},
 		{calm, `{"do":"crash","at":"6s","for":"1s","on":"n1"}`, "earlier moment"},
@@ -219,7 +219,7 @@ func randomEdit(r *plan.Roll, p *Plan, action string) edit {
 	n := r.UpTo(p.Voters)
 	e := edit{Do: action, At: Span(r.Between(time.Second/2, time.Duration(p.Chaos)-1)), For: Span(r.Between(1, 2*time.Second)),
 		On: Target(fmt.Sprint("n", n+1)), To: Target(fmt.Sprint("n", (n+1)%p.Machines()+1)), Text: "Hello"}
-	if e.isSend() {
+	if e.isCall() {
 		e.On = Target(fmt.Sprint("c", r.UpTo(p.Clients)))
 		e.To = Target(fmt.Sprint("c", r.UpTo(p.Clients)))
 	}
