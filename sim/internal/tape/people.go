@@ -45,7 +45,7 @@ var (
 // as it is, unless it is such a name or mentions one.
 func WithNames(text string) string {
 	name := func(id string) string {
-		n, _ := strconv.Atoi(id[1:]) // at most four digits
+		n, _ := strconv.Atoi(id[1:])                                                         // at most four digits
 		if name := Person(n); id[0] == 'c' || !strings.Contains(text, strconv.Quote(name)) { // a crowd has an account "bob" of its own
 			return name
 		}
