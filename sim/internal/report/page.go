@@ -61,6 +61,13 @@ type picture struct {
 	Saves   []pageSave    `json:"saves"`
 	Story   []pageLine    `json:"story"`
 	Here    int           `json:"here"`
+
+	Lesson   pageLesson           `json:"lesson"`
+	Names    map[string]string    `json:"names"` // of clients: ada for c0
+	Outages  []pageOutage         `json:"outages"`
+	Entries  []pageEntry          `json:"entries"`
+	Logs     map[string][]pageLog `json:"logChanges"`
+	Unstruck []pageFault          `json:"unstruck"`
 }
 
 // pageStep is a step that came to something. Places are among these steps.
@@ -140,6 +147,10 @@ func (c *Case) picture() *picture {
 		d.fact(&c.Tape.Facts[i])
 	}
 	d.overview()
+	d.people()
+	d.logs(tape.OutlineOf(c.Tape))
+	p.Lesson = lessonOf(c.Result.Plan.Note)
+	p.Unstruck = d.unstruckFaults()
 	if p.Passed {
 		return p
 	}
@@ -210,7 +221,7 @@ func (d *picturing) told(i int) (texts []string, news [][3]uint64) {
 			if f.On.Kind != 0 && f.On != who {
 				text = f.On.String() + " " + text
 			}
-			texts = append(texts, describe.CutTo(describe.OneLine(text), 300))
+			texts = append(texts, describe.CutTo(describe.OneLine(withNames(text)), 300))
 		}
 		news = append(news, newsOf(f)...)
 	}
@@ -267,7 +278,7 @@ func (d *picturing) fact(f *tape.Fact) {
 			}
 		}
 	case tape.FactFault:
-		d.p.Faults = append(d.p.Faults, d.fault(f))
+		d.p.Faults = append(d.p.Faults, d.plannedFault(f))
 	case tape.FactBegun:
 		d.saving[f.On] = len(d.p.Saves) + 1
 		d.p.Saves = append(d.p.Saves, pageSave{On: f.On.String(), From: at, To: -1, Text: fmt.Sprintf("save %d: %s", f.N, f.Text)})
@@ -295,7 +306,7 @@ func (d *picturing) client(f *tape.Fact, at int) {
 		return
 	}
 	d.p.Packets = append(d.p.Packets, pageMail{From: d.place[s.Cause], To: at, On: from.String(), At: f.On.String(), Kind: "client",
-		Text: describe.OneLine(describe.CutTo(f.Text, 80)), Fate: "ok"})
+		Text: describe.OneLine(describe.CutTo(withNames(f.Text), 80)), Fate: "ok"})
 }
 
 // mailKind sorts packets by what they are for.

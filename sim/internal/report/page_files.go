@@ -12,10 +12,11 @@ import (
 var pageFiles embed.FS
 
 // sharedModules are the scripts of both pages. Each imports only those before it.
-const sharedModules = "elements.js run.js scale.js lanes.js packets.js follow.js moment.js texts.js viewer.js"
+const sharedModules = "elements.js run.js scale.js lanes.js packets.js follow.js moment.js logs.js narration.js texts.js " +
+	"player.js viewer.js"
 
 // playModules are the scripts that only the playground has.
-const playModules = "transport.js play.js start.js"
+const playModules = "transport.js aftermath.js controls.js play.js start.js"
 
 // WritePlayground writes the page of parleysim play. Its scripts begin with setup, and ask their server for pictures.
 func WritePlayground(w io.Writer, setup any) error {
@@ -36,7 +37,8 @@ func writePage(w io.Writer, data any, ownModules, controls, connect string) erro
 			}
 		}
 	}
-	parts := strings.NewReplacer("/*STYLE*/", pageFile("page.css"), "/*DATA*/", string(text), "/*SCRIPT*/", script.String(),
+	styles := pageFile("page.css") + pageFile("picture.css") + pageFile("layout.css")
+	parts := strings.NewReplacer("/*STYLE*/", styles, "/*DATA*/", string(text), "/*SCRIPT*/", script.String(),
 		"<!--CONTROLS-->", controls, "/*CONNECT*/", connect)
 	_, err = parts.WriteString(w, pageFile("page.html"))
 	return err

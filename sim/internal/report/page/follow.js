@@ -1,7 +1,7 @@
 // One call, from its first attempt to its delivery: as arrows in the picture, and as a numbered list.
-import { byId, count, duration, field, scrollToRow, seconds, shorten, timedRow } from './elements.js';
+import { byId, count, duration, field, scrollToRow, seconds, shape, shorten, timedRow } from './elements.js';
 import { arrow, badge, bar, label, laneOf } from './lanes.js';
-import { isLesson, overlaps } from './run.js';
+import { isLesson, nameOf, overlaps, toldMessages } from './run.js';
 
 /**
  * The hops of a call, and between them the faults and the cluster's events of that time.
@@ -11,8 +11,10 @@ function hopsOf(run, call) {
   const span = { from: call.from, until: call.hops.at(-1)?.at ?? call.until };
   const faults = run.faults
     .filter((f) => !f.faint && overlaps(f, span) && (f.on[0] !== 'c' || f.on === call.on))
-    .map((f) => ({ kind: 'fault', at: f.from, on: f.on, text: f.text, word: '', lost: true }));
-  const events = run.cluster.filter(({ at }) => span.from <= at && at <= span.until);
+    .map((f) => ({ kind: 'fault', at: f.from, on: f.on, text: f.text, word: '', lost: true, fault: f.id }));
+  const events = run.cluster.filter(
+    ({ at, on }) => span.from <= at && at <= span.until && (on[0] !== 'c' || on === call.on),
+  );
   return [...faults, ...events, ...call.hops].sort((a, b) => a.at - b.at);
 }
 
@@ -26,7 +28,7 @@ export function numberedHops(run, call) {
   for (const hop of hopsOf(run, call).filter((hop) => hop.kind !== 'arrival')) {
     const before = hops.at(-1)?.at === hop.at ? hops.pop() : undefined;
     const main = !before || hop.kind === 'attempt' ? hop : before;
-    hops.push(before ? { ...main, text: `${before.text} ${hop.text}` } : hop);
+    hops.push(before ? { ...main, fault: before.fault ?? hop.fault, text: `${before.text} ${hop.text}` } : hop);
   }
   return hops;
 }
@@ -63,13 +65,23 @@ export function drawFollowed(c, call) {
   }
 }
 
+/** Draws a dot on each arrow that is under way. @param {Canvas} c @param {Call} call @param {number} t */
+export function drawInFlight(c, call, t) {
+  for (const { peer, sent, at, on } of hopsOf(c.run, call)) {
+    if (!peer || !sent || t <= sent || t >= at) continue;
+    const part = (c.scale.x(t) - c.scale.x(sent)) / (c.scale.x(at) - c.scale.x(sent));
+    const cy = laneOf(c, peer) + part * (laneOf(c, on) - laneOf(c, peer));
+    shape(c.root, 'circle', { class: `badge ${on[0] === peer[0] ? 'append' : ''}`, cx: c.scale.x(t), cy, r: 5 });
+  }
+}
+
 /**
  * The message with most to tell: the slowest that was acknowledged, unless it took dozens of attempts.
  * Those with a retry come first, and then those of the plan's own clients. A lesson is about its first message.
  * @param {Run} run
  */
 export function suggestedMessage(run) {
-  if (isLesson(run)) return run.messages.at(0);
+  if (isLesson(run)) return toldMessages(run).at(0) ?? run.messages.at(0);
   /** @param {Call} call */
   const score = (call) => (call.outcome === 'acknowledged' && call.attempts < 30 ? call.until - call.from : 0);
   const retried = run.messages.filter((call) => score(call) > 0 && call.attempts > 1);
@@ -84,7 +96,7 @@ export function listHops(run, chosen, goTo) {
     if (!call.body && call !== chosen) return [];
     const text = call.body ? `“${shorten(call.body, 24)}”` : shorten(call.text, 30);
     return new Option(
-      `${text} from ${call.on} at ${seconds(call.from, 2)}, ${count(call.attempts, 'attempt')}`,
+      `${text} from ${nameOf(run, call.on)} at ${seconds(call.from, 2)}, ${count(call.attempts, 'attempt')}`,
       `${i}`,
     );
   });
@@ -98,8 +110,7 @@ export function listHops(run, chosen, goTo) {
   if (!chosen) return;
   field('messages').value = String(run.calls.indexOf(chosen));
   const after = chosen.outcome === 'unanswered' ? '' : ` after ${duration(chosen.until - chosen.from)}`;
-  const wish = chosen.text.replace(/ to "u(\d\d?)"$/, ' to u$1, the account of c$1');
-  byId('outcome').textContent = `${chosen.on} wants to ${wish}: ${chosen.outcome}${after}.`;
+  byId('outcome').textContent = `${nameOf(run, chosen.on)} wants to ${chosen.text}: ${chosen.outcome}${after}.`;
   const wait = (chosen.hops.at(0)?.at ?? chosen.from) - chosen.from;
   if (wait > 1e8) byId('outcome').append(` It waits in the client for ${duration(wait)} before its first attempt.`);
   for (const hop of numberedHops(run, chosen)) {
@@ -107,11 +118,14 @@ export function listHops(run, chosen, goTo) {
   }
 }
 
-/** Marks the last hop up to t in the list, and says how many follow. @param {Hop[]} hops @param {number} t */
-export function markHop(hops, t) {
+/**
+ * Marks the last hop up to t in the list, and says how many follow.
+ * @param {Hop[]} hops @param {number} t @param {string} [body] of their message
+ */
+export function markHop(hops, t, body) {
   const place = hops.findLastIndex((hop) => hop.at <= t);
   [...byId('hops').children].forEach((row, i) => row.classList.toggle('active', i === place));
   scrollToRow(byId('hops'), place);
-  byId('progress').textContent = place < 0 ? count(hops.length, 'step') : `Step ${place + 1} of ${hops.length}`;
-  field('next').disabled = place === hops.length - 1;
+  const progress = place < 0 ? count(hops.length, 'step') : `Step ${place + 1} of ${hops.length}`;
+  byId('progress').textContent = body ? `${progress} for “${shorten(body, 16)}”` : progress;
 }

@@ -1,6 +1,6 @@
 // The lanes of the picture: phases, servers with their roles, faults, and clients with their calls.
 import { duration, seconds, shape, shorten } from './elements.js';
-import { covers, overlaps } from './run.js';
+import { covers, nameOf, overlaps } from './run.js';
 import { clamp } from './scale.js';
 
 /** @type {Record<string, string>} */
@@ -26,9 +26,9 @@ export function layOutLanes(run, withLogs) {
   };
   if (run.faults.some((f) => !f.on)) add('all', 16, 8);
   for (const name of run.servers) add(name, 33, withLogs ? 52 : 18);
-  for (const name of run.clients) add(name, 30, 14);
+  for (const name of run.clients) add(name, 26, 14);
   if (run.calls.some((call) => !lanes.has(call.on))) add('probes', 30, 8);
-  return { lanes, height: height + 30 };
+  return { lanes, height: height + 28 };
 }
 
 /** The clients that the simulator adds to measure progress share a lane. @param {Canvas} c @param {string} name */
@@ -96,7 +96,12 @@ export function drawNames(c) {
   shape(group, 'rect', { width: c.left - 6, height: c.height - 20 });
   for (const [name, y] of c.lanes) {
     const kind = { n: 'server', c: 'client' }[name[0]];
-    shape(group, 'text', { class: kind ? 'name' : 'soft', x: c.left - 8, y: y + 4, 'text-anchor': 'end' }, name);
+    shape(
+      group,
+      'text',
+      { class: kind ? 'name' : 'soft', x: c.left - 8, y: y + 4, 'text-anchor': 'end' },
+      nameOf(c.run, name),
+    );
     if (kind && c.left > 60) shape(group, 'text', { class: 'soft', x: 2, y: y + 4 }, kind);
   }
 }
@@ -113,12 +118,16 @@ function joinTerms(states) {
   return joined;
 }
 
-/** @param {Canvas} c @param {boolean} slim leaves the attention to what is drawn on top */
-export function drawServers(c, slim) {
+/** Draws roles, and when clients are down. @param {Canvas} c @param {boolean} slim leaves the attention to what is drawn on top */
+export function drawStates(c, slim) {
   for (const s of joinTerms(c.run.states.filter((s) => overlaps(s, c.scale)))) {
     const [y, text] = [laneOf(c, s.on), s.state === 'leader' ? `leader · term ${s.term}` : s.state];
     bar(c, s, y, slim ? 10 : 22, `state ${s.state}`, `${s.on}: ${text}, for ${duration(s.until - s.from)}`);
     if (!slim) caption(c, s, y, [text, s.state], s.state);
+  }
+  for (const outage of c.run.outages.filter((o) => c.lanes.has(o.on) && overlaps(o, c.scale))) {
+    const title = `${nameOf(c.run, outage.on)}: down, for ${duration(outage.until - outage.from)}`;
+    bar(c, outage, laneOf(c, outage.on), 12, 'state down', title);
   }
 }
 
@@ -178,6 +187,18 @@ function drawMessage(c, call, y) {
     const ring = { class: 'delivered', cx: c.scale.x(hop.at), cy: laneOf(c, hop.on), r: 4 };
     if (hop.at >= c.scale.from) c.targets.set(shape(c.root, 'circle', ring, hop.text), { call });
   }
+}
+
+/** While the run plays, a veil lies over what is still to come. @param {Canvas} c @param {number} t */
+export function drawVeil(c, t) {
+  const x = c.scale.x(t);
+  shape(c.root, 'rect', {
+    class: 'veil',
+    x,
+    y: LANES_TOP - 4,
+    width: c.right + 8 - x,
+    height: c.height - LANES_TOP - 16,
+  });
 }
 
 /** Marks a moment with a line through all lanes. @param {Canvas} c @param {number} t @param {string} className */

@@ -1,21 +1,12 @@
-// The cluster at the chosen moment: servers, links, logs, and what is going on.
-import { button, byId, element, scrollToRow, seconds, shape, table } from './elements.js';
+// The cluster at the chosen moment: servers, links, and what is going on.
+import { button, byId, element, scrollToRow, seconds, shape } from './elements.js';
 import { PHASES } from './lanes.js';
-import { covers, logAt, placeAt, stateAt } from './run.js';
+import { covers, nameOf, placeAt, stateAt } from './run.js';
 
 /** @param {Run} run @param {number} t */
 export function showMoment(run, t) {
   byId('when').textContent = `The cluster at ${seconds(t)}`;
   drawCluster(run, t);
-  const rows = run.servers.map((name) => {
-    const { state, term, logTerm } = stateAt(run, name, t);
-    const [memory, disk, commit] = logAt(run, name, t);
-    const down = state === 'down' || state === 'stopped';
-    return down
-      ? [name, state, '–', '–', disk, '–']
-      : [name, state, term, memory && `${memory} of term ${logTerm}`, disk, commit];
-  });
-  byId('logs').replaceChildren(table(['', 'role', 'term', 'last entry', 'on disk', 'commit'], rows));
   byId('phase').textContent = PHASES[run.phases.findLast((phase) => phase.from <= t)?.name ?? 'chaos'];
   run.faults.forEach((f, i) => byId('faults').children[i].classList.toggle('active', f.from === t || covers(f, t)));
   scrollToRow(
@@ -48,7 +39,7 @@ function drawCluster(run, t) {
 export function describeEvent(run, t, goTo) {
   const step = run.steps[placeAt(run.steps, t)];
   const cause = run.steps[step.k];
-  const who = step.w === '--' || run.faults.some((f) => f.from === step.t) ? '' : `${step.w} `;
+  const who = step.w === '--' || run.faults.some((f) => f.from === step.t) ? '' : `${nameOf(run, step.w)} `;
   return [
     element('b', '', `Event ${step.e} at ${seconds(step.t, 6)}: `),
     step.x.length ? `${who}${step.x.join('; ')}. ` : 'nothing changes. ',

@@ -1,7 +1,7 @@
 // The closest view: single events, the packets between them, saves, and the length of each log.
 import { duration, shape, shorten } from './elements.js';
 import { arrow, badge, bar, label, laneOf } from './lanes.js';
-import { logAt, overlaps, placeAt } from './run.js';
+import { logAt, nameOf, overlaps, placeAt } from './run.js';
 
 /** @type {Record<string, string>} */
 const FATES = {
@@ -60,7 +60,11 @@ function drawPacket(c, packet, lost, arrives) {
   const [sent, arrived] = [c.run.steps[packet.a].t, c.run.steps[packet.b]?.t];
   const [x1, y1, target] = [c.scale.x(sent), laneOf(c, packet.f), laneOf(c, packet.g)];
   const [x2, y2] = arrives ? [c.scale.x(arrived), target] : [x1 + 12, y1 + (target - y1) * 0.4];
-  const notes = [`${packet.f} → ${packet.g}: ${packet.x}`, FATES[packet.z], arrives && duration(arrived - sent)];
+  const notes = [
+    `${nameOf(c.run, packet.f)} → ${nameOf(c.run, packet.g)}: ${packet.x}`,
+    FATES[packet.z],
+    arrives && duration(arrived - sent),
+  ];
   arrow(c, [x1, y1, x2, y2], `${packet.k} ${packet.z}`, lost, notes.filter(Boolean).join('\n'));
   if (packet.k !== 'heartbeat') label(c, x1 + (x2 - x1) * 0.4 + 5, y1 + (y2 - y1) * 0.4, shorten(packet.x, 26), 'soft');
 }

@@ -1,4 +1,6 @@
 // The playground. The page holds the plans. The simulator edits and runs one, and answers with its picture.
+import { tellAftermath } from './aftermath.js';
+import { aimControls, listenToEditControls, syncControls } from './controls.js';
 import { button, byId, capitalize, field, seconds } from './elements.js';
 import { readRun, stateAt } from './run.js';
 import { requestRun } from './transport.js';
@@ -8,14 +10,16 @@ import { Viewer } from './viewer.js';
 let viewer;
 /** The build that has run the plan in view. */
 let currentBuild = '';
+/** The plans that the header offers, in their order. @type {string[]} */
+let lessonPlans = [];
 /** @type {((shown: Shown) => void)[]} */
 const runListeners = [];
 /** The plans that Undo goes back to. @type {RunRequest[]} */
 const earlierPlans = [];
 /** Clicks take turns, because each edits the plan that the one before has made. */
-let turn = Promise.resolve();
+let turn = Promise.resolve('');
 
-/** Calls listener after each run has been drawn. @param {(shown: Shown) => void} listener */
+/** Calls listener after each run has been drawn, and the status is set. @param {(shown: Shown) => void} listener */
 export const onRun = (listener) => runListeners.push(listener);
 
 /** @param {string} text */
@@ -24,112 +28,140 @@ export function setStatus(text, className = '') {
   byId('status').className = className;
 }
 
-/** @param {() => Promise<string>} work returns what it has done */
+/**
+ * @param {() => Promise<Shown & { words: string }>} work draws a run, and says what it has done
+ * @returns {Promise<string>} why it was refused, or ''
+ */
 function takeTurn(work) {
   turn = turn.then(async () => {
     try {
-      const done = await work();
-      if (viewer?.run.passed) setStatus(`${done} No checker finds a broken rule.`);
-      else setStatus(`${done} A rule is broken: see the card below.`, 'failed');
+      const { words, ...shown } = await work();
+      const verdict = shown.run.passed ? 'No checker finds a broken rule.' : 'A rule is broken: see the card below.';
+      setStatus(shown.build ? words : `${words} ${verdict}`, shown.run.passed ? '' : 'failed');
+      for (const listener of runListeners) listener(shown);
+      return '';
     } catch (error) {
-      setStatus(`Not done. ${capitalize(/** @type {Error} */ (error).message.trim())}.`, 'refused');
+      const why = /** @type {Error} */ (error).message.trim();
+      const beginsWithName = Object.values(viewer?.run.names ?? {}).includes(why.split(' ')[0]);
+      setStatus(`Not done. ${beginsWithName ? why : capitalize(why)}.`, 'refused');
+      return why;
+    } finally {
+      field('undo').disabled = earlierPlans.length === 0;
     }
-    field('undo').disabled = earlierPlans.length === 0;
   });
+  return turn;
 }
 
 /** @param {RunRequest} request */
-const runPlan = async (request) => readRun(await requestRun(request, (text) => setStatus(text, 'busy')));
-
-/** @param {Shown} shown */
-function present(shown) {
-  const { run } = shown;
-  const keepView = shown.cause !== 'open';
-  currentBuild = shown.build;
-  const servers = run.lanes.filter((name) => name[0] === 'n');
-  offer('server', servers);
-  offer('sender', run.clients);
-  offer('recipient', run.clients.toReversed());
-  if (viewer) viewer.show(run, keepView);
-  else viewer = Object.assign(new Viewer(run), { onDraw: syncControls, onLane: chooseLane });
-  const { at } = viewer;
-  if (!keepView) chooseLane(servers.find((name) => stateAt(run, name, at).state === 'leader') ?? servers[0]);
-  for (const tab of byId('lessons').children) {
-    tab.setAttribute('aria-pressed', String(tab.textContent === titleOf(run.plan)));
-  }
-  for (const listener of runListeners) listener(shown);
+async function runPlan(request) {
+  viewer?.player.pause();
+  return readRun(await requestRun(request, (text) => setStatus(text, 'busy')));
 }
 
-/** Fills a select, and keeps its choice if it can. @param {string} id @param {string[]} values */
-function offer(id, values) {
-  const was = field(id).value;
-  field(id).replaceChildren(...values.map((value) => new Option(value, value, false, value === was)));
-}
-
-function syncControls() {
-  if (!viewer) return;
-  const { run, at } = viewer;
-  field('at').value = String(Math.ceil(at / 1e3) / 1e6); // rounded up, so that a chosen event still happens
-  for (const option of byId('server').querySelectorAll('option')) {
-    option.text = `${option.value} (${stateAt(run, option.value, at).state})`;
-  }
-  offer('peer', ['all others', ...run.servers.filter((name) => name !== field('server').value)]);
+function syncToViewer() {
+  if (viewer) syncControls(viewer.run, viewer.at);
 }
 
 /** @param {string} name */
 function chooseLane(name) {
-  if (name[0] === 'n') field('server').value = name;
-  if (name[0] === 'c') {
-    field('sender').value = name;
-    if (field('recipient').value === name)
-      field('recipient').value = viewer?.run.clients.find((c) => c !== name) ?? name;
-  }
-  syncControls();
+  if (viewer) aimControls(viewer.run, name);
+  syncToViewer();
 }
 
-/** @param {string | Promise<string>} plan @param {string} build which later edits and Undo keep */
+/** @param {Run} run @param {string} build @param {boolean} keepView */
+function present(run, build, keepView) {
+  currentBuild = build;
+  if (viewer) viewer.show(run, keepView);
+  else viewer = Object.assign(new Viewer(run), { onMove: syncToViewer, onLane: chooseLane });
+  syncToViewer();
+  const { at } = viewer;
+  if (!keepView) chooseLane(run.servers.find((name) => stateAt(run, name, at).state === 'leader') ?? run.servers[0]);
+  showLessonButtons(run);
+  return viewer;
+}
+
+/**
+ * @param {string | Promise<string>} plan @param {string} build which later edits and Undo keep
+ * @returns {Promise<string>} why it was refused, or ''
+ */
 export function openPlan(plan, build = '') {
-  takeTurn(async () => {
+  return takeTurn(async () => {
     const run = await runPlan({ plan: await plan, build });
     if (viewer) earlierPlans.push({ plan: viewer.run.plan, build: currentBuild });
-    present({ run, build, cause: 'open' });
-    return 'Ready.';
+    present(run, build, false);
+    return { run, build, cause: 'open', words: 'Ready.' };
   });
 }
 
-/** @param {Omit<Edit, 'at'>} edit @param {string} words */
-function applyEdit(edit, words) {
-  if (!field('at').reportValidity()) return;
-  const at = Math.round(field('at').valueAsNumber * 1e9);
-  takeTurn(async () => {
+/**
+ * Runs the plan in view with an edit. If the run was playing, it plays on.
+ * @param {Edit} edit @param {(before: Run, viewer: Viewer) => string} tell moves the cursor, and says what was done
+ */
+function editPlan(edit, tell) {
+  return takeTurn(async () => {
     if (!viewer) throw new Error('choose a lesson first');
-    const before = { plan: viewer.run.plan, build: currentBuild };
-    const run = await runPlan({ ...before, edit: { ...edit, at: `${at}ns` } });
-    earlierPlans.push(before);
-    present({ run, build: before.build, cause: 'edit' });
-    const sent = run.messages.findLast(
-      (call) => Math.abs(call.from - at) < 1e3 && call.on === edit.on && edit.text && call.body?.startsWith(edit.text),
-    );
-    if (sent) viewer.chooseCall(sent);
-    // An edit comes just after the events of its moment, and the cursor must not stay before it.
-    const struck = run.faults.findLast((f) => f.kind === edit.do && Math.abs(f.from - at) < 1e3);
-    viewer.goTo((sent ?? struck)?.from ?? at);
-    return `At ${seconds(at)}, ${words}.`;
+    const [before, build, wasPlaying] = [viewer.run, currentBuild, !!viewer.player.leg];
+    const run = await runPlan({ plan: before.plan, build, edit });
+    earlierPlans.push({ plan: before.plan, build });
+    const words = tell(before, present(run, build, true));
+    if (wasPlaying) viewer.player.play();
+    return { run, build, cause: 'edit', words };
   });
 }
 
-/** @param {string} kind @param {string} words in which @ stands for the server */
-function strike(kind, words) {
-  const on = field('server').value;
-  applyEdit({ do: kind, on, to: field('peer').value, for: field('for').value }, words.replace('@', on));
+/** @param {string} time such as "2.1s", "99ms" or "5ns" */
+function nanoseconds(time) {
+  const unit = { ns: 1, us: 1e3, ms: 1e6 }[time.slice(-2)] ?? 1e9;
+  return Math.round(parseFloat(time) * unit);
 }
 
-async function undo() {
-  const request = earlierPlans.at(-1);
-  if (!request) throw new Error('there is nothing to undo');
-  present({ run: await runPlan(request), build: request.build, cause: 'undo' });
-  earlierPlans.pop();
-  return 'Undone.';
+/** @param {Run} run */
+const plannedFaults = (run) => [...run.faults, ...run.unstruck].filter((f) => f.id);
+
+/**
+ * Adds a fault, a message or a read, as a click does.
+ * @param {Edit} edit @param {string} words what happens, such as "n2 crashes"
+ * @returns {Promise<string>} why it was refused, or ''
+ */
+export function applyEditAt(edit, words) {
+  return editPlan(edit, (before, viewer) => {
+    const { run } = viewer;
+    const at = nanoseconds(edit.at ?? '0s');
+    const isCall = edit.do === 'send' || edit.do === 'read';
+    /** @param {Call} call */
+    const isOwn = (call) =>
+      call.on === edit.on && Math.abs(call.from - at) < 1e3 && !call.body === (edit.do === 'read');
+    const own = isCall ? run.calls.findLast(isOwn) : undefined;
+    const struck = run.faults.find(({ id }) => id && !plannedFaults(before).some((f) => f.id === id));
+    // An edit comes just after the events of its moment, and the cursor must not stay before it.
+    const moment = (own ?? struck)?.from ?? at;
+    if (own) viewer.chooseCall(own);
+    viewer.showTime(moment);
+    return `At ${seconds(moment)}, ${words}. ${tellAftermath(before, run, moment, own)}`;
+  });
+}
+
+/** @param {string} id */
+async function removeFault(id) {
+  const refusal = await editPlan({ do: 'remove', fault: id }, (before, viewer) => {
+    const fault = plannedFaults(before).find((f) => f.id === id);
+    const at = fault?.from ?? viewer.at;
+    viewer.showTime(at);
+    return `The fault ${fault?.kind} at ${seconds(at)} is removed. ${tellAftermath(before, viewer.run, at, undefined)}`;
+  });
+  if (!refusal) byId('undo').focus(); // the button that had the focus is gone
+}
+
+function undo() {
+  takeTurn(async () => {
+    const request = earlierPlans.at(-1);
+    if (!request) throw new Error('there is nothing to undo');
+    const run = await runPlan(request);
+    earlierPlans.pop();
+    present(run, request.build, run.lesson.title === viewer?.run.lesson.title);
+    if (!earlierPlans.length && document.activeElement === byId('undo')) byId('save').focus(); // Undo gets disabled
+    return { run, build: request.build, cause: 'undo', words: 'Undone.' };
+  });
 }
 
 function savePlan() {
@@ -143,38 +175,57 @@ function savePlan() {
 
 /** @param {string} plan @returns {string} */
 function titleOf(plan) {
-  const [title, lesson] = (JSON.parse(plan).note ?? '').split('\n');
-  return lesson ? title : 'Your world';
+  const [title, lesson] = (JSON.parse(plan).note ?? '').trim().split('\n');
+  return lesson === undefined ? 'Your world' : title.trim();
 }
 
-byId('crash').onclick = () => strike('crash', '@ crashes');
-byId('pause').onclick = () => strike('pause', '@ is paused');
-byId('damage').onclick = () => strike('rot', 'a row on the disk of @ is damaged');
-byId('power').onclick = () => strike('power-cut', 'all servers lose power');
-byId('cut').onclick = () => {
-  const peer = field('peer').value;
-  strike(peer === 'all others' ? 'isolate' : 'cut-link', `@ is cut off from ${peer}`);
-};
-byId('compose').onsubmit = (e) => {
-  e.preventDefault();
-  const [on, to, text] = ['sender', 'recipient', 'text'].map((id) => field(id).value);
-  applyEdit({ do: 'send', on, to, text }, `${on} sends a message to ${to}`);
-};
-byId('at').onchange = () => field('at').validity.valid && viewer?.goTo(Math.round(field('at').valueAsNumber * 1e9));
-byId('server').onchange = syncControls;
+/** @param {string[]} plans */
+export function offerLessons(plans) {
+  lessonPlans = plans;
+  byId('lessons').append(...plans.map((plan) => button('', () => openPlan(plan), titleOf(plan))));
+}
+
+/** Marks the lesson in view, and has its end lead to the next. @param {Run} run */
+function showLessonButtons(run) {
+  const place = currentBuild ? -1 : lessonPlans.findLastIndex((plan) => titleOf(plan) === titleOf(run.plan));
+  [...byId('lessons').children].forEach((tab, i) => tab.setAttribute('aria-pressed', String(i === place)));
+  const next = lessonPlans.at(place + 1);
+  const challenges = /** @type {HTMLElement | null} */ (byId('challenges').querySelector('button, select'));
+  if (next === undefined && challenges) {
+    byId('next-lesson').textContent = 'Next: a challenge';
+    byId('next-lesson').onclick = () => {
+      challenges.focus();
+      challenges.click();
+    };
+    return;
+  }
+  const plan = next ?? lessonPlans[0];
+  byId('next-lesson').textContent = `Next: ${titleOf(plan)}`;
+  byId('next-lesson').onclick = async () => {
+    await openPlan(plan);
+    byId('head').focus(); // the new lesson is read from its title
+  };
+}
+
+/** Chooses a moment of the run in view. @param {number} t in nanoseconds */
+export const goToMoment = (t) => viewer?.showTime(t);
+
+/** Shows the steps of a call of the run in view. @param {Call} call */
+export const followCall = (call) => viewer?.follow(call);
+
+document.body.classList.add('playground');
+listenToEditControls(applyEditAt);
+byId('at').onfocus = () => viewer?.player.pause();
+byId('at').onchange = () => field('at').validity.valid && goToMoment(Math.round(field('at').valueAsNumber * 1e9));
+byId('server').onchange = syncToViewer;
 byId('sender').onchange = () => chooseLane(field('sender').value);
-byId('undo').onclick = () => takeTurn(undo);
+byId('undo').onclick = undo;
 byId('save').onclick = savePlan;
 byId('open').onclick = () => byId('file').click();
 byId('file').onchange = () => {
   for (const file of field('file').files ?? []) openPlan(file.slice(0, 1 << 20).text()); // enough to be refused
   field('file').value = '';
 };
-
-/** @param {string[]} plans */
-export function offerLessons(plans) {
-  byId('lessons').append(...plans.map((plan) => button('', () => openPlan(plan), titleOf(plan))));
-}
-
-/** Chooses a moment of the run in view. @param {number} t in nanoseconds */
-export const goToMoment = (t) => viewer?.goTo(t);
+addEventListener('click', ({ target }) => {
+  if (target instanceof HTMLElement && target.dataset.fault) removeFault(target.dataset.fault);
+});

@@ -12,13 +12,27 @@ export function readRun(json) {
     for (const [server, what, index] of step.n ?? []) logs[`n${server}`][what].push({ t: step.t, index });
   }
   picture.faults.sort((a, b) => a.from - b.from);
+  const clients = picture.lanes.filter((name) => name[0] === 'c');
+  const messages = picture.calls.filter((call) => call.body);
+  const logTimes = Object.values(picture.logChanges).flatMap((changes) => changes.map(({ t }) => t));
   return {
     ...picture,
     logs,
     servers: picture.lanes.filter((name) => picture.states.some((s) => s.on === name)), // some spares never start
-    clients: picture.lanes.filter((name) => name[0] === 'c'),
-    messages: picture.calls.filter((call) => call.body),
+    clients,
+    messages,
+    logTimes: logTimes.sort((a, b) => a - b),
+    screens: Object.fromEntries(clients.map((client) => [client, screenOf(messages, client)])),
   };
+}
+
+/** A sender sees a message at once, and others when it is delivered. @param {Call[]} messages @param {string} client */
+function screenOf(messages, client) {
+  const lines = messages.flatMap((call) => {
+    const t = call.on === client ? call.from : call.hops.find((h) => h.kind === 'delivery' && h.on === client)?.at;
+    return t === undefined ? [] : { t, call };
+  });
+  return lines.sort((a, b) => a.t - b.t);
 }
 
 /**
@@ -49,5 +63,26 @@ export function stateAt(run, server, t) {
 /** Where a log ends: in memory, on disk, and committed. @param {Run} run @param {string} server @param {number} t */
 export const logAt = (run, server, t) => run.logs[server].map((list) => list[placeAt(list, t)].index);
 
-/** A lesson's note has a title and a text. @param {Run} run */
-export const isLesson = (run) => run.note.includes('\n');
+/** @param {Run} run @param {string} server @param {number} t @returns {LogState} */
+export function logStateAt(run, server, t) {
+  const changes = run.logChanges[server] ?? [];
+  const state = changes.at(placeAt(changes, t));
+  return state && state.t <= t ? state : { t: 0, l: -1, s: 0, d: 0, c: 0 };
+}
+
+/** The last entries of a log, oldest first. @param {Run} run @param {number} place of its last @param {number} most */
+export function entriesUpTo(run, place, most) {
+  const entries = [];
+  for (; place >= 0 && entries.length < most; place = run.entries[place].p) entries.unshift(run.entries[place]);
+  return entries;
+}
+
+/** What people call a server or a client. @param {Run} run @param {string} id */
+export const nameOf = (run, id) => run.names[id] ?? id;
+
+/** @param {Run} run */
+export const isLesson = (run) => run.lesson.title !== '';
+
+/** The messages that a lesson's text quotes. Its steps follow one after the other. @param {Run} run */
+export const toldMessages = (run) =>
+  run.messages.filter((call) => run.lesson.text.some((line) => line.includes(`"${call.body}"`)));

@@ -1,5 +1,5 @@
 // The words around the picture: the verdicts, a failure's story and card, the faults, and the plan.
-import { button, byId, capitalize, duration, element, table, timedRow } from './elements.js';
+import { button, byId, capitalize, duration, element, seconds, table, timedRow } from './elements.js';
 
 /** @param {Run} run @param {(t: number) => void} goTo @param {(t: number) => void} goToEvent */
 export function showTexts(run, goTo, goToEvent) {
@@ -7,14 +7,10 @@ export function showTexts(run, goTo, goToEvent) {
   document.body.classList.toggle('under-load', run.underLoad);
   byId('load-story').replaceChildren(...run.loadStory.map((line) => element('p', '', line)));
   byId('verdicts').replaceChildren(...run.verdicts.map((v) => verdictBox(run, v)));
-  const faults = run.faults.map((f) => {
-    const length = f.until - f.from > 1e6 ? `, ${duration(f.until - f.from)}` : '';
-    const row = timedRow(f.from, `${f.text} `, () => goTo(f.from));
-    row.querySelector('span + span')?.append(element('small', '', f.kind + length));
-    return row;
-  });
-  byId('faults').replaceChildren(...faults);
-  byId('no-faults').hidden = faults.length > 0;
+  byId('faults').replaceChildren(...run.faults.map((f) => faultRow(f, goTo)));
+  byId('unstruck').replaceChildren(...run.unstruck.map((f) => faultRow(f, goTo)));
+  byId('no-faults').hidden = run.faults.length > 0;
+  byId('conclusion-text').textContent = run.lesson.conclusion;
   const story = run.story.map(({ a, x }) => {
     const { t } = run.steps[a];
     return timedRow(t, x, () => goToEvent(t), a === run.here ? 'broken' : 'told');
@@ -27,23 +23,38 @@ export function showTexts(run, goTo, goToEvent) {
   showSizes(run);
 }
 
+/** @param {Fault} f @param {(t: number) => void} goTo */
+function faultRow(f, goTo) {
+  const length = f.until - f.from > 1e6 ? `, ${duration(f.until - f.from)}` : '';
+  const row = timedRow(f.from, `${f.text} `, () => goTo(f.from));
+  row.querySelector('span + span')?.append(element('small', '', f.kind + length));
+  if (!f.id) return row;
+  const remove = element('button', 'text in-playground', 'Remove');
+  remove.dataset.fault = f.id;
+  remove.ariaLabel = `Remove the fault ${f.kind} at ${seconds(f.from)}`;
+  row.append(remove);
+  return row;
+}
+
 /** @param {Run} run */
 function showHeader(run) {
-  const [title, ...lesson] = run.note.split('\n');
+  const { title, text, changed } = run.lesson;
   const outcomes = ['acknowledged', 'refused', 'unanswered'].flatMap((outcome) => {
     const n = run.messages.filter((call) => call.outcome === outcome).length;
     return n ? `${n} ${outcome}` : [];
   });
   const messages = run.underLoad ? 'not drawn in a world under load' : outcomes.join(', ') || 'none';
   const totals = `Faults: ${run.struck}. Chat messages: ${messages}.`;
-  let [head, ...lines] = lesson.length ? [title, ...lesson] : [run.head, totals, title];
+  let [head, ...lines] = title ? [title, ...text] : [run.head, totals, run.note];
+  if (changed) lines.push(totals);
   if (!run.passed) [head, lines] = [run.head, [`This must hold: ${run.want}.`, ...run.got]];
   const verdict = run.passed ? 'Passed' : `Failed: ${run.checker}`;
   document.title = `${verdict} · ${run.world} · Parley simulator`;
   byId('verdict').textContent = verdict;
   byId('verdict').className = run.passed ? 'pill Pass' : 'pill Fail';
   byId('world').textContent = run.world;
-  byId('head').textContent = head;
+  byId('head').replaceChildren(head, changed && run.passed ? element('small', '', ' (changed)') : '');
+  byId('intro').className = title && run.passed ? 'of-lesson' : '';
   byId('lead').replaceChildren(...lines.filter(Boolean).map((line) => element('p', '', line)));
 }
 

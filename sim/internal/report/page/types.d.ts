@@ -1,4 +1,4 @@
-// The data of a picture, as page.go, overview.go and calls.go write it. Times are nanoseconds of virtual time.
+// The data of a picture, as the Go files beside this folder write it. Times are nanoseconds of virtual time.
 
 interface Interval {
   from: number;
@@ -15,12 +15,17 @@ interface Fault extends Interval {
   kind: string;
   text: string;
   faint: boolean;
+  id?: string; // in the plan
 }
-interface Hop {
-  kind: string;
+/** A sentence about a moment. */
+interface Remark {
   at: number;
-  on: string;
   text: string;
+  fault?: string; // the id of the fault that it tells of
+}
+interface Hop extends Remark {
+  kind: string;
+  on: string;
   word: string;
   peer?: string;
   sent?: number;
@@ -33,6 +38,25 @@ interface Call extends Interval {
   outcome: string;
   attempts: number;
   hops: Hop[];
+  read?: string[]; // the texts that a read has shown
+}
+
+/** An entry that some log has held. The entries of a run form a tree, so a log is named by its last entry. */
+interface Entry {
+  i: number; // its index
+  m: number; // its term
+  p: number; // the place of the entry before it, or -1
+  x: string; // what it is for
+  c: number; // the place of its call, or -1
+}
+
+/** A server's log from the time t on. */
+interface LogState {
+  t: number;
+  l: number; // the place of its last entry, or -1
+  s: number; // a snapshot stands for the entries up to this index
+  d: number; // they are on disk up to this one
+  c: number; // and committed up to this one
 }
 
 /** A run has many steps, packets and saves, so their fields have short names. */
@@ -103,6 +127,12 @@ interface Picture {
   saves: Save[];
   story: { a: number; x: string }[];
   here: number; // the step of the failure
+  lesson: { title: string; text: string[]; conclusion: string; changed: boolean };
+  names: Record<string, string>; // of clients
+  outages: (Interval & { on: string })[]; // of clients
+  entries: Entry[];
+  logChanges: Record<string, LogState[]>;
+  unstruck: Fault[];
 }
 
 /** A picture with its indexes. */
@@ -112,16 +142,22 @@ interface Run extends Picture {
   messages: Call[];
   /** For each server, where its log ends: in memory, on disk, and committed. */
   logs: Record<string, { t: number; index: number }[][]>;
+  /** When any log changes. */
+  logTimes: number[];
+  /** For each client, when a message appears on its screen. */
+  screens: Record<string, { t: number; call: Call }[]>;
 }
 
 /** One click, as sim/play_edit.go reads it. Times are texts such as "2.5s". */
 interface Edit {
   do: string;
-  at: string;
+  at?: string;
   for?: string;
-  on: string;
-  to: string;
+  on?: string;
+  to?: string;
   text?: string;
+  when?: string; // the mark that a fault waits for
+  fault?: string; // the id of the fault to remove
 }
 
 /** build names the code that runs the plan. It is empty for the real code. */
@@ -136,6 +172,21 @@ interface Shown {
   run: Run;
   build: string;
   cause: 'open' | 'edit' | 'undo';
+}
+
+/** One box in a row beside the picture. label is for tooltips and screen readers. */
+interface Cell {
+  key: string;
+  className: string;
+  text: string;
+  small: string;
+  label: string;
+}
+
+/** The player takes ms of real time from one moment to the next. With a call, it then follows that call. */
+interface Leg extends Interval {
+  ms: number;
+  call?: Call;
 }
 
 /** It maps times to pixels and back. */

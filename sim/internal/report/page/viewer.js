@@ -1,17 +1,26 @@
 // What the picture shows, and how mouse, touch and keyboard change that.
-import { byId, field, seconds } from './elements.js';
-import { drawFollowed, listHops, markHop, numberedHops, suggestedMessage, timesOfCall } from './follow.js';
-import { drawAxis, drawCalls, drawCuts, drawFaults, drawMoment, drawNames, drawServers, layOutLanes } from './lanes.js';
+import { byId, field, seconds, shape } from './elements.js';
+import { drawFollowed, drawInFlight, listHops, markHop } from './follow.js';
+import { numberedHops, suggestedMessage, timesOfCall } from './follow.js';
+import { drawAxis, drawCalls, drawCuts, drawFaults, drawMoment, drawNames, drawStates } from './lanes.js';
+import { drawVeil, layOutLanes } from './lanes.js';
+import { showLogs } from './logs.js';
 import { describeEvent, showMoment } from './moment.js';
+import { endOfLesson, showRemark, timelineRemarks } from './narration.js';
 import { drawPackets, filterSteps } from './packets.js';
-import { covers, isLesson, placeAt } from './run.js';
+import { Player } from './player.js';
+import { covers, isLesson, placeAt, toldMessages } from './run.js';
 import { clamp, eventScale, linearScale } from './scale.js';
 import { showTexts } from './texts.js';
 
 const MODES = ['timeline', 'call', 'packets'];
 const SHORTEST_RANGE = 1e8; // zooming further shows packets
 const EVENT_WIDTH = 28; // pixels, before zooming
-const HELP = 'Click or tap to choose a moment, a fault or a message. Drag to move. Keys: ← → + − 0';
+const HOP_WIDTH = 26; // pixels for each moment of a followed call, at least
+const HELP = 'Press Play, or choose a moment in the picture.';
+
+/** An edit may shift times by nanoseconds. @param {Call} a @param {Call} b */
+const isSameCall = (a, b) => a.on === b.on && a.text === b.text && Math.abs(a.from - b.from) < 1e3;
 
 export class Viewer {
   mode = 'timeline';
@@ -28,8 +37,15 @@ export class Viewer {
   eventWidth = EVENT_WIDTH;
   /** @type {Canvas | undefined} */
   canvas;
-  /** It is called after each drawing. */
-  onDraw = () => {};
+  /** The parts of the picture that move with the cursor: below and above the calls. @type {Element[]} */
+  cursorLayers = [];
+  /** What the timeline tells. @type {Remark[]} */
+  remarks = [];
+  /** From this moment on, the lesson's conclusion shows. */
+  lessonEnd = Infinity;
+  player = new Player(this);
+  /** It is called after each drawing, and each move of the cursor. */
+  onMove = () => {};
   /** It is called for a click on a lane. @type {(name: string) => void} */
   onLane = () => {};
 
@@ -45,7 +61,9 @@ export class Viewer {
   show(run, keepView) {
     const [followed, wasWhole] = [this.call, this.range.until - this.range.from >= this.run.end];
     this.run = run;
-    const same = keepView && run.calls.find((call) => call.from === followed?.from);
+    this.remarks = timelineRemarks(run);
+    this.lessonEnd = endOfLesson(run);
+    const same = keepView && followed && run.calls.find((call) => isSameCall(call, followed));
     this.chooseCall(same || suggestedMessage(run));
     showTexts(
       run,
@@ -91,6 +109,25 @@ export class Viewer {
     this.goTo(call.from, 'call');
   }
 
+  /** The message that a lesson tells of after the followed one. */
+  nextCall() {
+    const told = toldMessages(this.run);
+    return told.find((_, i) => i > 0 && told[i - 1] === this.call);
+  }
+
+  /** Follows a call from its first step, and plays on. @param {Call} call */
+  beginCall(call) {
+    this.chooseCall(call);
+    this.bringIntoView(this.hops().at(0)?.at ?? call.from, 'call');
+  }
+
+  /** Goes back to where playing begins. */
+  rewind() {
+    const told = toldMessages(this.run);
+    if (this.mode === 'call' && this.call) this.beginCall(told.includes(this.call) ? told[0] : this.call);
+    else this.goTo(0);
+  }
+
   /** @param {number} from @param {number} length */
   setRange(from, length) {
     length = clamp(length, 1, this.run.end);
@@ -104,8 +141,29 @@ export class Viewer {
     this.goTo(clamp(this.at, from, until - 1), 'timeline');
   }
 
-  /** Chooses a moment, and brings it into view. @param {number} t */
+  /** Chooses a moment by hand, which ends playing. @param {number} t */
   goTo(t, mode = this.mode) {
+    this.player.pause();
+    this.bringIntoView(t, mode);
+  }
+
+  /** Chooses any moment. One outside the followed call leads to the timeline. @param {number} t */
+  showTime(t) {
+    const times = this.mode === 'call' && this.call ? timesOfCall(this.run, this.call) : [t];
+    const isOutside = t < Math.min(...times) || t > Math.max(...times) + 1e3;
+    this.goTo(t, isOutside ? 'timeline' : this.mode);
+  }
+
+  /** Moves the cursor while the run plays. The picture is drawn again only if the cursor leaves it. @param {number} t */
+  moveCursor(t) {
+    if (!this.canvas || !covers(this.canvas.scale, t)) return this.bringIntoView(t, this.mode);
+    this.at = t;
+    this.drawAtCursor();
+    this.scrollToCursor();
+  }
+
+  /** @param {number} t @param {string} mode */
+  bringIntoView(t, mode) {
     const times = mode === 'call' && this.mode !== 'call' && this.call ? timesOfCall(this.run, this.call) : [t];
     if (t < Math.min(...times) || t > Math.max(...times)) t = times[0];
     this.at = clamp(t, 0, this.run.end);
@@ -115,8 +173,12 @@ export class Viewer {
     if (!inView) this.middle = placeAt(this.steps, this.at);
     this.mode = mode;
     this.draw();
+    this.scrollToCursor();
+  }
+
+  scrollToCursor() {
     const [stage, x] = [byId('stage'), this.canvas?.scale.x(this.at) ?? 0];
-    stage.scrollLeft = clamp(stage.scrollLeft, x + 40 - stage.clientWidth, x - 80);
+    stage.scrollLeft = clamp(stage.scrollLeft, x + 120 - stage.clientWidth, x - 80);
   }
 
   /** @param {number} t of an event, which the filter may hide */
@@ -142,7 +204,10 @@ export class Viewer {
   step(direction) {
     const gap = 10 ** Math.round(Math.log10((this.range.until - this.range.from) / 100));
     const stop = direction > 0 ? this.stops().find((t) => t > this.at) : this.stops().findLast((t) => t < this.at);
-    this.goTo(this.mode === 'timeline' ? (Math.round(this.at / gap) + direction) * gap : (stop ?? this.at));
+    const next = this.mode === 'call' && direction > 0 && stop === undefined && this.nextCall();
+    this.player.pause();
+    if (next) this.beginCall(next);
+    else this.goTo(this.mode === 'timeline' ? (Math.round(this.at / gap) + direction) * gap : (stop ?? this.at));
   }
 
   /** @param {number} factor above 1 to come closer @param {number} around the time that stays in its place */
@@ -153,7 +218,8 @@ export class Viewer {
       if (factor > 1 && length < SHORTEST_RANGE) return this.goTo(around, 'packets');
       this.setRange(around - (around - this.range.from) / factor, length);
     } else if (this.eventWidth * factor < EVENT_WIDTH / 4) {
-      [this.mode, this.eventWidth] = ['timeline', EVENT_WIDTH];
+      this.eventWidth = EVENT_WIDTH;
+      return this.goTo(this.at, 'timeline');
     } else {
       this.eventWidth = Math.min(4 * EVENT_WIDTH, this.eventWidth * factor);
     }
@@ -162,6 +228,7 @@ export class Viewer {
 
   /** @param {number} pixels */
   pan(pixels) {
+    this.player.pause();
     const [stage, length] = [byId('stage'), this.range.until - this.range.from];
     if (this.mode === 'timeline') this.setRange(this.range.from + (length * pixels) / stage.clientWidth, length);
     else if (this.mode === 'packets') this.middle += pixels / this.eventWidth;
@@ -191,11 +258,12 @@ export class Viewer {
 
   draw() {
     const { run, mode, call } = this;
+    document.body.dataset.mode = mode;
     const [root, room] = [byId('picture'), Math.max(200, byId('stage').clientWidth)];
     const left = room > 600 ? 76 : 48;
     const steps = this.stepsInView(room - left);
     const events = mode === 'call' && call ? timesOfCall(run, call) : steps.map((step) => step.t);
-    const right = Math.max(room, mode === 'call' ? left + 40 * new Set(events).size : 0) - 8;
+    const right = Math.max(room, mode === 'call' ? left + HOP_WIDTH * new Set(events).size : 0) - 8;
     const scale = mode === 'timeline' ? linearScale(this.range, left, right) : eventScale(events, left, right);
     const c = {
       run,
@@ -212,33 +280,52 @@ export class Viewer {
     root.setAttribute('width', String(right + 8));
     root.setAttribute('height', String(c.height));
     drawAxis(c);
-    drawServers(c, mode !== 'timeline');
+    drawStates(c, mode !== 'timeline');
     drawCuts(c, mode !== 'timeline');
     drawFaults(c);
-    drawMoment(c, this.at, 'cursor');
+    const below = shape(root, 'g', { class: 'at-cursor' });
     if (!run.passed) drawMoment(c, run.steps[run.here].t, 'broken', 'broken here');
     if (mode === 'packets') drawPackets(c, steps);
     else if (mode === 'call' && call) drawFollowed(c, call);
     else drawCalls(c);
     root.append(...root.querySelectorAll('.label')); // above all lines
+    this.cursorLayers = [below, shape(root, 'g', { class: 'at-cursor' })];
     drawNames(c);
+    this.drawAtCursor();
+  }
+
+  /** Draws all that depends on the chosen moment. */
+  drawAtCursor() {
+    if (!this.canvas) return;
+    const [below, above] = this.cursorLayers;
+    const c = { ...this.canvas, root: above };
+    for (const layer of this.cursorLayers) layer.replaceChildren();
+    drawMoment({ ...c, root: below }, this.at, 'cursor');
+    drawVeil(c, this.at);
+    if (this.mode === 'call' && this.call) drawInFlight(c, this.call, this.at);
+    if (!this.run.underLoad) showLogs(c, this.at);
     this.describe();
-    this.onDraw();
+    this.onMove();
   }
 
   /** Brings the texts and controls in line with the picture. */
   describe() {
     const { run, mode, at } = this;
-    document.body.dataset.mode = mode;
     for (const name of MODES) byId(`mode-${name}`).setAttribute('aria-pressed', String(name === mode));
     const values = { valuemax: run.end / 1e9, valuenow: at / 1e9, valuetext: seconds(at) };
     for (const [name, value] of Object.entries(values)) byId('stage').setAttribute(`aria-${name}`, String(value));
     showMoment(run, at);
     const hops = mode === 'call' ? this.hops() : [];
-    markHop(hops, at);
-    const text = (hops.find((hop) => hop.at === at) ?? run.faults.find((f) => f.from === at))?.text;
-    const parts = mode === 'packets' ? describeEvent(run, at, (t) => this.goToEvent(t)) : [text || HELP];
-    byId('detail').replaceChildren(...parts);
+    markHop(hops, at, this.call?.body);
+    const remark = (mode === 'call' ? hops : this.remarks).findLast((r) => r.at <= at);
+    if (mode !== 'packets') showRemark(remark, HELP);
+    else byId('detail').replaceChildren(...describeEvent(run, at, (t) => this.goToEvent(t)));
+    const isLastStep = mode === 'call' && hops.every((hop) => hop.at <= at) && !this.nextCall();
+    byId('conclusion').hidden = at < this.lessonEnd;
+    if (isLastStep && document.activeElement === byId('next')) {
+      byId(at < this.lessonEnd ? 'play' : 'conclusion').focus({ preventScroll: true }); // a disabled button loses it
+    }
+    field('next').disabled = isLastStep;
   }
 }
 
@@ -265,12 +352,15 @@ function listenToControls(v) {
     '=': 'zoom-in',
     '-': 'zoom-out',
     0: 'whole',
+    p: 'play',
+    P: 'play',
   };
   addEventListener('keydown', (e) => {
     const isTyping = e.target instanceof Element && e.target.closest('input, select, pre, dialog');
-    if (!keys[e.key] || isTyping || e.ctrlKey || e.metaKey || e.altKey) return;
+    const id = e.key === ' ' && e.target === byId('stage') ? 'play' : keys[e.key];
+    if (!id || isTyping || e.ctrlKey || e.metaKey || e.altKey) return;
     e.preventDefault();
-    byId(keys[e.key]).click();
+    byId(id).click();
   });
   addEventListener('resize', () => v.draw());
 }

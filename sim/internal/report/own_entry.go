@@ -1,0 +1,32 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/sim/internal/tape"
+)
+
+// A leader commits an entry of an earlier term only together with one of its own term (the Raft paper, §5.4.2 and figure 8).
+
+// commitText tells a commit by the entry whose copies the leader has counted.
+func commitText(h tape.Hop) string {
+	switch {
+	case h.Own.Index > 0:
+		return fmt.Sprintf("%v commits its own %v, which is on disk at %s. That commits all before it, and so %v.",
+			h.On, h.Own, listOf(h.Disks), h.Entry)
+	case h.LeaderTerm > 0:
+		return fmt.Sprintf("%v leads term %d, and commits %v only because it is on disk at %s. Raft forbids that: "+
+			"a later leader may still overwrite it.", h.On, h.LeaderTerm, h.Entry, listOf(h.Disks))
+	}
+	return fmt.Sprintf("%v commits entry %d, which is on disk at %s.", h.On, h.Entry.Index, listOf(h.Disks))
+}
+
+// ownEntryText says why a new leader writes an entry of its own, if the call waits for that. It begins with a space.
+func ownEntryText(h tape.Hop, before []tape.Hop) string {
+	if h.Own.Index == 0 || slices.ContainsFunc(before, func(g tape.Hop) bool { return g.Kind == tape.HopCommit }) {
+		return ""
+	}
+	return fmt.Sprintf(" Counting copies cannot commit an entry of an earlier term, because a later leader could still overwrite it. "+
+		"So %v adds an empty entry of its own, %v.", h.On, h.Own)
+}

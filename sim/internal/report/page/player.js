@@ -1,0 +1,101 @@
+// Play and pause. The cursor moves from one moment worth seeing to the next, and takes as long as one needs to see it.
+import { byId, field } from './elements.js';
+import { covers } from './run.js';
+
+/** Real milliseconds, at the speed 1×. */
+const PACE = { timeline: 15000, logChange: 90, calmLogChange: 300, event: 400, step: 900, letter: 30, firstLeg: 900 };
+/** The timeline slows down for each change of a log, unless it shows more than these. */
+const MOST_LOG_CHANGES = 250;
+const LEGS_OF_TIMELINE = 30;
+
+const wantsLessMotion = matchMedia('(prefers-reduced-motion: reduce)');
+
+export class Player {
+  /** The way to the next moment. There is none while the player is paused. @type {Leg | undefined} */
+  leg;
+  /** How many milliseconds of that leg have passed. */
+  elapsed = 0;
+  frame = 0;
+
+  /** @param {import('./viewer.js').Viewer} viewer */
+  constructor(viewer) {
+    this.viewer = viewer;
+    byId('play').onclick = () => (this.leg ? this.pause() : this.play());
+  }
+
+  play() {
+    if (!this.nextLeg()) this.viewer.rewind();
+    const leg = this.nextLeg();
+    if (!leg) return;
+    this.setLeg({ ...leg, ms: Math.min(leg.ms, PACE.firstLeg) });
+    this.elapsed = 0;
+    this.awaitFrame(performance.now());
+  }
+
+  pause() {
+    if (!this.leg) return;
+    cancelAnimationFrame(this.frame);
+    this.setLeg(undefined);
+  }
+
+  /** @param {Leg | undefined} leg */
+  setLeg(leg) {
+    this.leg = leg;
+    document.body.classList.toggle('playing', !!leg);
+    byId('play').textContent = leg ? 'Pause' : 'Play';
+    byId('detail').ariaLive = leg && this.viewer.mode !== 'call' ? 'off' : 'polite'; // too quick to be read aloud
+  }
+
+  /** @param {number} since */
+  awaitFrame(since) {
+    this.frame = requestAnimationFrame(() => {
+      const now = performance.now();
+      this.advance(Math.min(now - since, 250) * Number(field('speed').value)); // a hidden tab gets no frames
+      if (this.leg) this.awaitFrame(now);
+    });
+  }
+
+  /** @param {number} ms */
+  advance(ms) {
+    const { viewer } = this;
+    this.elapsed += ms;
+    while (this.leg && this.elapsed >= this.leg.ms) {
+      this.elapsed -= this.leg.ms;
+      if (this.leg.call) viewer.beginCall(this.leg.call);
+      else viewer.moveCursor(this.leg.until);
+      this.setLeg(this.nextLeg());
+    }
+    if (!this.leg || this.leg.call || viewer.mode === 'packets' || wantsLessMotion.matches) return;
+    const { from, until } = this.leg;
+    const part = this.elapsed / this.leg.ms;
+    const scale = viewer.mode === 'call' && viewer.canvas?.scale; // its time is uneven, and the cursor must not jerk
+    const t = scale
+      ? scale.time(scale.x(from) + part * (scale.x(until) - scale.x(from)))
+      : from + part * (until - from);
+    viewer.moveCursor(Math.max(from, Math.min(until - 1, Math.round(t))));
+  }
+
+  /** @returns {Leg | undefined} nothing at the end */
+  nextLeg() {
+    const { viewer } = this;
+    const from = viewer.at;
+    if (viewer.mode === 'timeline')
+      return from < viewer.run.end ? timelineLeg(viewer.run, viewer.range, from) : undefined;
+    const until = viewer.stops().find((t) => t > from);
+    if (viewer.mode === 'packets') return until === undefined ? undefined : { from, until, ms: PACE.event };
+    const ms = PACE.step + PACE.letter * (viewer.hops().findLast((hop) => hop.at <= from)?.text.length ?? 0);
+    if (until !== undefined) return { from, until, ms };
+    const call = viewer.nextCall();
+    return call && { from, until: from, ms, call };
+  }
+}
+
+/** @param {Run} run @param {Interval} range what the timeline shows @param {number} from @returns {Leg} */
+function timelineLeg(run, range, from) {
+  const length = range.until - range.from;
+  const changes = run.logTimes.filter((t) => covers(range, t));
+  const change = changes.length > MOST_LOG_CHANGES ? undefined : changes.find((t) => t > from);
+  const until = Math.min(change ?? Infinity, Math.ceil(from + length / LEGS_OF_TIMELINE), run.end);
+  const least = wantsLessMotion.matches ? PACE.calmLogChange : PACE.logChange;
+  return { from, until, ms: Math.max(least, (PACE.timeline * (until - from)) / length) };
+}

@@ -1,0 +1,82 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"parley/core/raft"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// The faults of a picture as its plan has them, so that the playground can remove one.
+
+// plannedFault is d.fault with what only the plan knows.
+func (d *picturing) plannedFault(fact *tape.Fact) pageFault {
+	shown := d.fault(fact)
+	r := &d.c.Result
+	i := slices.IndexFunc(r.Pinned.Faults, func(f plan.Fault) bool {
+		return f.ID == fact.N && string(f.Kind) == fact.Text && time.Duration(f.At) == d.c.Tape.Steps[fact.Step].At
+	})
+	if i < 0 || !slices.ContainsFunc(r.Plan.Faults, func(f plan.Fault) bool { return f.ID == fact.N }) {
+		return shown
+	}
+	shown.ID = strconv.FormatUint(fact.N, 10)
+	if text := linkWords(&r.Plan, r.Pinned.Faults[i]); text != "" {
+		shown.Text = text
+	}
+	return shown
+}
+
+// linkWords names both ends of a cut link. It returns "" for other faults.
+func linkWords(p *plan.Plan, f plan.Fault) string {
+	_, n := f.On.Place()
+	switch machines := uint64(p.Machines()); {
+	case f.Kind == plan.CutLink && machines > 1:
+		other := tape.Node(raft.ID((uint64(n)+(f.Arg>>1)%(machines-1))%machines + 1))
+		if f.Arg&1 == 0 {
+			return fmt.Sprintf("Packets from %s do not reach %v.", f.On, other)
+		}
+		return fmt.Sprintf("The link between %s and %v is cut.", f.On, other)
+	case f.Kind == plan.ClientCut && f.Arg != 0:
+		var servers []string
+		for place := range p.Machines() {
+			if f.Arg>>place&1 == 1 {
+				servers = append(servers, tape.Node(raft.ID(place+1)).String())
+			}
+		}
+		if len(servers) > 0 {
+			return fmt.Sprintf("%s cannot reach %s.", tape.Person(n), strings.Join(servers, " or "))
+		}
+	}
+	return ""
+}
+
+// unstruckFaults lists the faults of the plan that the run has not come to, or that have found no victim.
+func (d *picturing) unstruckFaults() (list []pageFault) {
+	r := &d.c.Result
+	struck := map[uint64]bool{}
+	for _, f := range r.Pinned.Faults {
+		struck[f.ID] = true
+	}
+	for _, f := range r.Plan.Faults {
+		if struck[f.ID] {
+			continue
+		}
+		why := "nobody fits"
+		switch {
+		case f.At >= r.Plan.Chaos:
+			why = "the chaos is over"
+		case int64(f.At) > d.p.End:
+			why = "the run has ended"
+		case f.When != "":
+			why = fmt.Sprintf("it waits in vain for %q", f.When)
+		}
+		list = append(list, pageFault{interval: interval{int64(f.At), int64(f.At)}, Kind: string(f.Kind), Faint: true,
+			Text: fmt.Sprintf("The fault %s does not strike: %s.", f.Kind, why), ID: strconv.FormatUint(f.ID, 10)})
+	}
+	return list
+}

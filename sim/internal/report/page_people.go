@@ -1,0 +1,87 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/sim/internal/describe"
+	"parley/sim/internal/tape"
+)
+
+// pageOutage is a time in which a client is down.
+type pageOutage struct {
+	interval
+	On string `json:"on"`
+}
+
+// people adds the name of each client, and when it is down.
+func (d *picturing) people() {
+	p := d.p
+	p.Names = map[string]string{}
+	for n := range d.c.Result.Plan.Clients {
+		p.Names[tape.Client(n).String()] = tape.Person(n)
+	}
+	down := map[tape.Who]int{} // places in Outages
+	for i := range d.c.Tape.Facts {
+		f := &d.c.Tape.Facts[i]
+		if f.On.Kind != 'c' {
+			continue
+		}
+		p.Names[f.On.String()] = tape.Name(f.On) // probes are not in the plan
+		at := d.times[f.Step]
+		switch place, isDown := down[f.On]; {
+		case f.Kind == tape.FactDied:
+			down[f.On] = len(p.Outages)
+			p.Outages = append(p.Outages, pageOutage{interval{at, p.End + 1}, f.On.String()})
+		case f.Kind == tape.FactBorn && isDown:
+			delete(down, f.On)
+			p.Outages[place].Until = at
+			p.Cluster = append(p.Cluster, pageHop{Kind: "cluster", At: at, On: f.On.String(), Word: "restart",
+				Text: fmt.Sprintf("The client of %s restarts, and sends what its outbox holds.", tape.Name(f.On))})
+		}
+	}
+}
+
+// withNames is tape.WithNames, but quick for the many texts that name no client.
+func withNames(text string) string {
+	letters := []byte(text)
+	for len(letters) > 1 {
+		i := slices.IndexFunc(letters[1:], tape.IsDigit)
+		if i < 0 {
+			break
+		}
+		if letters[i] == 'c' || letters[i] == 'u' {
+			return tape.WithNames(text)
+		}
+		letters = letters[i+1:]
+	}
+	return text
+}
+
+// tellRead adds to the answer of a read which messages it shows.
+func tellRead(shown *pageCall, texts []string) {
+	if texts == nil {
+		return
+	}
+	shown.Read = []string{}
+	for _, text := range texts {
+		shown.Read = append(shown.Read, describe.CutTo(describe.OneLine(text), 60))
+	}
+	for i, h := range slices.Backward(shown.Hops) {
+		if h.Kind == tape.HopAnswer && h.Word == "acknowledged" {
+			shown.Hops[i].Text = fmt.Sprintf("%s gets the answer from %s. It shows %s.",
+				withNames(h.On), h.Peer, readWords(shown.Read))
+			return
+		}
+	}
+}
+
+func readWords(texts []string) string {
+	switch len(texts) {
+	case 0:
+		return "no message"
+	case 1:
+		return fmt.Sprintf("one message, %q", texts[0])
+	}
+	return fmt.Sprintf("%d messages, up to %q", len(texts), texts[len(texts)-1])
+}

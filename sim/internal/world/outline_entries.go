@@ -1,0 +1,142 @@
+package world
+
+import (
+	"slices"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// The part of the outline that says which entries each log holds.
+
+// logTracker remembers what the outline has told of logs.
+type logTracker struct {
+	last   [plan.MaxMachines + 1]tape.LogChange // of each server
+	places map[raft.Mark]int                    // in Logs.Entries
+}
+
+// noteLog notes a server's log, if the present step has changed it.
+func (o *outliner) noteLog(s *Server) {
+	compacted, last := s.logBounds()
+	now := tape.LogState{Last: o.placeOfEntry(s, last), Compacted: compacted, Durable: s.durableThrough()}
+	if s.Up {
+		now.Commit = s.Status.Raft.Commit
+	}
+	was := &o.logs.last[s.ID]
+	if was.On.Kind == 0 || was.LogState != now {
+		*was = tape.LogChange{Step: o.w.tape.Here(), On: tape.Node(s.ID), LogState: now}
+		o.Logs.Changes = append(o.Logs.Changes, *was)
+	}
+}
+
+// placeOfEntry returns where the outline has an entry of a server's log. It adds that entry and those before it, if they are new.
+func (o *outliner) placeOfEntry(s *Server, index raft.Index) int {
+	compacted, _ := s.logBounds()
+	place := -1
+	var added []raft.Mark
+	for i := index; i >= max(compacted, 1); i-- {
+		mark := s.logMark(i)
+		if known, ok := o.logs.places[mark]; ok {
+			place = known
+			break
+		}
+		added = append(added, mark)
+	}
+	for _, mark := range slices.Backward(added) {
+		entry := tape.LogEntry{Position: tape.Position{Index: mark.Index, Term: mark.Term}, Previous: place}
+		if e, ok := s.logEntry(mark.Index); ok {
+			entry.Text = entryText(&e, s.logMark(mark.Index-1).Term)
+			entry.Call = o.callIn(&e)
+		}
+		place = len(o.Logs.Entries)
+		o.logs.places[mark] = place
+		o.Logs.Entries = append(o.Logs.Entries, entry)
+	}
+	return place
+}
+
+func entryText(e *raft.Entry, previous raft.Term) string {
+	switch {
+	case e.Kind == raft.Configuration:
+		return "a change of members"
+	case e.Kind == raft.Noop && e.Term != previous:
+		return "the empty entry with which a leader begins its term"
+	case e.Kind == raft.Noop:
+		return "an empty entry"
+	}
+	req, err := replica.DecodeRequest(e.Data)
+	if err != nil {
+		return "a command that cannot be read"
+	}
+	return describe.Command(req.Command)
+}
+
+// hasLogInMemory is false for a server that is down, or has not taken its first step.
+func (s *Server) hasLogInMemory() bool { return s.Up && s.Status.Raft.ID != 0 }
+
+// logBounds, logMark and logEntry read the log in memory if there is one, and else the log on the disk.
+func (s *Server) logBounds() (compacted, last raft.Index) {
+	if s.hasLogInMemory() {
+		return s.Status.Raft.Compact.Index, s.Status.Raft.Last.Index
+	}
+	return s.Disk.Compact.Index, s.Disk.Last()
+}
+
+func (s *Server) logMark(i raft.Index) raft.Mark {
+	if s.hasLogInMemory() {
+		mark, _ := s.Machine.Raft().Mark(i) // it has all within logBounds
+		return mark
+	}
+	return s.Disk.MarkAt(i)
+}
+
+func (s *Server) logEntry(i raft.Index) (raft.Entry, bool) {
+	if !s.hasLogInMemory() {
+		return s.Disk.Entry(i)
+	}
+	if list, _ := s.Machine.Raft().Entries(i, 0); len(list) > 0 {
+		return list[0], true
+	}
+	return raft.Entry{}, false
+}
+
+// durableThrough returns how far the synced log agrees with the one that the server works with.
+func (s *Server) durableThrough() raft.Index {
+	synced := s.Disk.Durable()
+	compacted, last := s.logBounds()
+	i := min(last, synced.Last())
+	for i > max(compacted, synced.Compact.Index) && synced.MarkAt(i).Chain != s.logMark(i).Chain {
+		i--
+	}
+	return i
+}
+
+// noteOwnEntry adds to the commit of an entry of an earlier term by which entry the leader has committed it.
+func (o *outliner) noteOwnEntry(h *tape.Hop, through *raft.Entry) {
+	if h.On.Kind != 'n' {
+		return
+	}
+	role := o.w.server(raft.ID(h.On.N)).Status.Raft.Role
+	if role.Kind != raft.Leader || role.Term == h.Entry.Term {
+		return
+	}
+	h.LeaderTerm = role.Term
+	if through.Term == role.Term {
+		h.Own = positionOf(through)
+		h.Disks = o.disksWith(through)
+	}
+}
+
+// noteRead notes the messages that the answer to a read shows.
+func noteRead(call *tape.Call, reply *replica.Reply) {
+	if reply == nil || reply.Thread == nil {
+		return
+	}
+	call.Read = []string{}
+	for _, m := range reply.Thread.Messages {
+		call.Read = append(call.Read, m.Body)
+	}
+}
