@@ -20,6 +20,7 @@ type pageCall struct {
 	Outcome  tape.Outcome `json:"outcome"`
 	Attempts int          `json:"attempts"`
 	Hops     []pageHop    `json:"hops"`
+	Read     []string     `json:"read,omitzero"` // the texts that a read has shown
 }
 
 type pageHop struct {
@@ -55,6 +56,7 @@ func (d *picturing) call(c *tape.Call) pageCall {
 	}
 	shown.Attempts = len(attempts)
 	shown.Hops = foldRetries(shown.Hops, attempts)
+	tellRead(&shown, c.Read)
 	return shown
 }
 
@@ -85,8 +87,7 @@ func hopWords(h tape.Hop, before []tape.Hop) (word, text string) {
 	case tape.HopNewLeader:
 		return "", newLeaderText(h, before)
 	case tape.HopCommit:
-		return "commit", fmt.Sprintf("%v commits entry %d, which is on disk at %s.%s", h.On, h.Entry.Index, listOf(h.Disks),
-			only(again, " This is a repeat, which must not take effect twice."))
+		return "commit", commitText(h) + only(again, " This is a repeat, which must not take effect twice.")
 	case tape.HopDelivery:
 		return "delivered", fmt.Sprintf("%v delivers it to the feed of %v%s.", h.Peer, h.On, only(again, ", which reads it again"))
 	}
@@ -107,7 +108,7 @@ func answerWords(h tape.Hop) (word, text string) {
 func newLeaderText(h tape.Hop, before []tape.Hop) string {
 	switch {
 	case h.Entry.Index > 0:
-		return fmt.Sprintf("The log of %v has it, as %v.", h.On, h.Entry)
+		return fmt.Sprintf("The log of %v has it, as %v.", h.On, h.Entry) + ownEntryText(h, before)
 	case slices.ContainsFunc(before, func(g tape.Hop) bool { return g.Kind == tape.HopAnswer && g.Code == "" }):
 		return fmt.Sprintf("The log of %v lacks it, although it was acknowledged: it is lost.", h.On)
 	}

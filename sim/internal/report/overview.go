@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -63,6 +64,8 @@ type pageFault struct {
 	Kind  string `json:"kind"`
 	Text  string `json:"text"`
 	Faint bool   `json:"faint"` // it had no effect, or is a scenario
+
+	ID string `json:"id,omitempty"` // in the plan; a text, because JavaScript would round it
 }
 
 // distinctTimes gives each step a time of its own. Steps of one instant stand a nanosecond apart, so that the page can
@@ -104,7 +107,7 @@ func (d *picturing) overview() {
 	p.Cluster = d.clusterEvents(o)
 	for _, s := range o.Skipped {
 		p.Faults = append(p.Faults, pageFault{interval{d.times[s.Step], d.times[s.Step]}, s.By.String(), "not sent",
-			"A message is not sent: " + s.Why + ".", true})
+			cmp.Or(only(s.IsRead, "Nothing is read: "), "A message is not sent: ") + withNames(s.Why) + ".", true, ""})
 	}
 	for _, call := range o.Calls {
 		p.Calls = append(p.Calls, d.call(call))

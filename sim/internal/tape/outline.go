@@ -18,6 +18,7 @@ type Outline struct {
 	Refusals []RefusedVote
 	Spared   []int // the steps in which damage was left out, because the cluster could not have survived it
 	Skipped  []SkippedSend
+	Logs     Logs
 }
 
 // OutlineOf returns the outline of a tape. It is no field, because package sim exports the fields of Tape.
@@ -85,6 +86,8 @@ type Call struct {
 	Began   int // a step
 	Ended   int // the step of its outcome, or else of its last attempt
 	Hops    []Hop
+
+	Read []string // the texts that the answer shows; nil: it is no answered read of a conversation
 }
 
 // Has says that the call has a hop of this kind.
@@ -116,6 +119,11 @@ type Hop struct {
 	Leader  Who    // whom an answer names
 	Code    string // of an answer
 	Replay  bool   // the answer came from the table of sessions
+
+	// Own is the entry of its own term with which a new leader begins, or by which it commits an Entry of an earlier term.
+	// Disks are then those that have Own. LeaderTerm is set for each such commit, also for one without an Own, which is a bug.
+	Own        Position
+	LeaderTerm raft.Term
 }
 
 // HopKind says what a Hop tells.

@@ -25,6 +25,7 @@ type outliner struct {
 	byNumber  map[commandNumber]*tape.Call
 	byEntry   map[uint64]*tape.Call // committed ones
 	attempts  map[attemptKey]attemptOfCall
+	logs      logTracker
 }
 
 type attemptKey struct {
@@ -42,7 +43,8 @@ func newOutliner(w *World) *outliner {
 		return nil
 	}
 	return &outliner{Outline: tape.OutlineOf(w.tape.Tape), w: w, byPending: map[*pending]*tape.Call{},
-		byNumber: map[commandNumber]*tape.Call{}, byEntry: map[uint64]*tape.Call{}, attempts: map[attemptKey]attemptOfCall{}}
+		byNumber: map[commandNumber]*tape.Call{}, byEntry: map[uint64]*tape.Call{}, attempts: map[attemptKey]attemptOfCall{},
+		logs: logTracker{places: map[raft.Mark]int{}}}
 }
 
 // phase notes that a phase begins now.
@@ -67,6 +69,7 @@ func (o *outliner) endStep() {
 			o.States = append(o.States, now)
 			*was = now
 		}
+		o.noteLog(s)
 	}
 	o.w.everyLink(func(l *link) {
 		if cut := !o.w.open(l.from, l.to); cut != o.cut[l.from][l.to] {
@@ -146,6 +149,7 @@ func (o *outliner) clientStepped(c *Client, in session.ClientInput) {
 		if call := o.callOf(c, done.ID, done.DSeq, done.Command); call != nil {
 			call.Ended = o.w.tape.Here()
 			call.Outcome = outcomeOf(&done.Reply)
+			noteRead(call, c.reply(&done))
 		}
 	}
 }

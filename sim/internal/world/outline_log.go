@@ -68,7 +68,9 @@ func (o *outliner) noteCommits() {
 		call := o.callIn(e)
 		on := o.w.tape.WhoOf(o.w.tape.Here())
 		o.byEntry[uint64(e.Index)] = call
-		o.add(call, tape.Hop{Kind: tape.HopCommit, On: on, Entry: positionOf(e), Disks: o.disksWith(e)})
+		hop := tape.Hop{Kind: tape.HopCommit, On: on, Entry: positionOf(e), Disks: o.disksWith(e)}
+		o.noteOwnEntry(&hop, &log[len(log)-1])
+		o.add(call, hop)
 	}
 	o.committed = len(log) // after a restore, that is less than before
 }
@@ -92,9 +94,13 @@ func (o *outliner) elected(s *Server) {
 		return
 	}
 	o.leaderTerm = term
+	var own tape.Position
+	if last := s.Status.Raft.Last; last.Term == term {
+		own = tape.Position{Index: last.Index, Term: term}
+	}
 	for _, call := range o.written {
 		if entry, known := s.entryOf(call); known {
-			o.add(call, tape.Hop{Kind: tape.HopNewLeader, On: tape.Node(s.ID), Entry: entry})
+			o.add(call, tape.Hop{Kind: tape.HopNewLeader, On: tape.Node(s.ID), Entry: entry, Own: own})
 		}
 	}
 	o.written = slices.DeleteFunc(o.written, func(c *tape.Call) bool {
