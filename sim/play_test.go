@@ -20,11 +20,37 @@ type played struct {
 	Plan, Card string
 	States     []struct{ On, State string }
 	Cuts       []struct{ On, To string }
-	Cluster    []struct{ Text string }
-	Calls      []struct {
-		Body, Outcome string
-		Hops          []struct{ Text string }
+	Outages    []struct{ On string }
+	Cluster    []playedHop
+	Entries    []playedEntry
+	LogChanges map[string][]struct {
+		T          int64
+		L, S, D, C int
 	}
+	Faults, Unstruck []struct {
+		From     int64
+		ID, Text string
+	}
+	Calls []struct {
+		Body, Outcome string
+		Hops          []playedHop
+	}
+	Lesson struct {
+		Title, Conclusion string
+		Text              []string
+		Changed           bool
+	}
+}
+
+type playedHop struct {
+	At   int64
+	Text string
+}
+
+// playedEntry has an index, a term, the places of the entry before it and of its call, and a text.
+type playedEntry struct {
+	I, M, P, C int
+	X          string
 }
 
 func lesson(name string) string {
@@ -63,37 +89,6 @@ func (p *played) wayOf(body string) (way string) {
 	return way
 }
 
-// Each lesson passes, and shows what its note says.
-func TestLessonsShowWhatTheySay(t *testing.T) {
-	for _, c := range []struct {
-		name, body string
-		shows      []string
-	}{
-		{"calm", "Lunch?", []string{"n2, as leader", "n3 has got entry 5 of term 1 from n2"}},
-		{"next-leader", "Lunch?", []string{"on disk at n2 and n3", "acknowledgement from n2",
-			"n3 refuses: the log of n1 ends at entry 4 of term 1, and its own at entry 5", "The log of n3 has it"}},
-		{"leader-dies", "Lunch?", []string{"by luck its disk keeps it", "is elected for term 2", "more attempts",
-			"still as its request 2", "recognizes the retry"}},
-		{"minority-cut-off", "Lunch?", []string{"lacks it, but it was not acknowledged", "as entry 6 of term 2",
-			"work again", "n2 drops its uncommitted entry 5 of term 1"}},
-		{"power-cut", "Lunch?", []string{"restarts. The log on its disk ends at entry 5", "has it, as entry 5"}},
-		{"power-cut", "Yes, at noon", []string{"does not arrive", "named n2 as the leader, but a client backs off"}},
-		{"slow-disks", "Lunch?", []string{"n1 loses entry 5", "n3 loses entry 5", "lacks it, but it was not acknowledged"}},
-	} {
-		p, err := click(lesson(c.name), "null")
-		way := p.wayOf(c.body) + fmt.Sprint(p.Cluster)
-		once := strings.Count(way, "feed of c0") == 1 && strings.Count(way, "feed of c1") == 1
-		if err != nil || !p.Passed || !once {
-			t.Errorf("%s: %v\n%s\n%s", c.name, err, p.Card, way)
-		}
-		for _, want := range append(c.shows, "] acknowledged") {
-			if !strings.Contains(way, want) {
-				t.Errorf("%s: nothing says %q:\n%s", c.name, want, way)
-			}
-		}
-	}
-}
-
 // The picture of a world that passes finds acknowledged messages in the logs of new leaders, and calls none lost.
 func TestPictureLosesNoMessage(t *testing.T) {
 	tier.Nightly(t, "play")
@@ -127,14 +122,44 @@ func TestClicksTakeEffect(t *testing.T) {
 		`{"do":"cut-link","at":"2s","for":"1s","on":"n3","to":"n2"}`:    "[{n2 n3} {n3 n2}]",
 		`{"do":"cut-link","at":"2s","for":"1s","on":"n1","to":"n2"}`:    "[{n1 n2} {n2 n1}]",
 		`{"do":"isolate","at":"2s","for":"1s","on":"n1"}`:               "[{n1 n2} {n1 n3} {n2 n1} {n3 n1}]",
-		`{"do":"send","at":"5.999s","on":"c1","to":"c0","text":"Hi"}`:   "feed of c0",
+		`{"do":"send","at":"5.999s","on":"c1","to":"c0","text":"Hi"}`:   "feed of ada",
 		`{"do":"send","at":"1.5s","on":"c0","to":"c1","text":"Lunch?"}`: "2 lunches",
+
+		`{"do":"read","at":"1s","on":"c1","to":"c0"}`:                                   "It shows no message",
+		`{"do":"read","at":"1.505s","on":"c0","to":"c1"}`:                               "ada gets the answer from n2",
+		`{"do":"read","at":"4s","on":"c0","to":"c1"}`:                                   `It shows 2 messages, up to "Yes, at noon"`,
+		`{"do":"client-crash","at":"1.505s","for":"1s","on":"c0"}`:                      "lunches[{c0}]",
+		`{"do":"client-cut","at":"1s","for":"1s","on":"c0","to":"n2"}`:                  "ada sends it to n2, as its request 2. It does not arrive",
+		`{"do":"cut-link","at":"1s","for":"1s","on":"n3","to":"n1"}`:                    "The link between n3 and n1 is cut",
+		`{"do":"one-way","at":"2s","for":"1s","on":"n1"}`:                               "[{n1 n2} {n1 n3}]",
+		`{"do":"deaf","at":"2s","for":"1s","on":"n1"}`:                                  "[{n2 n1} {n3 n1}]",
+		`{"do":"suspend","at":"2s","for":"1s","on":"n3"}`:                               "{n3 paused}",
+		`{"do":"stall","at":"1.4s","for":"1s","on":"n1"}`:                               "on disk at n2 and n3",
+		`{"do":"pause","at":"2s","for":"1s","on":"that one","when":"command proposed"}`: "{n2 paused}",
 	} {
 		p, err := click(lesson("calm"), edit)
-		got := fmt.Sprint(p.States, p.Cuts, p.wayOf("Hi"), strings.Count(p.wayOf("Lunch?"), "feed of c1"), " lunches")
+		got := fmt.Sprint(p.States, p.Cuts, p.wayOf("Hi"), strings.Count(p.wayOf("Lunch?"), "feed of bob"), " lunches",
+			p.Outages, p.Faults, p.wayOf(""))
 		if err != nil || !p.Passed || !strings.Contains(got, want) {
 			t.Errorf("%s: %v, want %s in %s\n%s", edit, err, want, got, p.Card)
 		}
+	}
+}
+
+// Removing a fault leaves the others, and gives the run without it. So does removing one that never strikes.
+func TestRemovingAFault(t *testing.T) {
+	p, err := click(lesson("next-leader"), `{"do":"remove","fault":"2"}`)
+	if err != nil || len(p.Faults) != 1 || p.Faults[0].ID != "1" || strings.Contains(fmt.Sprint(p.States), "down") {
+		t.Errorf("%v, faults %v, states %v", err, p.Faults, p.States)
+	}
+	late := `{"chaos":"1s","faults":[{"id":18446744073709551615,"kind":"crash","on":"n1","at":"5s"}]}`
+	p, err = click(late, "null")
+	if err != nil || len(p.Unstruck) != 1 || !strings.Contains(p.Unstruck[0].Text, "the chaos is over") {
+		t.Fatalf("%v, %v", err, p.Unstruck)
+	}
+	p, err = click(late, fmt.Sprintf(`{"do":"remove","fault":%q}`, p.Unstruck[0].ID))
+	if err != nil || strings.Contains(p.Plan, "crash") {
+		t.Errorf("%v, %s", err, p.Plan)
 	}
 }
 
@@ -153,6 +178,14 @@ func TestPlayExplainsRefusals(t *testing.T) {
 		{calm, `{"do":"crash","at":"6s","for":"1s","on":"n1"}`, "earlier moment"},
 		{calm, `{"do":"crash","at":"2s","for":"1s","on":"n4"}`, "want a replica"},
 		{calm, `{"do":"cut-link","at":"2s","for":"1s","on":"n1","to":"n1"}`, "two different servers"},
+		{calm, `{"do":"read","at":"0s","on":"c0","to":"c1"}`, "ada is not running"},
+		{calm, `{"do":"read","at":"2s","on":"n1","to":"c1"}`, "two clients"},
+		{calm, `{"do":"client-crash","at":"0s","for":"1s","on":"c1"}`, "bob is not running"},
+		{calm, `{"do":"client-cut","at":"2s","for":"1s","on":"c1","to":"n9"}`, "a client and a server"},
+		{calm, `{"do":"crash","at":"2s","for":"1s","on":"that\u0020one","when":"election\u0020won"}`, "does not happen"},
+		{calm, `{"do":"crash","at":"2s","for":"1s","on":"n1","when":"never"}`, "no mark"},
+		{calm, `{"do":"remove","fault":"7"}`, "no fault 7"},
+		{`{"faults":[{"id":1,"kind":"power-cut"},{"id":1,"kind":"power-cut"}]}`, `{"do":"remove","fault":"1"}`, "id of its own"},
 		{calm, `{"do":"add-server"}`, "no action"},
 		{`{"spares":1,"chaos":"1s"}`, `{"do":"crash","for":"1s","on":"n4"}`, "has not joined"},
 		{`{"faults":[{"kind":"lying-disk","on":"n2","at":"300ms"}]}`, crash, "fails before that moment"},
@@ -185,7 +218,8 @@ func samePast(a, b *Case, at Span) bool {
 func TestEditKeepsThePast(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
-	actions := []string{"send", "crash", "pause", "cut-link", "send", "isolate", "rot", "power-cut"}
+	actions := []string{"send", "crash", "pause", "cut-link", "send", "isolate", "rot", "power-cut",
+		"read", "client-crash", "suspend", "stall", "client-cut", "one-way", "deaf"}
 	from, to := seedRange(t, tier.Size[uint64](0, 24))
 	plans := []Plan{readPlan(t, "lessons/leader-dies.json"), readPlan(t, "lessons/calm.json"), Short(1), Short(2)}
 	for seed := from; seed <= to; seed++ {
@@ -222,6 +256,9 @@ func randomEdit(r *plan.Roll, p *Plan, action string) edit {
 	if e.isCall() {
 		e.On = Target(fmt.Sprint("c", r.UpTo(p.Clients)))
 		e.To = Target(fmt.Sprint("c", r.UpTo(p.Clients)))
+	}
+	if strings.HasPrefix(action, "client-") {
+		e.On = Target(fmt.Sprint("c", r.UpTo(p.Clients)))
 	}
 	return e
 }

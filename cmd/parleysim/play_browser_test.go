@@ -153,7 +153,7 @@ func TestBrowserShowsAWorldUnderLoad(t *testing.T) {
 	p := openTab(t, "file://"+page, 1280)
 	p.shows("#load", "pages are back")
 	p.shows("#lead", "not drawn")
-	p.await(`$('#picture .down') && !$('#logs').checkVisibility() && !$('#outcome').checkVisibility()`)
+	p.await(`$('#picture .down') && !$('#logs').checkVisibility() && !$('#outcome').checkVisibility() && !$('#unstruck li')`)
 }
 
 // One can give each kind of edit, is told of a refusal, can undo, and saves a plan that repeats the run.
@@ -176,7 +176,7 @@ func TestBrowserPlays(t *testing.T) {
 	p.press("#text", "<b>Hi\r")
 	p.shows("#outcome", "<b>Hi")
 	p.click("#mode-call")
-	p.shows("#hops", "feed of c1")
+	p.shows("#hops", "feed of bob")
 	p.await(`HTMLAnchorElement.prototype.click = function () { window.saved = this.href }`) // in place of a download
 	p.click("#save")
 	saved := p.await(`window.saved && decodeURIComponent(saved.split(',')[1])`)
@@ -193,7 +193,7 @@ func TestBrowserPlays(t *testing.T) {
 	p.await(`$('#picture .badge.broken')`)
 }
 
-// After a fault the table shows its effect, also if something else has happened at the same moment.
+// After a fault the logs show its effect, also if something else has happened at the same moment.
 func TestBrowserShowsAFaultAtItsMoment(t *testing.T) {
 	tier.Nightly(t, "play")
 	p := openTab(t, startPlay(t), 1280)
@@ -220,7 +220,7 @@ func (p tab) openLesson(n int) {
 }
 
 // A lesson opens at its first step, and tells faults and elections between the steps of its message.
-// On a phone, all lessons are in view, and the steps stand right below the picture.
+// On a phone, all lessons are in view, and one screen holds the picture, its step and the logs.
 func TestBrowserStepsThroughALesson(t *testing.T) {
 	tier.Nightly(t, "play")
 	p := openTab(t, startPlay(t), 360)
@@ -228,13 +228,15 @@ func TestBrowserStepsThroughALesson(t *testing.T) {
 	p.openLesson(1)
 	p.shows("#progress", "Step 1 of")
 	p.click("#next")
-	p.shows("#hops .active", "c0 sends it to n2")
+	p.shows("#hops .active", "ada sends it to n2")
 	p.await(`/cut off.*acknowledgement.*n2 crashes.*n3 refuses.*n3 is elected.*n3 has it/.test($('#hops').textContent)`)
-	p.await(`$('#hops').getBoundingClientRect().top - $('#stage').getBoundingClientRect().bottom < 100`)
-	p.shows("#logs", "4 of term 1")
+	p.shows("#detail", "ada sends it to n2")
+	p.await(`$('#logs').getBoundingClientRect().bottom - $('#stage').getBoundingClientRect().top < 740`)
+	p.logEndsWith("n1", "entry 4 of term 1, committed")
 	p.openLesson(2)
 	p.click("#hops li:nth-child(3) button")
-	p.shows("#logs", "n2down––5") // the disk has kept the save that was in flight
+	p.shows("#logs", "n2down")
+	p.logEndsWith("n2", "entry 5 of term 1, on disk") // the disk has kept the save that was in flight
 }
 
 // On a phone the page fits, and fingers choose a moment, zoom and move.

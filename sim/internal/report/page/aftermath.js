@@ -10,20 +10,32 @@ const SAME_WAIT = 2e7;
  * @param {Call | undefined} own the call that the click has added
  */
 export function tellAftermath(before, run, at, own) {
-  if (own) return `${own.body ? tellWait(own) : tellRead(run, own)} ${tellElections(run, at, own.until)}`.trim();
-  const epilogue = run.phases.find((phase) => phase.name === 'epilogue')?.from; // its scenarios force elections
-  return `${tellElections(run, at, epilogue ?? run.end) || 'No election follows.'} ${tellMessages(before, run, at)}`;
+  const elected = electionsAfter(run, at);
+  if (own) {
+    const meanwhile = elected.filter((s) => s.from < own.until);
+    const fate = own.body ? tellWait(own) : tellRead(run, own);
+    return meanwhile.length ? `${fate} Meanwhile ${tellElections(meanwhile, at)}.` : fate;
+  }
+  if (!elected.length) return `No election follows. ${tellMessages(before, run, at)}`;
+  // Another fault may be their cause.
+  const earlier = electionsAfter(before, at);
+  const isSame = earlier.length === elected.length && earlier.every((s, i) => s.on === elected[i].on);
+  return `${isSame ? 'As before, ' : ''}${tellElections(elected, at)}. ${tellMessages(before, run, at)}`;
 }
 
-/** @param {Run} run @param {number} from @param {number} until */
-function tellElections(run, from, until) {
+/** Leaves out leaders that only wake, and the epilogue, which forces elections. @param {Run} run @param {number} at */
+function electionsAfter(run, at) {
+  const until = run.phases.find((phase) => phase.name === 'epilogue')?.from ?? run.end;
   const leaders = run.states.filter((s) => s.state === 'leader');
-  const elected = leaders.filter((s, i) => leaders.findIndex(({ term }) => term === s.term) === i); // not those who wake
-  const [first, ...later] = elected.filter((s) => from <= s.from && s.from < until);
-  if (!first) return '';
-  let more = later.length ? `, and ${count(later.length, 'more election')} follow` : '';
+  const elected = leaders.filter((s, i) => leaders.findIndex(({ term }) => term === s.term) === i);
+  return elected.filter((s) => at <= s.from && s.from < until);
+}
+
+/** @param {ServerState[]} elected at least one @param {number} at */
+function tellElections([first, ...later], at) {
+  let more = later.length ? `, and ${later.length} more elections follow` : '';
   if (later.length === 1) more = `, and later ${later[0].on} for term ${later[0].term}`;
-  return `${first.on} is elected for term ${first.term} after ${duration(first.from - from)}${more}.`;
+  return `${first.on} is elected for term ${first.term} after ${duration(first.from - at)}${more}`;
 }
 
 /** @param {Call} call */
@@ -71,6 +83,8 @@ function tellRead(run, call) {
   if (call.outcome === 'unanswered') return 'The read gets no answer.';
   const after = duration(waitOf(call));
   if (!call.read) return `The read is refused after ${after}.`;
-  const last = call.read.length ? `, up to “${shorten(call.read[call.read.length - 1], 24)}”` : '';
+  const last = call.read.length
+    ? `, ${call.read.length > 1 ? 'up to ' : ''}“${shorten(call.read[call.read.length - 1], 24)}”`
+    : '';
   return `After ${after}, ${nameOf(run, call.on)} sees ${count(call.read.length, 'message')}${last}.`;
 }

@@ -1,5 +1,5 @@
 // Beside each lane, what it holds at the chosen moment: a server's log as a row of entries, and a person's screen.
-import { byId, element, seconds, shorten } from './elements.js';
+import { byId, element, seconds } from './elements.js';
 import { covers, entriesUpTo, logStateAt, nameOf, placeAt, stateAt } from './run.js';
 
 /** In pixels, with the gap. An entry with a message is wider, and shows its text. */
@@ -16,7 +16,7 @@ export function showLogs({ run, lanes, height }, t) {
   const columns = chooseColumns(run, logs, byId('logs').clientWidth - NAME_WIDTH);
   /** @param {string} name */
   const middle = (name) => lanes.get(name) ?? 0;
-  const numbers = columns.map(({ index }) => cell(`${index}`, 'index', shorten(`${index}`, 4)));
+  const numbers = columns.map(({ index }) => cell(`${index}`, 'index', `${index}`));
   const rows = [
     { key: 'indexes', y: middle(run.servers[0]) - 22, cells: [cell('head', 'index head', 'entry'), ...numbers] },
     ...logs.map((log) => ({ key: log.name, y: middle(log.name), cells: logCells(run, log, columns, t) })),

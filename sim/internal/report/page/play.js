@@ -182,7 +182,12 @@ function titleOf(plan) {
 /** @param {string[]} plans */
 export function offerLessons(plans) {
   lessonPlans = plans;
-  byId('lessons').append(...plans.map((plan) => button('', () => openPlan(plan), titleOf(plan))));
+  const titles = plans.map(titleOf);
+  const tabs = titles.map((title, i) => {
+    const isSavedLesson = titles.lastIndexOf(title) > i; // it comes from --plan, and has kept the lesson's title
+    return button('', () => openPlan(plans[i]), isSavedLesson ? 'Your world' : title);
+  });
+  byId('lessons').append(...tabs);
 }
 
 /** Marks the lesson in view, and has its end lead to the next. @param {Run} run */
