@@ -103,7 +103,7 @@ func (sp *spec) administer(s *state, st *step) outcome {
 	case acct == nobody:
 		return outcome{code: codeNoSuchUser}
 	case acct == s.devices[st.dev].account && !st.byOperator():
-		return outcome{code: "E_YOURSELF"}
+		return outcome{code: codeYourself}
 	case st.adminKind() == AdminBotToken && !sp.isBot(acct):
 		return outcome{code: codeNotBot}
 	case st.adminKind() == AdminBotToken && s.accounts[acct].token == st.body, st.isKind(AdminUnlink) && !s.accounts[acct].linked:

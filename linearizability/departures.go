@@ -61,7 +61,7 @@ func (sp *spec) offboard(s *state, st *step) outcome {
 	case acct == nobody:
 		return outcome{code: codeNoSuchUser}
 	case acct == s.devices[st.dev].account && !st.byOperator():
-		return outcome{code: "E_YOURSELF"}
+		return outcome{code: codeYourself}
 	case st.text() != "" && (to == nobody || to == acct):
 		return outcome{code: "E_BAD_HANDOVER"}
 	}

@@ -37,7 +37,7 @@ func (sp *spec) endDevices(s *state, st *step) outcome {
 	case acct == nobody:
 		return outcome{code: codeNoSuchUser}
 	case st.adminKind() == AdminEndDevice && st.text() == st.deviceName():
-		return outcome{code: "E_YOURSELF"}
+		return outcome{code: codeYourself}
 	}
 	sp.closeWhere(s, acct, func(dev int32) bool { return st.ends(sp.devices[dev]) })
 	return outcome{account: acct}

@@ -54,7 +54,8 @@
 //	room_history.go, room_state.go,
 //	room_model.go, room_feed.go   rooms and edits: in a file, in a state, in the specification, in feeds
 //	read_mark.go, room_announce.go   read marks; notices of a change of members
-//	operator.go, feedblocked.go   operators and settings; what a block keeps out of a feed
+//	operator.go, setting_limits.go   operators and settings; the refusals that settings cause
+//	blocking.go, feedblocked.go      blocks; what they keep out of a feed
 //	room_limits.go, room_clean.go   the limits of rooms, and cleaning up
 //	room_threads.go, room_groups.go,
 //	room_configure.go, guests.go   threads; groups; names, renames and shared histories; what guests see

@@ -105,7 +105,7 @@ func (x *roomStep) moderate() string {
 		r.edit(st.seq, 0)
 		r.closeReports(st.seq)
 	case m.author == x.me.account:
-		return "E_YOURSELF"
+		return codeYourself
 	default:
 		r.addReport(report{st.seq, m.author, x.me.account})
 	}
@@ -173,7 +173,7 @@ func (sp *spec) eraseUser(s *state, st *step) outcome {
 	case acct == nobody:
 		return outcome{code: codeNoSuchUser}
 	case acct == s.devices[st.dev].account && !st.byOperator():
-		return outcome{code: "E_YOURSELF"}
+		return outcome{code: codeYourself}
 	case s.accounts[acct].life == alive:
 		sp.closeWhere(s, acct, func(int32) bool { return true })
 		sp.endAccount(s, acct)

@@ -16,7 +16,7 @@ func (c *feedCheck) noteBlocks() {
 	c.blocked = map[[2]uint64][]blocking{}
 	c.unsure = map[uint64]bool{}
 	for _, o := range c.ops {
-		if (o.op != opBlock && o.op != opUnblock) || o.code() != "" {
+		if !o.changesBlock() || o.code() != "" {
 			continue
 		}
 		by := c.deviceUID[o.device]

@@ -97,6 +97,10 @@ func (sp *spec) inOrder(s *state, st *step) bool {
 }
 
 func (sp *spec) execute(s *state, st *step) outcome {
+	if s.reachesDailyLimit(st) {
+		sp.takeLease(s, st)
+		return outcome{code: codeDailyLimit}
+	}
 	switch st.op {
 	case opSignup:
 		return sp.signup(s, st)
@@ -129,14 +133,10 @@ func (sp *spec) execute(s *state, st *step) outcome {
 		return sp.send(s, st)
 	case opAdmin:
 		return sp.administer(s, st)
-	case opBlock, opUnblock: // what comes of it, feeds show
-		other := s.names[st.key]
-		ends := st.op == opUnblock && other != nobody && sp.rooms.used && sp.blocks(s, s.devices[st.dev].account, other)
-		if !ends && sp.seen(s, st, st.key) == nobody {
-			return outcome{code: codeNoSuchUser}
-		}
-		sp.block(s, st)
-		return outcome{account: s.names[st.key]}
+	case opBlock:
+		return sp.block(s, st)
+	case opUnblock:
+		return sp.unblock(s, st)
 	}
 	return outcome{} // passwd, void
 }
@@ -150,7 +150,12 @@ func (sp *spec) refuse(s *state, st *step, code string) outcome {
 }
 
 func (sp *spec) signup(s *state, st *step) outcome {
-	switch {
+	switch code := s.refuseSignup(st); {
+	case code != "" && s.devices[st.dev].life == alive:
+		sp.takeLease(s, st)
+		return outcome{code: code}
+	case code != "":
+		return sp.refuse(s, st, code)
 	case s.devices[st.dev].life == alive:
 		sp.takeLease(s, st)
 		return outcome{code: codeDeviceInUse}
@@ -353,6 +358,12 @@ func (sp *spec) send(s *state, st *step) outcome {
 		if code := r.refuseRoot(member{}, st); code != "" {
 			return outcome{code: code}
 		}
+	}
+	switch {
+	case sp.blocks(s, from, to):
+		return outcome{code: codeBlocked}
+	case s.isTooLarge(st):
+		return outcome{code: codeTooLarge}
 	}
 	m := s.conv(conv).then(sp.message(message{pos: st.at, author: from, other: to, op: st.operation}))
 	s.setConv(conv, m)

@@ -163,7 +163,7 @@ func (o *operation) outside() bool {
 		return o.ans.refused && o.ans.Code != codeNoSession && o.ans.Code != codeFenced
 	}
 	return o.ans.refused && !inTable(o.ans.Code) && !o.models(o.ans.Code) && !o.modelsLimit() && !o.modelsErasure() && !o.modelsProgram() &&
-		(o.ans.Code != codeTooMany || o.in.meta.MaxDevices == 0)
+		!o.modelsBlock() && !o.modelsSetting() && (o.ans.Code != codeTooMany || o.in.meta.MaxDevices == 0)
 }
 
 // request names a command whatever became of it.
@@ -213,6 +213,10 @@ type record struct {
 	loginChanges          bool
 	setsLimits            bool // a command may have set a limit of rooms
 	leastNames, leastRows uint64
+
+	blocked     map[int32]bool    // by key: a call may have blocked that name
+	firstSet    map[string]uint64 // by setting: when the first command that set it was answered
+	mostWritten map[uint64]uint64 // by id of a call: see noteWritten
 
 	sought *sought // what the search found, once it was asked
 
@@ -300,9 +304,12 @@ func newRecord(h *History) *record {
 	}
 	slices.SortStableFunc(r.expires, func(a, b lapse) int { return compare(a.pos, b.pos) })
 	slices.SortFunc(r.times, func(a, b logTime) int { return compare(a.pos, b.pos) })
+	r.noteBlocked(w.all)
+	r.noteFirstSets(w.all)
 	r.keep(w.all, w.gone)
 	r.foldPosts()
 	r.nameSignIns()
+	r.noteWritten()
 	r.rooms = newRoomFacts(r.ops)
 	r.rooms.warns = r.rooms.warns || r.rooms.used && slices.ContainsFunc(r.feeds, (*feed).hasWarning)
 	r.uses = r.deviceUses()
@@ -448,7 +455,7 @@ func (w *recordWriter) details(o *operation, l *line) *answerDetails {
 			w.codes[code] = &answerDetails{Code: w.r.words.at(code)}
 		}
 		return w.codes[code]
-	case o.op == opSignup || o.op == opLogin || o.op == opBlock || o.op == opUnblock:
+	case o.op == opSignup || o.op == opLogin || o.changesBlock():
 		return &answerDetails{UID: l.UID, Epoch: l.Epoch, Cursor: l.Cursor}
 	case o.op == opAdmin && l.UID|l.Room|l.Last != 0:
 		return &answerDetails{UID: l.UID, Room: l.Room, Last: l.Last}

@@ -11,7 +11,8 @@ import (
 // Operator is the Dev of an OpAdmin that whoever runs a server gives. It has no session. Its Dseq only tells its commands apart.
 const Operator = "operator"
 
-// The settings that the specification knows. The others only cause refusals that are outside it.
+// The settings that the specification knows, with those of room_limits.go and setting_limits.go. The others only cause refusals that
+// are outside it.
 const (
 	setLogin        = "login-policy"
 	setMaxDevices   = "max-devices"
@@ -26,6 +27,7 @@ type settings struct {
 	maxDevices uint32
 	limits     roomLimits
 	retention  uint64 // of the cluster, in seconds
+	settingLimits
 
 	guestInvite   bool // there has been one
 	importsByDate bool // see AdminAgeByDate
@@ -33,6 +35,7 @@ type settings struct {
 
 func (v settings) hash() key {
 	k := v.limits.addTo(cellKey(settingsCell, int32(v.maxDevices)))
+	k = v.settingLimits.addTo(k)
 	if v.retention != 0 {
 		k = k.with(3).with(v.retention)
 	}
@@ -110,6 +113,7 @@ func (sp *spec) set(s *state, st *step) {
 		}
 	default:
 		next.limits = next.limits.with(name, n)
+		next.settingLimits = next.settingLimits.with(name, value, n)
 	}
 	s.setSettings(next)
 }

@@ -84,9 +84,11 @@ func (x *roomStep) openGroup(name string, people []int32) string {
 	case x.st.roomID != 0:
 		return codeNoSuchRoom
 	case slices.ContainsFunc(people, func(other int32) bool { return x.sp.blocks(x.s, me, other) }):
-		return "E_BLOCKED"
+		return codeBlocked
 	case slices.ContainsFunc(people, func(other int32) bool { return x.sp.blocks(x.s, other, me) }):
 		return codeNotAllowed
+	case x.s.isTooLarge(x.st):
+		return codeTooLarge
 	}
 	x.room = room{no: x.sp.roomNo(roomKey{call: x.st.ID}), name: name, id: x.st.at, private: true, creator: me}
 	for _, acct := range people {

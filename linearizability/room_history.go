@@ -171,7 +171,7 @@ func (w *recordWriter) roomCall(o *operation, l *line) {
 
 // roomFacts are what the answers say about rooms, whatever their order.
 type roomFacts struct {
-	used   bool   // there is an OpRoom; else the specification keeps no rooms and no blocks
+	used   bool   // there is an OpRoom; else the specification keeps no rooms
 	edited bool   // a message may have been edited or erased
 	since  uint64 // from this time on the cluster surely had read marks
 	teams  uint64 // and from this time on feature level 7

@@ -167,6 +167,8 @@ func (x *roomStep) change() string {
 		return x.changeMember(x.me.account)
 	case st.namesMember():
 		return x.changeMember(x.s.names[st.key])
+	case x.s.isTooLarge(st):
+		return codeTooLarge
 	case (st.manages() || x.needsOwner()) && !x.manager:
 		return codeNotAllowed
 	case st.createsHook():
@@ -251,24 +253,6 @@ func (s *state) hasAllMemberships(withDoubted bool) bool {
 	return left <= 0
 }
 
-func (sp *spec) blocks(s *state, acct, other int32) bool {
-	between := sp.direct(s, acct, other)
-	m, _ := between.member(acct)
-	return m.blocks
-}
-
-// block keeps who blocks whom, for invitations and groups.
-func (sp *spec) block(s *state, st *step) {
-	if me := s.devices[st.dev].account; sp.rooms.used && me != s.names[st.key] {
-		r := sp.direct(s, me, s.names[st.key])
-		if m, _ := r.member(me); m.blocks != (st.op == opBlock) {
-			m.blocks = !m.blocks
-			r.put(m)
-			s.setRoom(r)
-		}
-	}
-}
-
 func (x *roomStep) changeMember(acct int32) string {
 	x.concerned = acct
 	x.seq = x.room.last.count()
@@ -289,8 +273,14 @@ func (x *roomStep) changeMember(acct int32) string {
 
 func (x *roomStep) edit() string {
 	r := &x.room
-	if !r.isLive(x.s) && x.st.verb == RoomEdit {
+	switch {
+	case x.st.verb != RoomEdit:
+	case !r.isLive(x.s):
 		return codeNoSuchRoom
+	case x.blocksPartner():
+		return codeBlocked
+	case x.s.isTooLarge(x.st):
+		return codeTooLarge
 	}
 	if x.seq = x.st.seq; !r.has(x.me, x.seq) {
 		return codeNoSuchMessage

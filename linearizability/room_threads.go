@@ -66,6 +66,8 @@ func (x *roomStep) reply() string {
 		return code
 	case x.meansAnother():
 		return codeNoSuchRoom
+	case x.s.isTooLarge(x.st):
+		return codeTooLarge
 	case x.needsOwner() && !x.manager:
 		return codeNotAllowed
 	}
@@ -89,6 +91,8 @@ func (x *roomStep) attach() string {
 		return codeNoSuchMessage
 	case !x.room.isLive(x.s):
 		return codeNoSuchRoom
+	case x.blocksPartner():
+		return codeBlocked
 	case x.room.hasNoText(x.s, x.room.last.at(st.seq)):
 		return codeUnsent
 	case st.reacts() && (st.code() == codeBadEmoji || st.code() == codeTooManyReactions):

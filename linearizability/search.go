@@ -72,7 +72,7 @@ func (ev *evidence) relevant(loose []*operation) []*operation {
 	if len(loose) == 0 {
 		return nil
 	}
-	if ev.rooms.used { // a send may show in an unread count, and a block in an invitation
+	if ev.rooms.used { // a send may show in an unread count
 		return slices.DeleteFunc(slices.Clone(loose), func(o *operation) bool { return o.place() == 0 && o.onlyCounts() })
 	}
 	seen, room := ev.sightings(), map[uint64]bool{} // uid → in one of its conversations; 0: in any
@@ -83,7 +83,7 @@ func (ev *evidence) relevant(loose []*operation) []*operation {
 	}
 	var kept []*operation
 	for _, o := range loose {
-		if o.place() == 0 && (o.op == opSend && !room[ev.deviceUID[o.device]] || o.onlyCounts() || o.op == opBlock || o.op == opUnblock) {
+		if o.place() == 0 && (o.op == opSend && !room[ev.deviceUID[o.device]] || o.onlyCounts()) {
 			continue
 		}
 		kept = append(kept, o)

@@ -18,7 +18,7 @@ const (
 	nameResource    resourceKind = iota // a: key; whether it is taken
 	sessionResource                     // a: key; epoch, lease, cursor and devices of the account
 	deviceResource                      // a: device
-	convResource                        // a, b: keys; the messages between two accounts, nobody for any
+	convResource                        // a, b: keys; the messages and blocks between two accounts, nobody for any
 	roomsResource                       // all rooms, edits, read marks and blocks
 )
 
@@ -87,9 +87,7 @@ func (sp *spec) touched(st *step, keys [][]int32) touched {
 		for _, k := range keys[st.dev] {
 			t.writes = append(t.writes, resource{nameResource, k, 0})
 		}
-	case opBlock, opUnblock:
-		t.reads = append(t.reads, resource{nameResource, st.key, 0})
-	case opSend:
+	case opSend, opBlock, opUnblock:
 		t.reads = append(t.reads, resource{nameResource, st.key, 0})
 		for _, k := range keys[st.dev] {
 			t.writes = append(t.writes, resource{convResource, min(k, st.key), max(k, st.key)})
