@@ -10,8 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-
-	"parley/sim/internal/report"
 )
 
 // runPlan runs a plan as the flags say.
@@ -19,7 +17,7 @@ func runPlan(t *testing.T, p Plan) Result {
 	t.Helper()
 	r := RunWith(p, Options{Until: *untilFlag})
 	if r.Stopped != "" {
-		tell(t, r.Stopped)
+		tellEither(t, WithNames(r.Stopped), r.Stopped)
 	}
 	return r
 }
@@ -46,7 +44,8 @@ func show(t *testing.T, again string, r *Result) {
 		picture = "open " + fullPath(*htmlFlag) + " in a browser"
 	}
 	if r.Stopped == "" {
-		tell(t, r.String()+": nothing found\n"+r.Stats.Porcupine.String()+"\n\n"+strings.TrimSpace(report.Summary(r, picture)))
+		story := strings.TrimSpace(Summary(r, picture))
+		tellEither(t, story, r.String()+": nothing found\n"+r.Stats.Porcupine.String()+"\n\n"+story)
 	} else if *htmlFlag != "" {
 		tell(t, picture)
 	}
@@ -74,6 +73,12 @@ func findPlan(name string) string {
 // does not go to a terminal and there is one, the text is written there instead.
 func tell(t *testing.T, text string) {
 	t.Helper()
+	tellEither(t, text, text)
+}
+
+// tellEither is tell with one text for a terminal, and another for programs and for -v.
+func tellEither(t *testing.T, forPeople, text string) {
+	t.Helper()
 	if testing.Verbose() {
 		t.Log(text)
 		return
@@ -84,6 +89,9 @@ func tell(t *testing.T, text string) {
 			defer terminal.Close()
 			out = terminal
 		}
+	}
+	if info, err := out.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 {
+		text = forPeople
 	}
 	fmt.Fprintln(out, text)
 }
@@ -118,6 +126,7 @@ func judge(t *testing.T, again string, r *Result) {
 		}
 		return
 	}
+	Options{Until: *untilFlag}.AskPorcupine(&c)
 	writeTo(t, *htmlFlag, func(w io.Writer) error { return WriteReport(w, &c) })
 	t.Errorf("\n%s", Card(&c))
 }

@@ -2,8 +2,11 @@ package sim
 
 import (
 	"io"
+	"slices"
 
+	"parley/sim/internal/check"
 	"parley/sim/internal/report"
+	"parley/sim/internal/tape"
 )
 
 // NewCase runs a plan, once more, with a tape.
@@ -14,6 +17,32 @@ func (o Options) Case(p Plan) Case {
 	o.Tape = &Tape{}
 	return Case{Tape: o.Tape, Result: RunWith(p, o)}
 }
+
+// afterFailure is for how many events AskPorcupine lets a world go on. With a bug in it, it may never come to rest.
+const afterFailure = 500_000
+
+// AskPorcupine lets the card and the page of a failed case tell what clients see of its bug. A checker stops a world at the first wrong
+// step, mostly before any client has noticed. So the plan runs once more, with Porcupine as its only checker.
+func (o Options) AskPorcupine(c *Case) {
+	f := c.Result.Failure
+	switch {
+	case f == nil || c.Result.History == nil || c.Result.Plan.Load != nil:
+	case f.Checker == "history" || f.Checker == check.Porcupine:
+		report.Continue(c, c)
+	default:
+		o.Without = slices.DeleteFunc(append(Checkers(), Refusals()...), func(name string) bool { return name == check.Porcupine })
+		o.Checks = nil
+		o.Events = f.Event + afterFailure
+		o.Tape = &Tape{}
+		report.Continue(c, &Case{Tape: o.Tape, Result: o.newWorld(c.Result.Plan).Try()})
+	}
+}
+
+// Summary tells a run that has passed in about a dozen lines, and ends with what became of its messages. picture says how to see the run.
+func Summary(r *Result, picture string) string { return report.Summary(r, picture) }
+
+// WithNames puts first names for the ids of clients and their accounts, as cards and pictures do: ada for c0 and for u0.
+func WithNames(text string) string { return tape.WithNames(text) }
 
 // Card tells a failure in at most forty lines. If the world's log is short, it also lists all its entries.
 func Card(c *Case) string { return report.Card(c) }

@@ -178,6 +178,7 @@ func (c *fleet) keepSmall(f *failure, s *sim.Shrunk) error {
 	}
 	told := sim.Case{Tape: &sim.Tape{}, Was: s, Repro: c.repro(&s.Now.Plan, f.SmallPlan), Build: build()}
 	told.Result = guarded(s.Now.Plan, sim.Options{Tape: told.Tape})
+	sim.Options{}.AskPorcupine(&told)
 	return writeFile(base+".html", func(w io.Writer) error { return sim.WriteReport(w, &told) })
 }
 

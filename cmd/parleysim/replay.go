@@ -57,12 +57,15 @@ func (c *replayCommand) run() error {
 	}
 	switch r := &told.Result; {
 	case r.Stopped != "":
-		fmt.Fprint(c.out, r.Stopped)
+		fmt.Fprint(c.out, named(c.out, r.Stopped))
 	case r.Failure != nil:
+		sim.Options{}.AskPorcupine(&told)
 		fmt.Fprint(c.out, sim.Card(&told))
 		return said(exitNo)
 	case c.until > r.Stats.Events:
 		return usage("--until=%d: the world ends after %d events", c.until, r.Stats.Events)
+	case isTerminal(c.out):
+		fmt.Fprint(c.out, sim.Summary(r, c.picture(&p, c.plan)))
 	default:
 		fmt.Fprintln(c.out, r.String())
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -22,8 +23,9 @@ func newRun(io stdio) *cobra.Command {
 	c := &runCommand{stdio: io}
 	cmd := &cobra.Command{
 		Use: "run --seed=SEED|--plan=FILE", Short: "Run one world",
-		Long: `run runs one world. It prints a line of counts if all checks pass, and otherwise a card that explains
-the failure. To see what happened in a world, use report or play.
+		Long: `run runs one world. If a check fails, it prints a card that explains the failure. Otherwise it tells
+a terminal what happened, what the plan asked for in vain, and what became of the messages. A pipe
+gets one line of counts. To see a world, use report or play.
 
 A seed is a number or any text, such as a commit id. A plan is a JSON file. You can get one from
 run --save, shrink or fleet --out, and edit it.`,
@@ -58,11 +60,21 @@ func (c *runCommand) run() error {
 		fmt.Fprint(c.out, c.card(&r, c.repro(&p, c.plan)))
 		return said(exitNo)
 	}
+	if isTerminal(c.out) {
+		fmt.Fprint(c.out, sim.Summary(&r, c.picture(&p, c.plan)))
+		return nil
+	}
 	fmt.Fprintf(c.out, "%s: nothing found\n", r.String())
 	for _, line := range r.Story {
 		fmt.Fprintln(c.out, line)
 	}
 	return nil
+}
+
+// picture is the command that draws the world. report turns no checker off, and runs no world twice.
+func (c *conditions) picture(p *sim.Plan, file string) string {
+	drawn := conditions{noFaults: c.noFaults}
+	return strings.Replace(drawn.repro(p, file), " run --", " report --html=run.html --", 1)
 }
 
 func writePlan(name string, p *sim.Plan) error {
@@ -104,6 +116,7 @@ func (c *conditions) card(r *sim.Result, repro string) string {
 	if f := r.Failure.Checker; f != crash && f != twin {
 		told.Tape = &sim.Tape{}
 		told.Result = guarded(r.Plan, sim.Options{Tape: told.Tape, Without: c.noCheckers})
+		sim.Options{}.AskPorcupine(&told)
 	}
 	return sim.Card(&told)
 }

@@ -86,7 +86,7 @@ func (v *voice) outcome(o *outcome, isNew bool) {
 				*failure
 			}{1, "failure", f})
 		} else {
-			fmt.Fprint(v.out, f.card())
+			fmt.Fprint(v.out, f.card(v.out))
 		}
 	}
 	if v.each && !v.json {
@@ -103,12 +103,20 @@ func found(f *sim.Failure) string {
 	return ", FAIL " + f.Checker
 }
 
-func (f *failure) card() string {
+// named gives people their first names at a terminal. A pipe gets the ids.
+func named(out io.Writer, text string) string {
+	if isTerminal(out) {
+		return sim.WithNames(text)
+	}
+	return text
+}
+
+func (f *failure) card(out io.Writer) string {
 	plan := ""
 	if f.Plan != "" {
 		plan = "\nplan   " + f.Plan
 	}
-	return fmt.Sprintf("FAIL %s: %s (seed %d, at %s, event %d)\nrepro  %s%s\n", f.Checker, f.Text, f.Seed, f.At, f.Event, f.Again, plan)
+	return fmt.Sprintf("FAIL %s: %s (seed %d, at %s, event %d)\nrepro  %s%s\n", f.Checker, named(out, f.Text), f.Seed, f.At, f.Event, f.Again, plan)
 }
 
 // shrunk tells of a failure that was made small.
@@ -127,6 +135,7 @@ func (v *voice) shrunk(f *failure, s *sim.Shrunk) {
 	}
 	told := sim.Case{Tape: &sim.Tape{}, Was: s, Repro: repro, Build: build()}
 	told.Result = guarded(s.Now.Plan, sim.Options{Tape: told.Tape})
+	sim.Options{}.AskPorcupine(&told)
 	fmt.Fprint(v.out, sim.Card(&told))
 }
 

@@ -34,10 +34,11 @@ func (c *call) isPage() bool {
 
 // A recording is the calls of a history that may have had an effect, or have an answer.
 type recording struct {
-	calls []*call // in the order in which they began
-	end   int64   // later than every answer
-	ended bool    // the history's last line is there, and counts all others
-	whole bool    // the history says that everybody has recorded
+	calls  []*call // in the order in which they began
+	faults []lin.Event
+	end    int64 // later than every answer
+	ended  bool  // the history's last line is there, and counts all others
+	whole  bool  // the history says that everybody has recorded
 }
 
 // readCalls pairs calls and answers. It drops the lines about feeds and about the log.
@@ -53,6 +54,8 @@ func readCalls(h *lin.History) recording {
 			r.calls = append(r.calls, byID[e.ID])
 		case e.E == lin.Phase:
 			r.whole = r.whole || e.Name == lin.PhaseWhole || e.Name == lin.PhaseDrained
+		case e.E == lin.Fault:
+			r.faults = append(r.faults, e)
 		case e.E == lin.End:
 			r.ended = e.Lines == uint64(h.Len())
 		case c == nil:

@@ -7,7 +7,7 @@
 //	calls.go                       pairs the lines of a history
 //	accounts.go, conversations.go  turn calls into operations, and find the object of each
 //	partition.go                   the search for one object, with unknown outcomes and the budget
-//	explain.go                     a failure in words, and Porcupine's picture
+//	explain.go, picture.go         a failure in words; Porcupine's picture
 package crosscheck
 
 import (
@@ -36,6 +36,9 @@ type Report struct {
 	Counts   Counts        `json:"porcupine"`
 
 	passed, failed []*partition
+	people         *accounts
+	faults         []lin.Event
+	rename         func(string) string // see WithNames
 }
 
 // Counts say how much Porcupine has checked. They count only calls with answers.
@@ -91,7 +94,7 @@ func Check(h *lin.History, o Options) Report {
 	rec := readCalls(h)
 	people := findAccounts(rec.calls)
 	all := partitions{byObject: map[object]*partition{}, end: rec.end}
-	r := Report{Findings: []lin.Finding{}}
+	r := Report{Findings: []lin.Finding{}, people: people, faults: rec.faults}
 	stranger := ""
 	for _, c := range rec.calls {
 		people.sort(c, &all)

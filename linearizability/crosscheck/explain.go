@@ -3,7 +3,6 @@ package crosscheck
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -136,60 +135,3 @@ func (o *operation) deed() string {
 
 // quote shortens what somebody has written, and spells out the characters that cannot be printed.
 func quote(text string) string { return fmt.Sprintf("%.40q", text) }
-
-// mostDrawn is how many operations a picture has at most, unless its first failed object has more. Browsers are slow with more.
-const mostDrawn = 2000
-
-// HTML writes Porcupine's picture as a page that needs no other file. It shows the objects that failed, or else those that passed.
-func (r Report) HTML(w io.Writer) error {
-	list := r.failed
-	if len(list) == 0 {
-		list = r.passed
-	}
-	var histories [][]porcupine.Operation
-	drawn := 0
-	lanes := 0
-	for _, p := range list {
-		if ops := p.history(); len(ops) > 0 && (drawn+len(ops) <= mostDrawn || (drawn == 0 && len(r.failed) > 0)) {
-			histories = append(histories, ops)
-			drawn += len(ops)
-			lanes += assignLanes(ops, lanes)
-		}
-	}
-	// Porcupine's page shows descriptions both as text and as HTML, so escapes would not do.
-	plain := strings.NewReplacer("<", "‹", ">", "›", "&", "＆").Replace
-	model := newModel()
-	model.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return histories }
-	model.DescribeOperation = func(input, _ any) string {
-		if e, is := input.(*entry); is {
-			return plain(e.String())
-		}
-		return "the history ends"
-	}
-	model.DescribeOperationMetadata = func(p any) string { return plain(fmt.Sprint(p)) }
-	model.DescribeState = func(from any) string {
-		if s, running := from.(state); running {
-			return plain(s.describe(false))
-		}
-		return "what comes now never took effect"
-	}
-	_, info := porcupine.CheckOperationsVerbose(model, nil, 0)
-	return porcupine.Visualize(model, info, w)
-}
-
-// assignLanes puts operations that overlap into different rows of the picture, from row first on. It returns how many rows that takes.
-func assignLanes(ops []porcupine.Operation, first int) int {
-	var busyUntil []int64
-	for i := range ops {
-		o := &ops[i]
-		lane := slices.IndexFunc(busyUntil, func(t int64) bool { return t < o.Call })
-		if lane < 0 {
-			lane = len(busyUntil)
-			busyUntil = append(busyUntil, 0)
-		}
-		o.ClientId = first + lane
-		o.Metadata = o.Output
-		busyUntil[lane] = o.Return
-	}
-	return len(busyUntil)
-}

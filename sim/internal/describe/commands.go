@@ -410,7 +410,7 @@ func Entry(e raft.Entry) string {
 	case err != nil:
 		return "what cannot be read"
 	case req.Numbered:
-		return fmt.Sprintf("device %s, no. %d: %s", ShortDevice(req.Device), req.DSeq, Command(req.Command))
+		return fmt.Sprintf("device %s, no. %d: %s", Device(req.Device), req.DSeq, Command(req.Command))
 	}
 	return Command(req.Command)
 }

@@ -31,9 +31,17 @@ func value(c row.Column, v row.Value) string {
 	case c.Kind == row.Int:
 		return strconv.FormatInt(v.Int, 10)
 	case !strings.ContainsFunc(v.Str, func(r rune) bool { return r < ' ' || r > '~' }):
-		return strconv.Quote(CutTo(v.Str, 40))
+		return strconv.Quote(cutWithChecksum(v.Str))
 	case len(v.Str) == len(session.DeviceID{}) && strings.Contains(c.Name, "dev"), len(v.Str) == len(session.DeviceID{}) && c.Name == "id":
 		return Device(session.DeviceID([]byte(v.Str)))
 	}
-	return CutTo(fmt.Sprintf("%x", v.Str), 40)
+	return cutWithChecksum(fmt.Sprintf("%x", v.Str))
+}
+
+// cutWithChecksum shortens a text so that two which differ only behind the cut still look different.
+func cutWithChecksum(text string) string {
+	if short := CutTo(text, 40); short != text {
+		return short + checksum([]byte(text))
+	}
+	return text
 }

@@ -3,6 +3,7 @@ package describe
 import (
 	"bytes"
 	"fmt"
+	"hash/crc32"
 	"reflect"
 	"strconv"
 	"strings"
@@ -74,20 +75,38 @@ func isBytes(list reflect.Value) bool { return list.Type().Elem() == reflect.Typ
 
 // bytesText is hexadecimal. An array has a known length, so it needs no zeros at its end.
 func bytesText(v reflect.Value) string {
-	b := make([]byte, v.Len())
-	for i := range b {
-		b[i] = byte(v.Index(i).Uint())
-	}
+	b := bytesOf(v)
 	if v.Kind() == reflect.Array {
 		b = bytes.TrimRight(b, "\x00")
 	}
 	return either(len(b) == 0, "none", fmt.Sprintf("%x", b))
 }
 
-// Hash shows enough of a hash to tell two apart. It skips zeros, because those of crowds are counters.
+// Hash shows the beginning of a hash or a key, and a checksum of all of it, because keys may differ only at their ends. It skips
+// zeros, because those of crowds are counters.
 func Hash(hash []byte) string {
 	rest := bytes.ReplaceAll(hash, []byte{0}, nil)
-	return either(len(rest) == 0, "0", fmt.Sprintf("%.3x", rest))
+	return either(len(rest) == 0, "0", fmt.Sprintf("%.3x.%s", rest, checksum(hash)))
+}
+
+// checksum has five digits.
+func checksum(b []byte) string { return fmt.Sprintf("%05d", crc32.ChecksumIEEE(b)%100_000) }
+
+// KeyBytes returns the bytes of a value that is an array of them, such as a hash or a key.
+func KeyBytes(value any) (key []byte, ok bool) {
+	v := reflect.ValueOf(value)
+	if v.Kind() != reflect.Array || !isBytes(v) {
+		return nil, false
+	}
+	return bytesOf(v), true
+}
+
+func bytesOf(v reflect.Value) []byte {
+	b := make([]byte, v.Len())
+	for i := range b {
+		b[i] = byte(v.Index(i).Uint())
+	}
+	return b
 }
 
 // words splits a name of Go: "to uid" for ToUID.

@@ -35,7 +35,7 @@ type pageHop struct {
 
 func (d *picturing) call(c *tape.Call) pageCall {
 	short := func(s string) string { return describe.CutTo(describe.OneLine(s), 240) }
-	shown := pageCall{interval: interval{d.times[c.Began], d.times[c.Ended]}, On: c.By.String(), Text: short(c.Text),
+	shown := pageCall{interval: interval{d.times[c.Began], d.times[c.Ended]}, On: c.By.String(), Text: short(d.c.withNames(c.Text)),
 		Body: short(c.Body), Outcome: c.Outcome, Hops: []pageHop{}}
 	for i, h := range c.Hops {
 		hop := pageHop{Kind: h.Kind, At: d.times[h.Step], On: h.On.String(), Sent: d.times[h.Sent]}
@@ -55,6 +55,9 @@ func (d *picturing) call(c *tape.Call) pageCall {
 	}
 	shown.Attempts = len(attempts)
 	shown.Hops = foldRetries(shown.Hops, attempts)
+	for i := range shown.Hops {
+		shown.Hops[i].Text = tape.WithNames(shown.Hops[i].Text)
+	}
 	return shown
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"parley/sim/internal/check"
 	"parley/sim/internal/describe"
+	"parley/sim/internal/result"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
@@ -14,67 +15,84 @@ import (
 // cardWidth is how wide a line of a card may be.
 const cardWidth = 260
 
-// cardLines is how long a card may be. What follows its story takes at most cardEnd.
-const (
-	cardLines = 40
-	cardEnd   = 6
-)
+// cardLines is how long a card may be.
+const cardLines = 40
+
+// cardText is a part of a card.
+type cardText struct {
+	c     *Case
+	lines []string
+}
+
+func (t *cardText) line(label, format string, args ...any) {
+	text := t.c.withNames(describe.OneLine(fmt.Sprintf(format, args...)))
+	t.lines = append(t.lines, fmt.Sprintf("%-7s %s", label, describe.CutTo(text, cardWidth)))
+}
+
+// lastLines adds the end of a list, as far as it fits into so many lines in all.
+func (t *cardText) lastLines(label string, list []string, most int) {
+	for _, text := range list[max(0, len(list)-max(0, most-len(t.lines))):] {
+		t.line(label, "%s", text)
+	}
+}
 
 // Card tells a failure in at most forty lines. A short log comes on top of that.
 func Card(c *Case) string {
-	var b strings.Builder
 	f := c.Result.Failure
-	line := func(label, format string, args ...any) {
-		fmt.Fprintf(&b, "%-7s %s\n", label, describe.CutTo(describe.OneLine(fmt.Sprintf(format, args...)), cardWidth))
-	}
-	head, rest := c.headline()
-	fmt.Fprintf(&b, "FAIL %s: %s\n", f.Checker, describe.CutTo(describe.OneLine(head), cardWidth))
+	head, rest := c.said()
+	top := cardText{c, []string{fmt.Sprintf("FAIL %s: %s", f.Checker, describe.CutTo(c.withNames(describe.OneLine(head)), cardWidth))}}
 	if c.Repro != "" {
-		line("repro", "%s", c.Repro)
+		top.lines = append(top.lines, verbatim("repro", c.Repro))
 	}
-	c.sizes(line)
-	c.faultCount(line)
-	line("want", "%s", check.Demand(f.Checker))
-	c.details(line, rest)
+	c.sizes(top.line)
+	c.faultCount(top.line)
+	top.line("want", "%s", check.Demand(f.Checker))
+	c.details(top.line, rest)
 	if c.Tape != nil && c.stuck() {
 		for _, text := range c.repeats() {
-			line("again", "%s", text)
+			top.line("again", "%s", text)
 		}
 	}
-	story := c.Story()
-	most := cardLines - len(story) - cardEnd
+	end := c.cardEnd()
+	most := cardLines - len(end)
+	top.lastLines("before", c.earlier(), most)
 	past := f.Past
-	room := func() int { return max(0, most-strings.Count(b.String(), "\n")) }
 	if len(f.Log) > 0 {
 		past = append([]string{"the whole log; * marks the entries about what the failure names"}, f.Log...)
 		most += len(past)
 	}
-	for _, text := range past[max(0, len(past)-room()):] {
-		line("past", "%s", c.Tape.WithClientNames(text))
-	}
-	for _, text := range f.State[max(0, len(f.State)-room()):] { // of a rough restore's story, the end matters most
-		line("then", "%s", text)
-	}
-	for i, l := range story {
+	top.lastLines("past", past, most)
+	top.lastLines("then", f.State, most) // of a rough restore's story, the end matters most
+	return strings.Join(append(top.lines, end...), "\n") + "\n"
+}
+
+// cardEnd is the story, and what follows it.
+func (c *Case) cardEnd() []string {
+	end := cardText{c: c}
+	for i, l := range c.Story() {
 		text := fmt.Sprintf("%2d %11s  %s", i+1, describe.Seconds(c.Tape.Steps[l.Step].At), describe.CutTo(l.Text, cardWidth-20))
-		if l.Here {
-			text += "   <- here"
-		}
-		b.WriteString(text + "\n")
+		end.lines = append(end.lines, text+only(l.Here, "   <- here"))
 	}
+	c.outside(end.line)
 	if c.Was != nil {
 		for _, o := range c.Was.Others[:min(3, len(c.Was.Others))] {
-			line("also", "%s", o.Signature())
+			end.line("also", "%s", o.Signature())
 		}
 	}
 	if c.Report != "" {
-		line("report", "%s", c.Report)
+		end.lines = append(end.lines, verbatim("report", c.Report))
 	}
 	if c.Log != "" {
-		line("log", "%s", c.Log)
+		end.lines = append(end.lines, verbatim("log", c.Log))
 	}
-	line("trace", "%016x, event %d at %s s   %s", c.Result.Trace, f.Event, describe.Seconds(f.At), c.Build)
-	return b.String()
+	f := c.Result.Failure
+	end.line("trace", "%016x, event %d at %s s   %s", c.Result.Trace, f.Event, describe.Seconds(f.At), c.Build)
+	return end.lines
+}
+
+// verbatim is a line with a command or a path, in which nothing is a person's name.
+func verbatim(label, text string) string {
+	return fmt.Sprintf("%-7s %s", label, describe.CutTo(describe.OneLine(text), cardWidth))
 }
 
 // details writes what the checker says beside its rule, and the entries that it names. Each entry stands once.
@@ -89,7 +107,7 @@ func (c *Case) details(line func(label, format string, args ...any), rest []stri
 		}
 	}
 	for _, text := range entries {
-		line("entry", "%s", c.Tape.WithClientNames(text))
+		line("entry", "%s", text)
 	}
 }
 
@@ -112,11 +130,12 @@ func labelled(before, detail string) (label, text string) {
 func (c *Case) headline() (string, []string) {
 	head, rest := c.said()
 	for i := range rest {
-		rest[i] = c.Tape.WithClientNames(rest[i])
+		rest[i] = c.withNames(rest[i])
 	}
-	return c.Tape.WithClientNames(head), rest
+	return c.withNames(head), rest
 }
 
+// said is headline with the ids that programs use.
 func (c *Case) said() (string, []string) {
 	f := c.Result.Failure
 	r := &c.Result.Report
@@ -134,7 +153,8 @@ func (c *Case) said() (string, []string) {
 	if r.Core != nil {
 		rest = append(rest, r.Core.Text[:min(len(r.Core.Text), 8)]...)
 	}
-	return r.Findings[0].Rule + ": " + r.Findings[0].Text, rest
+	gravest := result.Gravest(r)
+	return gravest.Rule + ": " + gravest.Text, rest
 }
 
 // sizes are those of the plan, and of what it was made from.

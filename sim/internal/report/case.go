@@ -16,4 +16,9 @@ type Case struct {
 	Report string         // where the page is; empty: nowhere
 	Log    string         // where the log is; empty: nowhere
 	Build  string         // commit and Go version; empty: not known
+
+	unchecked *Case // the same run with the checkers off, or the case itself; nil: see Continue
 }
+
+// withNames makes a text about the run fit for people.
+func (c *Case) withNames(text string) string { return tape.Named(c.Tape, text) }

@@ -30,7 +30,8 @@ func WriteLog(w io.Writer, c *Case) error {
 	for i := range cols.signs {
 		cols.signs[i] = ' '
 	}
-	fmt.Fprintf(out, "%s\n\n", "  = leads   ? stands for election   | is up   ' stands still   (blank) is down")
+	fmt.Fprintf(out, "%s\n", "  = leads   ? stands for election   | is up   ' stands still   (blank) is down")
+	writeNames(out, p.Clients)
 	cols.head(out)
 	for i := range c.Tape.Steps {
 		cols.step(out, c.Tape, i)
@@ -42,6 +43,14 @@ func WriteLog(w io.Writer, c *Case) error {
 		fmt.Fprintf(out, "\n%s", printable(c.Result.Stopped))
 	}
 	return out.Flush()
+}
+
+// writeNames says what cards and pictures call the clients. The log itself keeps their ids, because programs search it.
+func writeNames(out *bufio.Writer, clients int) {
+	for n := range clients {
+		fmt.Fprintf(out, "  c%d, u%[1]d: %s", n, tape.Person(n))
+	}
+	out.WriteString("\n\n")
 }
 
 // printable is describe.OneLine that keeps its lines.

@@ -3,11 +3,8 @@ package report
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"parley/linearizability/crosscheck"
-	"parley/sim/internal/check"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
@@ -83,7 +80,7 @@ func (d *picturing) overview() {
 	o := tape.OutlineOf(d.c.Tape)
 	p.World = fmt.Sprintf("seed %d", r.Plan.Seed)
 	p.Note = r.Plan.Note
-	p.Verdicts = verdicts(r)
+	p.Verdicts = d.c.verdicts()
 	if profile := r.Plan.Profile; profile != "" && profile != plan.Lite {
 		p.World += ", profile " + string(profile)
 	}
@@ -104,8 +101,9 @@ func (d *picturing) overview() {
 	p.Cluster = d.clusterEvents(o)
 	for _, s := range o.Skipped {
 		p.Faults = append(p.Faults, pageFault{interval{d.times[s.Step], d.times[s.Step]}, s.By.String(), "not sent",
-			"A message is not sent: " + s.Why + ".", true})
+			"A message is not sent: " + tape.WithNames(s.Why) + ".", true})
 	}
+	d.lateFaults()
 	for _, call := range o.Calls {
 		p.Calls = append(p.Calls, d.call(call))
 	}
@@ -143,19 +141,19 @@ func (d *picturing) fault(f *tape.Fact) pageFault {
 	if d.c.Tape.Steps[f.Step].Name == "epilogue" && f.N == 0 && f.M == 0 {
 		return pageFault{interval: interval{at, at}, Kind: "scenario", Text: "Scenario: " + f.Text + ".", Faint: true}
 	}
-	shown := pageFault{interval: interval{at, at + int64(f.M)}, Kind: f.Text}
-	if p := &d.c.Result.Plan; p.Load == nil && at <= int64(p.Chaos) { // under load, the end of the chaos heals nothing
-		shown.Until = min(shown.Until, int64(p.Chaos))
-	}
+	shown := pageFault{interval: interval{at, int64(d.c.endOf(time.Duration(at), time.Duration(f.M)))}, Kind: f.Text}
 	if f.To.Kind != 0 {
 		shown.On = f.To.String()
 	}
 	family, text := ExplainFault(kind, shown.On)
+	if shown.Until < at+int64(f.M) && family != scenarios {
+		text += " The end of the chaos cuts that short."
+	}
 	if why := whyNoEffect(d.c.Tape, f); why != "" {
 		text = fmt.Sprintf("The fault %s has no effect: %s.", kind, why)
 		shown.Faint = true
 	}
-	shown.Text = describe.OneLine(text)
+	shown.Text = tape.WithNames(describe.OneLine(text))
 	shown.Faint = shown.Faint || family == scenarios
 	if shown.Faint {
 		shown.Until = at
@@ -163,19 +161,29 @@ func (d *picturing) fault(f *tape.Fact) pageFault {
 	return shown
 }
 
+// lateFaults marks the faults that come after the chaos, where that ends.
+func (d *picturing) lateFaults() {
+	r := &d.c.Result
+	for _, f := range r.Plan.Faults {
+		if text, struck := faultLeftOut(r, f); !struck && f.At >= r.Plan.Chaos && d.p.End >= d.p.Chaos {
+			d.p.Faults = append(d.p.Faults, pageFault{interval{d.p.Chaos, d.p.Chaos}, "", "left out", "The " + text + ".", true})
+		}
+	}
+}
+
 // WhyNotDone says why the fault or the timed send with this id has done nothing, or returns "".
 func WhyNotDone(t *tape.Tape, id uint64, isSend bool) string {
 	if isSend {
 		for _, s := range tape.OutlineOf(t).Skipped {
 			if s.ID == id {
-				return s.Why
+				return tape.WithNames(s.Why)
 			}
 		}
 		return ""
 	}
 	for i := range t.Facts {
 		if f := &t.Facts[i]; f.Kind == tape.FactFault && f.N == id {
-			return whyNoEffect(t, f)
+			return tape.WithNames(whyNoEffect(t, f))
 		}
 	}
 	return "that server has not joined the cluster yet"
@@ -198,19 +206,4 @@ func whyNoEffect(t *tape.Tape, f *tape.Fact) string {
 		return "the disk of " + f.To.String() + " holds no such data yet"
 	}
 	return ""
-}
-
-// porcupinePage has Porcupine draw the history, if Porcupine or the judge has looked at it.
-func (c *Case) porcupinePage() (string, error) {
-	r := &c.Result
-	if r.History == nil || (r.Stats.Checks.Of(check.Porcupine) == 0 && !failedBy(r, "history")) {
-		return "", nil
-	}
-	report := crosscheck.Check(r.History, crosscheck.Options{Budget: check.PorcupineBudget, Whole: true})
-	if report.Counts.Checked == 0 {
-		return "", nil
-	}
-	var page strings.Builder
-	err := report.HTML(&page)
-	return c.Tape.WithClientNames(page.String()), err
 }

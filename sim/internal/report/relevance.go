@@ -95,7 +95,7 @@ func (c *Case) endedLastLife(fault *tape.Fact, named []tape.Who) bool {
 
 // named lists the servers and clients that the failure is about.
 func (c *Case) named() (list []tape.Who) {
-	head, rest := c.headline()
+	head, rest := c.said()
 	if c.Result.Failure.Checker == "liveness" { // it has a line for every server, also for those that are well
 		rest = slices.DeleteFunc(rest, func(line string) bool { return !strings.Contains(line, "neither") && !strings.Contains(line, "; it ") })
 		for i := range rest {

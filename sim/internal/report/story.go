@@ -109,7 +109,7 @@ func (c *Case) Story() []Line {
 	for _, a := range all {
 		line := Line{Step: a.step, Text: sentence(t, a.step, matter), Here: a.step == crux[len(crux)-1]}
 		if line.Here && (line.Text == "" || t.Steps[a.step].Name == "heal" || c.stuck()) {
-			line.Text, _ = c.headline()
+			line.Text, _ = c.said()
 		}
 		shape := result.RuleOf("", line.Text)
 		if told[shape]++; !line.Here && (told[shape] > 2 || line.Text == "") {
@@ -125,6 +125,9 @@ func (c *Case) Story() []Line {
 		}
 	}
 	slices.SortFunc(lines, func(a, b Line) int { return cmp.Compare(a.Step, b.Step) })
+	for i := range lines {
+		lines[i].Text = c.withNames(lines[i].Text)
+	}
 	return lines
 }
 

@@ -8,14 +8,17 @@ import (
 	"time"
 
 	lin "parley/linearizability"
+	"parley/linearizability/crosscheck"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/result"
+	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
 
-// Summary tells a run that has passed, in about ten short lines. The last one has picture: how to see the run.
+// Summary tells a run that has passed, in about a dozen short lines. picture is how to see the run. The last lines say what
+// became of the messages.
 func Summary(r *result.Result, picture string) string {
 	var b strings.Builder
 	line := func(label, text string) { fmt.Fprintf(&b, "%-10s %s\n", label, describe.OneLine(text)) }
@@ -26,6 +29,9 @@ func Summary(r *result.Result, picture string) string {
 			line("", text)
 		}
 		word, why := checkersVerdict(r)
+		for _, text := range LeftOut(r) {
+			line("left out", text)
+		}
 		line("checkers", word+": "+why)
 		line("picture", picture)
 		return b.String()
@@ -33,7 +39,10 @@ func Summary(r *result.Result, picture string) string {
 	line("faults", faultsByFamily(s.Faults))
 	for _, f := range mainFaults(r) {
 		_, text := ExplainFault(f.Kind, string(f.On))
-		line("  "+tenths(time.Duration(f.At)), text)
+		line("  "+tenths(time.Duration(f.At)), tape.WithNames(text))
+	}
+	for _, text := range LeftOut(r) {
+		line("left out", text)
 	}
 	line("network", fmt.Sprintf("lost %d of %s between servers", s.Lost, describe.Count(int(s.Packets), "packet")))
 	line("servers", fmt.Sprintf("elected a leader %s, and committed %d log entries",
@@ -47,6 +56,13 @@ func Summary(r *result.Result, picture string) string {
 		line("epilogue", epilogueChecks(s))
 	}
 	line("picture", picture)
+	if r.History != nil {
+		count, fate := messagesFate(r)
+		line("messages", count)
+		if fate != "" {
+			line("", fate)
+		}
+	}
 	return b.String()
 }
 
@@ -129,6 +145,22 @@ func verdicts(r *result.Result) []verdict {
 	return all
 }
 
+// verdicts are those of the result. Porcupine is asked although another checker has failed first.
+func (c *Case) verdicts() []verdict {
+	all := verdicts(&c.Result)
+	if last := &all[len(all)-1]; c.Result.Failure != nil {
+		o := Porcupine(c)
+		last.Word = o.Word
+		last.Why = describe.OneLine(o.Why)
+		if c.seenByClients() != c {
+			last.Why = "with the checkers off, " + last.Why
+		} else if o.Word == "Pass" && !failedBy(&c.Result, "history") {
+			last.Why += ", until a checker stopped the run"
+		}
+	}
+	return all
+}
+
 func failedBy(r *result.Result, checker string) bool {
 	return r.Failure != nil && r.Failure.Checker == checker
 }
@@ -152,22 +184,29 @@ func judgeVerdict(r *result.Result) (word, why string) {
 	case s.Events == 0:
 		return "Skipped", notAsked
 	case r.Report.Verdict == lin.Unknown:
-		return "Unknown", "nothing is wrong, but it saw too little: " + r.Report.Findings[0].Text
+		return "Unknown", "nothing is wrong, but it saw too little: " + result.Gravest(&r.Report).Text
 	}
 	return "Pass", "one order explains all " + describe.Count(s.Operations, "call") + " and their answers"
 }
 
 func porcupineVerdict(r *result.Result) (word, why string) {
-	switch c := r.Stats.Porcupine; {
+	switch {
 	case failedBy(r, check.Porcupine):
 		return "Fail", "no order explains the answers"
 	case r.Stats.Checks.Of(check.Porcupine) == 0:
 		return "Skipped", notAsked
-	case c.Unknown > 0:
-		return "Unknown", fmt.Sprintf("%d operations are linearizable, and it gave up on %d", c.Checked, c.Unknown)
-	case c.Checked == 0:
-		return "Unknown", "no call that its model knows was answered"
-	default:
-		return "Pass", "it found " + describe.Count(c.Checked, "operation") + " linearizable"
 	}
+	o := opinionOf(r.Stats.Porcupine)
+	return o.Word, o.Why
+}
+
+// opinionOf is for a history in which Porcupine has found nothing wrong.
+func opinionOf(c crosscheck.Counts) Opinion {
+	switch {
+	case c.Unknown > 0:
+		return Opinion{"Unknown", fmt.Sprintf("%d operations are linearizable, and it gave up on %d", c.Checked, c.Unknown)}
+	case c.Checked == 0:
+		return Opinion{"Unknown", "no call that its model knows was answered"}
+	}
+	return Opinion{"Pass", "it found " + describe.Count(c.Checked, "operation") + " linearizable"}
 }

@@ -18,6 +18,25 @@ type Outline struct {
 	Refusals []RefusedVote
 	Spared   []int // the steps in which damage was left out, because the cluster could not have survived it
 	Skipped  []SkippedSend
+	Versions []Version
+
+	// Of a run that has failed. The most telling entries come first.
+	Related  []RelatedEntry // they share a value with the failure
+	Upgrades []RelatedEntry
+}
+
+// Version says that a server has started with a program that knows the feature levels up to Level.
+type Version struct {
+	Step  int
+	On    Who
+	Level int
+}
+
+// RelatedEntry is a committed entry that may bear on a failure.
+type RelatedEntry struct {
+	At        time.Duration
+	Index     uint64
+	Text, Why string
 }
 
 // OutlineOf returns the outline of a tape. It is no field, because package sim exports the fields of Tape.

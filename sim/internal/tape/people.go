@@ -2,6 +2,7 @@ package tape
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -57,4 +58,72 @@ func WithNames(text string) string {
 		}
 		return quotedPerson.ReplaceAllStringFunc(s, func(s string) string { return personID.ReplaceAllStringFunc(s, name) })
 	})
+}
+
+// account is what an account was called.
+type account struct {
+	uid  uint64
+	name string
+}
+
+// NameAccount notes the name of an account. It is no method, because package sim exports those of Tape.
+func NameAccount(t *Tape, uid uint64, name string) {
+	if !slices.ContainsFunc(t.names, func(a account) bool { return a.uid == uid }) {
+		t.names = append(t.names, account{uid, name})
+	}
+}
+
+var (
+	quoteOrAccounts = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|\(account [0-9]+\)|\baccounts [0-9]+ and [0-9]+|\baccount [0-9]+`)
+	number          = regexp.MustCompile(`[0-9]+`)
+	cutDevice       = regexp.MustCompile(`\b[0-9a-f]{8}…|\b[0-9a-f]{12}\b`)
+)
+
+// withIDs puts c0.2 for a device, also if its id is cut short, and u0 for the number of an account. The number stays beside a name that
+// several accounts have had.
+func withIDs(t *Tape, text string) string {
+	if t == nil {
+		return text
+	}
+	text = cutDevice.ReplaceAllStringFunc(t.WithClientNames(text), func(id string) string {
+		for _, d := range t.devices {
+			if strings.HasPrefix(d[0], strings.TrimSuffix(id, "…")) {
+				return d[1]
+			}
+		}
+		return id
+	})
+	return quoteOrAccounts.ReplaceAllStringFunc(text, func(s string) string {
+		if s[0] != 'a' { // a quotation, or a number behind its name
+			return s
+		}
+		_, numbers, _ := strings.Cut(s, " ")
+		return number.ReplaceAllStringFunc(numbers, t.accountName)
+	})
+}
+
+func (t *Tape) accountName(uid string) string {
+	i := slices.IndexFunc(t.names, func(a account) bool { return strconv.FormatUint(a.uid, 10) == uid })
+	if i < 0 {
+		return "account " + uid
+	}
+	it := t.names[i]
+	if slices.ContainsFunc(t.names, func(a account) bool { return a.name == it.name && a != it }) {
+		return it.name + " (account " + uid + ")"
+	}
+	return it.name
+}
+
+// Named is WithNames for a text about the run of a tape, which may name people by their devices or by the numbers of their accounts.
+// The tape may be nil.
+func Named(t *Tape, text string) string { return WithNames(withIDs(t, text)) }
+
+var anyID = regexp.MustCompile(`\b[ncu][0-9]{1,3}\b`)
+
+// AllNamed lists the servers and clients that a text names, also by a device or an account.
+func AllNamed(t *Tape, text string) (list []Who) {
+	for _, id := range anyID.FindAllString(withIDs(t, text), -1) {
+		list = append(list, FirstNamed(strings.Replace(id, "u", "c", 1)))
+	}
+	return list
 }

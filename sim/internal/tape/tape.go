@@ -19,6 +19,7 @@ type Tape struct {
 	Moves []plan.Move // of crowds
 
 	devices [][2]string // as histories call them, and whose they are
+	names   []account
 	outline Outline
 }
 
@@ -183,6 +184,9 @@ const (
 	Delayed = "has to wait for:"
 	Resumed = "goes on with:"
 )
+
+// AsksService begins the note that a server asks a service outside the cluster. The same question has the same text.
+const AsksService = "asks the "
 
 // Founded is what an epilogue announces when it replaces the cluster with an empty one.
 const Founded = "a new cluster is founded"

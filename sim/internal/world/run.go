@@ -102,6 +102,7 @@ func (w *World) Result() result.Result {
 		r.History = failed
 		r.Report = lin.Report{}
 	}
+	w.notePast(r.History)
 	r.Stats = w.statistics()
 	r.Failure = w.failure
 	if f := r.Failure; f != nil && f.Checker == stopped {
@@ -331,10 +332,10 @@ func (w *World) judge(r *result.Result) *lin.History {
 		options.Budget = secondOpinion
 	}
 	r.Report = lin.Check(h, options)
-	r.Vacuous = r.Report.Verdict == lin.Unknown && r.Report.Findings[0].Rule == lin.RuleVacuous
+	r.Vacuous = result.IsVacuous(&r.Report)
 	if r.Report.Verdict != lin.Pass && !r.Vacuous && !slices.Contains(w.without, "history") {
 		w.fail("history", "%v", r.Report)
-		w.failure.Rule = r.Report.Findings[0].Rule
+		w.failure.Rule = result.Gravest(&r.Report).Rule
 	}
 	return h
 }
@@ -393,6 +394,6 @@ func (w *World) askFurther(h *lin.History) {
 	if report := lin.Check(h, lin.Options{Certificate: true}); report.Verdict > lin.Unknown {
 		f.Text = report.String() + "\n" + f.Checker + ": " + f.Text
 		f.Checker = "history"
-		f.Rule = report.Findings[0].Rule
+		f.Rule = result.Gravest(&report).Rule
 	}
 }

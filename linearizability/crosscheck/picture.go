@@ -1,0 +1,153 @@
+package crosscheck
+
+import (
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/anishathalye/porcupine"
+
+	lin "parley/linearizability"
+)
+
+// WithNames returns a report whose picture shows rename(name) for the name of each account, and of each victim of a fault.
+func (r Report) WithNames(rename func(name string) string) Report {
+	r.rename = rename
+	return r
+}
+
+// mostDrawn is how many operations a picture has at most, unless its first failed object has more. Browsers are slow with more.
+const mostDrawn = 2000
+
+// HTML writes Porcupine's picture as a page that needs no other file. It shows the objects that failed, or else those that passed.
+// It calls people by the names of their accounts, and marks the faults that the history has.
+func (r Report) HTML(w io.Writer) error {
+	list := r.failed
+	if len(list) == 0 {
+		list = r.passed
+	}
+	var histories [][]porcupine.Operation
+	drawn := 0
+	lanes := 0
+	for _, p := range list {
+		if ops := p.history(); len(ops) > 0 && (drawn+len(ops) <= mostDrawn || (drawn == 0 && len(r.failed) > 0)) {
+			histories = append(histories, ops)
+			drawn += len(ops)
+			lanes += assignLanes(ops, lanes)
+		}
+	}
+	// Porcupine's page shows descriptions both as text and as HTML, so escapes would not do.
+	plain := strings.NewReplacer("<", "‹", ">", "›", "&", "＆").Replace
+	model := newModel()
+	model.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return histories }
+	model.DescribeOperation = func(input, _ any) string {
+		if e, is := input.(*entry); is {
+			return plain(r.describe(e))
+		}
+		return "the history ends"
+	}
+	model.DescribeOperationMetadata = func(p any) string { return plain(r.named(fmt.Sprint(p))) }
+	model.DescribeState = func(from any) string {
+		if s, running := from.(state); running {
+			return plain(r.named(s.describe(false)))
+		}
+		return "what comes now never took effect"
+	}
+	_, info := porcupine.CheckOperationsVerbose(model, nil, 0)
+	info.AddAnnotations(r.faultBars(plain))
+	return porcupine.Visualize(model, info, w)
+}
+
+// assignLanes puts operations that overlap into different rows of the picture, from row first on. It returns how many rows that takes.
+func assignLanes(ops []porcupine.Operation, first int) int {
+	var busyUntil []int64
+	for i := range ops {
+		o := &ops[i]
+		lane := slices.IndexFunc(busyUntil, func(t int64) bool { return t < o.Call })
+		if lane < 0 {
+			lane = len(busyUntil)
+			busyUntil = append(busyUntil, 0)
+		}
+		o.ClientId = first + lane
+		o.Metadata = o.Output
+		busyUntil[lane] = o.Return
+	}
+	return len(busyUntil)
+}
+
+func (r Report) shown(name string) string {
+	if r.rename == nil {
+		return name
+	}
+	return r.rename(name)
+}
+
+// describe is the text of an entry's bar.
+func (r Report) describe(e *entry) string {
+	who := fmt.Sprintf("device %.12s", e.call.Dev)
+	switch names := r.people.devices[e.call.Dev]; {
+	case len(names) == 1:
+		who = r.shown(names[0])
+	case e.call.Op == lin.OpSignup || e.call.Op == lin.OpLogin:
+		who = r.shown(lower(e.call.Name))
+	case strings.HasPrefix(e.call.Dev, lin.TokenPrefix):
+		who = "a program"
+	case e.call.Dev == lin.Operator:
+		who = "an operator"
+	}
+	if e.optional {
+		who += " perhaps"
+	}
+	return fmt.Sprintf("%s %s (call %d)", who, r.named(e.deed()), e.call.ID)
+}
+
+var quoteOrAccounts = regexp.MustCompile(`the name "[^"]*"|"(?:[^"\\]|\\.)*"|accounts [0-9]+ and [0-9]+|account [0-9]+`)
+
+// named puts names for the numbers of accounts in the words of a finding. What somebody has written stays as it is.
+func (r Report) named(text string) string {
+	return quoteOrAccounts.ReplaceAllStringFunc(text, func(s string) string {
+		switch words := strings.Fields(s); words[0] {
+		case "account":
+			return r.accountName(words[1])
+		case "accounts":
+			return r.accountName(words[1]) + " and " + r.accountName(words[3])
+		case "the":
+			return `the name "` + r.shown(strings.Trim(strings.TrimPrefix(s, "the name "), `"`)) + `"`
+		}
+		return s
+	})
+}
+
+// accountName keeps the number beside a name that several accounts have had.
+func (r Report) accountName(number string) string {
+	uid, _ := strconv.ParseUint(number, 10, 64) // a finding has printed it
+	name := r.people.names[uid]
+	switch {
+	case name == "":
+		return "account " + number
+	case len(r.people.signUps[name]) > 1:
+		return fmt.Sprintf("%s (account %d)", r.shown(name), uid)
+	}
+	return r.shown(name)
+}
+
+// faultBars draws the faults in rows of their own, in which none overlaps another.
+func (r Report) faultBars(plain func(string) string) (bars []porcupine.Annotation) {
+	var spans []porcupine.Operation
+	for _, f := range r.faults {
+		spans = append(spans, porcupine.Operation{Call: int64(f.T), Return: int64(max(f.T, f.Until))})
+	}
+	assignLanes(spans, 1)
+	for i, f := range r.faults {
+		text := f.Kind
+		if f.On != "" {
+			text += " of " + r.shown(f.On)
+		}
+		bars = append(bars, porcupine.Annotation{Tag: fmt.Sprintf("faults %02d", spans[i].ClientId), Start: spans[i].Call, End: spans[i].Return,
+			Description: plain(text), BackgroundColor: "#ffd9a8"})
+	}
+	return bars
+}

@@ -1,0 +1,166 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/sim/internal/describe"
+	"parley/sim/internal/tape"
+)
+
+// The story of a card tells the last steps, and its past the entries about the accounts and rooms of the failure. A cause may lie in
+// neither: a client has crashed, a question was asked before, a server was upgraded, or another command had the same address.
+
+// earlierEvent is one line "before" of a card.
+type earlierEvent struct {
+	at   time.Duration
+	text string
+}
+
+// How many lines each kind of earlier event gets.
+const (
+	relatedLines = 3
+	crashLines   = 2
+	repeatLines  = 2
+	versionLines = 1
+)
+
+// earlier lists the events that touch what failed, the oldest first.
+func (c *Case) earlier() (lines []string) {
+	if c.Tape == nil || len(c.Tape.Steps) == 0 {
+		return nil
+	}
+	crux := c.crux()
+	last := crux[len(crux)-1]
+	involved := c.involved(crux)
+	events := slices.Concat(c.relatedEntries(), lastOf(c.clientCrashes(involved, last), crashLines),
+		lastOf(c.repeatedQuestions(last), repeatLines), lastOf(c.versionChanges(involved, last), versionLines))
+	slices.SortStableFunc(events, func(a, b earlierEvent) int { return cmp.Compare(a.at, b.at) })
+	for _, e := range events {
+		lines = append(lines, describe.Seconds(e.at)+"  "+e.text)
+	}
+	return lines
+}
+
+func lastOf(events []earlierEvent, n int) []earlierEvent { return events[max(0, len(events)-n):] }
+
+// involved lists who takes the steps at which the failure shows, and whom its text and entries name, also by a device or an account.
+func (c *Case) involved(crux []int) (list []tape.Who) {
+	head, rest := c.said()
+	list = tape.AllNamed(c.Tape, strings.Join(slices.Concat([]string{head}, rest, c.Result.Failure.Entries), "\n"))
+	for _, step := range crux {
+		list = append(list, c.Tape.WhoOf(step))
+		for _, f := range c.Tape.FactsOf(step) {
+			if f.Kind == tape.FactReply {
+				list = append(list, f.To)
+			}
+		}
+	}
+	return list
+}
+
+// relatedEntries are the best of those that share a value with the failure, and the upgrade.
+func (c *Case) relatedEntries() (events []earlierEvent) {
+	o := tape.OutlineOf(c.Tape)
+	for _, r := range slices.Concat(o.Related[:min(len(o.Related), relatedLines)], o.Upgrades) {
+		events = append(events, earlierEvent{r.At, fmt.Sprintf("entry %d, %s: %s", r.Index, r.Why, r.Text)})
+	}
+	return events
+}
+
+func (c *Case) factsUpTo(step int) []tape.Fact {
+	t := c.Tape
+	return t.Facts[t.Steps[min(c.founding(), step)].Facts : t.Steps[step].Facts+len(t.FactsOf(step))]
+}
+
+// clientCrashes tells when the clients that are involved have crashed, what they had asked last, and when they came back.
+func (c *Case) clientCrashes(involved []tape.Who, last int) (events []earlierEvent) {
+	asked := map[tape.Who]string{}
+	down := map[tape.Who]int{} // a place in events, plus 1
+	for _, f := range c.factsUpTo(last) {
+		if f.On.Kind != 'c' || !slices.Contains(involved, f.On) {
+			continue
+		}
+		switch at := c.Tape.Steps[f.Step].At; {
+		case f.Kind == tape.FactAsked:
+			asked[f.On] = ", after wanting to " + describe.CutTo(f.Text, 100)
+		case f.Kind == tape.FactDied:
+			events = append(events, earlierEvent{at, fmt.Sprintf("the client of %v crashes%s", f.On, asked[f.On])})
+			down[f.On] = len(events)
+		case f.Kind == tape.FactBorn && down[f.On] > 0:
+			events[down[f.On]-1].text += "; it comes back at " + describe.Seconds(at)
+			down[f.On] = 0
+		}
+	}
+	return events
+}
+
+// question is what a fact asks or answers, in the same words for each repeat. It is empty for other facts.
+func question(f *tape.Fact) string {
+	switch f.Kind {
+	case tape.FactReply:
+		if i := strings.LastIndex(f.Text, ": "); i >= 0 {
+			return f.To.String() + " " + f.Text[:i]
+		}
+	case tape.FactCall:
+		return f.On.String() + " " + f.Text
+	case tape.FactNote:
+		if strings.HasPrefix(f.Text, tape.AsksService) {
+			return f.Text
+		}
+		if _, rest, ok := strings.Cut(f.Text, " to device "); ok && strings.HasPrefix(f.Text, "sends notification ") {
+			return rest // without the request's number
+		}
+	}
+	return ""
+}
+
+// repeatedQuestions tells of each question in the failing step, or in the step that caused it, when it was asked or answered before.
+func (c *Case) repeatedQuestions(last int) (events []earlierEvent) {
+	t := c.Tape
+	var told []string
+	for _, step := range []int{t.Steps[last].Cause, last} {
+		if step < 0 {
+			continue
+		}
+		for _, f := range t.FactsOf(step) {
+			q := question(&f)
+			if q == "" || slices.Contains(told, q) {
+				continue
+			}
+			told = append(told, q)
+			if before, n := c.lastLike(&f, q); n > 0 {
+				text := fmt.Sprintf("the same %s before, last here: %v %s", describe.Count(n, "time"), before.On, before.Words())
+				events = append(events, earlierEvent{t.Steps[before.Step].At, text})
+			}
+		}
+	}
+	return events
+}
+
+// lastLike returns the last fact of f's kind in an earlier step that has the same question, and how many there are.
+func (c *Case) lastLike(f *tape.Fact, q string) (last tape.Fact, n int) {
+	for _, g := range c.factsUpTo(f.Step) {
+		if g.Step < f.Step && g.Kind == f.Kind && question(&g) == q {
+			last = g
+			n++
+		}
+	}
+	return last, n
+}
+
+// versionChanges tells when a server that is involved has started with another version than before.
+func (c *Case) versionChanges(involved []tape.Who, last int) (events []earlierEvent) {
+	level := map[tape.Who]int{}
+	for _, v := range tape.OutlineOf(c.Tape).Versions {
+		if was := level[v.On]; was != 0 && was != v.Level && v.Step <= last && slices.Contains(involved, v.On) {
+			text := fmt.Sprintf("%v starts with another version: it knows feature level %d instead of %d", v.On, v.Level, was)
+			events = append(events, earlierEvent{c.Tape.Steps[v.Step].At, text})
+		}
+		level[v.On] = v.Level
+	}
+	return events
+}

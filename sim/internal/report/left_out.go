@@ -1,0 +1,81 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/sim/internal/describe"
+	"parley/sim/internal/result"
+	"parley/sim/plan"
+)
+
+// mostLeftOut is how many faults and messages LeftOut names one by one. A generated plan has more, on purpose.
+const mostLeftOut = 3
+
+// LeftOut says what the plan of a run that has passed asks for in vain: faults that never struck or were cut short, and timed messages
+// that were not sent.
+func LeftOut(r *result.Result) (lines []string) {
+	never := 0
+	short := 0
+	for _, f := range r.Plan.Faults {
+		text, struck := faultLeftOut(r, f)
+		switch {
+		case text == "":
+			continue
+		case struck:
+			short++
+		default:
+			never++
+		}
+		lines = append(lines, text)
+	}
+	if len(lines) > mostLeftOut {
+		lines = []string{fmt.Sprintf("%s never struck, and the end of the chaos at %v cut %d short",
+			describe.Count(never, "fault"), r.Plan.Chaos, short)}
+	}
+	unsent := messagesLeftOut(r)
+	if len(unsent) > mostLeftOut {
+		unsent = []string{describe.Count(len(unsent), "timed message") + " were not sent"}
+	}
+	return append(lines, unsent...)
+}
+
+// faultLeftOut says why a fault has not run as planned, or returns "", and whether it struck at all.
+func faultLeftOut(r *result.Result, f plan.Fault) (text string, struck bool) {
+	chaos := r.Plan.Chaos
+	name := fmt.Sprintf("fault %d (%s at %v)", f.ID, f.Kind, f.At)
+	i := slices.IndexFunc(r.Pinned.Faults, func(g plan.Fault) bool { return g.ID == f.ID })
+	switch family, _ := ExplainFault(f.Kind, ""); {
+	case i >= 0 && (r.Plan.Load != nil || family == scenarios || r.Pinned.Faults[i].At+f.For <= chaos):
+		return "", true
+	case i >= 0:
+		lasted := time.Duration(chaos - r.Pinned.Faults[i].At).Round(time.Millisecond)
+		return fmt.Sprintf("%s lasted %v instead of %v, because the chaos ends at %v", name, lasted, f.For, chaos), true
+	case f.At >= chaos:
+		return fmt.Sprintf("%s never struck, because the chaos ends at %v", name, chaos), false
+	case f.When != "":
+		return fmt.Sprintf("%s never struck: it waited for %q in vain", name, f.When), false
+	}
+	return name + " never struck, because it found nobody to hit", false
+}
+
+func messagesLeftOut(r *result.Result) (lines []string) {
+	if r.History == nil {
+		return nil
+	}
+	calls := readMessages(r.History).calls
+	for _, op := range r.Plan.Ops {
+		if op.Text == "" {
+			continue
+		}
+		why := "its client was down or not signed in"
+		if op.At >= r.Plan.Chaos {
+			why = fmt.Sprint("the chaos ends at ", r.Plan.Chaos)
+		}
+		if calls[op.Text] == 0 {
+			lines = append(lines, fmt.Sprintf("the message %q at %v was not sent, because %s", describe.CutTo(op.Text, 40), op.At, why))
+		}
+	}
+	return lines
+}

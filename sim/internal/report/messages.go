@@ -1,0 +1,146 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	lin "parley/linearizability"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/result"
+)
+
+// exchange is a call of a history that has succeeded.
+type exchange struct{ call, answer lin.Event }
+
+// conversation tells conversations apart as the answers do: a direct one by its accounts, another by its id.
+func (x *exchange) conversation() string {
+	switch x.call.Op {
+	case lin.OpSend:
+		return fmt.Sprint(x.answer.Conv)
+	case lin.OpHistory:
+		return fmt.Sprint(x.call.Conv)
+	}
+	return fmt.Sprint(x.answer.Room)
+}
+
+// messageLog is what a history says about messages.
+type messageLog struct {
+	sends, pages []exchange        // in the order of their answers. The repeats of a program's post count once
+	calls        map[string]int    // by text: how many calls have sent it
+	owners       map[string]string // by device: the name of its account
+	healed       uint64            // when the faults ended; 0: never
+	drained      bool              // everybody has read everything in the end
+}
+
+func readMessages(h *lin.History) *messageLog {
+	l := &messageLog{calls: map[string]int{}, owners: map[string]string{}}
+	open := map[uint64]lin.Event{}
+	answered := map[string]bool{}
+	for e := range h.All() {
+		switch call, known := open[e.ID]; {
+		case e.E == lin.Inv:
+			open[e.ID] = e
+			if isSend(&e) {
+				l.calls[e.Body]++
+			}
+		case e.E == lin.Phase && e.Name == "healed":
+			l.healed = cmp.Or(l.healed, e.T)
+		case e.E == lin.Phase && e.Name == lin.PhaseDrained:
+			l.drained = true
+		case !known || (e.E != lin.OK && e.E != lin.Resolved) || e.Code != "" || e.Never:
+		case call.Op == lin.OpSignup || call.Op == lin.OpLogin:
+			l.owners[call.Dev] = call.Name
+		case isSend(&call):
+			if request := fmt.Sprint(call.Dev, " ", call.Dseq); !answered[request] {
+				answered[request] = true
+				l.sends = append(l.sends, exchange{call, e})
+			}
+		case call.Op == lin.OpHistory, call.Kind == lin.RoomMessages && e.Last > 0: // the page of a room that is gone is empty
+			l.pages = append(l.pages, exchange{call, e})
+		}
+	}
+	return l
+}
+
+func isSend(e *lin.Event) bool {
+	return e.Op == lin.OpSend || (e.Op == lin.OpRoom && e.Kind == lin.RoomSend)
+}
+
+func (l *messageLog) who(x *exchange) string { return cmp.Or(l.owners[x.call.Dev], "a program") }
+
+// messagesFate says in two lines what became of the messages of a run that has passed. It claims only what was checked.
+func messagesFate(r *result.Result) (count, fate string) {
+	l := readMessages(r.History)
+	if len(l.sends) == 0 {
+		return "no message was acknowledged", ""
+	}
+	count = describe.Count(len(l.sends), "message") + " acknowledged"
+	if faultsByFamily(r.Stats.Faults) != "none" {
+		early := slices.DeleteFunc(slices.Clone(l.sends), func(x exchange) bool { return l.healed != 0 && x.answer.T > l.healed })
+		count += fmt.Sprintf(", %d of them while faults struck", len(early))
+	}
+	switch {
+	case r.Report.Stats.Events == 0, r.Report.Verdict != lin.Pass && !r.Vacuous:
+		return count, "the judge has not passed this run, so some may be lost, repeated or reordered"
+	case !l.drained:
+		return count, "no answer shows one lost, repeated or reordered, but the servers had stopped before the final reads"
+	}
+	return count, "none was lost, repeated or reordered"
+}
+
+// Losses tells what people have lost in a run in which Porcupine finds no order: acknowledged messages that are gone or shown twice, and
+// reads that lack them.
+func Losses(c *Case) (lines []string) {
+	if Porcupine(c).Word != "Fail" {
+		return nil
+	}
+	c = c.seenByClients()
+	l := readMessages(c.Result.History)
+	for i := range l.sends {
+		if text := l.lossOf(i); text != "" {
+			lines = append(lines, c.withNames(describe.OneLine(text)))
+		}
+	}
+	return lines
+}
+
+// lossOf says what has gone wrong with an acknowledged send, or returns "".
+func (l *messageLog) lossOf(i int) string {
+	sent := &l.sends[i]
+	seq := sent.answer.Seq
+	text := fmt.Sprintf("%q", describe.CutTo(sent.call.Body, 40))
+	whose := l.who(sent) + "'s message " + text
+	lost := slices.ContainsFunc(l.sends[i+1:], func(x exchange) bool { return x.answer.Seq == seq && x.conversation() == sent.conversation() })
+	var lacking *exchange // the last page that lacks it
+	shownLater := false
+	for k := range l.pages {
+		page := &l.pages[k]
+		if page.call.T < sent.answer.T || page.conversation() != sent.conversation() {
+			continue
+		}
+		copies := 0
+		for _, row := range page.answer.Rows {
+			lost = lost || (row.Seq == seq && !row.Edited && row.Body != sent.call.Body)
+			if row.Body == sent.call.Body && !row.Edited {
+				copies++
+			}
+		}
+		if copies > l.calls[sent.call.Body] {
+			return whose + " was sent once, and is there twice"
+		}
+		shownLater = page.answer.Last >= seq
+		if !shownLater {
+			lacking = page
+		}
+	}
+	switch {
+	case lost:
+		return whose + " was acknowledged, and is lost"
+	case lacking == nil:
+		return ""
+	case shownLater:
+		return fmt.Sprintf("%s read the conversation without %s, which was acknowledged before", l.who(lacking), text)
+	}
+	return fmt.Sprintf("%s was acknowledged, and is missing when %s reads the conversation", whose, l.who(lacking))
+}

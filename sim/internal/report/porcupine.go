@@ -1,0 +1,138 @@
+package report
+
+import (
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	lin "parley/linearizability"
+	"parley/linearizability/crosscheck"
+	"parley/sim/internal/check"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// Opinion is what Porcupine says of a run.
+type Opinion struct {
+	Word string // Pass, Fail, Unknown or Skipped
+	Why  string
+}
+
+// Continue gives a case that a checker has stopped the same run with the checkers off, in which Porcupine sees what came of the bug.
+func Continue(c, unchecked *Case) { c.unchecked = unchecked }
+
+// seenByClients is the longest run of a case.
+func (c *Case) seenByClients() *Case {
+	if c.unchecked != nil && c.unchecked.Result.History != nil {
+		return c.unchecked
+	}
+	return c
+}
+
+// crosschecked has Porcupine check the history of a case, as far as it goes. It is false if no client has recorded any.
+func (c *Case) crosschecked() (crosscheck.Report, bool) {
+	if c.Result.History == nil || c.Result.Plan.Load != nil {
+		return crosscheck.Report{}, false
+	}
+	return crosscheck.Check(c.withFaultTimes(), crosscheck.Options{Budget: check.PorcupineBudget, Whole: true}), true
+}
+
+// Porcupine asks Porcupine about any case, also one that a checker has stopped.
+func Porcupine(c *Case) Opinion {
+	c = c.seenByClients()
+	report, ok := c.crosschecked()
+	if !ok {
+		return Opinion{"Skipped", notAsked}
+	}
+	if i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }); i >= 0 {
+		return Opinion{"Fail", c.withNames(report.Findings[i].Text)}
+	}
+	return opinionOf(report.Counts)
+}
+
+// porcupinePage has Porcupine draw the history.
+func (c *Case) porcupinePage() (string, error) {
+	report, ok := c.seenByClients().crosschecked()
+	if !ok || report.Counts.Checked == 0 {
+		return "", nil
+	}
+	var page strings.Builder
+	err := report.WithNames(tape.WithNames).HTML(&page)
+	return page.String(), err
+}
+
+// withFaultTimes returns a copy of the history in which each fault lasts until the line at which it has ended. A recorder writes a fault
+// before it knows that line. Scenarios break nothing, and are left out.
+func (c *Case) withFaultTimes() *lin.History {
+	t := c.Tape
+	h := *c.Result.History
+	if t == nil {
+		return &h
+	}
+	h.Events = slices.Clone(h.Events)
+	for i := range h.Events {
+		e := &h.Events[i]
+		if e.E != lin.Fault {
+			continue
+		}
+		step := max(0, t.StepOfLine(i+2))
+		facts := t.FactsOf(step)
+		k := slices.IndexFunc(facts, func(f tape.Fact) bool { return f.Kind == tape.FactFault && f.Text == e.Kind })
+		if family, _ := ExplainFault(plan.FaultKind(e.Kind), ""); family == scenarios {
+			*e = lin.Event{E: lin.Phase, T: e.T, Name: e.Kind}
+		} else if k >= 0 {
+			e.Until = max(e.T, c.stampAt(c.endOf(t.Steps[step].At, time.Duration(facts[k].M))))
+		}
+	}
+	return &h
+}
+
+// endOf is when a fault ends that strikes at a time for so long: with the chaos, at the latest.
+func (c *Case) endOf(at, length time.Duration) time.Duration {
+	p := &c.Result.Plan
+	if chaos := time.Duration(p.Chaos); p.Load == nil && at <= chaos { // under load, the end of the chaos heals nothing
+		return min(at+length, chaos)
+	}
+	return at + length
+}
+
+// stampAt is the time stamp of the last line that the history had at a virtual time.
+func (c *Case) stampAt(at time.Duration) uint64 {
+	steps := c.Tape.Steps
+	events := c.Result.History.Events
+	if next := sort.Search(len(steps), func(i int) bool { return steps[i].At > at }); next < len(steps) {
+		events = events[:min(len(events), steps[next].Lines)]
+	}
+	for _, e := range slices.Backward(events) {
+		if e.T != 0 { // the lines about the log have none
+			return e.T
+		}
+	}
+	return 0
+}
+
+// outside writes the lines of a card that tell what clients see of the bug.
+func (c *Case) outside(line func(label, format string, args ...any)) {
+	if c.unchecked == nil {
+		return
+	}
+	if losses := Losses(c); len(losses) > 0 {
+		line("people", "%s", losses[0])
+	}
+	if failedBy(&c.Result, check.Porcupine) {
+		return
+	}
+	intro := "Porcupine"
+	if c.unchecked != c {
+		intro = "with the checkers off the run goes on, and Porcupine"
+	}
+	switch o := Porcupine(c); o.Word {
+	case "Fail":
+		object, rest, _ := strings.Cut(o.Why, ": ")
+		line("outside", "%s finds no order for %s:", intro, object)
+		line("outside", "%s", rest)
+	case "Pass":
+		line("outside", "%s finds nothing wrong in what the clients saw", intro)
+	}
+}
