@@ -104,6 +104,7 @@ func (c *shrinkCommand) run(ctx context.Context, small bool) error {
 		}
 	}
 	told.Result = guarded(p, sim.Options{Tape: told.Tape})
+	sim.Options{}.AskPorcupine(&told)
 	return c.tell(&told)
 }
 
@@ -123,11 +124,15 @@ func (c *shrinkCommand) tell(told *sim.Case) error {
 	switch {
 	case c.json:
 		return c.sizes(told.Was)
+	case told.Result.Failure == nil && isTerminal(c.stdio.out):
+		picture := c.picture(&told.Result.Plan, c.plan)
+		if c.html != "" {
+			picture = "open " + c.html + " in a browser"
+		}
+		fmt.Fprint(c.stdio.out, sim.Summary(&told.Result, picture))
+		return nil
 	case told.Result.Failure == nil:
 		fmt.Fprintln(c.stdio.out, told.Result.String())
-		if c.html != "" && isTerminal(c.stdio.out) {
-			fmt.Fprintf(c.stdio.out, "\nAll checks have passed. Open %s in a browser.\n", c.html)
-		}
 		return nil
 	}
 	fmt.Fprint(c.stdio.out, sim.Card(told))

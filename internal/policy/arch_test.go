@@ -75,7 +75,7 @@ var rooms = []room{
 	{name: "sim/internal/disk", ours: ofSim("describe"), std: simStd, tests: "core/replica/storagetest"},
 	{name: "sim/internal/view", ours: ofSim("disk"), std: simStd},
 	{name: "sim/internal/coverage", ours: ofSim("timing view"), std: simStd},
-	{name: "sim/internal/tape", ours: ofSim(""), std: simStd},
+	{name: "sim/internal/tape", ours: ofSim(""), std: simStd + " regexp"},
 	{name: "sim/internal/chatmodel", ours: ofSim("describe coverage") + "core/checksum", std: simStd, tests: examples},
 	{name: "sim/internal/proofs", ours: ofSim("chatmodel"), std: simStd},
 	{name: "sim/internal/recall", ours: "core/chat", std: simStd + " reflect"},

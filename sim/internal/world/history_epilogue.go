@@ -13,6 +13,7 @@ import (
 	"parley/linearizability/transcribe"
 	"parley/sim/internal/check"
 	"parley/sim/internal/describe"
+	"parley/sim/internal/result"
 )
 
 // The judge and Porcupine see the epilogue in histories of its own. A restore, a rollback or a new cluster ends one and begins the
@@ -265,11 +266,10 @@ func (w *World) certify(h *lin.History) {
 	}
 	w.Checks.Looked("history")
 	report := lin.Check(h, lin.Options{Certificate: true})
-	i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Rule != lin.RuleVacuous })
-	if i < 0 {
+	if report.Verdict == lin.Pass || result.IsVacuous(&report) {
 		return
 	}
-	f := report.Findings[i]
+	f := result.Gravest(&report)
 	core := cmp.Or(report.Core, &lin.Core{})
 	w.fail("history", "%s: %s (entry %d)\n%s", f.Rule, f.Text, f.Pos, strings.Join(core.Text, "\n"))
 	w.failure.Rule = f.Rule

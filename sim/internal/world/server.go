@@ -133,6 +133,7 @@ func (s *Server) start() {
 	s.tickAt = noTick
 	w.Checks.Born(&s.Server)
 	w.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Node(s.ID), N: uint64(s.Life), M: uint64(s.Disk.Last())})
+	s.noteVersion()
 	w.returned(s)
 	s.transfers = transfers{}
 	s.scanFiles()

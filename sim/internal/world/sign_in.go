@@ -118,6 +118,7 @@ func (s *Server) checkProofs(out *replica.Output) {
 		})
 	}
 	for _, ask := range out.Refreshes {
+		s.noteQuestion("provider about the refresh token %q", ask.Token)
 		s.askProvider(replica.RefreshDone{ID: ask.ID, Trouble: "the provider does not answer"}, func() replica.Input {
 			var outage chat.TokenFailure
 			if w.now < w.signIns.refusesUntil {
