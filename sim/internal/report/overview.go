@@ -169,7 +169,8 @@ func (d *picturing) lateFaults() {
 	r := &d.c.Result
 	for _, f := range r.Plan.Faults {
 		if text, struck := faultLeftOut(r, f); !struck && f.At >= r.Plan.Chaos && d.p.End >= d.p.Chaos {
-			d.p.Faults = append(d.p.Faults, pageFault{interval{d.p.Chaos, d.p.Chaos}, "", "left out", "The " + text + ".", true})
+			d.p.Faults = append(d.p.Faults, pageFault{interval{d.p.Chaos, d.p.Chaos}, "", "left out", "The " + text + ".", true,
+				fmt.Sprint(f.ID)})
 		}
 	}
 }
