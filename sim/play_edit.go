@@ -9,7 +9,6 @@ import (
 
 	"parley/sim/internal/disk"
 	"parley/sim/internal/report"
-	"parley/sim/internal/tape"
 )
 
 // edit is one click in the playground. It appends a fault, a timed send or a timed read to a plan. All ids and switches
@@ -192,5 +191,5 @@ func (e *edit) whyNotDone(c *Case) string {
 	case e.When != "" && !e.isCall() && !struck:
 		return fmt.Sprintf("the fault waits for %q, and that does not happen between this moment and the end of the chaos", e.When)
 	}
-	return tape.WithNames(report.WhyNotDone(c.Tape, e.id, e.isCall()))
+	return report.WhyNotDone(c.Tape, e.id, e.isCall())
 }

@@ -152,14 +152,17 @@ func TestRemovingAFault(t *testing.T) {
 	if err != nil || len(p.Faults) != 1 || p.Faults[0].ID != "1" || strings.Contains(fmt.Sprint(p.States), "down") {
 		t.Errorf("%v, faults %v, states %v", err, p.Faults, p.States)
 	}
-	late := `{"chaos":"1s","faults":[{"id":18446744073709551615,"kind":"crash","on":"n1","at":"5s"}]}`
-	p, err = click(late, "null")
-	if err != nil || len(p.Unstruck) != 1 || !strings.Contains(p.Unstruck[0].Text, "the chaos is over") {
-		t.Fatalf("%v, %v", err, p.Unstruck)
-	}
-	p, err = click(late, fmt.Sprintf(`{"do":"remove","fault":%q}`, p.Unstruck[0].ID))
-	if err != nil || strings.Contains(p.Plan, "crash") {
-		t.Errorf("%v, %s", err, p.Plan)
+	for _, fault := range []string{`"at":"5s"`, `"at":"0.9s","when":"election won","nth":9`} {
+		idle := `{"chaos":"1s","faults":[{"id":18446744073709551615,"kind":"crash","on":"n1",` + fault + `}]}`
+		p, err = click(idle, "null")
+		listed := append(p.Faults, p.Unstruck...)
+		if err != nil || len(listed) != 1 || !strings.Contains(listed[0].Text, "never struck") {
+			t.Fatalf("%s: %v, %v", fault, err, listed)
+		}
+		p, err = click(idle, fmt.Sprintf(`{"do":"remove","fault":%q}`, listed[0].ID))
+		if err != nil || strings.Contains(p.Plan, "crash") {
+			t.Errorf("%v, %s", err, p.Plan)
+		}
 	}
 }
 

@@ -221,7 +221,7 @@ func (d *picturing) told(i int) (texts []string, news [][3]uint64) {
 			if f.On.Kind != 0 && f.On != who {
 				text = f.On.String() + " " + text
 			}
-			texts = append(texts, describe.CutTo(describe.OneLine(withNames(text)), 300))
+			texts = append(texts, describe.CutTo(describe.OneLine(d.named(text)), 300))
 		}
 		news = append(news, newsOf(f)...)
 	}
@@ -306,7 +306,7 @@ func (d *picturing) client(f *tape.Fact, at int) {
 		return
 	}
 	d.p.Packets = append(d.p.Packets, pageMail{From: d.place[s.Cause], To: at, On: from.String(), At: f.On.String(), Kind: "client",
-		Text: describe.OneLine(describe.CutTo(withNames(f.Text), 80)), Fate: "ok"})
+		Text: describe.OneLine(describe.CutTo(d.named(f.Text), 80)), Fate: "ok"})
 }
 
 // mailKind sorts packets by what they are for.

@@ -55,28 +55,24 @@ func linkWords(p *plan.Plan, f plan.Fault) string {
 	return ""
 }
 
-// unstruckFaults lists the faults of the plan that the run has not come to, or that have found no victim.
+// unstruckFaults lists the faults of the plan that the picture does not show, because they have not struck.
 func (d *picturing) unstruckFaults() (list []pageFault) {
 	r := &d.c.Result
-	struck := map[uint64]bool{}
-	for _, f := range r.Pinned.Faults {
-		struck[f.ID] = true
+	shown := map[string]bool{}
+	for _, f := range d.p.Faults {
+		shown[f.ID] = true
 	}
 	for _, f := range r.Plan.Faults {
-		if struck[f.ID] {
+		id := strconv.FormatUint(f.ID, 10)
+		text, struck := faultLeftOut(r, f)
+		if struck || shown[id] {
 			continue
 		}
-		why := "nobody fits"
-		switch {
-		case f.At >= r.Plan.Chaos:
-			why = "the chaos is over"
-		case int64(f.At) > d.p.End:
-			why = "the run has ended"
-		case f.When != "":
-			why = fmt.Sprintf("it waits in vain for %q", f.When)
+		if int64(f.At) > d.p.End && f.At < r.Plan.Chaos {
+			text = "run has ended before this fault"
 		}
-		list = append(list, pageFault{interval: interval{int64(f.At), int64(f.At)}, Kind: string(f.Kind), Faint: true,
-			Text: fmt.Sprintf("The fault %s does not strike: %s.", f.Kind, why), ID: strconv.FormatUint(f.ID, 10)})
+		at := int64(f.At)
+		list = append(list, pageFault{interval: interval{at, at}, Kind: string(f.Kind), Text: "The " + text + ".", Faint: true, ID: id})
 	}
 	return list
 }

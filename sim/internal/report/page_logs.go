@@ -30,7 +30,7 @@ func (d *picturing) logs(o *tape.Outline) {
 		places[call] = i
 	}
 	for _, e := range o.Logs.Entries {
-		text := describe.CutTo(describe.OneLine(withNames(e.Text)), 120)
+		text := describe.CutTo(describe.OneLine(d.named(e.Text)), 120)
 		d.p.Entries = append(d.p.Entries, pageEntry{uint64(e.Index), uint64(e.Term), e.Previous, text, places[e.Call]})
 	}
 	d.p.Logs = map[string][]pageLog{}

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
@@ -42,18 +43,15 @@ func (d *picturing) people() {
 	}
 }
 
-// withNames is tape.WithNames, but quick for the many texts that name no client.
-func withNames(text string) string {
-	letters := []byte(text)
-	for len(letters) > 1 {
-		i := slices.IndexFunc(letters[1:], tape.IsDigit)
-		if i < 0 {
-			break
+// named is Case.withNames, but quick for the many texts that name nobody.
+func (d *picturing) named(text string) string {
+	for i := 1; i < len(text); i++ {
+		if tape.IsDigit(text[i]) && (text[i-1] == 'c' || text[i-1] == 'u') {
+			return d.c.withNames(text)
 		}
-		if letters[i] == 'c' || letters[i] == 'u' {
-			return tape.WithNames(text)
-		}
-		letters = letters[i+1:]
+	}
+	if strings.Contains(text, "account") {
+		return d.c.withNames(text)
 	}
 	return text
 }
@@ -70,7 +68,7 @@ func tellRead(shown *pageCall, texts []string) {
 	for i, h := range slices.Backward(shown.Hops) {
 		if h.Kind == tape.HopAnswer && h.Word == "acknowledged" {
 			shown.Hops[i].Text = fmt.Sprintf("%s gets the answer from %s. It shows %s.",
-				withNames(h.On), h.Peer, readWords(shown.Read))
+				tape.WithNames(h.On), h.Peer, readWords(shown.Read))
 			return
 		}
 	}
