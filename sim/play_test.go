@@ -24,16 +24,16 @@ type played struct {
 	Cluster    []playedHop
 	Entries    []playedEntry
 	LogChanges map[string][]struct {
-		T          int64
-		L, S, D, C int
+		T       int64
+		L, D, C int
 	}
 	Faults, Unstruck []struct {
 		From     int64
 		ID, Text string
 	}
 	Calls []struct {
-		Body, Outcome string
-		Hops          []playedHop
+		Text, Body, Outcome string
+		Hops                []playedHop
 	}
 	Lesson struct {
 		Title, Conclusion string
@@ -83,13 +83,14 @@ func click(plan string, edits ...string) (p played, err error) {
 func (p *played) wayOf(body string) (way string) {
 	for _, c := range p.Calls {
 		if strings.HasPrefix(c.Body, body) {
-			way += fmt.Sprintln(c.Hops, c.Outcome)
+			way += c.Text + fmt.Sprintln(c.Hops, c.Outcome)
 		}
 	}
 	return way
 }
 
 // The picture of a world that passes finds acknowledged messages in the logs of new leaders, and calls none lost.
+// Its steps agree with its logs, also with snapshots, damage and restores.
 func TestPictureLosesNoMessage(t *testing.T) {
 	tier.Nightly(t, "play")
 	found := 0
@@ -100,6 +101,11 @@ func TestPictureLosesNoMessage(t *testing.T) {
 			t.Errorf("seed %d: the picture tells of a lost message, or fails: %v", seed, err)
 		}
 		found += strings.Count(string(picture), "has it, as entry")
+		var p played
+		if err := json.Unmarshal(picture, &p); err != nil {
+			t.Fatal(err)
+		}
+		checkSteps(t, fmt.Sprint("seed ", seed), &p)
 	}
 	if found == 0 {
 		t.Error("no new leader has had a message")
@@ -126,7 +132,7 @@ func TestClicksTakeEffect(t *testing.T) {
 		`{"do":"send","at":"1.5s","on":"c0","to":"c1","text":"Lunch?"}`: "2 lunches",
 
 		`{"do":"read","at":"1s","on":"c1","to":"c0"}`:                                   "It shows no message",
-		`{"do":"read","at":"1.505s","on":"c0","to":"c1"}`:                               "ada gets the answer from n2",
+		`{"do":"read","at":"1.505s","on":"c0","to":"c1"}`:                               "read the conversation of bob and ada after 0[",
 		`{"do":"read","at":"4s","on":"c0","to":"c1"}`:                                   `It shows 2 messages, up to "Yes, at noon"`,
 		`{"do":"client-crash","at":"1.505s","for":"1s","on":"c0"}`:                      "lunches[{c0}]",
 		`{"do":"client-cut","at":"1s","for":"1s","on":"c0","to":"n2"}`:                  "ada sends it to n2, as its request 2. It does not arrive",
