@@ -275,6 +275,18 @@ func TestWrongEvidenceIsRefused(t *testing.T) {
 	}
 }
 
+// A log shows what its disk still holds: nothing after a wipe.
+func TestWipedLogIsEmpty(t *testing.T) {
+	p, err := click(`{"chaos":"2s","faults":[{"kind":"wipe","on":"n1","at":"1s","for":"500ms"}]}`, "null")
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := p.Faults[0].From
+	if before, after := p.logAt("n1", at-1).entries, p.logAt("n1", at).entries; len(before) == 0 || len(after) > 0 {
+		t.Errorf("the log goes from %v to %v", before, after)
+	}
+}
+
 // Any edit takes a lesson's text and conclusion out of its plan, so a saved plan does not tell them either. Other notes stay.
 func TestEditedLessonLosesItsText(t *testing.T) {
 	for _, edit := range []string{`{"do":"crash","at":"1s","for":"1s","on":"n2"}`, `{"do":"remove","fault":"2"}`,

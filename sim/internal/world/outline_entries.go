@@ -79,8 +79,11 @@ func (s *Server) hasLogInMemory() bool { return s.Up && s.Status.Raft.ID != 0 }
 
 // logBounds, logMark and logEntry read the log in memory if there is one, and else the log on the disk.
 func (s *Server) logBounds() (compacted, last raft.Index) {
-	if s.hasLogInMemory() {
+	switch {
+	case s.hasLogInMemory():
 		return s.Status.Raft.Compact.Index, s.Status.Raft.Last.Index
+	case s.Disk.Wiped:
+		return 0, 0
 	}
 	return s.Disk.Compact.Index, s.Disk.Last()
 }

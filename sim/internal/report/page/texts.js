@@ -46,7 +46,7 @@ function showHeader(run) {
   const messages = run.underLoad ? 'not drawn in a world under load' : outcomes.join(', ') || 'none';
   const totals = `Faults: ${run.struck}. Chat messages: ${messages}.`;
   let [head, ...lines] = title ? [title, ...text] : [run.head, totals, run.note];
-  if (changed) lines.push(totals);
+  if (changed) lines = [`${text[0]} ${totals}`];
   if (!run.passed) [head, lines] = [run.head, [`This must hold: ${run.want}.`, ...run.got]];
   const verdict = run.passed ? 'Passed' : `Failed: ${run.checker}`;
   document.title = `${verdict} · ${run.world} · Parley simulator`;

@@ -16,7 +16,6 @@ import { showTexts } from './texts.js';
 const MODES = ['timeline', 'call', 'packets'];
 const SHORTEST_RANGE = 1e8; // zooming further shows packets
 const EVENT_WIDTH = 28; // pixels, before zooming
-const HOP_WIDTH = 26; // pixels for each moment of a followed call, at least
 const HELP = 'Press Play, or choose a moment in the picture.';
 
 /** An edit may shift times by nanoseconds. @param {Call} a @param {Call} b */
@@ -261,9 +260,10 @@ export class Viewer {
     document.body.dataset.mode = mode;
     const [root, room] = [byId('picture'), Math.max(200, byId('stage').clientWidth)];
     const left = room > 600 ? 76 : 48;
+    const hopWidth = room > 600 ? 26 : 38; // at least. A narrow picture scrolls anyway, so it can spread out
     const steps = this.stepsInView(room - left);
     const events = mode === 'call' && call ? timesOfCall(run, call) : steps.map((step) => step.t);
-    const right = Math.max(room, mode === 'call' ? left + HOP_WIDTH * new Set(events).size : 0) - 8;
+    const right = Math.max(room, mode === 'call' ? left + hopWidth * new Set(events).size : 0) - 8;
     const scale = mode === 'timeline' ? linearScale(this.range, left, right) : eventScale(events, left, right);
     const c = {
       run,
@@ -362,7 +362,10 @@ function listenToControls(v) {
     e.preventDefault();
     byId(id).click();
   });
-  addEventListener('resize', () => v.draw());
+  addEventListener('resize', () => {
+    v.draw();
+    if (v.mode === 'call') v.scrollToCursor();
+  });
 }
 
 /** One pointer picks or drags, and two pinch. @param {Viewer} v */
