@@ -203,7 +203,8 @@ var stepRules = []struct {
 	}},
 	{regexp.MustCompile(`n(\d+) commits its own entry (\d+) of term (\d+), .* so entry (\d+) of term (\d+)`),
 		func(_, log, _ logView, n []int) bool {
-			return log.commit == 0 || (log.commit == n[2] && log.has(n[2], n[3]) && log.has(n[4], n[5]) && n[5] < n[3])
+			hasBoth := log.has(n[2], n[3]) && log.has(n[4], n[5])
+			return log.commit == 0 || (log.commit == n[2] && hasBoth && n[5] < n[3])
 		}},
 	{regexp.MustCompile(`n(\d+) adds an empty entry of its own, entry (\d+) of term (\d+)`),
 		func(_, log, _ logView, n []int) bool {
@@ -217,7 +218,8 @@ var stepRules = []struct {
 		}},
 	{regexp.MustCompile(`n(\d+) refuses: .* its own at entry (\d+) of term (\d+)`),
 		func(before, log, _ logView, n []int) bool { // a server that wakes takes many packets in one step
-			return slices.ContainsFunc([]playedEntry{before.last(), log.last()}, func(e playedEntry) bool { return e.I == n[2] && e.M == n[3] })
+			endsThere := func(l logView) bool { return l.last().I == n[2] && l.last().M == n[3] }
+			return endsThere(before) || endsThere(log)
 		}},
 }
 
@@ -293,7 +295,8 @@ func TestEditedLessonLosesItsText(t *testing.T) {
 		`{"do":"send","at":"1s","on":"c0","to":"c1","text":"Hi"}`} {
 		p, err := click(lesson("next-leader"), edit, "null")
 		l := p.Lesson
-		if err != nil || !l.Changed || l.Title != "The next leader has it" || l.Conclusion != "" || strings.Contains(p.Plan, "cannot win") {
+		keepsText := l.Conclusion != "" || strings.Contains(p.Plan, "cannot win")
+		if err != nil || !l.Changed || l.Title != "The next leader has it" || keepsText {
 			t.Errorf("%s: %v, %+v", edit, err, l)
 		}
 	}

@@ -80,7 +80,8 @@ func TestBrowserLeadsThroughAllLessons(t *testing.T) {
 		}
 		p.await(`document.activeElement === $('#conclusion') && $('#conclusion-text').textContent`)
 		p.await(`[scrollTo(0, 0)] && $('#status').getBoundingClientRect().bottom <= 720 &&
-			['#picture', '#logs > :last-child'].every((s) => $(s).getBoundingClientRect().bottom <= $('#dock').getBoundingClientRect().top)`)
+			['#picture', '#logs > :last-child'].every((s) =>
+				$(s).getBoundingClientRect().bottom <= $('#dock').getBoundingClientRect().top)`)
 		if n == 4 {
 			p.shows("#progress", "Yes, at noon") // its second message has been followed too
 		}

@@ -155,7 +155,9 @@ func (c *Case) picture() *picture {
 		return p
 	}
 	p.Head, p.Got = c.headline()
-	p.Checker, p.Want, p.Card = c.Result.Failure.Checker, check.Demand(c.Result.Failure.Checker), Card(c)
+	p.Checker = c.Result.Failure.Checker
+	p.Want = check.Demand(p.Checker)
+	p.Card = Card(c)
 	for _, l := range c.Story() {
 		p.Story = append(p.Story, pageLine{d.place[l.Step], l.Text})
 		if l.Here {
@@ -171,7 +173,8 @@ func (c *Case) sized(p *picture) {
 	was := now
 	if c.Was != nil {
 		was = &c.Was.Was.Plan
-		p.Tried, p.Passes = c.Was.Tried, c.Was.Passes
+		p.Tried = c.Was.Tried
+		p.Passes = c.Was.Passes
 		for _, o := range c.Was.Others {
 			p.Others = append(p.Others, o.Signature())
 		}
@@ -285,7 +288,8 @@ func (d *picturing) fact(f *tape.Fact) {
 	case tape.FactDurable, tape.FactGone, tape.FactKept:
 		if n := d.saving[f.On]; n > 0 {
 			s := &d.p.Saves[n-1]
-			s.To, s.Fate = at, map[tape.FactKind]string{tape.FactDurable: "durable", tape.FactGone: "gone", tape.FactKept: "kept"}[f.Kind]
+			s.To = at
+			s.Fate = map[tape.FactKind]string{tape.FactDurable: "durable", tape.FactGone: "gone", tape.FactKept: "kept"}[f.Kind]
 			d.saving[f.On] = 0
 		}
 	}
@@ -298,7 +302,7 @@ func (d *picturing) client(f *tape.Fact, at int) {
 		return
 	}
 	s := &d.c.Tape.Steps[f.Step]
-	if s.Name != "request" && s.Name != "reply" || s.Cause < 0 {
+	if (s.Name != "request" && s.Name != "reply") || s.Cause < 0 {
 		return
 	}
 	from := d.c.Tape.WhoOf(s.Cause)

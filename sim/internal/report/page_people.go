@@ -22,11 +22,6 @@ func (d *picturing) people() {
 	for n := range d.c.Result.Plan.Clients {
 		p.Names[tape.Client(n).String()] = tape.Person(n)
 	}
-	for i := range p.Calls {
-		if call := &p.Calls[i]; call.Body == "" {
-			call.Text = d.named(call.Text)
-		}
-	}
 	down := map[tape.Who]int{} // places in Outages
 	for i := range d.c.Tape.Facts {
 		f := &d.c.Tape.Facts[i]
@@ -50,9 +45,6 @@ func (d *picturing) people() {
 
 // named is Case.withNames, but quick for the many texts that name nobody.
 func (d *picturing) named(text string) string {
-	if before, after, ok := strings.Cut(text, "read the talk of "); ok && !strings.Contains(before, `"`) { // not in what people write
-		text = before + "read the conversation of accounts " + after
-	}
 	for i := 1; i < len(text); i++ {
 		if tape.IsDigit(text[i]) && (text[i-1] == 'c' || text[i-1] == 'u') {
 			return d.c.withNames(text)
