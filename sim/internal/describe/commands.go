@@ -312,7 +312,10 @@ func Query(q replica.Query) string {
 	case replica.List:
 		return fmt.Sprintf("list %q", q.Prefix)
 	case replica.History:
-		in := either(q.Members[0] == 0, where(chat.Where{Name: q.With, ID: q.Conversation}), fmt.Sprintf("the talk of %d and %d", q.Members[0], q.Members[1]))
+		in := fmt.Sprintf("the conversation of accounts %d and %d", q.Members[0], q.Members[1])
+		if q.Members[0] == 0 {
+			in = where(chat.Where{Name: q.With, ID: q.Conversation})
+		}
 		if q.Root != 0 {
 			return fmt.Sprintf("read the thread of message %d of %s after %d", q.Root, in, q.After)
 		}

@@ -32,3 +32,19 @@ func TestThereAreWordsForEverything(t *testing.T) {
 		}
 	}
 }
+
+// Keys that differ only at their ends, or only in where their zeros are, look different.
+func TestDifferentKeysLookDifferent(t *testing.T) {
+	seen := map[string]bool{}
+	for _, key := range [][]byte{{1, 2, 3, 4, 5}, {1, 2, 3, 4, 6}, {1, 0, 2, 3}, {0, 1, 2, 3}} {
+		text := Hash(key)
+		if seen[text] {
+			t.Errorf("%x looks like another key: %s", key, text)
+		}
+		seen[text] = true
+	}
+	const long = "https://push.example/a-long-path-that-all-share/"
+	if a, b := cutWithChecksum(long+"1"), cutWithChecksum(long+"2"); a == b {
+		t.Errorf("two values of a row both look like %s", a)
+	}
+}

@@ -112,12 +112,12 @@ var faultFamilies = []faultFamily{
 		"year-ahead":   "The leader's wall clock is a year ahead.",
 	}},
 	{"clients", map[plan.FaultKind]string{
-		"client-crash":      "@ crashes, and restarts with the commands in its outbox.",
-		"client-crash-when": "@ crashes between two steps of its outbox or its feed.",
-		"client-die":        "@ crashes at an exact step.",
+		"client-crash":      "The client of @ crashes, and restarts with the commands in its outbox.",
+		"client-crash-when": "The client of @ crashes between two steps of its outbox or its feed.",
+		"client-die":        "The client of @ crashes at an exact step.",
 		"stream-reset":      "The connections of @ break.",
 		"client-cut":        "@ reaches only some of the servers.",
-		"client-stall":      "The program on @ stalls, and then goes on with what it knew before.",
+		"client-stall":      "The client of @ stalls, and then goes on with what it knew before.",
 		"client-slow":       "The network of @ is slow.",
 	}},
 	{"operators", map[plan.FaultKind]string{

@@ -13,8 +13,8 @@ import (
 // mostLeftOut is how many faults and messages LeftOut names one by one. A generated plan has more, on purpose.
 const mostLeftOut = 3
 
-// LeftOut says what the plan of a run that has passed asks for in vain: faults that never struck or were cut short, and timed messages
-// that were not sent.
+// LeftOut says what the plan of a run that has passed asks for in vain: faults that never struck or were cut short, and timed operations
+// that did not happen.
 func LeftOut(r *result.Result) (lines []string) {
 	never := 0
 	short := 0
@@ -36,7 +36,7 @@ func LeftOut(r *result.Result) (lines []string) {
 	}
 	unsent := messagesLeftOut(r)
 	if len(unsent) > mostLeftOut {
-		unsent = []string{describe.Count(len(unsent), "timed message") + " were not sent"}
+		unsent = []string{describe.Count(len(unsent), "timed operation") + " did not happen"}
 	}
 	return append(lines, unsent...)
 }
@@ -66,15 +66,16 @@ func messagesLeftOut(r *result.Result) (lines []string) {
 	}
 	calls := readMessages(r.History).calls
 	for _, op := range r.Plan.Ops {
-		if op.Text == "" {
-			continue
-		}
+		late := op.At > r.Plan.Chaos
 		why := "its client was down or not signed in"
-		if op.At >= r.Plan.Chaos {
+		if late {
 			why = fmt.Sprint("the chaos ends at ", r.Plan.Chaos)
 		}
-		if calls[op.Text] == 0 {
+		switch {
+		case op.Text != "" && (late || calls[op.Text] == 0):
 			lines = append(lines, fmt.Sprintf("the message %q at %v was not sent, because %s", describe.CutTo(op.Text, 40), op.At, why))
+		case late:
+			lines = append(lines, fmt.Sprintf("the read at %v did not happen, because %s", op.At, why))
 		}
 	}
 	return lines

@@ -46,7 +46,7 @@ func Porcupine(c *Case) Opinion {
 		return Opinion{"Skipped", notAsked}
 	}
 	if i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }); i >= 0 {
-		return Opinion{"Fail", c.withNames(report.Findings[i].Text)}
+		return Opinion{"Fail", c.withNames(strings.Replace(report.Findings[i].Text, "after 1 operations", "after 1 operation", 1))}
 	}
 	return opinionOf(report.Counts)
 }
@@ -134,5 +134,7 @@ func (c *Case) outside(line func(label, format string, args ...any)) {
 		line("outside", "%s", rest)
 	case "Pass":
 		line("outside", "%s finds nothing wrong in what the clients saw", intro)
+	case "Unknown":
+		line("outside", "%s cannot decide: %s", intro, o.Why)
 	}
 }

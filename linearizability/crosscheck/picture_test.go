@@ -1,0 +1,28 @@
+package crosscheck
+
+import (
+	"strings"
+	"testing"
+
+	lin "parley/linearizability"
+)
+
+// The picture calls people by their names, keeps what they have written, and marks the faults.
+func TestPictureHasNamesAndFaults(t *testing.T) {
+	h := script("ann send bob m1 = 1")
+	for i := range h.Events {
+		if e := &h.Events[i]; e.Body == "m1" {
+			e.Body = "account 1"
+		}
+	}
+	h.Events = append(h.Events, lin.Event{E: lin.Fault, T: 2, Until: 5, Kind: "crash", On: "n1"})
+	var page strings.Builder
+	if err := Check(h, Options{}).WithNames(strings.ToUpper).HTML(&page); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`ANN gets number 1 for \"account 1\" by ANN`, "the conversation of ANN and BOB", "crash of N1"} {
+		if !strings.Contains(page.String(), want) {
+			t.Errorf("the picture lacks %s", want)
+		}
+	}
+}

@@ -1,0 +1,156 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/sim/internal/report"
+	"parley/sim/plan"
+)
+
+// smallPlan has three servers, ada and bob, and the given fields of JSON.
+func smallPlan(t *testing.T, fields string) Plan {
+	t.Helper()
+	p, err := ReadPlan(strings.NewReader(`{"seed": 1, "voters": 3, "clients": 2, "chaos": "4s", ` + fields + `}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+const lunch = `{"op": "send", "client": 0, "to": 1, "at": "2s", "text": "Lunch?"}`
+
+func wantAll(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("nothing says %q:\n%s", part, text)
+		}
+	}
+}
+
+// A summary ends with the messages. One that waits for the servers to come back is not acknowledged while faults strike.
+func TestSummaryEndsWithTheMessages(t *testing.T) {
+	t.Parallel()
+	r := Run(smallPlan(t, `"faults": [{"kind": "power-cut", "at": "3s", "for": "1s"}],
+		"ops": [`+lunch+`, {"op": "send", "client": 1, "to": 0, "at": "3.5s", "text": "Yes"}]`))
+	want := "messages   2 messages acknowledged, 1 of them while faults struck\n           none was lost, repeated or reordered\n"
+	if text := Summary(&r, "how"); !strings.HasSuffix(text, want) || strings.Contains(text, "left out") {
+		t.Error(text)
+	}
+}
+
+// A summary says which faults and messages of a plan were left out or cut short, and the run passes.
+func TestSummaryNamesWhatWasLeftOut(t *testing.T) {
+	t.Parallel()
+	r := Run(smallPlan(t, `"faults": [{"kind": "power-cut", "at": "10s", "for": "1s"}, {"kind": "crash", "on": "n1", "at": "3s", "for": "5s"},
+		{"kind": "crash", "on": "leader", "at": "0s"}], "ops": [{"op": "send", "client": 0, "to": 1, "at": "9s", "text": "Late"}]`))
+	if r.Failure != nil {
+		t.Fatal(r.Failure)
+	}
+	wantAll(t, Summary(&r, "how"), "fault 1 (power-cut at 10s) never struck, because the chaos ends at 4s",
+		"fault 2 (crash at 3s) lasted 1s instead of 5s", "fault 3 (crash at 0s) never struck, because it found nobody",
+		`the message "Late" at 9s was not sent`, "no message was acknowledged")
+}
+
+// lyingDisks loses an acknowledged message while bob's client is down.
+const lyingDisks = `"faults": [{"kind": "client-crash", "on": "c1", "at": "1.8s", "for": "1s"},
+	{"kind": "lying-disk", "on": "n1", "at": "1.9s"}, {"kind": "lying-disk", "on": "n2", "at": "1.9s"},
+	{"kind": "lying-disk", "on": "n3", "at": "1.9s"}, {"kind": "power-cut", "at": "2.2s", "for": "100ms"}],
+	"ops": [` + lunch + `, {"op": "send", "client": 1, "to": 0, "at": "3.5s", "text": "Plans?"}]`
+
+// Porcupine finds the loss although a checker stops the world before it, and the card says who has lost what.
+func TestPorcupineIsAskedAfterACheckerHasFailed(t *testing.T) {
+	t.Parallel()
+	c := NewCase(smallPlan(t, lyingDisks))
+	if o := report.Porcupine(&c); c.Result.Failure == nil || o.Word != "Pass" {
+		t.Fatalf("up to the failure %v, Porcupine says %v", c.Result.Failure, o)
+	}
+	Options{}.AskPorcupine(&c)
+	wantAll(t, Card(&c), "FAIL durable-ack", `ada's message "Lunch?" was acknowledged, and is lost`,
+		"Porcupine finds no order for the conversation of ", `gets number 1 for "Plans?" by bob`)
+	picture, err := report.Picture(&c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`"by":"Porcupine","word":"Fail"`, "ada gets number 1 for", "client-crash of bob", "power-cut"} {
+		if !strings.Contains(string(picture), want) {
+			t.Errorf("the picture lacks %q", want)
+		}
+	}
+}
+
+// The summary claims nothing for the messages of a run whose judge was not heard.
+func TestSummaryClaimsOnlyWhatWasChecked(t *testing.T) {
+	t.Parallel()
+	r := RunWith(smallPlan(t, lyingDisks), Options{Without: append(Checkers(), Refusals()...), Events: 100_000})
+	if text := Summary(&r, "how"); strings.Contains(text, "none was lost") || !strings.Contains(text, "some may be lost") {
+		t.Error(text)
+	}
+}
+
+// The plan with which the README shows a loss passes while no bug is planted.
+func TestPlanOfTheLostMessagePasses(t *testing.T) {
+	t.Parallel()
+	runPlans(t, "testdata/lost-message.json")
+}
+
+// cardOf fails a plan at the first step of which wrong says something.
+func cardOf(t *testing.T, p Plan, wrong func(m Moment) string) string {
+	t.Helper()
+	c := Options{Checks: []Check{{Name: "own", Begin: func() Watch { return Watch{Stepped: wrong} }}}}.Case(p)
+	if c.Result.Failure == nil {
+		t.Fatal("the world passes")
+	}
+	return Card(&c)
+}
+
+// A card shows that the client which gets a wrong answer has crashed, and that the same question was answered before.
+func TestCardShowsCrashAndRepeatedQuestion(t *testing.T) {
+	t.Parallel()
+	p := smallPlan(t, `"knobs": {"save_min": "2ms", "save_max": "4ms"}, "network": {"delay_min": "10ms", "delay_max": "10ms"},
+		"faults": [{"kind": "client-crash", "on": "c0", "at": "2.045s", "for": "500ms"}], "ops": [`+lunch+`]`)
+	card := cardOf(t, p, func(m Moment) string {
+		for _, r := range m.Out.Replies {
+			if r.Replayed && r.Result.Seq == 1 {
+				return "an answer is repeated"
+			}
+		}
+		return ""
+	})
+	wantAll(t, card, `the client of ada crashes, after wanting to send "Lunch?" to "bob"; it comes back at 2.545`,
+		`before, last here: n`, `answers ada: send "Lunch?" to "bob": done`)
+}
+
+// A card shows the upgrade of the cluster and of the server that it names.
+func TestCardShowsUpgrades(t *testing.T) {
+	t.Parallel()
+	card := cardOf(t, smallPlan(t, `"older": [1], "ops": [`+lunch+`]`), func(m Moment) string {
+		if m.Machine.Status().Level == chat.NewestLevel {
+			return "n1 is too new"
+		}
+		return ""
+	})
+	wantAll(t, card, fmt.Sprint("n1 starts with another version: it knows feature level ", chat.NewestLevel),
+		fmt.Sprintf("an upgrade: put feature level %d in force", chat.NewestLevel))
+}
+
+// A card shows the earlier entries that share a value with the one that it names, whoever has given them.
+func TestCardShowsEntriesWithTheSameValue(t *testing.T) {
+	t.Parallel()
+	p := smallPlan(t, `"ops": [`+lunch+`]`)
+	p.Ops = slices.Insert(p.Ops, 0, plan.Op{ID: 9, Kind: plan.DoSend, Client: 1, To: 1, At: plan.Span(1500 * time.Millisecond), Text: "LUNCH?"})
+	card := cardOf(t, p, func(m Moment) string {
+		for _, r := range m.Out.Replies {
+			if r.Result.Seq == 1 && r.Result.Members[0] != r.Result.Members[1] {
+				return fmt.Sprintf("entry %d is wrong", r.Pos.Index)
+			}
+		}
+		return ""
+	})
+	wantAll(t, card, `which also has "lunch?": bob: send "LUNCH?" to "bob"`)
+}
