@@ -113,7 +113,7 @@ func cardOf(t *testing.T, p Plan, wrong func(m Moment) string) string {
 func TestCardShowsCrashAndRepeatedQuestion(t *testing.T) {
 	t.Parallel()
 	p := smallPlan(t, `"knobs": {"save_min": "2ms", "save_max": "4ms"}, "network": {"delay_min": "10ms", "delay_max": "10ms"},
-		"faults": [{"kind": "client-crash", "on": "c0", "at": "2.045s", "for": "500ms"}], "ops": [`+lunch+`]`)
+		"faults": [{"kind": "client-crash", "on": "c0", "at": "2.035s", "for": "500ms"}], "ops": [`+lunch+`]`)
 	card := cardOf(t, p, func(m Moment) string {
 		for _, r := range m.Out.Replies {
 			if r.Replayed && r.Result.Seq == 1 {
@@ -122,7 +122,7 @@ func TestCardShowsCrashAndRepeatedQuestion(t *testing.T) {
 		}
 		return ""
 	})
-	wantAll(t, card, `the client of ada crashes, after wanting to send "Lunch?" to "bob"; it comes back at 2.545`,
+	wantAll(t, card, `the client of ada crashes, after wanting to send "Lunch?" to "bob"; it comes back at 2.535`,
 		`before, last here: n`, `answers ada: send "Lunch?" to "bob": done`)
 }
 
