@@ -1,6 +1,7 @@
 // Package world runs one plan: real replicas and clients, on a simulated network, disks and clocks, moved by one queue of events.
 //
 //	run.go, queue.go              the phases of a run, and its events
+//	run_past.go                   what a card needs of the log: names, and entries that touch a failure
 //	server*.go                    what stands around a replica in place of realnet
 //	client*.go                    a client with its outbox, its feed and its script; focus.go aims all at one thing
 //	network*.go                   links between servers
