@@ -61,6 +61,13 @@ type picture struct {
 	Saves   []pageSave    `json:"saves"`
 	Story   []pageLine    `json:"story"`
 	Here    int           `json:"here"`
+
+	Lesson   pageLesson           `json:"lesson"`
+	Names    map[string]string    `json:"names"` // of clients: ada for c0
+	Outages  []pageOutage         `json:"outages"`
+	Entries  []pageEntry          `json:"entries"`
+	Logs     map[string][]pageLog `json:"logChanges"`
+	Unstruck []pageFault          `json:"unstruck"`
 }
 
 // pageStep is a step that came to something. Places are among these steps.
@@ -140,11 +147,17 @@ func (c *Case) picture() *picture {
 		d.fact(&c.Tape.Facts[i])
 	}
 	d.overview()
+	d.people()
+	d.logs(tape.OutlineOf(c.Tape))
+	p.Lesson = lessonOf(c.Result.Plan.Note)
+	p.Unstruck = d.unstruckFaults()
 	if p.Passed {
 		return p
 	}
 	p.Head, p.Got = c.headline()
-	p.Checker, p.Want, p.Card = c.Result.Failure.Checker, check.Demand(c.Result.Failure.Checker), Card(c)
+	p.Checker = c.Result.Failure.Checker
+	p.Want = check.Demand(p.Checker)
+	p.Card = Card(c)
 	for _, l := range c.Story() {
 		p.Story = append(p.Story, pageLine{d.place[l.Step], l.Text})
 		if l.Here {
@@ -160,7 +173,8 @@ func (c *Case) sized(p *picture) {
 	was := now
 	if c.Was != nil {
 		was = &c.Was.Was.Plan
-		p.Tried, p.Passes = c.Was.Tried, c.Was.Passes
+		p.Tried = c.Was.Tried
+		p.Passes = c.Was.Passes
 		for _, o := range c.Was.Others {
 			p.Others = append(p.Others, o.Signature())
 		}
@@ -210,7 +224,7 @@ func (d *picturing) told(i int) (texts []string, news [][3]uint64) {
 			if f.On.Kind != 0 && f.On != who {
 				text = f.On.String() + " " + text
 			}
-			texts = append(texts, describe.CutTo(describe.OneLine(text), 300))
+			texts = append(texts, describe.CutTo(describe.OneLine(d.named(text)), 300))
 		}
 		news = append(news, newsOf(f)...)
 	}
@@ -267,14 +281,15 @@ func (d *picturing) fact(f *tape.Fact) {
 			}
 		}
 	case tape.FactFault:
-		d.p.Faults = append(d.p.Faults, d.fault(f))
+		d.p.Faults = append(d.p.Faults, d.plannedFault(f))
 	case tape.FactBegun:
 		d.saving[f.On] = len(d.p.Saves) + 1
 		d.p.Saves = append(d.p.Saves, pageSave{On: f.On.String(), From: at, To: -1, Text: fmt.Sprintf("save %d: %s", f.N, f.Text)})
 	case tape.FactDurable, tape.FactGone, tape.FactKept:
 		if n := d.saving[f.On]; n > 0 {
 			s := &d.p.Saves[n-1]
-			s.To, s.Fate = at, map[tape.FactKind]string{tape.FactDurable: "durable", tape.FactGone: "gone", tape.FactKept: "kept"}[f.Kind]
+			s.To = at
+			s.Fate = map[tape.FactKind]string{tape.FactDurable: "durable", tape.FactGone: "gone", tape.FactKept: "kept"}[f.Kind]
 			d.saving[f.On] = 0
 		}
 	}
@@ -287,7 +302,7 @@ func (d *picturing) client(f *tape.Fact, at int) {
 		return
 	}
 	s := &d.c.Tape.Steps[f.Step]
-	if s.Name != "request" && s.Name != "reply" || s.Cause < 0 {
+	if (s.Name != "request" && s.Name != "reply") || s.Cause < 0 {
 		return
 	}
 	from := d.c.Tape.WhoOf(s.Cause)
@@ -295,7 +310,7 @@ func (d *picturing) client(f *tape.Fact, at int) {
 		return
 	}
 	d.p.Packets = append(d.p.Packets, pageMail{From: d.place[s.Cause], To: at, On: from.String(), At: f.On.String(), Kind: "client",
-		Text: describe.OneLine(describe.CutTo(f.Text, 80)), Fate: "ok"})
+		Text: describe.OneLine(describe.CutTo(d.named(f.Text), 80)), Fate: "ok"})
 }
 
 // mailKind sorts packets by what they are for.

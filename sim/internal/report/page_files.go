@@ -12,28 +12,33 @@ import (
 var pageFiles embed.FS
 
 // sharedModules are the scripts of both pages. Each imports only those before it.
-const sharedModules = "elements.js run.js scale.js lanes.js packets.js follow.js moment.js texts.js viewer.js"
+const sharedModules = "elements.js run.js scale.js lanes.js packets.js follow.js moment.js logs.js narration.js texts.js " +
+	"player.js viewer.js"
+
+// playModules are the scripts that only the playground has.
+const playModules = "transport.js aftermath.js controls.js play.js start.js"
 
 // WritePlayground writes the page of parleysim play. Its scripts begin with setup, and ask their server for pictures.
 func WritePlayground(w io.Writer, setup any) error {
-	return writePage(w, setup, "play.js", pageFile("play.html"), "'self'")
+	return writePage(w, setup, playModules, pageFile("play.html"), "'self'")
 }
 
 // writePage joins all parts into one file. connect is where its scripts may send requests.
-func writePage(w io.Writer, data any, mainModule, controls, connect string) error {
+func writePage(w io.Writer, data any, ownModules, controls, connect string) error {
 	text, err := json.Marshal(data)
 	if err != nil {
 		return fmt.Errorf("write a report: %w", err)
 	}
 	var script strings.Builder
-	for name := range strings.FieldsSeq(sharedModules + " " + mainModule) {
+	for name := range strings.FieldsSeq(sharedModules + " " + ownModules) {
 		for line := range strings.Lines(pageFile(name)) {
 			if !strings.HasPrefix(line, "import ") { // the modules become one, so each import must fit a line
 				script.WriteString(line)
 			}
 		}
 	}
-	parts := strings.NewReplacer("/*STYLE*/", pageFile("page.css"), "/*DATA*/", string(text), "/*SCRIPT*/", script.String(),
+	styles := pageFile("page.css") + pageFile("picture.css") + pageFile("layout.css")
+	parts := strings.NewReplacer("/*STYLE*/", styles, "/*DATA*/", string(text), "/*SCRIPT*/", script.String(),
 		"<!--CONTROLS-->", controls, "/*CONNECT*/", connect)
 	_, err = parts.WriteString(w, pageFile("page.html"))
 	return err

@@ -18,6 +18,26 @@ type Outline struct {
 	Refusals []RefusedVote
 	Spared   []int // the steps in which damage was left out, because the cluster could not have survived it
 	Skipped  []SkippedSend
+	Logs     Logs
+	Versions []Version
+
+	// Of a run that has failed. The most telling entries come first.
+	Related  []RelatedEntry // they share a value with the failure
+	Upgrades []RelatedEntry
+}
+
+// Version says that a server has started with a program that knows the feature levels up to Level.
+type Version struct {
+	Step  int
+	On    Who
+	Level int
+}
+
+// RelatedEntry is a committed entry that may bear on a failure.
+type RelatedEntry struct {
+	At        time.Duration
+	Index     uint64
+	Text, Why string
 }
 
 // OutlineOf returns the outline of a tape. It is no field, because package sim exports the fields of Tape.
@@ -85,6 +105,8 @@ type Call struct {
 	Began   int // a step
 	Ended   int // the step of its outcome, or else of its last attempt
 	Hops    []Hop
+
+	Read []string // the texts that the answer shows; nil: it is no answered read of a conversation
 }
 
 // Has says that the call has a hop of this kind.
@@ -116,6 +138,11 @@ type Hop struct {
 	Leader  Who    // whom an answer names
 	Code    string // of an answer
 	Replay  bool   // the answer came from the table of sessions
+
+	// Own is the entry of its own term with which a new leader begins, or by which it commits an Entry of an earlier term.
+	// Disks are then those that have Own. LeaderTerm is set for each such commit, also for one without an Own, which is a bug.
+	Own        Position
+	LeaderTerm raft.Term
 }
 
 // HopKind says what a Hop tells.
@@ -136,10 +163,12 @@ const (
 	HopNewLeader HopKind = "new leader" // Entry is zero if its log lacks the call
 )
 
-// SkippedSend is a timed send that its client could not give.
+// SkippedSend is a timed send or read that its client could not give.
 type SkippedSend struct {
 	Step int
 	ID   uint64
 	By   Who
 	Why  string
+
+	IsRead bool
 }
