@@ -12,7 +12,7 @@ func SearchMatches(q replica.Search, text string) (parts [][2]int) {
 	if err != nil {
 		return nil
 	}
-	for _, span := range query.Matches(text) {
+	for _, span := range query.WithAliases(q.Aliases).Matches(text) {
 		parts = append(parts, [2]int{span.Start, span.End})
 	}
 	return parts

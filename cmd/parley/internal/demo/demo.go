@@ -36,6 +36,7 @@ type demo struct {
 	record  *recording.Recorder
 	ada     *chatter
 	bob     *chatter
+	elected string // the leader that the report has named
 }
 
 // limit is how long one line may take: one that takes longer has failed.
@@ -73,7 +74,7 @@ func Run(ctx context.Context, a *app.App, o Options) error {
 
 // whatNext goes to standard error, so that standard output has only the lines of the report.
 const whatNext = `what to try next:
-  chat in a browser:     parleyd dev --team
+  chat in a browser:     parleyd dev --sample
   simulate failures:     go test ./sim -seed=4711
   break it yourself:     go run ./cmd/parleysim play
   set it up for a team:  docs/tutorial.md
@@ -147,6 +148,7 @@ func (d *demo) start(ctx context.Context) (render.DemoJSON, error) {
 func (d *demo) leader(ctx context.Context) (render.DemoJSON, error) {
 	lead, err := d.cluster.Leader(ctx, 0)
 	took := time.Since(d.cluster.started)
+	d.elected = lead.name
 	return render.DemoJSON{
 		Text: fmt.Sprintf("%s, term %d, after %d ms", lead.name, lead.Term, took.Milliseconds()), Ms: took.Milliseconds(),
 	}, err
@@ -174,6 +176,9 @@ func (d *demo) firstHalf(ctx context.Context) (render.DemoJSON, error) {
 	lead, err := d.cluster.Leader(ctx, 0)
 	if err != nil {
 		return render.DemoJSON{}, err
+	}
+	if lead.name != d.elected && !d.Settings.JSON {
+		d.Note("%s has taken over from %s, because the server with the lowest number is preferred", lead.name, d.elected)
 	}
 	d.ada.startSend("bob", d.body(half))
 	if err := d.cluster.Kill(lead); err != nil {
