@@ -122,7 +122,7 @@ func question(f *tape.Fact) string {
 func (c *Case) repeatedQuestions(last int) (events []earlierEvent) {
 	t := c.Tape
 	var told []string
-	for _, step := range []int{t.Steps[last].Cause, last} {
+	for _, step := range []int{last, t.Steps[last].Cause} {
 		if step < 0 {
 			continue
 		}
@@ -133,7 +133,7 @@ func (c *Case) repeatedQuestions(last int) (events []earlierEvent) {
 			}
 			told = append(told, q)
 			if before, n := c.lastLike(&f, q); n > 0 {
-				text := fmt.Sprintf("the same %s before, last here: %v %s", describe.Count(n, "time"), before.On, before.Words())
+				text := fmt.Sprintf("the same question came %s before, last here: %v %s", describe.Count(n, "time"), before.On, before.Words())
 				events = append(events, earlierEvent{t.Steps[before.Step].At, text})
 			}
 		}
