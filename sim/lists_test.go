@@ -111,3 +111,29 @@ func TestCheckersAreNamedLikeTheirFiles(t *testing.T) {
 		}
 	}
 }
+
+// The checker of "not applied" names every query that only a shell asks. A new one must say what it does, or that it only reads.
+func TestEveryWayInHasIntents(t *testing.T) {
+	checker, err := os.ReadFile("internal/check/answers_not_applied.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, _ := filepath.Glob("../core/replica/*.go")
+	declaration := regexp.MustCompile(`(?m)^func \((\w+)\) fromShell\(`)
+	found := 0
+	for _, name := range files {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, query := range declaration.FindAllSubmatch(text, -1) {
+			found++
+			if !regexp.MustCompile(`case .*replica\.` + string(query[1]) + `[,:]`).Match(checker) {
+				t.Errorf("intentsOf has no case for replica.%s", query[1])
+			}
+		}
+	}
+	if found == 0 {
+		t.Error("no query of a shell was found")
+	}
+}

@@ -48,8 +48,13 @@ func (c Catalog) Generate(seed uint64, profile Profile) Plan {
 		}
 		p.Ops = append(p.Ops, script(r, client, items/2+r.UpTo(items), p.Clients, drawPace(r, size.rest(p.Clients)), does)...)
 	}
+	drawn := slices.Clone(p.Faults)
 	for _, m := range c.Mixers {
 		m.Mix(&p, d.Roll(planPurpose, HashText(m.Name)))
+	}
+	if profile == Lite {
+		c.keepWithinBudget(&p, drawn)
+		addMessages(&p)
 	}
 	return p
 }

@@ -41,6 +41,13 @@ const (
 
 	// FoundedWithRooms says that a cluster of mixed versions was founded with that level, which comes by itself once all know it.
 	FoundedWithRooms FaultKind = "founded-with-rooms"
+
+	// OldRelease says that an earlier release has founded the cluster, and that all servers run it. Arg is its feature level.
+	// Without an Upgrade, the servers get the new version when all heals, and only a crowd in the epilogue raises the level.
+	OldRelease FaultKind = "old-release"
+
+	// Upgrade restarts the servers with the new version, one after the other, and asks for the newest level. Each is down for For.
+	Upgrade FaultKind = "upgrade"
 )
 
 // ChangesMembers says that the members may change.

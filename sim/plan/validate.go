@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"parley/core/chat"
 )
 
 // Check says what about a plan makes no sense.
@@ -82,6 +84,12 @@ func (c Catalog) checkFault(p *Plan, f Fault) error {
 	}
 	if (f.Kind == AddServer || f.Kind == ReplaceServer) && p.Spares == 0 {
 		return fmt.Errorf("%s needs a machine that may join: give the plan \"spares\"", f.Kind)
+	}
+	if f.Kind == OldRelease && (f.Arg < uint64(chat.Rooms) || f.Arg > uint64(chat.NewestLevel)) {
+		return fmt.Errorf("%s has the feature level %d as its \"arg\", want %d to %d", f.Kind, f.Arg, chat.Rooms, chat.NewestLevel)
+	}
+	if f.Kind == OldRelease && len(p.Older) > 0 {
+		return fmt.Errorf("%s and \"older\" both say which version the servers begin with: leave one out", f.Kind)
 	}
 	for _, spec := range c.Faults {
 		if spec.Kind == f.Kind {

@@ -28,8 +28,13 @@ func answersChecker() Checker {
 	return Checker{
 		Name:   ofAnswers,
 		Demand: "every answer agrees with the committed log, also \"left no trace\" and \"forgotten\"",
+		Marks:  notAppliedMarks(),
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Replying: func(step view.Step) { k.exchanged(step.Server, step.In) }}
+			intents := &intentCheck{k: k, done: map[intent]raft.Index{}}
+			return Hooks{Applied: intents.applied, Answered: intents.answered, Replying: func(step view.Step) {
+				intents.stepped(step)
+				k.exchanged(step.Server, step.In)
+			}}
 		},
 	}
 }
@@ -99,6 +104,7 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 			c := &OpenCall{Call: in.List[i], committed: raft.Index(len(k.Log)), told: k.fresh.told, applied: s.Status.Applied, came: k.w.Now(), since: k.w.Now()}
 			c.appliedAt = k.erasure.lives[s.ID].appliedAt(s.Status.Applied)
 			k.Calls[s.ID] = append(k.Calls[s.ID], c)
+			k.intend(s, &c.Call)
 			switch q := c.Query.(type) {
 			case replica.Operate:
 				k.operatorGave(q.Command, 1)

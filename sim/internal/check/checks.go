@@ -35,7 +35,8 @@ type Checks struct {
 	Owners        map[session.DeviceID]chat.UID     // as devices were told
 	Ledger        Ledger
 	attempts      map[commandID]attempts
-	LevelProposed uint8 // the highest that a leader has proposed
+	intended      map[intent]int // calls that were not answered "not applied", also before a restore
+	LevelProposed uint8          // the highest that a leader has proposed
 	operated      []OperatorCommand
 	operatedTaken int
 
@@ -84,7 +85,7 @@ func (k *Checks) reset() {
 	p := k.w.Plan()
 	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names, workspaces: k.workspaces, posts: k.posts, shown: k.shown,
 		LeasesEnded: map[raft.Index][]chat.DeviceID{}, Configs: []*raft.Members{raft.Founders(p.VoterIDs())}, Owners: map[session.DeviceID]chat.UID{},
-		Ledger: newLedger(k), attempts: map[commandID]attempts{},
+		Ledger: newLedger(k), attempts: map[commandID]attempts{}, intended: map[intent]int{},
 		questions: map[question]asking{}, comparisons: comparisons{at: map[raft.Index]*comparison{}},
 		order: newOrderCheck(p), raft: newRaftCheck(), digest: newDigestCheck(), once: newOnceCheck(), feed: newFeedCheck()}
 	for _, checker := range checkers {

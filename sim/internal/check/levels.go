@@ -6,6 +6,7 @@ import (
 	"parley/core/replica"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/view"
+	"parley/sim/plan"
 )
 
 // The checker "levels": the level in force is the one that the committed log says, on every replica and at every index. It is
@@ -13,12 +14,19 @@ import (
 
 const ofLevels = "levels"
 
+// AppliedAtOldRelease is made for each command that succeeds at the level of plan.OldRelease. Upgrades wait for it.
+const AppliedAtOldRelease plan.Mark = "command applied at the level of an old release"
+
+const raisedInChaos plan.Mark = "level raised during the chaos, over what an old release has stored"
+
 func levelsChecker() Checker {
 	return Checker{
 		Name:   ofLevels,
 		Demand: "every replica has the feature level in force that the log says, and no entry needs a higher one",
+		Marks:  []plan.Mark{AppliedAtOldRelease, raisedInChaos},
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
+				Applied:   k.watchOldRelease(),
 				Committed: k.leveled,
 				Stepped: func(step view.Step) {
 					k.inForce(step.Server, k.order.seen[step.Server.ID-1].applied)
@@ -26,6 +34,33 @@ func levelsChecker() Checker {
 				},
 			}
 		},
+	}
+}
+
+// OldReleaseLevel is the feature level of the release that founds a plan's cluster, or 0 if that is this version.
+func OldReleaseLevel(p *plan.Plan) uint8 {
+	for _, f := range p.Faults {
+		if f.Kind == plan.OldRelease {
+			return uint8(f.Arg)
+		}
+	}
+	return 0
+}
+
+// watchOldRelease returns the hook that makes the marks of an upgrade from an old release.
+func (k *Checks) watchOldRelease() func(Applied) {
+	old := OldReleaseLevel(k.w.Plan())
+	stored := false
+	return func(a Applied) {
+		if k.levels.at(a.Entry.Index-1) != old || a.Outcome.Result.Code != chat.OK || k.rewinding {
+			return
+		}
+		if k.levels.at(a.Entry.Index) > old {
+			k.markIf(stored && !k.w.Healed(), raisedInChaos)
+		} else {
+			stored = true
+			k.mark(AppliedAtOldRelease)
+		}
 	}
 }
 

@@ -50,7 +50,8 @@ const (
 	mostSingle   = 3  // conversations that get a notification each …
 	lateAfter    = 30 // … unless one has waited for so many delays
 	clockGoodFor = 10 * time.Second
-	requestGap   = time.Second // for one subscription
+	requestGap   = time.Second     // for one subscription, and the first pause after a failure
+	longestRetry = 5 * time.Minute // the pause doubles up to this
 )
 
 func notificationsChecker() Checker {
@@ -126,6 +127,8 @@ type target struct {
 	out, failed  bool
 	notBefore    time.Duration
 	accepted     handed
+	pause        time.Duration // after its last request, if that has failed …
+	pausedFor    uint64        // … and was about the message of this entry
 }
 
 func (s *sender) target(subscription uint64) *target {
@@ -193,11 +196,17 @@ func (n *notifyCheck) ended(v *view.Server, s *sender, in *replica.NotificationD
 		t.accepted = append(t.accepted, r.Content)
 		n.accepted[r.Device] = append(n.accepted[r.Device], r.Content)
 		t.notBefore = s.now + requestGap
+		t.pause = 0
 	case replica.Gone:
 		n.gone = append(n.gone, t.subscription)
 		t.notBefore = s.now + alertsKept
 	case replica.Failed:
-		t.notBefore = s.now + max(requestGap, in.RetryAfter)
+		if t.pausedFor != r.Content.Index { // the leader may have had nothing to send meanwhile, and begins anew then
+			t.pause = 0
+		}
+		t.pausedFor = r.Content.Index
+		t.pause = min(max(requestGap, 2*t.pause), longestRetry)
+		t.notBefore = s.now + max(t.pause, in.RetryAfter)
 	}
 }
 
@@ -253,8 +262,8 @@ func (n *notifyCheck) answered(a Answer) {
 	}
 }
 
-// NotificationOwed names a message up to an entry that is yet to be handed to a push service, or nothing. It leaves out one service, and the accounts
-// that want silence at one of the dates.
+// NotificationOwed names a message up to an entry that is yet to be handed to a push service, or nothing. It leaves out one service or
+// endpoint, and the accounts that want silence at one of the dates.
 func (k *Checks) NotificationOwed(upTo uint64, except string, dates ...int64) string {
 	m := k.Ledger.Model
 	if m.PushUnconfirmed(chatmodel.Now, k.w.Epoch()) {
@@ -264,7 +273,9 @@ func (k *Checks) NotificationOwed(upTo uint64, except string, dates ...int64) st
 		// Cluster time runs on behind the last entry.
 		owed := k.notify.owed(sub, chatmodel.Now, time.Duration(k.Log[len(k.Log)-1].Time)+10*time.Minute)
 		silent := slices.ContainsFunc(dates, func(date int64) bool { return sub.Device.Account.Silent(chatmodel.Now, date) })
-		if service := m.Service(sub.Endpoint, chatmodel.Now).Name; len(owed) > 0 && owed[0].Index <= upTo && service != except && !silent {
+		service := m.Service(sub.Endpoint, chatmodel.Now).Name
+		excepted := service == except || sub.Endpoint == except
+		if len(owed) > 0 && owed[0].Index <= upTo && !excepted && !silent {
 			return fmt.Sprintf("the message is %s\nit is owed to device %s, at %s", m.AlertText(owed[0]), deviceText(sub.Device.ID), service)
 		}
 	}

@@ -33,6 +33,7 @@ func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 	}
 	k.reset()
 	k.attempts = old.attempts
+	k.intended = old.intended
 	k.feed.shown = old.feed.shown
 	k.digest.states[to] = old.digest.states[to]
 	k.once.messages = old.once.messages

@@ -32,6 +32,9 @@ func (s *signInCheck) setProvider(p chat.Provider) {
 		p.Epoch = s.provider.Epoch
 	}
 	s.provider = p
+	for _, t := range s.tokens { //arch:allow map order: each token changes alone
+		t.interval = min(t.interval, s.interval())
+	}
 }
 
 // moveProvider leaves it to the model which identities are taken. Each account keeps its own subject.

@@ -26,10 +26,11 @@ type heldToken struct {
 	failed   raft.Index // the entry of its first failure, or 0
 	wasAlone bool       // at some time no other account had a token
 	version  uint64     // of the provider at its last renewal; 0: it has had none
+	interval int64      // the shortest between renewals that was set meanwhile
 }
 
 func (s *signInCheck) hold(g *proofs.Grant, owner *credentials, told chat.Claims) *heldToken {
-	t := &heldToken{grant: g, owner: owner, brought: s.entry.Index}
+	t := &heldToken{grant: g, owner: owner, brought: s.entry.Index, interval: s.interval()}
 	if told.TokenLifeSec != 0 {
 		t.expires = int64(s.entry.Time) + int64(told.TokenLifeSec)*int64(time.Second)
 	}
@@ -140,11 +141,36 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	alone := t.wasAlone && cmd.Failure != chat.TokenRefused
 	outagesSuffice := outages > 1 || (outages == 1 && (alone || expired))
 	s.demand(t.grant.Denied || overdue || outagesSuffice, "an outage of the provider ends devices")
+	if !t.grant.Denied && !overdue {
+		s.waitedOutOutage(t, cmd.Failure)
+	}
 	left := s.newestToken(s.k.Ledger.Model.Account(cmd.Account))
 	hasAnother := left != nil
 	s.demand(!hasAnother || left.brought < t.brought, "devices end although the provider has not refused the newest sign-in")
 	s.demand(!hasAnother || !s.offersOffboarding(out, cmd.Account), "the end of one session is called a removal")
 	s.devicesEnded(cmd.Account, out, !hasAnother && !overdue && !expired && cmd.Failure != chat.TokenExpired)
+}
+
+// What docs/operating/company-sign-in.md promises.
+const (
+	usualInterval = int64(time.Hour)
+	longestPause  = int64(time.Minute) // after a failed renewal
+)
+
+func (s *signInCheck) interval() int64 {
+	return cmp.Or(s.provider.RefreshSec*int64(time.Second), usualInterval)
+}
+
+// waitedOutOutage looks at a good token that is given up. Only invalid_grant is believed before it has lasted for an interval, and
+// not by a leader that has just seen everybody refused. A token that is about to expire cannot wait.
+func (s *signInCheck) waitedOutOutage(t *heldToken, failure chat.TokenFailure) {
+	now := int64(s.entry.Time)
+	if t.expires != 0 && t.expires-now <= 2*longestPause {
+		return
+	}
+	lasted := now-t.grant.RefusedSince() >= t.interval
+	s.demand(lasted || failure != chat.TokenRefused, "an error of the provider ends devices before it has lasted for an interval")
+	s.demand(lasted || t.grant.Person.OutageSeenIn != uint64(s.entry.Term), "devices end because the provider recovers later for them")
 }
 
 func (s *signInCheck) offersOffboarding(out *chat.Outcome, uid chat.UID) bool {

@@ -20,6 +20,8 @@ type SignInCluster interface {
 	Provider() *proofs.Provider
 	Token(chat.DeviceID) chat.Token
 	Position() (epoch, index uint64)
+	// Term is that of the last committed entry.
+	Term() uint64
 	// CutOffProvider has requests time out for a while. With loses, the provider acts on them first.
 	CutOffProvider(d time.Duration, loses bool)
 	// RefuseAllTokens has the provider refuse good refresh tokens too, from now on for so long.
@@ -42,12 +44,21 @@ type signInCrowd struct {
 	shown map[string][]*proofs.Proof // on devices that were open afterwards; likewise
 }
 
-// RunSignIns lets a crowd give about so many commands. With allRules, it ends with a story that its moves do not reach.
-func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) int, commands int, allRules bool) {
+// SignInOptions say what a sign-in crowd does beside its moves.
+type SignInOptions struct {
+	AllRules     bool // it ends with stories that its moves do not reach
+	UpgradesLate bool // it begins at the level in force, and raises that in the middle
+	UnevenOutage bool // it ends with an outage from which the provider recovers for one person after another
+}
+
+// RunSignIns lets a crowd give about so many commands.
+func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) int, commands int, o SignInOptions) {
 	c := &signInCrowd{&crowd{cluster: cluster, model: model, upTo: upTo, left: commands, all: true, serial: 1 << 48,
 		names: []string{"Sam", "tess", "uma"}, feeds: map[string]*feed{}}, cluster, map[string][]*proofs.Proof{}, map[string][]*proofs.Proof{}}
 	c.turn("sign-in", 0)
-	c.require(chat.NewestLevel)
+	if !o.UpgradesLate {
+		c.require(chat.NewestLevel)
+	}
 	for _, set := range []chat.Set{{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"}, {Name: "max-devices", Value: pick(c.crowd, "3", "16")}} {
 		c.operate(set)
 	}
@@ -60,6 +71,9 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 		if !c.turn("sign-in", n) {
 			continue
 		}
+		if o.UpgradesLate && c.left < commands/2 && model.Level() < chat.NewestLevel {
+			c.require(chat.NewestLevel)
+		}
 		name := c.somebody()
 		c.getIn(name)
 		if c.turn("signed in", n) && c.account(name) != nil {
@@ -71,7 +85,7 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 			c.ask(name, pick[replica.Query](c.crowd, replica.Whoami{}, replica.ListFactors{}, replica.ListAccounts{}, replica.ListInvites{}, replica.ListSettings{}))
 		}
 	}
-	if allRules && !cluster.Over() && c.turn("end of sign-in", 0) {
+	if o.AllRules && !cluster.Over() && c.turn("end of sign-in", 0) {
 		c.replaceAdministrator()
 		c.sufferRefusals(employeeName)
 		c.endNewestSession(employeeName)
@@ -79,6 +93,9 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 	}
 	if !cluster.Over() && c.turn("renamed group", 0) {
 		c.renameGroup()
+	}
+	if o.UnevenOutage && !cluster.Over() && c.turn("uneven outage", 0) {
+		c.sufferUnevenOutage()
 	}
 	cluster.SettleSignIns()
 	cluster.Settle()

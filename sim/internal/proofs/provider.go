@@ -36,6 +36,10 @@ type Person struct {
 	RenamedTo      string // the name that Domain and Group have for now; see Provider.Rename
 
 	Refusal chat.TokenFailure // how the provider refuses their dead tokens; 0: with invalid_grant
+	Outage  chat.TokenFailure // how it refuses all their tokens for now; 0: it does not
+
+	// OutageSeenIn is the term whose leader has seen everybody refused, less than an interval ago; 0: there is none.
+	OutageSeenIn uint64
 }
 
 // Grant is one sign-in at the provider, with its authorization code and its refresh tokens.
@@ -55,6 +59,8 @@ type Grant struct {
 	// They are listed by the entry that had stored the token last, because checkers read the log again after a rollback.
 	outages map[raft.Index][]int
 	heldBy  raft.Index
+	// refusedSince is no later than the cluster time of the first of those refusals. It is listed in the same way.
+	refusedSince map[raft.Index]int64
 
 	token string // the refresh token that works
 }
@@ -102,12 +108,15 @@ func (g *Grant) Exchange(issuer string) chat.Proof {
 }
 
 // Refresh redeems a refresh token. Two grants in three rotate theirs. Unless outage is 0, every token is refused so.
-func (p *Provider) Refresh(token string, outage chat.TokenFailure) replica.RefreshDone {
+// The server that asks has reached the cluster time now.
+func (p *Provider) Refresh(token string, outage chat.TokenFailure, now int64) replica.RefreshDone {
 	i := slices.IndexFunc(p.grants, func(g *Grant) bool { return strings.HasPrefix(token, g.Session+".") })
 	if i < 0 {
 		return replica.RefreshDone{Revoked: true}
 	}
-	switch g := p.grants[i]; {
+	g := p.grants[i]
+	outage = cmp.Or(outage, g.Person.Outage)
+	switch {
 	case g.Revoked || g.token != token:
 		g.Revoked = true
 		g.Denied = true
@@ -115,7 +124,7 @@ func (p *Provider) Refresh(token string, outage chat.TokenFailure) replica.Refre
 		g.Disowned = g.Disowned || failure == chat.TokenDisowned
 		return replica.RefreshDone{Failure: failure, Trouble: "it is dead"}
 	case outage != 0:
-		g.noteOutage(p.renewals)
+		g.noteOutage(p.renewals, now)
 		return replica.RefreshDone{Failure: outage, Trouble: "it is wrongly refused"}
 	default:
 		p.renewals++
@@ -129,9 +138,16 @@ func (g *Grant) Hold(entry raft.Index) { g.heldBy = entry }
 // Outages counts those that the token has met since then.
 func (g *Grant) Outages() int { return len(g.outages[g.heldBy]) }
 
-func (g *Grant) noteOutage(renewals int) {
+// RefusedSince is a cluster time before which none of them had begun for this token.
+func (g *Grant) RefusedSince() int64 { return g.refusedSince[g.heldBy] }
+
+func (g *Grant) noteOutage(renewals int, now int64) {
 	if g.outages == nil {
 		g.outages = map[raft.Index][]int{}
+		g.refusedSince = map[raft.Index]int64{}
+	}
+	if g.Outages() == 0 || now < g.RefusedSince() {
+		g.refusedSince[g.heldBy] = now
 	}
 	g.outages[g.heldBy] = slices.Compact(append(g.outages[g.heldBy], renewals))
 }

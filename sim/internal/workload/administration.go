@@ -56,7 +56,7 @@ func operate(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // askUpgrade is parleyd upgrade on some server: no command brings the levels above Rooms.
 func askUpgrade(w *world.World, r *plan.Roll) {
-	w.Servers[r.UpTo(len(w.Servers))].Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: chat.NewestLevel}})
+	w.Servers[r.UpTo(len(w.Servers))].Require(r, w.WantedLevel())
 }
 
 func drawInvite(w *world.World, r *plan.Roll) chat.CreateInvite {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
@@ -41,7 +40,7 @@ func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
 	k := c.World.Checks
 	if k.Ledger.Chat.Level() < chat.Teams {
 		for _, s := range c.World.Servers {
-			s.Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: chat.Teams}})
+			s.Require(r, chat.Teams)
 		}
 		return
 	}

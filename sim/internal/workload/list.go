@@ -68,6 +68,8 @@ func Features() []world.Feature {
 		world.OldValues(),
 		world.Focuses(),
 		sizesFeature(),
+		world.Upgrades(),
+		world.UnevenOutages(),
 	}
 }
 

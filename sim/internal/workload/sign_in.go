@@ -13,18 +13,15 @@ import (
 
 // Clients link their accounts or add second factors. From then on each of their sign-ins needs a proof: see usualProof in package world.
 
-const (
-	doSecure      plan.OpKind = "secure"        // change the ways into an account, or sign in on a new device
-	doSignInCrowd plan.OpKind = "sign-in-crowd" // as doCrowd, for the crowd that tries all ways to sign in
-)
+const doSecure plan.OpKind = "secure" // change the ways into an account, or sign in on a new device
 
 func signInFeature() world.Feature {
 	return world.Feature{
 		Name: "sign-in",
 		Mix:  addSignIns,
-		Ops:  []world.Operation{{Kind: doSecure, Do: secure}, {Kind: doSignInCrowd, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
-		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return countOps(w, doSignInCrowd) > 0 && len(w.JobsDue()) == 0 },
-			Run: func(w *world.World) { w.RunSignIns(crowdCommands * countOps(w, doSignInCrowd)) }},
+		Ops:  []world.Operation{{Kind: doSecure, Do: secure}, {Kind: world.DoSignInCrowd, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
+		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return countOps(w, world.DoSignInCrowd) > 0 && len(w.JobsDue()) == 0 },
+			Run: func(w *world.World) { w.RunSignIns(crowdCommands * countOps(w, world.DoSignInCrowd)) }},
 	}
 }
 
@@ -43,7 +40,7 @@ func addSignIns(p *plan.Plan, r *plan.Roll) {
 		}
 	}
 	for i := uint64(0); i == 0 || (i < 3 && p.Profile != plan.Lite); i++ {
-		p.Ops = append(p.Ops, plan.Op{ID: 1<<29 + 1<<20 + i, Kind: doSignInCrowd})
+		p.Ops = append(p.Ops, plan.Op{ID: 1<<29 + 1<<20 + i, Kind: world.DoSignInCrowd})
 	}
 	world.AimAtSignIns(p, r)
 }

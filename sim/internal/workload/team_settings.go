@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -34,7 +33,7 @@ func addTeamSettings(p *plan.Plan, r *plan.Roll) {
 func changeTeamSetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 	if c.World.Checks.Ledger.Chat.Level() < chat.Teams && r.UpTo(4) > 0 { // else the command must be refused
 		for _, s := range c.World.Servers {
-			s.Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: chat.Teams}})
+			s.Require(r, chat.Teams)
 		}
 		return
 	}

@@ -16,7 +16,8 @@ type signInCluster struct{ *crowdCluster }
 // RunSignIns lets the sign-in crowd give so many commands.
 func (w *World) RunSignIns(commands int) {
 	w.withCrowd("a crowd tries all ways to sign in", func() {
-		crowd.RunSignIns(signInCluster{w.crowd}, w.model(), w.crowd.r.UpTo, commands, w.Plan.AllRules)
+		crowd.RunSignIns(signInCluster{w.crowd}, w.model(), w.crowd.r.UpTo, commands,
+			crowd.SignInOptions{AllRules: w.Plan.AllRules, UpgradesLate: w.crowdBeginsOld(), UnevenOutage: w.Plan.Has(providerUneven)})
 	})
 }
 
@@ -27,6 +28,8 @@ func (c signInCluster) Token(id chat.DeviceID) chat.Token { return chat.Token(c.
 func (c signInCluster) Position() (epoch, index uint64) {
 	return c.w.epoch, uint64(len(c.w.Checks.Log))
 }
+
+func (c signInCluster) Term() uint64 { return uint64(c.w.Checks.Log[len(c.w.Checks.Log)-1].Term) }
 
 func (c signInCluster) RefuseAllTokens(d time.Duration, with chat.TokenFailure) {
 	c.w.refuseAllTokens(d, with)

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -56,7 +57,8 @@ type worldFiles struct {
 	deaf     int         // likewise: requests are done, and their answers lost
 	backup   disk.Copies // beside World.backup
 	draws    uint64
-	settling bool // operators have stopped setting buckets
+	settling bool          // operators have stopped setting buckets
+	refused  []chat.FileID // no bucket takes these
 
 	uploaded map[[32]byte]string // the bytes of all uploads, by their sum; looked up only
 }
@@ -333,15 +335,28 @@ func (j *fileJob) askBucket(do func(*bucket) func()) {
 	w.Mark(bucketAsked, s.Name)
 	w.After(w.fileDelay(j.r), "bucket", uint64(s.ID), func() {
 		then := func() { j.timeOut("the bucket does not answer") }
-		if w.healed || w.files.outages == 0 {
-			if answer := do(w.files.bucket(j.Bucket)); w.healed || w.files.deaf == 0 {
+		if done, answered := j.reachesBucket(); done {
+			answer := do(w.files.bucket(j.Bucket))
+			w.MarkIf(!answered, bucketAnswerLost, s.Name)
+			if answered {
 				then = answer
-			} else {
-				w.Mark(bucketAnswerLost, s.Name)
 			}
 		}
 		if s.Life == life {
 			s.later(w.fileDelay(j.r), "bucket-answer", then)
 		}
 	})
+}
+
+// reachesBucket says whether the bucket does the request now, and whether its answer arrives.
+func (j *fileJob) reachesBucket() (done, answered bool) {
+	w := j.s.w
+	refused := j.Kind == replica.PutInBucket && slices.Contains(w.files.refused, j.Key.ID)
+	if refused || (!w.healed && w.files.outages > 0) {
+		return false, false
+	}
+	if way, fails := w.failsFor(bucketUneven, bucketServesSome, 2, fmt.Sprint(j.Key.ID), string(j.s.Name)); fails {
+		return way == 0, false
+	}
+	return true, w.healed || w.files.deaf == 0
 }

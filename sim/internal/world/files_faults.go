@@ -86,8 +86,9 @@ func FileFaults() Feature {
 		faults[i].Spec.ByHand = true
 		faults[i].Spec.Mixed = true
 	}
+	drill := &Epilogue{Due: func(w *World) bool { return w.Plan.Has(bucketUneven) }, Run: (*World).drillBucket}
 	return Feature{Name: "file faults", Mix: addFileFaults, Faults: faults, Marks: []plan.Mark{copyUnsynced, unsyncedCopyLost, badCopyFound,
-		badCopyReplaced, noRoomForCopy, bucketAsked, bucketAnswerLost, uploadMoved, fileGivenUp, bucketConfirmed}}
+		badCopyReplaced, noRoomForCopy, bucketAsked, bucketAnswerLost, uploadMoved, fileGivenUp, bucketConfirmed}, Epilogue: drill}
 }
 
 // addFileFaults also aims a power cut and a full disk at copies that are being made. Some plans restore a cluster with a bucket, and
@@ -284,10 +285,20 @@ func (w *World) confirmBucket() {
 	}
 	cmd := chat.SetBucket{URL: []string{b.URL, b.URL, ""}[w.fileRoll().UpTo(3)], Folder: "another", Epoch: w.epoch}
 	w.announce("an operator sets the bucket to %q", cmd.URL)
-	ask := w.repeating(func() { w.operate(cmd) })
-	if !w.runUntil(time.Minute, func() bool { ask(); return w.model().Bucket(chatmodel.Now) != b }) {
-		w.fail("liveness", "a minute without faults, and the bucket cannot be set")
-	}
+	w.mustSetBucket(cmd)
 	w.MarkIf(cmd.URL != "", bucketConfirmed, "")
 	w.settleFiles()
+}
+
+// mustSetBucket repeats a command until the bucket has changed.
+func (w *World) mustSetBucket(cmd chat.SetBucket) {
+	before := w.model().Bucket(chatmodel.Now)
+	ask := w.repeating(func() { w.operate(cmd) })
+	changed := func() bool {
+		ask()
+		return w.model().Bucket(chatmodel.Now) != before
+	}
+	if !w.runUntil(time.Minute, changed) {
+		w.fail("liveness", "a minute without faults, and the bucket cannot be set")
+	}
 }

@@ -161,7 +161,7 @@ func (w *World) misplacedFile(upTo uint64) string {
 		key := f.Key()
 		has := func(s *Server) bool { return s.Files.Durable.HasGood(key) }
 		switch state := f.State(chatmodel.Now); {
-		case state == 0, uint64(key.ID) > upTo, m.InBucket(f, chatmodel.Now, w.epoch):
+		case state == 0, uint64(key.ID) > upTo, m.InBucket(f, chatmodel.Now, w.epoch), slices.Contains(w.files.refused, key.ID):
 		case state == chat.FileReserved:
 			return fmt.Sprintf("a file is neither stored nor removed\nit is file %d", key.ID)
 		case state == chat.FileLost:

@@ -59,10 +59,11 @@ type pushServices struct {
 }
 
 type outage struct {
-	host  string // empty: all
-	how   ailment
-	until time.Duration
-	stays bool // when all has healed
+	host     string // empty: all
+	endpoint string // likewise
+	how      ailment
+	until    time.Duration
+	stays    bool // when all has healed
 }
 
 // NotificationFaults is the feature of push services. Only plans with subscriptions get these faults.
@@ -198,11 +199,8 @@ func (w *World) pushAnswer(n *replica.Notification) (replica.NotificationDone, t
 	failed := func(why string) replica.NotificationDone {
 		return replica.NotificationDone{Outcome: replica.Failed, Why: why}
 	}
-	i := slices.IndexFunc(w.push.outages, func(o outage) bool {
-		return w.now < o.until && (o.stays || !w.healed) && strings.HasPrefix(n.Endpoint, "https://"+o.host)
-	})
-	if i >= 0 {
-		switch w.push.outages[i].how {
+	if how, ails := w.ailmentOf(n.Endpoint); ails {
+		switch how {
 		case hangs:
 			return failed("no answer"), n.Timeout()
 		case fails:
@@ -224,6 +222,18 @@ func (w *World) pushAnswer(n *replica.Notification) (replica.NotificationDone, t
 		return replica.NotificationDone{Outcome: replica.TooLong, Why: "413"}, after
 	}
 	return replica.NotificationDone{Outcome: replica.Accepted}, after
+}
+
+// ailmentOf says whether a push service misbehaves for an endpoint now, and how.
+func (w *World) ailmentOf(endpoint string) (ailment, bool) {
+	for _, o := range w.push.outages {
+		hit := strings.HasPrefix(endpoint, "https://"+o.host) && (o.endpoint == "" || o.endpoint == endpoint)
+		if hit && w.now < o.until && (o.stays || !w.healed) {
+			return o.how, true
+		}
+	}
+	way, fails := w.failsFor(pushUneven, pushServesSome, uint64(ailments), endpoint)
+	return ailment(way), fails
 }
 
 // Subscription is a good one for an endpoint, if the cluster has a key.

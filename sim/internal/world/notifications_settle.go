@@ -20,7 +20,7 @@ const longestRetryPause = 5 * time.Minute
 
 const notHanded = "a message is due and unread, and not handed to its push service"
 
-// awaitNotifications demands that within a time nothing is owed any more to any service but one.
+// awaitNotifications demands that within a time nothing is owed any more but to one service or endpoint.
 func (w *World) awaitNotifications(limit time.Duration, except, since string) {
 	w.Checks.Looked("notifications")
 	date := func() int64 {
@@ -63,7 +63,7 @@ func (w *World) confirmNotifications() {
 // drillLimit is the delay, a second for each of three conversations, one for a failure, and one to spare.
 const drillLimit = 6 * time.Second
 
-// drillNotifications ends a world with four troubles in turn, under conditions that are otherwise plain. So its deadlines can be short.
+// drillNotifications ends a world with several troubles in turn, under conditions that are otherwise plain. So its deadlines can be short.
 func (w *World) drillNotifications() {
 	if w.model().PushKey(chatmodel.Now) == (chat.PushKey{}) || slices.ContainsFunc(w.Servers, w.atlas.damaged) {
 		return
@@ -78,7 +78,10 @@ func (w *World) drillNotifications() {
 	w.Plan.Network.Streams = true
 	w.restartAll() // nobody remembers failures
 	devices := w.subscribeForDrill()
-	for _, drill := range []func([]*chatmodel.Device){w.editAfterFailure, w.hangOneService, w.killBeforeNotifying, w.oversleepBeforeNotifying} {
+	drills := []func([]*chatmodel.Device){
+		w.editAfterFailure, w.hangOneService, w.killBeforeNotifying, w.oversleepBeforeNotifying, w.failOneEndpoint,
+	}
+	for _, drill := range drills {
 		if w.failure == nil && len(devices) > 0 {
 			drill(devices)
 		}

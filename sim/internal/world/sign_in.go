@@ -23,6 +23,9 @@ const providerAway plan.FaultKind = "provider-away"
 // providerRefuses has the provider refuse every refresh token: with invalid_grant if Arg is odd, or else with another error.
 const providerRefuses plan.FaultKind = "provider-refuses"
 
+// DoSignInCrowd has the world end with the crowd that tries all ways to sign in. Each such operation gives it more commands.
+const DoSignInCrowd plan.OpKind = "sign-in-crowd"
+
 const (
 	wronglyRefused plan.Mark = "refresh token refused in an outage"
 	codeExchanged  plan.Mark = "authorization code exchanged"
@@ -78,21 +81,35 @@ func (w *World) refuseAllTokens(d time.Duration, with chat.TokenFailure) {
 	w.signIns.refusal = with
 }
 
+// outageFor says how the provider fails for a person now, or 0.
+func (w *World) outageFor(subject string) chat.TokenFailure {
+	if w.now < w.signIns.refusesUntil {
+		return w.signIns.refusal
+	}
+	ways := []chat.TokenFailure{chat.TokenUnanswered, chat.TokenRefused, chat.TokenInvalid}
+	if way, fails := w.failsFor(providerUneven, providerServesSome, uint64(len(ways)), subject); fails {
+		return ways[way]
+	}
+	return 0
+}
+
 // askProvider makes a request, and gives the replica the answer, or else the news of a time-out. A request outlives its server.
-func (s *Server) askProvider(timedOut replica.Input, request func() replica.Input) {
+// It learns how the provider refuses the person's good tokens for now, or 0.
+func (s *Server) askProvider(subject string, timedOut replica.Input, request func(outage chat.TokenFailure) replica.Input) {
 	w := s.w
 	life := s.Life
 	w.After(s.shellDelay(), "provider", uint64(s.ID), func() {
 		answer := timedOut
 		delay := timing.ProviderTimeout
 		w.signIns.checked++
-		if w.now >= w.signIns.awayUntil {
-			answer = request()
+		outage := w.outageFor(subject)
+		if w.now >= w.signIns.awayUntil && outage != chat.TokenUnanswered {
+			answer = request(outage)
 			delay = time.Duration(w.Roll("provider", w.signIns.checked).LogUpTo(300)) * time.Millisecond
 		} else {
 			w.Mark(providerSilent, s.Name)
-			if w.signIns.loses {
-				request()
+			if w.signIns.loses && outage != chat.TokenUnanswered {
+				request(outage)
 			}
 		}
 		if s.Life == life {
@@ -111,20 +128,23 @@ func (s *Server) checkProofs(out *replica.Output) {
 			s.later(s.shellDelay(), "proof", func() { s.take(replica.ProofChecked{ID: ask.ID, Proof: p.Check(&ask)}) })
 			continue
 		}
-		s.askProvider(replica.ProofChecked{ID: ask.ID, Proof: chat.Proof{Refusal: chat.ProviderAway}}, func() replica.Input {
+		subject := ""
+		if p.Grant != nil {
+			subject = p.Grant.Person.Subject
+		}
+		timedOut := replica.ProofChecked{ID: ask.ID, Proof: chat.Proof{Refusal: chat.ProviderAway}}
+		s.askProvider(subject, timedOut, func(chat.TokenFailure) replica.Input {
 			w.MarkIf(p.Grant != nil && len(p.Grant.Told) > 0, codeSpent, s.Name)
 			w.Mark(codeExchanged, s.Name)
 			return replica.ProofChecked{ID: ask.ID, Proof: p.Grant.Exchange(ask.Provider.Issuer)}
 		})
 	}
 	for _, ask := range out.Refreshes {
-		s.askProvider(replica.RefreshDone{ID: ask.ID, Trouble: "the provider does not answer"}, func() replica.Input {
-			var outage chat.TokenFailure
-			if w.now < w.signIns.refusesUntil {
-				outage = w.signIns.refusal
-				w.Mark(wronglyRefused, s.Name)
-			}
-			done := w.Provider().Refresh(ask.Token, outage)
+		asked := int64(w.Checks.Log[s.Status.Applied-1].Time)
+		timedOut := replica.RefreshDone{ID: ask.ID, Trouble: "the provider does not answer"}
+		s.askProvider(ask.Subject, timedOut, func(outage chat.TokenFailure) replica.Input {
+			w.MarkIf(outage != 0, wronglyRefused, s.Name)
+			done := w.Provider().Refresh(ask.Token, outage, asked)
 			done.ID = ask.ID
 			done.Date = s.date()
 			w.MarkIf(done.Claims.RefreshToken != "", tokenRotated, s.Name)

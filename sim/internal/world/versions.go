@@ -93,9 +93,14 @@ func (s *Server) upgradeIfTooOld() bool {
 
 // installs decides which version a life is.
 func (s *Server) installs() {
-	if s.w.healed || (s.Life > s.downgrade.after && s.w.dice.Draw(lifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0) {
+	w := s.w
+	getsNew := w.release.upgrading || w.dice.Draw(lifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0
+	if w.healed || (s.Life > s.downgrade.after && getsNew) {
 		s.Older = false
 		s.downgrade = downgrade{}
+	}
+	if w.keepsOldLevel() && !w.healed && s.downgrade.levels == 0 {
+		s.downgrade = downgrade{chat.NewestLevel - w.release.level, s.Life}
 	}
 }
 
@@ -146,6 +151,11 @@ func (s *Server) recallLevels() {
 	}
 }
 
+// Require asks the server for a feature level, as parleyd upgrade does.
+func (s *Server) Require(r *plan.Roll, level uint8) {
+	s.Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: level}})
+}
+
 // demand asks for the newest level, now and then.
 func (w *World) demand(nth uint64) {
 	r := w.dice.Roll(lifePurpose, 1<<44|nth)
@@ -180,14 +190,14 @@ func (w *World) raiseAtBirth(nth uint64) {
 		if founder := w.dice.Roll(lifePurpose, plan.HashText("founder")); founder.UpTo(5) == 0 && nth < uint64(founder.UpTo(200)) {
 			level = olderLevel(uint8(founder.UpTo(2)), founder.UpTo(2) == 0)
 		}
-		w.Servers[r.UpTo(w.Plan.Voters)].Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: level}})
+		w.Servers[r.UpTo(w.Plan.Voters)].Require(r, level)
 		w.raiseAtBirth(nth + 1)
 	})
 }
 
 // outdated says what keeps the newest level from being in force everywhere.
 func (w *World) outdated() string {
-	if !w.upgrades() || w.atlas.excused() {
+	if !w.upgrades() || w.keepsOldLevel() || w.atlas.excused() {
 		return ""
 	}
 	for _, s := range w.members() {

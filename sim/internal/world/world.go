@@ -7,11 +7,12 @@
 //	files*.go                     folders of files, the bucket, uploads and downloads, and what goes wrong with them
 //	notifications*.go             push services, what goes wrong with them, and the deadlines of notifications
 //	sign_in.go                    proofs and refreshes in shells, outages of the company's provider, and the deadline of removals
+//	uneven*.go                    outages of those three services that hit only some, and end for each at another time
 //	erasure.go                    purges, what goes wrong with them, and the deadline of erasure
 //	imports.go, posts.go          an importer that is killed and begins again, and the senders of webhooks and bots
 //	clocks.go, dice.go            time and random values; identifiers.go has the pool that callers share
 //	faults*.go                    what each fault does; damage_atlas.go keeps damage within what is survived
-//	operators*.go                 changes of members; versions.go has rolling upgrades
+//	operators*.go                 changes of members; versions.go mixes versions, and upgrades.go upgrades the last release
 //	liveness*.go                  the phases in which a healthy majority must make progress, and their deadlines
 //	epilogue*.go                  scenarios at the end: restores, rollbacks, timed failovers and changes, old age, a crowd, jobs
 //	history*.go                   what the judge and Porcupine read
@@ -68,6 +69,8 @@ type World struct {
 	push      pushServices
 	signIns   signIns
 	people    people
+	release   release
+	uneven    []unevenOutage
 	importers []*importer
 	posts     []replica.Post // that have keys, for senders to repeat
 
@@ -204,9 +207,12 @@ func (w *World) birth() {
 		r := w.dice.Roll(lifePurpose, uint64(s.ID))
 		w.After(r.Between(0, 300*time.Millisecond), "birth", uint64(s.ID), s.start)
 	}
-	if w.upgrades() {
+	switch {
+	case w.Plan.Has(plan.OldRelease):
+		w.foundWithOldRelease()
+	case w.upgrades():
 		w.demand(0)
-	} else if w.Plan.Newest {
+	case w.Plan.Newest:
 		w.raiseAtBirth(0)
 	}
 	for _, c := range w.Clients {

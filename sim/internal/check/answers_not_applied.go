@@ -1,0 +1,259 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// More of the checker "answers": "not applied" is true for the calls that are no commands of devices. Each call has some intents, which
+// are the effects that it asks for. An intent may take effect only if a call with it stands: one that was not answered "not applied".
+// It does not matter whether the answer or the effect comes first. Callers often repeat a call at another server, which would hide
+// a wrong answer. So a server may also pass an intent on to the leader only if a call stands at that server.
+// TestEveryWayInHasIntents fails for a query that intentsOf lacks.
+
+const (
+	postNotApplied     plan.Mark = "post of a webhook or a bot answered not applied"
+	commandNotApplied  plan.Mark = "bot's command answered not applied"
+	batchNotApplied    plan.Mark = "batch of an import answered not applied"
+	operatorNotApplied plan.Mark = "operator's command answered not applied"
+	upgradeNotApplied  plan.Mark = "upgrade answered not applied"
+	uploadNotApplied   plan.Mark = "upload answered not applied"
+	changeNotApplied   plan.Mark = "change of members answered not applied"
+	testNotApplied     plan.Mark = "test notification answered not applied"
+)
+
+func notAppliedMarks() []plan.Mark {
+	return []plan.Mark{
+		postNotApplied, commandNotApplied, batchNotApplied, operatorNotApplied, upgradeNotApplied, uploadNotApplied, changeNotApplied,
+		testNotApplied,
+	}
+}
+
+// intent names an effect by what both its call and its entry have. Where that includes a date, it tells attempts apart.
+type intent struct {
+	way  string
+	name uint64
+	via  raft.ID // the server that passes it on to the leader; 0: it stands for the effect itself
+}
+
+func (in intent) through(server raft.ID) intent {
+	in.via = server
+	return in
+}
+
+func newIntent(way string, parts ...any) intent {
+	return intent{way: way, name: plan.HashText(fmt.Sprintln(parts...))}
+}
+
+func postIntent(hash chat.InviteHash, key chat.PostKey, date int64) intent {
+	return newIntent("a post", string(hash[:]), string(key[:]), date)
+}
+
+func importIntent(c *chat.ImportMessage) intent {
+	return newIntent("an imported message", c.Conversation, c.Seq, c.Late.Update, c.Late.Step)
+}
+
+func operatorIntent(cmd chat.Command, date int64) intent {
+	return newIntent("an operator's command", fingerprint(cmd), date)
+}
+
+func upgradeIntent(level uint8) intent { return newIntent("an upgrade", level) }
+
+func uploadIntent(key uint64, sum [32]byte) intent {
+	return newIntent("an upload", key, string(sum[:]))
+}
+
+// wayIn is what the checker knows of a call.
+type wayIn struct {
+	intents []intent
+	goesOn  []replica.Code // with these, "not applied" means "not yet": the work goes on, and the caller is to ask again
+	mark    plan.Mark
+}
+
+func intentsOf(c *replica.Call) (w wayIn) {
+	switch q := c.Query.(type) {
+	case replica.Post:
+		w = wayIn{intents: []intent{postIntent(q.Hash, q.Key, c.Date)}, mark: postNotApplied}
+		if q.Command != nil {
+			w.mark = commandNotApplied
+		}
+	case replica.ImportMessages:
+		w.mark = batchNotApplied
+		for i := range q.List {
+			w.intents = append(w.intents, importIntent(&q.List[i]))
+		}
+	case replica.Operate: // below level Teams, its entry has no date
+		w = wayIn{intents: []intent{operatorIntent(q.Command, c.Date), operatorIntent(q.Command, 0)}, mark: operatorNotApplied}
+	case replica.Require:
+		w = wayIn{[]intent{upgradeIntent(q.Level)}, []replica.Code{replica.Busy}, upgradeNotApplied}
+	case replica.Upload: // its row may be reserved by then, but nobody sees a file before a message carries it
+		goesOn := []replica.Code{replica.Busy, replica.Unavailable, replica.NoSpace, replica.BucketFailed}
+		w = wayIn{[]intent{uploadIntent(q.Key, q.Sum)}, goesOn, uploadNotApplied}
+	case replica.TryNotify: // see testWasAccepted
+		w.mark = testNotApplied
+	case replica.Change: // see changeLeavesNoTrace
+	case replica.Barrier, replica.FindAttachments, replica.MayUpload, replica.OpenFile, replica.PreviewForOperator, replica.SurveyFiles:
+		// They only read.
+	}
+	return w
+}
+
+// intentOf names the effect of a command that has succeeded, if only a call may have caused it.
+func intentOf(cmd chat.Command) (intent, bool) {
+	switch c := cmd.(type) {
+	case chat.Post:
+		return postIntent(c.Hash, c.Key, c.Date), true
+	case chat.ImportMessage:
+		return importIntent(&c), true
+	case chat.ByOperator:
+		return operatorIntent(c.Command, c.Date), true
+	case chat.Raise:
+		return upgradeIntent(c.Level), c.Level > chat.Rooms // lower ones also come by themselves
+	case chat.ReserveFile:
+		return uploadIntent(c.Key, c.Sum), true
+	}
+	return intent{}, false
+}
+
+// passedOn lists the commands that a message asks the leader to propose.
+func passedOn(p *replica.PeerMessage) (list []chat.Command) {
+	switch {
+	case p.Operator != nil:
+		list = append(list, *p.Operator)
+	case p.Reserve != nil:
+		list = append(list, *p.Reserve)
+	case p.Relay != nil && p.Relay.Post != nil:
+		list = append(list, *p.Relay.Post)
+	case p.Relay != nil:
+		for _, c := range p.Relay.Messages {
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+// intentCheck holds the intents that have taken effect or were passed on. Checks.intended counts the calls that stand for each.
+type intentCheck struct {
+	k    *Checks
+	done map[intent]raft.Index // with the entry, or the length of the log at that time
+}
+
+func (k *Checks) intend(s *view.Server, c *replica.Call) {
+	for _, in := range intentsOf(c).intents {
+		k.intended[in]++
+		k.intended[in.through(s.ID)]++
+	}
+}
+
+func (n *intentCheck) applied(a Applied) {
+	if in, ok := intentOf(a.Command); ok && a.Outcome.Result.Code == chat.OK {
+		n.done[in] = a.Entry.Index
+		n.stands(in)
+	}
+}
+
+func (n *intentCheck) stands(in intent) {
+	n.k.Looked(ofAnswers)
+	switch at, done := n.done[in]; {
+	case !done || n.k.intended[in] > 0:
+	case in.via == 0:
+		n.k.fail(ofAnswers, "%s takes effect, and every call for it was answered \"not applied\"\nit is entry %d", in.way, at)
+	default:
+		n.k.fail(ofAnswers, "n%d passes %s on to the leader, and answers every call for it \"not applied\"\n%d entries were committed then",
+			in.via, in.way, at)
+	}
+}
+
+func (n *intentCheck) answered(a Answer) {
+	if a.Reply.Class != session.NotApplied {
+		return
+	}
+	w := intentsOf(&a.Call.Call)
+	if slices.Contains(w.goesOn, replica.Code(a.Reply.Code)) {
+		return
+	}
+	n.k.markOn(w.mark != "", w.mark, a.Server.Name)
+	for _, in := range w.intents {
+		for _, in := range []intent{in, in.through(a.Server.ID)} {
+			n.k.intended[in]--
+			n.stands(in)
+		}
+	}
+}
+
+// stepped looks at what a server sends.
+func (n *intentCheck) stepped(step view.Step) {
+	s := step.Server
+	for i := range s.Out.Sends {
+		for _, cmd := range passedOn(&s.Out.Sends[i]) {
+			in, _ := intentOf(cmd)
+			n.done[in.through(s.ID)] = raft.Index(len(n.k.Log))
+			n.stands(in.through(s.ID))
+		}
+	}
+	for i := range s.Out.Notifications {
+		if sent := &s.Out.Notifications[i]; sent.Content.Kind == replica.OfTest {
+			n.testWasAccepted(s, session.DeviceID(sent.Device))
+		}
+	}
+	if calls, ok := step.In.(replica.Calls); ok && len(calls.List) == 1 {
+		n.changeLeavesNoTrace(s, &calls.List[0])
+	}
+}
+
+// refusalOf returns the answer "not applied" that a server's last step has given to a call, or nil.
+func refusalOf(s *view.Server, c *replica.Call) *replica.Reply {
+	for i := range s.Out.Replies {
+		if r := &s.Out.Replies[i]; r.Conn == c.Conn && r.ID == c.ID && r.Class == session.NotApplied {
+			return r
+		}
+	}
+	return nil
+}
+
+// testWasAccepted demands that a server which sends a test notification does not refuse all calls for it in the same step.
+func (n *intentCheck) testWasAccepted(s *view.Server, device session.DeviceID) {
+	refused := false
+	for _, c := range n.k.Calls[s.ID] {
+		if _, test := c.Query.(replica.TryNotify); test && c.Device == device {
+			if refusalOf(s, &c.Call) == nil {
+				return
+			}
+			refused = true
+		}
+	}
+	if refused {
+		n.k.fail(ofAnswers, "n%d sends a test notification that it has answered \"not applied\"", s.ID)
+	}
+}
+
+// changeLeavesNoTrace demands that a server which refuses a change of members at once neither passes it on nor appends it.
+// E_BUSY means "not yet". Operators repeat a change until it is in force, so some call would always stand for it.
+func (n *intentCheck) changeLeavesNoTrace(s *view.Server, c *replica.Call) {
+	change, ok := c.Query.(replica.Change)
+	if !ok {
+		return
+	}
+	refusal := refusalOf(s, c)
+	if refusal == nil || refusal.Code == string(replica.Busy) {
+		return
+	}
+	n.k.found.Mark(changeNotApplied, s.Name)
+	sent := slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
+		return p.Change != nil && p.Change.Change.Kind == change.Kind
+	})
+	before := n.k.facts[s.ID].members
+	appended := s.Leads() != 0 && before != nil && s.InForce().Index != before.Index
+	if sent || appended {
+		n.k.fail(ofAnswers, "n%d goes on with a change of members that it has answered \"not applied\"\nit says %s, and was asked to %s",
+			s.ID, refusal.Code, describe.Change(&change))
+	}
+}

@@ -1,0 +1,65 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/internal/tier"
+	"parley/sim/plan"
+)
+
+const raisedInChaos Mark = "level raised during the chaos, over what an old release has stored"
+
+// Many worlds begin at the last release's level, store something there, and raise the level while faults strike.
+func TestWorldsUpgradeDuringChaos(t *testing.T) {
+	t.Parallel()
+	raised := 0
+	for seed := range uint64(len(ran)) {
+		r := runSeed(seed, Lite)
+		raised += min(1, r.Stats.Marks[raisedInChaos])
+	}
+	if raised < len(ran)/6 {
+		t.Errorf("%d of %d lite worlds upgrade during the chaos, want one in six", raised, len(ran))
+	}
+}
+
+// No feature keeps its worlds from beginning with the last release: each operation is in some plan that upgrades from there.
+func TestEveryOperationMeetsAnUpgrade(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	catalog := Options{}.catalog()
+	met := map[OpKind]bool{}
+	for seed := uint64(0); seed < 1000 && len(met) < len(catalog.Ops); seed++ {
+		if p := catalog.Generate(seed, Lite); p.Has(plan.Upgrade) {
+			for _, op := range p.Ops {
+				met[op.Kind] = true
+			}
+		}
+	}
+	for _, kind := range catalog.Ops {
+		if !met[kind] {
+			t.Errorf("no plan with %q upgrades", kind)
+		}
+	}
+}
+
+// A cluster of an old release stays at its level, although operators ask for more, until an upgrade has restarted all servers.
+func TestOldReleaseKeepsItsLevelUntilTheUpgrade(t *testing.T) {
+	t.Parallel()
+	for upgrade, want := range map[string]uint8{"": chat.NewestLevel - 1, `, {"kind": "upgrade", "at": "1500ms"}`: chat.NewestLevel} {
+		ops := strings.Repeat(`{"client": 0, "op": "operate", "rest": "200ms"}, `, 6)
+		p, err := ReadPlan(strings.NewReader(fmt.Sprintf(`{"chaos": "3s", "faults": [{"kind": "old-release", "arg": %d}%s],
+			"ops": [%s{"client": 1, "op": "send"}]}`, chat.NewestLevel-1, upgrade, ops)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := Options{}.newWorld(p)
+		r := w.Try()
+		inChaos := r.Stats.Marks[raisedInChaos] > 0
+		if r.Failure != nil || w.Checks.Level() != want || inChaos != (upgrade != "") {
+			t.Errorf("with %q: level %d, want %d; raised during the chaos: %t; %v", upgrade, w.Checks.Level(), want, inChaos, r.Failure)
+		}
+	}
+}
