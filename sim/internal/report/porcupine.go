@@ -82,7 +82,7 @@ func (c *Case) withFaultTimes() *lin.History {
 		if family, _ := ExplainFault(plan.FaultKind(e.Kind), ""); family == scenarios {
 			*e = lin.Event{E: lin.Phase, T: e.T, Name: e.Kind}
 		} else if k >= 0 {
-			e.Until = max(e.T, c.stampAt(c.endOf(t.Steps[step].At, time.Duration(facts[k].M))))
+			e.Until = max(e.T, c.stampAt(c.endOf(t.Steps[step].At, time.Duration(facts[k].M)))) + 1
 		}
 	}
 	return &h
