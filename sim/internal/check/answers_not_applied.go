@@ -123,11 +123,10 @@ func intentOf(cmd chat.Command) (intent, bool) {
 	return intent{}, false
 }
 
-// passedOn lists the commands that a message asks the leader to propose.
+// passedOn lists the commands that a message asks the leader to propose. It leaves out those of operators: they have
+// numbers, so a copy that was passed on is harmless once another command has taken its number.
 func passedOn(p *replica.PeerMessage) (list []chat.Command) {
 	switch {
-	case p.Operator != nil:
-		list = append(list, *p.Operator)
 	case p.Reserve != nil:
 		list = append(list, *p.Reserve)
 	case p.Relay != nil && p.Relay.Post != nil:
