@@ -20,7 +20,8 @@ const (
 
 // failOneEndpoint lets the pause of one subscription grow beyond drillLimit. The others at its service must not wait for it.
 func (w *World) failOneEndpoint(devices []*chatmodel.Device) {
-	const untilLongPause, longPause = 8500 * time.Millisecond, 16 * time.Second // it fails after 1, 2, 4 and 8 s
+	const untilLongPause = 8500 * time.Millisecond // it fails after 1, 2, 4 and 8 s
+	const longestPause = 16 * time.Second
 	sub := devices[0].Subscription(chatmodel.Now)
 	if !w.Plan.Has(pushUneven) || sub == nil || len(devices) < 3 { // the third has the same service as the first
 		return
@@ -34,7 +35,7 @@ func (w *World) failOneEndpoint(devices []*chatmodel.Device) {
 	w.writeToAll(devices[:2], 1)
 	w.awaitNotifications(drillLimit, sub.Endpoint, "it was written, while only another endpoint fails")
 	w.push.outages = nil
-	w.awaitNotifications(longPause+drillLimit, "", "the endpoint is back")
+	w.awaitNotifications(longestPause+drillLimit, "", "the endpoint is back")
 }
 
 // testTooOften is a person who misses notifications, and asks for more tests than a server allows.
