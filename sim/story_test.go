@@ -2,14 +2,11 @@ package sim
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"parley/core/chat"
 	"parley/sim/internal/report"
-	"parley/sim/plan"
 )
 
 // smallPlan has three servers, ada and bob, and the given fields of JSON.
@@ -142,8 +139,7 @@ func TestCardShowsUpgrades(t *testing.T) {
 // A card shows the earlier entries that share a value with the one that it names, whoever has given them.
 func TestCardShowsEntriesWithTheSameValue(t *testing.T) {
 	t.Parallel()
-	p := smallPlan(t, `"ops": [`+lunch+`]`)
-	p.Ops = slices.Insert(p.Ops, 0, plan.Op{ID: 9, Kind: plan.DoSend, Client: 1, To: 1, At: plan.Span(1500 * time.Millisecond), Text: "LUNCH?"})
+	p := smallPlan(t, `"ops": [{"op": "send", "client": 1, "to": 1, "at": "1.5s", "text": "LUNCH?"}, `+lunch+`]`)
 	card := cardOf(t, p, func(m Moment) string {
 		for _, r := range m.Out.Replies {
 			if r.Result.Seq == 1 && r.Result.Members[0] != r.Result.Members[1] {

@@ -98,10 +98,11 @@ func (r Report) describe(e *entry) string {
 	case e.call.Dev == lin.Operator:
 		who = "an operator"
 	}
+	deed := strings.TrimSuffix(strings.TrimSuffix(r.named(e.deed()), " by "+who), " as "+who)
 	if e.optional {
 		who += " perhaps"
 	}
-	return fmt.Sprintf("%s %s (call %d)", who, r.named(e.deed()), e.call.ID)
+	return fmt.Sprintf("%s %s (call %d)", who, deed, e.call.ID)
 }
 
 var quoteOrAccounts = regexp.MustCompile(`the name "[^"]*"|"(?:[^"\\]|\\.)*"|accounts [0-9]+ and [0-9]+|account [0-9]+`)
