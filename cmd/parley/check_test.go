@@ -53,7 +53,7 @@ ANSWER
 			t.Errorf("%s: want %q and exit code %d, got %d and %s", c.flag, c.want, c.exit, cmd.ProcessState.ExitCode(), out)
 		}
 	}
-	if page, err := os.ReadFile(picture); err != nil || !strings.Contains(string(page), "signs up as account 3") {
+	if page, err := os.ReadFile(picture); err != nil || !strings.Contains(string(page), "ann signs up as ann (account 3)") {
 		t.Errorf("the picture lacks the call: %v", err)
 	}
 }

@@ -31,8 +31,10 @@ func LeftOut(r *result.Result) (lines []string) {
 		lines = append(lines, text)
 	}
 	if len(lines) > mostLeftOut {
-		lines = []string{fmt.Sprintf("%s never struck, and the end of the chaos at %v cut %d short",
-			describe.Count(never, "fault"), r.Plan.Chaos, short)}
+		lines = slices.DeleteFunc([]string{
+			only(never > 0, describe.Count(never, "planned fault")+" never struck"),
+			only(short > 0, fmt.Sprintf("the end of the chaos at %v cut %s short", r.Plan.Chaos, describe.Count(short, "fault"))),
+		}, func(line string) bool { return line == "" })
 	}
 	unsent := messagesLeftOut(r)
 	if len(unsent) > mostLeftOut {
