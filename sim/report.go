@@ -41,6 +41,9 @@ func (o Options) AskPorcupine(c *Case) {
 // Summary tells a run that has passed in about a dozen lines, and ends with what became of its messages. picture says how to see the run.
 func Summary(r *Result, picture string) string { return report.Summary(r, picture) }
 
+// LeftOut says what the plan of a run that has passed asks for in vain, such as a fault after the end of the chaos.
+func LeftOut(r *Result) []string { return report.LeftOut(r) }
+
 // WithNames puts first names for the ids of clients and their accounts, as cards and pictures do: ada for c0 and for u0.
 func WithNames(text string) string { return tape.WithNames(text) }
 

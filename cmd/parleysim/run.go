@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"slices"
 	"runtime/debug"
 	"strings"
 
@@ -25,7 +26,8 @@ func newRun(io stdio) *cobra.Command {
 		Use: "run --seed=SEED|--plan=FILE", Short: "Run one world",
 		Long: `run runs one world. If a check fails, it prints a card that explains the failure. Otherwise it tells
 a terminal what happened, what the plan asked for in vain, and what became of the messages. A pipe
-gets one line of counts. To see a world, use report or play.
+gets one line of counts, and standard error names what a plan of your own asked for in vain.
+To see a world, use report or play.
 
 A seed is a number or any text, such as a commit id. A plan is a JSON file. You can get one from
 run --save, shrink or fleet --out, and edit it.`,
@@ -68,7 +70,17 @@ func (c *runCommand) run() error {
 	for _, line := range r.Story {
 		fmt.Fprintln(c.out, line)
 	}
+	if c.plan != "" && isWrittenByHand(&p) {
+		for _, line := range sim.LeftOut(&r) {
+			fmt.Fprintln(c.err, "left out:", line)
+		}
+	}
 	return nil
+}
+
+// isWrittenByHand tells a person's plan from a generated one, which asks for more than can happen, on purpose.
+func isWrittenByHand(p *sim.Plan) bool {
+	return p.Seed == 0 || slices.ContainsFunc(p.Faults, func(f sim.Fault) bool { return f.At >= p.Chaos })
 }
 
 // picture is the command that draws the world. report turns no checker off, and runs no world twice.

@@ -10,7 +10,7 @@ import (
 	"parley/internal/proctest"
 )
 
-// At a terminal, run tells the story, with a fault that came too late. A pipe gets its one line.
+// At a terminal, run tells the story, with a fault that came too late. A pipe gets its one line, and standard error the warning.
 func TestRunTellsATerminalTheStory(t *testing.T) {
 	const plan = `{"clients": 2, "chaos": "3s", "faults": [{"at": "10s", "for": "1s", "kind": "power-cut"}],
 		"ops": [{"client": 0, "op": "send", "to": 1, "at": "2s", "text": "Tea?"}]}`
@@ -24,7 +24,8 @@ func TestRunTellsATerminalTheStory(t *testing.T) {
 		t.Errorf("exit %d\n%s", code, text)
 	}
 	piped := parleysimIn(t.Context(), plan, "run", "--plan=-")
-	if strings.Count(piped.out, "\n") != 1 || !strings.HasSuffix(piped.out, ": nothing found\n") || piped.err != "" {
+	if strings.Count(piped.out, "\n") != 1 || !strings.HasSuffix(piped.out, ": nothing found\n") ||
+		!strings.HasPrefix(piped.err, "left out: fault 1 (power-cut at 10s) never struck") {
 		t.Errorf("a pipe gets:\n%s%s", piped.out, piped.err)
 	}
 }

@@ -58,6 +58,14 @@ func TestFormsOfWords(t *testing.T) {
 	}
 }
 
+// A German infinitive finds its verb, in a text with an address too.
+func TestGermanVerbs(t *testing.T) {
+	f := newFixture(t, "ada")
+	f.forgiving = true
+	m := f.say("ada", "ada", "Sie kauft, arbeitete und hat die Rechnung gemacht: max@firma.at")
+	f.finds("ada", "kaufen arbeiten machen Rechnungen", m)
+}
+
 // Forms add no other words, and none where a search is exact. They never make a minus leave out more.
 func TestFormsStayWithinTheirWord(t *testing.T) {
 	f := newFixture(t, "ada")

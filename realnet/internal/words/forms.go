@@ -16,7 +16,8 @@ import (
 type language struct {
 	script  *unicode.RangeTable
 	stemmer func(*snowballstem.Env) bool
-	endings []ending // the first is the empty one
+	endings []ending                   // the first is the empty one
+	more    func(word string) []string // if set, it gives the forms that the stemmer does not know
 
 	// notInEnglish keeps its forms out of English texts. To the German stemmer, "note" is a form of "not".
 	notInEnglish bool
@@ -38,6 +39,9 @@ const minRoot = 2
 
 // forms lists the other forms of a folded word, as far as mayExist lets them pass. It is asked first, because stemming is slower.
 func (l *language) forms(word string, mayExist func(term string) bool) (forms []string) {
+	if l.more != nil {
+		forms = slices.DeleteFunc(l.more(word), func(form string) bool { return !mayExist(form) })
+	}
 	for _, own := range l.endings {
 		root, fits := strings.CutSuffix(word, own.folded)
 		if !fits || utf8.RuneCountInString(root) < minRoot {

@@ -17,7 +17,7 @@ import (
 var languages = sync.OnceValue(func() []language {
 	return []language{
 		{script: unicode.Latin, stemmer: english.Stem, endings: endingsOf(englishEndings)},
-		{script: unicode.Latin, stemmer: german.Stem, endings: endingsOf(germanEndings), notInEnglish: true},
+		{script: unicode.Latin, stemmer: german.Stem, endings: endingsOf(germanEndings), notInEnglish: true, more: germanVerbForms},
 		{script: unicode.Latin, stemmer: french.Stem, endings: endingsOf(frenchEndings), notInEnglish: true},
 		{script: unicode.Latin, stemmer: spanish.Stem, endings: endingsOf(spanishEndings), notInEnglish: true},
 		{script: unicode.Cyrillic, stemmer: russian.Stem, endings: endingsOf(russianEndings + russianVerbEndings + reflexive(russianVerbEndings))},
@@ -25,7 +25,7 @@ var languages = sync.OnceValue(func() []language {
 })
 
 // englishWords are common in English, and rare in the other languages.
-var englishWords = strings.Fields("the to and of is for that you we this with not be are have at can them her off")
+var englishWords = strings.Fields("the to and of is for that you we this with not are have can them off from what just")
 
 const (
 	englishEndings = `s e es ed ing ings y ys ie ies ied ying ly ment ments ion ions ation ations`
@@ -46,6 +46,18 @@ const (
 	russianVerbEndings = `ть ти л ла ло ли ю у ешь ет ем ете ут ют ишь ит им ите ат ят й йте и ить ил ила ило или ыть ыл ыла ыло ыли
 		уй уйте ую ует уют н на но ны ен ена ено ены нный нная нное нные `
 )
+
+// germanVerbForms conjugates what may be the infinitive of a regular verb. Snowball leaves a verb's t alone.
+func germanVerbForms(word string) (forms []string) {
+	root, isInfinitive := strings.CutSuffix(word, "en")
+	if !isInfinitive || !hasLongerForms(root) {
+		return nil
+	}
+	if strings.HasSuffix(root, "t") || strings.HasSuffix(root, "d") {
+		root += "e"
+	}
+	return []string{root + "t", root + "te", root + "ten", root + "test", "ge" + root + "t"}
+}
 
 // reflexive gives the endings of Russian verbs with their reflexive suffix.
 func reflexive(endings string) (list string) {

@@ -16,13 +16,14 @@ import (
 // maxAliases is how many lines of replica.Search.Aliases count.
 const maxAliases = 32
 
-var filterWithName = regexp.MustCompile(`(?i)(?:^|\s)[-−－]?(?:from|in)[:：]`)
+// authorFilter leaves out in:, behind which a name without a sign is a room's.
+var authorFilter = regexp.MustCompile(`(?i)(?:^|\s)[-−－]?from[:：]`)
 
 // withoutDisplayNames turns from:Nora Quist and @Nora Quist into from:@nq and @nq. It leaves alone what is in quotes, or may be
 // the name of a deleted account.
 func withoutDisplayNames(people markup.Directory, text string) string {
 	isQuoted := func(at int) bool { return strings.Count(text[:at], `"`)%2 == 1 }
-	for _, filter := range slices.Backward(filterWithName.FindAllStringIndex(text, -1)) {
+	for _, filter := range slices.Backward(authorFilter.FindAllStringIndex(text, -1)) {
 		at := filter[1]
 		if !isQuoted(at) && beginsWithFullName(people, text[at:]) {
 			text = text[:at] + "@" + text[at:]

@@ -24,9 +24,10 @@ func TestOnlyAMinusOutsideOfQuotesExcludes(t *testing.T) {
 func TestSearchKnowsDisplayNames(t *testing.T) {
 	people := markup.NewDirectory([]markup.Person{{Name: "nq", DisplayName: "Nora Quist"}, {Name: "nv", DisplayName: "Nora Vik"}})
 	for typed, want := range map[string]string{
-		"from:Nora Vik word":               "from:@nv word",
-		"-in:nora quist -from:@Nora Vik x": "-in:@nq -from:@nv x",
-		`from:nq vik "from:Nora Vik"`:      `from:nq vik "from:Nora Vik"`,
+		"from:Nora Vik word":              "from:@nv word",
+		"-from:nora quist in:@Nora Vik x": "-from:@nq in:@nv x",
+		"in:nora vik":                     "in:nora vik",
+		`from:nq vik "from:Nora Vik"`:     `from:nq vik "from:Nora Vik"`,
 	} {
 		if got := withoutDisplayNames(people, typed); got != want {
 			t.Errorf("%s becomes %s, want %s", typed, got, want)

@@ -12,7 +12,7 @@ import { directoryOf, typedNames, withAccount } from '../../chat/typed_names.js'
 const FILTER_OF_LEVEL_7 = /(from|in|before|after)[:：]/i;
 const FILTER_OF_LEVEL_9 = /(^|\s)[-−－]?(on|during|has|is|hasmy|to|with|creator|type)[:：]/i;
 
-const NAME_WITHOUT_SIGN = /(?<=(?:^|\s)[-−－]?(?:from|in)[:：])(?=\p{L})/giu;
+const AUTHOR_WITHOUT_SIGN = /(?<=(?:^|\s)[-−－]?from[:：])(?=\p{L})/giu;
 const MAX_ALIASES = 32;
 
 const forgives = () => state.hello.level >= 9;
@@ -27,7 +27,7 @@ const displayNamesIn = (text) => typedNames(text, everybody()).filter(({ typed }
 
 /** withAccounts turns from:Nora Quist and @Nora Quist into from:@nq and @nq. @param {string} text */
 function withAccounts(text) {
-  const signed = text.replace(NAME_WITHOUT_SIGN, (_, at) => {
+  const signed = text.replace(AUTHOR_WITHOUT_SIGN, (_, at) => {
     const [name] = typedNames(`@${text.slice(at)}`, everybody());
     return name?.start === 0 && name.account && name.typed.includes(' ') ? '@' : '';
   });
