@@ -95,6 +95,11 @@ var thePage = sync.OnceValue(func() pageVersion {
 func linkPage(sources map[string]string) pageVersion {
 	sources = maps.Clone(sources)
 	joined := joinModules(sources)
+	for name, text := range sources {
+		if path.Ext(name) == ".js" {
+			sources[name] = withoutSpaces(text)
+		}
+	}
 	all, _ := json.Marshal(sources) // sorted by name
 	version := fmt.Sprintf("%.8x", sha256.Sum256(all))
 	texts := map[string]string{}

@@ -55,3 +55,26 @@ func withoutLastComment(line string) string {
 	}
 	return found[1]
 }
+
+var spacedPunctuation = regexp.MustCompile(` *([=,;:{}()\[\]?&|>]) *`)
+
+// withoutSpaces removes the spaces around punctuation from a script. Like withoutComments it parses nothing, and keeps the lines.
+// So it spares all between the first and the last sign in a line that may delimit a string or a pattern, and any line of a template.
+func withoutSpaces(script string) string {
+	var kept strings.Builder
+	squeeze := func(code string) string { return spacedPunctuation.ReplaceAllString(code, "$1") }
+	for line := range strings.Lines(script) {
+		const delimiters = `'"/`
+		first := strings.IndexAny(line, delimiters)
+		end := strings.LastIndexAny(line, delimiters) + 1
+		switch {
+		case strings.Contains(line, "`") || strings.Contains(line, "${"):
+			kept.WriteString(line)
+		case first < 0:
+			kept.WriteString(squeeze(line))
+		default:
+			kept.WriteString(squeeze(line[:first]) + line[first:end] + squeeze(line[end:]))
+		}
+	}
+	return kept.String()
+}

@@ -25,3 +25,18 @@ func TestWithoutComments(t *testing.T) {
 		}
 	}
 }
+
+// Spaces around punctuation go, but none in a string, a pattern or a template, and none that parts two words or two operators.
+func TestWithoutSpaces(t *testing.T) {
+	for source, want := range map[string]string{
+		"const f = (a, b) => a ? { b: [1, 2] } : a && b;\n": "const f=(a,b)=>a?{b:[1,2]}:a&&b;\n",
+		"f(a, 'b, c', \"d: e\", g);\nh(i, j);\n":            "f(a,'b, c', \"d: e\",g);\nh(i,j);\n",
+		"x = /a, b/ instanceof RegExp;\n":                   "x=/a, b/ instanceof RegExp;\n",
+		"return a - -b + +c < !--d;\n":                      "return a - -b + +c < !--d;\n",
+		"f(`a, ${g(\nb, c)}: d, ${h(\ne)}, i`);\n":          "f(`a, ${g(\nb, c)}: d, ${h(\ne)}, i`);\n",
+	} {
+		if got := withoutSpaces(source); got != want {
+			t.Errorf("%q became %q, want %q", source, got, want)
+		}
+	}
+}
