@@ -48,7 +48,7 @@ func TestInvitesAndTheClusterView(t *testing.T) {
 	c.kill(3)
 	ada.sees(".health", "n3 does not answer")
 	c.kill(2)
-	ada.sees(".health", "No majority")
+	ada.sees(".health", "Too few servers are up")
 }
 
 // A server that knows the public name of its page prints invites as links.

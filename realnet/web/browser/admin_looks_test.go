@@ -76,7 +76,7 @@ func TestLooksOfAdministration(t *testing.T) {
 	ada.lookBehind("admin-choice", "Invited people", "Who can sign up")
 	ada.click("Longest message")
 	ada.submit("value", "big")
-	ada.lookBehind("admin-range", "must be a whole number from 1 to 65,536")
+	ada.lookBehind("admin-range", "must be a size from 1 byte to 64 KiB")
 	ada.lookBehind("admin-room", "Its owners", "Rooms", "#lunch Public")
 	ada.click("Accounts")
 	ada.sees(".entries", "Suspended")

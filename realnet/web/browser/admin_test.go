@@ -280,7 +280,7 @@ func TestAdministrationByKeyboardAndBack(t *testing.T) {
 	tabTo("Longest message")
 	ada.keys("\r")
 	ada.submit("value", "20,000")
-	ada.until("document.activeElement.id === 'setting-max-body' && document.activeElement.textContent.includes('20,000')")
+	ada.until("document.activeElement.id === 'setting-max-body' && document.activeElement.textContent.includes('19.5 KiB')")
 
 	c.person(chat.Signup{Name: "bob"}).say("#general", "not read yet")
 	ada.sees("#rooms .badge", "1")

@@ -310,7 +310,7 @@ func TestLostFileAndAdministrationOfFiles(t *testing.T) {
 
 	ada.clicks("Administration", "Settings", "Largest file")
 	ada.submit("value", "2GiB")
-	ada.sees(".row", "2GiB")
+	ada.sees(".row", "2 GiB")
 	ada.click("Cluster")
 	for _, text := range []string{"1 file (1.5 KiB) stored", "1 file lost", "It holds 1 file (1.5 KiB)"} {
 		ada.sees(".entries", text)

@@ -24,7 +24,7 @@ func TestDoubtInThePage(t *testing.T) {
 	ada.shows("still here")
 	ada.until("dispatchEvent(new Event('focus')), all('#administration').length")
 	ada.click("Administration")
-	ada.sees(".hint", "2 in doubt")
+	ada.sees(".hint", "2 not confirmed")
 	ada.look("accounts-in-doubt")
 	ada.clickAmong(".row", "Member")
 	ada.sees(".caution", "does not confirm lea")

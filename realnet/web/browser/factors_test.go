@@ -182,7 +182,7 @@ func TestRequiredFactorAndLostPhone(t *testing.T) {
 	c.awaitLevel()
 	ada.click("Administration")
 	ada.clickAmong(".tabs a", "Settings")
-	ada.clicks("Second factor", "Required", "Save")
+	ada.clicks("Two-factor authentication", "Required", "Save")
 	ada.sees("#setting-second-factor .value", "Required")
 	ada.look("settings-signin")
 	ada.click("Close")

@@ -36,7 +36,7 @@ const stateOf = (a) =>
   a.suspended
     ? tag('Suspended', true)
     : a.removed || a.inDoubt
-      ? tag(a.removed ? 'Removed' : 'In doubt', true)
+      ? tag(a.removed ? 'Removed' : 'Not confirmed', true)
       : isUnclaimed(a)
         ? tag('Unclaimed')
         : a.bot && !a.hasToken && tag('No token');

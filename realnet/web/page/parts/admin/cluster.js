@@ -92,7 +92,7 @@ const HEALTH = {
   'no backup': 'All is well, but there is no backup',
   'one copy': 'One server and no backup: if its disk fails, everything is lost',
   degraded: 'It works, but needs attention',
-  'no majority': 'No majority: nothing can be sent',
+  'no majority': 'Too few servers are up: nothing can be sent',
   full: 'No disk space: nothing can be sent',
 };
 
@@ -100,7 +100,7 @@ const HEALTH = {
 export function clusterSection() {
   const summary = el('div', { role: 'status' }, el('p.hint', 'Asking the servers…'));
   const [servers, backups, certificates] = [el('tbody'), el('ul.entries'), el('ul.entries')];
-  const columns = ['Server', 'State', 'Applied', 'Behind', 'Free disk'].map((name) => el('th', { scope: 'col' }, name));
+  const columns = ['Server', 'State', 'Changes', 'Behind', 'Free disk'].map((name) => el('th', { scope: 'col' }, name));
   const files = el('ul.entries');
   const filesGroup = el('div.group', el('h3', 'Files'), files);
   const pushes = el('ul.entries');

@@ -9,7 +9,7 @@ import { Refusal } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { directory, oneLine, titleOf } from '../../chat/people.js';
 
-export const FINAL = 'That cannot be undone. Backups keep their copies until they are pruned.';
+export const FINAL = 'That cannot be undone. Backups keep their copies until they are deleted.';
 
 /** @param {Received.ErasurePreview} preview */
 export const filesIn = ({ files }) =>

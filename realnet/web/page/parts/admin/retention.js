@@ -31,7 +31,7 @@ export function retentionSection() {
     if (!hasErasure()) throw new Refusal('E_OLDER_SERVER');
     showRows(cluster, [await clusterRetention()], (seconds) =>
       row('retention-cluster', () => chooseRetention(), {
-        title: 'The cluster',
+        title: 'The whole team',
         text: 'Direct conversations, groups, and rooms without a retention of their own.',
         after: el('span.value', shown(seconds)),
       }),
@@ -117,7 +117,7 @@ export async function chooseRetention(room) {
     el(
       'fieldset.choices',
       el('legend.unseen', 'Retention'),
-      room && choice(`As the cluster: ${shown(inherited).toLowerCase()}`, '0', own === 0),
+      room && choice(`As the whole team: ${shown(inherited).toLowerCase()}`, '0', own === 0),
       choice('Keep everything', room ? `${FOREVER}` : '0', room ? own < 0 : own === 0),
       limited,
     ),

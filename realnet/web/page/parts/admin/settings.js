@@ -3,6 +3,7 @@
 
 /** @import { Section } from './admin.js' */
 import { checkbox, dialog, el, field, formDialog, toast } from '../../lib/dom.js';
+import { count, size } from '../../lib/numbers.js';
 import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { refreshPolicy } from '../../chat/signin.js';
@@ -24,17 +25,20 @@ const WORDS = {
       'If it is required, only guests and bots sign in with a password. Who has not linked their account needs a reset link once they are signed out.',
     ],
     'second-factor': [
-      'Second factor',
+      'Two-factor authentication',
       'If it is required, people with only a password add a passkey or an app when they sign in.',
     ],
     'session-max': [
-      'Longest session',
-      'How long a device stays signed in, such as 12h or 30d. With off, only company accounts have a limit: 30 days.',
+      'Stay signed in for',
+      'How long a device stays signed in. If it is off, only company accounts have a limit: 30 days.',
     ],
-    'unconfirmed-max': ['Longest doubt', 'How long people stay signed in while the provider does not confirm them.'],
+    'unconfirmed-max': [
+      'If company sign-in is down',
+      'How long people stay signed in while your company’s sign-in cannot confirm them.',
+    ],
     'session-idle': [
-      'Idle sessions',
-      'How long a device that is not in use stays signed in, such as 12h or 30d. With off it is 90 days.',
+      'Unused devices',
+      'How long a device that is not in use stays signed in. If it is off, that is 90 days.',
     ],
     'login-policy': [
       'Devices at a time',
@@ -49,19 +53,19 @@ const WORDS = {
       'Hide who has an account',
       'Whether a sign-in with an unknown name gets the same answer as a wrong password.',
     ],
-    'auth': ['Passwords', 'Whether signing in needs one. This is fixed when a cluster is made.'],
+    'auth': ['Passwords', 'Whether signing in needs one. This is fixed when Parley is set up.'],
     'max-devices': ['Devices per account', 'How many browsers and terminals one account can be signed in on.'],
     'max-logins': ['Sign-ins per day', 'How often one account can sign in on a new device in a day.'],
     'max-invites': ['Open invites', 'How many open invites one administrator can have.'],
   },
   'Messages': {
-    'max-body': ['Longest message', 'In bytes. A Latin letter takes one, other characters up to four.'],
+    'max-body': ['Longest message', '1 KiB is about 1,000 Latin letters, or 340 Chinese characters.'],
     'send-rate': [
       'Messages per second',
       'How fast one account can go on writing. 0 turns off this limit and several others.',
     ],
     'send-burst': ['Messages at once', 'How many one account can send before the limit per second applies.'],
-    'daily-bytes': ['Text per day', 'How many bytes one account can write in a day.'],
+    'daily-bytes': ['Text per day', 'How much one account can write in a day. 1 MiB is about a million letters.'],
     'max-queue': [
       'Waiting messages',
       'How many can wait for somebody who is away. Then further direct messages are refused.',
@@ -70,7 +74,7 @@ const WORDS = {
       'Editing',
       'For how long authors can edit a message. An edit erases the earlier text. Only an operator can change this.',
     ],
-    'take-back': ['Taking back', 'For how long authors can take a message back. Only an operator can change this.'],
+    'take-back': ['Deleting', 'For how long authors can delete a message. Only an operator can change this.'],
     'max-reactions': ['Reactions', 'How many different emoji one message can have.'],
     'max-blocked': ['Blocked people', 'How many people one account can block.'],
   },
@@ -82,43 +86,28 @@ const WORDS = {
     'max-added': ['People added, in all', 'How many memberships one account can make by adding people to rooms.'],
     'max-added-person': ['Rooms per added person', 'To how many rooms one account can add the same person.'],
     'max-added-room': ['People added to one room', 'How many people a member who is no owner can add to a room.'],
-    'cluster-rooms': ['Rooms in all', 'How many active rooms the cluster can have.'],
+    'cluster-rooms': ['Rooms in all', 'How many active rooms the team can have.'],
     'cluster-memberships': ['Memberships in all', 'How many members all rooms can have together.'],
   },
   'Files': {
-    'max-file': ['Largest file', 'How large one file can be, such as 100MiB or 2GiB.'],
-    'file-quota': [
-      'Files per account',
-      'How much the files of one account can take in all, such as 10GiB. With off there is no limit.',
-    ],
-    'guest-daily-files': [
-      'Uploads of a guest per day',
-      'How much one guest can upload in a day, such as 250MiB. With off there is no limit.',
-    ],
-    'file-quota-cluster': [
-      'Files in all',
-      'How much all files can take together, such as 500GiB. With off only the disks or the bucket limit them.',
-    ],
+    'max-file': ['Largest file', 'How large one file can be.'],
+    'file-quota': ['Files per account', 'How much the files of one account can take in all.'],
+    'guest-daily-files': ['Uploads of a guest per day', 'How much one guest can upload in a day.'],
+    'file-quota-cluster': ['Files in all', 'How much all files can take together.'],
   },
   'Notifications': {
     'push': [
       'Push notifications',
       'Whether the servers notify devices on which Parley is closed. The browsers’ push services cannot read the text. Only an operator can change this.',
     ],
-    'push-delay': [
-      'Time to read first',
-      'How long a message can be read elsewhere before it is pushed, such as 10s or 2m.',
-    ],
+    'push-delay': ['Time to read first', 'How long a message can be read elsewhere before a notification is sent.'],
     'push-hosts': [
       'More push services',
       'Hosts that the servers send to, besides those of Google, Mozilla, Microsoft and Apple. Only an operator can change this.',
     ],
   },
   'Backups': {
-    'backup-every': [
-      'Time between backups',
-      'How often each server makes one: 1d is daily, 6h every six hours, off never. A server’s own schedule wins.',
-    ],
+    'backup-every': ['Time between backups', 'How often each server makes one. A server’s own schedule wins.'],
     'backup-keep': ['Backups to keep', 'How many each server keeps. It deletes older ones.'],
     'backup-recipient': [
       'Encryption',
@@ -127,8 +116,8 @@ const WORDS = {
   },
   'Other': {
     'lease': ['Time until offline', 'For how many seconds a silent device still counts as in use.'],
-    'page-accounts': ['Names per answer', 'How many names a server sends for one request.'],
-    'page-messages': ['Messages per answer', 'How many messages a server sends for one request.'],
+    'page-accounts': ['Names loaded at once', 'How many names a list can load in one step.'],
+    'page-messages': ['Messages loaded at once', 'How many messages a conversation can load in one step.'],
   },
 };
 
@@ -158,6 +147,31 @@ const CHOICES = {
 /** @param {string} digits */
 const grouped = (digits) => BigInt(digits).toLocaleString();
 
+const IN_BYTES = ['max-body', 'daily-bytes']; // servers take only a number for these
+/** @type {Record<string, string>} */
+const TIME_UNITS = { s: 'second', m: 'minute', h: 'hour', d: 'day' };
+
+/** inWords writes out the units of sizes and times: 12h is 12 hours. @param {string} text */
+const inWords = (text) =>
+  text
+    .replace(/(\d+)([smhd])(?![a-z])/g, (_, n, unit) => `${count(Number(n), TIME_UNITS[unit])} `)
+    .replace(/(\d)(([KMGT]i)?B)/g, '$1 $2')
+    .replace(/ ( |$)/g, '$1');
+
+/** bytesIn gives the digits of a size such as 64 MiB, or nothing. @param {string} text */
+function bytesIn(text) {
+  const [, n, unit] = text.toUpperCase().match(/^(\d+(?:\.\d+)?) *([KMGT])I?B$/) ?? [];
+  return unit ? `${Math.round(Number(n) * 1024 ** ' KMGT'.indexOf(unit))}` : '';
+}
+
+/** asValue reads what describe has written, and gives it as servers take it. @param {Setting} s @param {string} typed */
+function asValue({ name, range, hasUnits }, typed) {
+  if (IN_BYTES.includes(name) && bytesIn(typed)) return bytesIn(typed);
+  if (hasUnits) return typed.replace(/(?:(s)econd|(m)inute|(h)our|(d)ay)s?| /g, '$1$2$3$4');
+  // as the page writes numbers
+  return range && /^\d{1,3}([\s,.'’]\d{3})+$/.test(typed) ? typed.replace(/\D/g, '') : typed;
+}
+
 /** @param {Received.Setting} setting @param {boolean} unlimited send-rate is 0 */
 function describe({ name, value, allowed, meaning }, unlimited) {
   const group = Object.keys(WORDS).find((g) => Object.hasOwn(WORDS[g], name)) ?? 'Other';
@@ -165,15 +179,19 @@ function describe({ name, value, allowed, meaning }, unlimited) {
   const range = allowed
     .match(/^(\d+) to (\d+)$/)
     ?.slice(1)
-    .map(grouped)
+    .map((digits) => (IN_BYTES.includes(name) ? size(Number(digits)) : grouped(digits)))
     .join(' to ');
+  const hasUnits = /\d[a-z]+ to \d/i.test(allowed);
+  const isRound = IN_BYTES.includes(name) && bytesIn(size(Number(value))) === value; // so saving it changes nothing
+  const written = hasUnits ? inWords(value) : isRound ? size(Number(value)) : value;
   return {
     name,
-    value,
+    value: written,
+    hasUnits,
     group,
     title,
     range,
-    allowed,
+    allowed: hasUnits ? inWords(allowed) : allowed,
     text:
       unlimited && meaning.includes('off where send-rate is 0')
         ? `${text} Off while “Messages per second” is 0.`
@@ -182,7 +200,11 @@ function describe({ name, value, allowed, meaning }, unlimited) {
     fixed: meaning.endsWith('; fixed') || meaning.endsWith('only operators set it'),
     shown:
       CHOICES[`${name}=${value}`] ??
-      (range ? grouped(value) : name === 'backup-recipient' && value === 'off' ? 'Off' : value || 'Not set'),
+      (IN_BYTES.includes(name)
+        ? size(Number(value))
+        : range
+          ? grouped(value)
+          : written.replace(/^off$/, group === 'Files' ? 'No limit' : 'Off') || 'Not set'),
   };
 }
 
@@ -231,7 +253,7 @@ function renderField({ name, value, title, choices, range, allowed }) {
   return field(
     'Value',
     'value',
-    { value, required: false, maxLength: 250, inputMode: range ? 'numeric' : 'text' },
+    { value, required: false, maxLength: 250, inputMode: range && !IN_BYTES.includes(name) ? 'numeric' : 'text' },
     range ? `From ${range}.` : `Allowed: ${allowed}.`,
   );
 }
@@ -242,14 +264,14 @@ function showSetting(s) {
   const hint = el('p.hint', 'In commands and refusals it is called ', el('code', s.name), '.');
   if (s.fixed) return dialog(s.title, text, el('p', el('b', s.shown)), hint);
   return formDialog(s.title, [text, renderField(s), hint], 'Save', async (values) => {
-    const typed = values.value.trim();
-    // as the page writes numbers
-    const value = s.range && /^\d{1,3}([\s,.'’]\d{3})+$/.test(typed) ? typed.replace(/\D/g, '') : typed;
+    const value = asValue(s, values.value.trim());
     await runNow({ set: { name: s.name, value } }).catch((error) => {
       if (error.code === 'E_NO_PROVIDER') throw new Error('An operator must run parleyd sso set first.');
       if (error.code === 'E_LINK_NEEDED')
         throw new Error('Link your own account first, under Settings and Signing in.');
-      const wanted = s.range ? `The value must be a whole number from ${s.range}` : `Allowed: ${s.allowed}`;
+      const wanted = s.range
+        ? `The value must be ${IN_BYTES.includes(s.name) ? 'a size' : 'a whole number'} from ${s.range}`
+        : `Allowed: ${s.allowed}`;
       throw error.code === 'E_BAD_SETTING'
         ? Object.assign(new Error(`Nothing was changed. ${wanted}.`), { field: 'value' })
         : error;

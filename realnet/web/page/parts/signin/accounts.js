@@ -34,6 +34,7 @@ export const wordsOf = (a) =>
     password: isActive(a) && !waysOf(a),
     removed: a.removed && !a.suspended,
     doubt: a.inDoubt,
+    'not confirmed': a.inDoubt,
   }).flatMap(([word, holds]) => (holds ? [word] : []));
 
 /** countWays says nothing in a team that uses only passwords. @param {Account[]} all */
@@ -45,7 +46,7 @@ export function countWays(all) {
     linked: 'linked',
     password: 'with only a password',
     removed: 'removed at the provider',
-    doubt: 'in doubt',
+    doubt: 'not confirmed',
   })
     .flatMap(([word, text]) => (words.includes(word) ? `${words.filter((w) => w === word).length} ${text}` : []))
     .join(' · ');
