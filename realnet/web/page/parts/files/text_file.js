@@ -1,8 +1,10 @@
-// A text file opens below its card. Its characters become one text node, so HTML, SVG and Markdown stay as written.
+// A text file opens below its card. Its characters become text nodes, so HTML, SVG and Markdown stay as written.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { button, el, icon } from '../../lib/dom.js';
+import { button, el, fill, icon } from '../../lib/dom.js';
 import { size } from '../../lib/numbers.js';
+import { renderColours } from './ansi.js';
+import { ENCODINGS, guessEncoding } from './encoding.js';
 import { readBeginning } from './source.js';
 
 const MAX_BYTES = 256 << 10;
@@ -21,27 +23,51 @@ export function mayBeText({ name, type }) {
   return !type.startsWith('image/') && (!ending || ENDINGS.includes(ending.toLowerCase()));
 }
 
-/** @param {Uint8Array} bytes @param {boolean} isCut the last character may lack its end */
-function decode(bytes, isCut) {
-  const encoding = { '255,254': 'utf-16le', '254,255': 'utf-16be' }[bytes.slice(0, 2).join()] ?? 'utf-8';
-  const text = new TextDecoder(encoding).decode(bytes, { stream: isCut });
-  // nothing beyond ASCII was valid, as in an export from Excel
-  const isLegacy = encoding === 'utf-8' && text.includes('\ufffd') && !/[\u0080-\ufffc]/.test(text);
-  return isLegacy ? new TextDecoder('windows-1252').decode(bytes) : text;
+/** certainEncoding is empty if the bytes do not say what they are. @param {Uint8Array} bytes */
+function certainEncoding(bytes) {
+  const marked = { '255,254': 'utf-16le', '254,255': 'utf-16be', '239,187': 'utf-8' }[bytes.slice(0, 2).join()];
+  if (marked) return marked;
+  const text = new TextDecoder().decode(bytes, { stream: bytes.length === MAX_BYTES });
+  if (text.includes('\x1b$B')) return 'iso-2022-jp';
+  // A log may have a few damaged characters. Other encodings form valid ones only by chance.
+  const [valid, invalid] = [/[\x80-\ufffc]/g, /\ufffd/g].map((pattern) => text.match(pattern)?.length ?? 0);
+  return valid >= 3 * invalid ? 'utf-8' : '';
+}
+
+/** renderChoice lets the reader correct a guess. @param {string} guess @param {(encoding: string) => unknown} show */
+function renderChoice(guess, show) {
+  const options = Object.entries(ENCODINGS).map(([value, [name]]) => el('option', { value }, `${name} (${value})`));
+  const select = el(
+    'select',
+    { onchange: () => show(select.value) },
+    options,
+    el('option', { value: 'utf-8' }, 'UTF-8'),
+  );
+  select.value = guess;
+  return el('small', el('label', 'If it looks wrong, choose another encoding: ', select));
 }
 
 /** @param {Received.File} f */
 async function renderContent(f) {
   const isCut = f.size > MAX_BYTES;
-  const text = decode(await readBeginning(f, MAX_BYTES), isCut);
-  if (text.includes('\0')) return el('div.file-text', el('small', 'This file is not text. You can download it.'));
-  const view = el('section', { tabIndex: 0 }, el('pre', text.replace(/\r\n?/g, '\n')));
+  const bytes = await readBeginning(f, MAX_BYTES);
+  const certain = certainEncoding(bytes);
+  if (!certain.startsWith('utf-16') && bytes.includes(0))
+    return el('div.file-text', el('small', 'This file is not text. You can download it.'));
+  const lines = el('pre');
+  const show = (/** @type {string} */ encoding) =>
+    fill(lines, renderColours(new TextDecoder(encoding).decode(bytes, { stream: isCut }).replace(/\r\n?/g, '\n')));
+  const encoding = certain || guessEncoding(bytes, navigator.languages);
+  const content = el(
+    'div.file-text',
+    el('section', { tabIndex: 0 }, show(encoding)),
+    !certain && renderChoice(encoding, show),
+    isCut && el('small', `These are the first ${size(MAX_BYTES)} of ${size(f.size)}. Download it for the rest.`),
+  );
   // These keys would select another message, and a tap would open the actions.
-  view.onkeydown = (event) => void (/^Arrow/.test(event.key) && !event.altKey && event.stopPropagation());
-  view.onclick = (event) => event.stopPropagation();
-  const note =
-    isCut && el('small', `These are the first ${size(MAX_BYTES)} of ${size(f.size)}. Download it for the rest.`);
-  return el('div.file-text', view, note);
+  content.onkeydown = (event) => void (/^Arrow/.test(event.key) && !event.altKey && event.stopPropagation());
+  content.onclick = (event) => event.stopPropagation();
+  return content;
 }
 
 /** renderTextFile is a card that opens and closes. @param {Received.File} f @param {Child} words @param {Child} download */
