@@ -139,7 +139,7 @@ func TestForwardAndCopyText(t *testing.T) {
 	ada.sees(".absent", "Cy Young")
 	ada.look("forwarded")
 	bob.takeBack(plan)
-	ada.sees(".linked", "taken back")
+	ada.sees(".linked", "was deleted")
 }
 
 // A text file opens in its message, up to a limit, as it was written. It goes with its message.

@@ -97,8 +97,8 @@ func TestReportAndRemove(t *testing.T) {
 	bob.until("Date.now = ((real) => () => real() + 2 * 86400000)(Date.now)") // for the page, the message is two days old
 	c.give(chat.Set{Name: "take-back", Value: "always"})
 	bob.until("all('.body')[0].parentNode.focus(), texts('.actions button').includes('Copy link') && !texts('.actions button').includes('Edit')")
-	bob.act(value[string](bob, "texts('.body')[0]"), "Take back")
-	bob.click("Take back")
+	bob.act(value[string](bob, "texts('.body')[0]"), "Delete")
+	bob.click("Delete")
 	bob.hasNoCopyOf("kept")
 }
 
@@ -125,7 +125,7 @@ func TestTakenBackLeavesNoCopy(t *testing.T) {
 	ada.click("Close")
 	takeBack(hit)
 	ada.click("Search")
-	ada.sees(".hits", "This message was taken back")
+	ada.sees(".hits", "This message was deleted")
 	ada.click("Close")
 
 	ada.visit("#/c/%d", pinned.Conversation)
@@ -227,7 +227,7 @@ func TestRetention(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	bob := open(t, c.url).signUp("bob")
-	ada.clicks("Administration", "Retention", "The cluster")
+	ada.clicks("Administration", "Retention", "The whole team")
 	for _, days := range []string{"0", "soon", "1.5", "36501"} {
 		ada.submit("days", days)
 		ada.sees(".error", "Nothing was changed")

@@ -156,7 +156,7 @@ func TestPageNoticesARollback(t *testing.T) {
 	}
 }
 
-// After a restore, another message gets the number of a lost one. Edits, replies and "Take back" do not reach it.
+// After a restore, another message gets the number of a lost one. Edits, replies and "Delete" do not reach it.
 func TestRestoreReusesMessageNumbers(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -176,8 +176,8 @@ func TestRestoreReusesMessageNumbers(t *testing.T) {
 	ada.say("another")
 	ada.act("lost", "Quote")
 	ada.say("reply")
-	ada.act("lost", "Take back")
-	ada.click("Take back")
+	ada.act("lost", "Delete")
+	ada.click("Delete")
 	ada.click("Close")
 	ada.act("kept", "Edit")
 	ada.say("edited")

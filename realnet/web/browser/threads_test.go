@@ -102,7 +102,7 @@ func TestThreadWhileTheLeaderIsKilled(t *testing.T) {
 	ada.keys("\r")
 	bobsThread.endsWith("for all @bob")
 	bob.tap(bob.middleOfLast("#thread li:nth-last-child(2) .body"), value[float64](bob, "Date.now() / 1000 + 1"))
-	bob.clicks("Take back", "Take back")
+	bob.clicks("Delete", "Delete")
 	adasThread.holds("question", "before", "just before", "for all @bob")
 
 	bob.until("!document.querySelector('dialog[open]')") // Back would close only the question

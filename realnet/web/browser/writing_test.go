@@ -74,8 +74,8 @@ func TestWriting(t *testing.T) {
 	ada.shows("x")
 	ada.act("x", "Edit")
 	ada.say(" ")
-	ada.click("Take back")
-	ada.sees(".notice", "taken back")
+	ada.click("Delete")
+	ada.sees(".notice", "was deleted")
 	ada.seesNo("#context *")
 
 	ada.until("all('.attach').length")
@@ -181,11 +181,11 @@ func TestLinksToMessages(t *testing.T) {
 	note := bob.say("bob", "a note")
 	links := ""
 	for _, m := range []chat.Result{note, first, second} {
-		links += fmt.Sprintf("%s/#/c/%d/%d\n", c.url, m.Conversation, m.Seq)
+		links += fmt.Sprintf("see %s/#/c/%d/%d\n", c.url, m.Conversation, m.Seq)
 	}
 	bob.say("#general", links+"https://a.example/#/c/1/1")
 	ada.openConversation("#general")
-	const quotes = "texts('.linked > bdi').join() === $[0]"
+	const quotes = "texts('.linked > :is(.body, .notice)').join() === $[0]"
 	ada.until(quotes, "the plan,a slip")
 	ada.is("all('.body a').map((a) => a.target).join() === ',,,_blank'")
 	ada.until("all('.body a')[1].click(), true")
@@ -204,7 +204,7 @@ func TestLinksToMessages(t *testing.T) {
 
 	bob.do(chat.Edit{In: secret, Seq: first.Seq, Body: "another plan"})
 	bob.do(chat.Unsend{In: secret, Seq: second.Seq})
-	ada.until(quotes, "another plan,This message was taken back.")
+	ada.until(quotes, "another plan,This message was deleted.")
 	bob.do(chat.ChangeRoom{Op: chat.RemoveMember, Room: secret, User: "ada"})
 	ada.until(quotes, "")
 }

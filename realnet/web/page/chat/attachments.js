@@ -9,7 +9,6 @@ import { renderPlain } from './text.js';
 /**
  * @typedef {{
  *   body: string,
- *   author?: number,
  *   files?: Received.File[],
  *   removedBy?: string,
  *   authorErased?: boolean,
@@ -57,18 +56,12 @@ export function textOf(m) {
 export const summaryOf = (m) => [textOf(m), ...namesOf(m)].join(' 📎 ').trim();
 
 /**
- * whyNoText is what stands in place of a message without a body. An imported one may have no author.
+ * whyNoText is what stands in place of a message without a body.
  * @param {Text} m @param {boolean} [several] it stands for those before it too
  */
-export const whyNoText = ({ author, removedBy, authorErased }, several) =>
+export const whyNoText = ({ removedBy, authorErased }, several) =>
   (several ? 'These messages were ' : 'This message was ') +
-  (authorErased
-    ? 'erased with the author’s account.'
-    : removedBy
-      ? `removed by ${labelOf(removedBy)}.`
-      : author === 0
-        ? 'deleted.'
-        : 'taken back.');
+  (authorErased ? 'erased with the author’s account.' : removedBy ? `removed by ${labelOf(removedBy)}.` : 'deleted.');
 
 /**
  * renderBrief shows the beginning of a message in a line. Names of files get no formatting.

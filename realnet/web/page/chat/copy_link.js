@@ -1,10 +1,7 @@
 // Puts a message's link or its text on the clipboard. If the browser forbids that, the user copies it.
 
 import { dialog, field, textFields, theDialog, toast } from '../lib/dom.js';
-import { state } from '../lib/state.js';
-
-/** @param {string} hash */
-export const wholeLink = (hash) => new URL(`/${hash}`, state.url).href;
+import { wholeLink } from './own_links.js';
 
 /** @param {string} text */
 export async function copyText(text) {

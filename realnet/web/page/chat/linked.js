@@ -1,20 +1,24 @@
-// The messages that links in a timeline lead to.
-// Each reader's page asks for them itself, so a quote shows only what that reader may read.
+// The messages that forwards and other links in a timeline lead to.
+// Each reader's page asks for them itself, so it shows only what that reader may read.
 
 /** @import { Message } from './conversations.js' */
 import { on, state } from '../lib/state.js';
 import { askNow } from '../net/connection.js';
 import { joined, pushedMessage, threadMessages } from './conversations.js';
 import { parse } from './markup.js';
-import { ownHash } from './text.js';
+import { TO_MESSAGE, forwardIn, ownHash } from './own_links.js';
 
 /**
- * @typedef {{conversation: number, seq: number, m?: Message}} Link
- *   without m, the message is on its way or cannot be read
+ * @typedef {{conversation: number, seq: number, m?: Message, place?: string, isHidden?: boolean}} Link
+ *   place: the name of its conversation. Without m, the message is on its way, or isHidden from this account
+ */
+/**
+ * @typedef {{hash: string, isForward: boolean, m?: Message, place: string, linked: Linked[]}} Linked
+ *   what stands below a text. Without m it is a forward that this account cannot read. linked: what m itself links to
  */
 
 const MAX_QUOTES = 3; // of one message
-const TO_MESSAGE = /^#\/c\/(\d{1,15})(?:\/t(?:\/\d+)?)?\/(\d{1,15})$/;
+const MAX_DEPTH = 2; // a forward of a forward
 
 /** @param {Message} [old] */
 const keep = (old) => old;
@@ -38,9 +42,10 @@ export class LinkedMessages {
         this.#renew((link) => link.conversation === push.event.conversation, keep);
     });
     // An answer that is on its way may be older than the change.
-    on('changed', (c) =>
-      this.#renew(({ conversation, seq, m }) => conversation === c.id && (!m || c.gone || seq < c.first)),
-    );
+    on('changed', (c) => {
+      this.#renew(({ conversation, seq, m }) => conversation === c.id && (!m || c.gone || seq < c.first));
+      this.#renew(({ conversation, m, place }) => conversation === c.id && m && c.name !== place, keep);
+    });
     on('erased', (isErased) => this.#renew(({ m }) => !m || isErased(m)));
     on('reconnected', () => this.#renew(() => true, keep));
     // A room that one has not joined sends no events.
@@ -52,18 +57,21 @@ export class LinkedMessages {
 
   clear = () => this.#links.clear();
 
-  /** of gives the messages that are at hand, and asks for the others. @param {string} body */
-  of(body) {
-    const hashes = body.includes('#/c/')
-      ? parse(body).flatMap((line) => line.spans.flatMap((span) => ownHash(span.target) || []))
-      : [];
-    return [...new Set(hashes)]
+  /** of gives the messages that are at hand, and asks for the others. @param {string} body @returns {Linked[]} */
+  of(body, depth = MAX_DEPTH) {
+    if (!depth || !body.includes('#/c/')) return [];
+    const lines = parse(body);
+    const forwards = lines.map(forwardIn);
+    return [...new Set(lines.flatMap((line) => line.spans.map((span) => ownHash(span.target))))]
       .filter((hash) => TO_MESSAGE.test(hash))
       .slice(0, MAX_QUOTES)
       .flatMap((hash) => {
         const [, conversation, seq] = hash.match(TO_MESSAGE)?.map(Number) ?? [];
         if (conversation && seq && !this.#links.has(hash)) this.#fetch(hash, { conversation, seq });
-        return this.#links.get(hash)?.m ?? [];
+        const { m, place = '', isHidden } = this.#links.get(hash) ?? {};
+        const isForward = forwards.includes(hash);
+        if (!m && !(isForward && isHidden)) return [];
+        return { hash, isForward, m, place, linked: m ? this.of(m.body, depth - 1) : [] };
       });
   }
 
@@ -82,10 +90,17 @@ export class LinkedMessages {
   /** @param {string} hash @param {Link} link */
   async #fetch(hash, link) {
     this.#links.set(hash, link);
-    const reply = await askNow({ history: { conversation: link.conversation, after: link.seq - 1, limit: 1 } }).catch(
-      () => undefined,
-    );
-    if (state.online) link.m = reply && threadMessages(reply.thread).find((m) => m.seq === link.seq);
+    try {
+      const { thread: t } = await askNow({
+        history: { conversation: link.conversation, after: link.seq - 1, limit: 1 },
+      });
+      link.m = threadMessages(t).find((m) => m.seq === link.seq);
+      link.place = t.room || (t.memberA === state.me.uid ? t.nameB : t.nameA);
+      link.isHidden = !link.m;
+    } catch (error) {
+      link.isHidden = /^E_NO(_SUCH|T_MEMBER)/.test(/** @type {{code: string}} */ (error).code);
+      if (state.online) link.m = undefined;
+    }
     this.#changed();
   }
 }

@@ -68,7 +68,7 @@ function mark(node) {
   node.className = !exists ? '' : name === state.me.name?.toLowerCase() ? 'named me' : 'named';
   if (exists) node.setAttribute('href', `#/to/${encodeURIComponent(name)}`);
   else node.removeAttribute('href');
-  if (exists && node.closest('article:not(:focus-within)')) node.tabIndex = -1; // as roveIn has done for the other links
+  if (exists && node.closest('article:not(:focus-within)')) node.tabIndex = -1; // as row.js has done for the other links
 }
 
 const shown = () => /** @type {HTMLElement[]} */ ([...document.querySelectorAll('a[data-name]')]);

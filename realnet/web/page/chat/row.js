@@ -1,11 +1,13 @@
 // One message in a timeline. describeRow decides all that a row shows, and renderRow draws it from that
 // description alone.
-// So a row needs to be drawn again exactly when its description changes.
+// So a row needs to be drawn again exactly when its description changes. Even then, its unchanged parts stay.
 
+/** @import { Keep, Part } from '../lib/dom.js' */
 /** @import { Conversation, Message } from './conversations.js' */
+/** @import { Linked } from './linked.js' */
 /** @import { Action } from './row_actions.js' */
 import { directed } from '../lib/direction.js';
-import { avatar, el, fill, icon } from '../lib/dom.js';
+import { avatar, el, icon, redraw } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
 import { hasBroadcasts, hasErasure, hasLevel9, isRoom, knowsLevel7, state } from '../lib/state.js';
 import { activityOf, asPicture } from './activity.js';
@@ -22,8 +24,9 @@ import {
   broadcastIn,
   clock,
   dateAndTime,
-  day,
+  dayAndTime,
   dayKey,
+  dayTitle,
   listed,
   mentions,
   renderLine,
@@ -46,6 +49,7 @@ const unfolded = new Set();
  * @typedef {'reply' | 'edit' | 'unfold' | 'markUnread'} TimelineAction
  *   the actions that a row leaves to its timeline
  */
+/** @typedef {(action: TimelineAction) => unknown} Act */
 /** @typedef {ReturnType<typeof describeRow>} Row */
 
 /** @param {Message} m */
@@ -64,7 +68,7 @@ export const isEditable = (m) =>
  * @param {{
  *   previous?: Message,
  *   quoted?: Message,
- *   linked?: Message[],
+ *   linked?: Linked[],
  *   isNew: boolean,
  *   inThread?: number,
  *   several?: boolean,
@@ -114,7 +118,7 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     answersMe:
       mentionable && hasBroadcasts() && refers === 'quote' && body !== '' && quoted && isMine(quoted) && !quoted.notice,
     quote: quoted && describeQuote(quoted, root ? `${thread}/${seq}` : linkToMessage(quoted)),
-    linked: linked.map((other) => describeQuote(other, linkToMessage(other))),
+    linked,
     alsoIn: inThread && m.placement === 'PLACEMENT_BOTH' ? (isRoom(c) ? c.name : 'the conversation') : '',
     reactions: body ? activity.reactions.map(describeReaction) : [],
     replies:
@@ -155,7 +159,7 @@ const describeReplies = ({ replies, repliers, lastReplyDate, unread }) => ({
   n: replies,
   repliers,
   who: listed(repliers.map(labelOf)),
-  last: when(lastReplyDate),
+  last: lastReplyDate,
   unread,
 });
 
@@ -183,98 +187,153 @@ function actionsFor(c, m, inThread, isPinned) {
   return actions;
 }
 
-/** @param {Row} row @param {string} id of the message's element @param {(action: TimelineAction) => unknown} act */
-export function renderRow(row, id, act) {
-  const { name, date, body, follows, fromServers } = row;
-  const time = el('time', { title: dateAndTime(date) }, clock(date));
-  const message = el('article', { id, tabIndex: -1 });
-  const attached = [renderReactions(row, id), renderReplies(row)];
+/**
+ * @param {Row} row
+ * @param {string} id of the message's element
+ * @param {Act} act
+ * @param {Element} [item] the row as it was drawn before
+ */
+export const renderRow = (row, id, act, item = el('li')) =>
+  redraw(item, (keep) => [
+    row.newDay && el('h2.line', timeOf(row.date, dayTitle)),
+    row.isNew && el('h2.line.new', 'New messages'),
+    drawMessage(
+      keep(id, () => rovingArticle(id)),
+      row,
+      act,
+    ),
+  ]);
+
+/** @param {HTMLElement} message @param {Row} row @param {Act} act */
+function drawMessage(message, row, act) {
+  const { body, notice, fromServers } = row;
+  const isMention = row.mentionable && (mentions(body, row.mentionable) || (row.broadcasts && broadcastIn(body)));
+  const classes = {
+    follows: row.follows,
+    mentioned: row.answersMe || isMention,
+    warning: isWarning(row),
+    resolved: fromServers && !isWarning(row),
+  };
+  for (const [name, isOn] of Object.entries(classes)) message.classList.toggle(name, !notice && Boolean(isOn));
   message.dataset.seq = `${row.seq}`;
-  if (row.notice) {
-    fill(message, renderPin(row), el('p.notice', el('b', nameOf(name)), ' ', renderNotice(body), ' ', time), attached);
-    // a topic is somebody's text
-    const actions = row.actions.filter((action) => action === 'report' || action === 'remove');
-    if (actions.length > 0 && /^(set|renamed) /.test(body)) offerActions(message, { ...row, actions }, act);
-  } else {
-    const isWarning = fromServers && !body.startsWith('Resolved');
-    const section = body.startsWith('A message was reported') ? 'reports' : 'cluster';
-    const showAuthor = () => showPerson(name);
-    const hasCard = !follows && row.author > 0 && hasAccount(name);
-    const picture =
-      !follows &&
+  // a topic is somebody's text
+  const actions = row.actions.filter(
+    (action) => !notice || (/^(set|renamed) /.test(body) && /report|remove/.test(action)),
+  );
+  redraw(message, (keep) => [
+    renderPin(row),
+    notice
+      ? keep(['notice', body, row.name, row.zoneChanges], () =>
+          el('p.notice', el('b', nameOf(row.name)), ' ', renderNotice(body), ' ', renderClock(row)),
+        )
+      : renderSaid(keep, row, message.id, act),
+    keep(['reactions', row.reactions, actions], () => renderReactions(row, message.id)),
+    keep(['replies', row.replies], () => renderReplies(row)),
+    offerActions(message, { ...row, actions }, act),
+  ]);
+  setStops(message, message.contains(document.activeElement) ? 0 : -1);
+  return message;
+}
+
+/** @param {Row} row */
+const isWarning = ({ fromServers, body }) => fromServers && !body.startsWith('Resolved');
+
+/** @param {Row} row */
+const renderClock = ({ date }) => el('time', { title: dateAndTime(date) }, clock(date));
+
+/** @param {Keep} keep @param {Row} row @param {string} id @param {Act} act */
+function renderSaid(keep, row, id, act) {
+  const { body, edited, alsoIn } = row;
+  const section = body.startsWith('A message was reported') ? 'reports' : 'cluster';
+  return [
+    keep(['author', row.name, row.author, row.follows, row.zoneChanges], () => renderAuthor(row)),
+    row.refers && body && keep(['quote', row.quote], () => renderQuote(row)),
+    body ? renderContent(keep, row, row.linked, id, act) : el('p.notice', row.absent),
+    isWarning(row) && state.me.admin && el('a', { href: `#/admin/${section}` }, `Look at the ${section}`),
+    body &&
+      (edited || alsoIn) &&
+      el('small', edited && 'edited', edited && alsoIn && ' · ', alsoIn && ['Also sent to ', el('bdi', alsoIn)]),
+    row.actions.includes('unsave') && el('small.saved', icon(ACTIONS.save.lines), 'Saved'),
+  ];
+}
+
+/** @param {Row} row */
+function renderAuthor(row) {
+  const { name, follows, fromServers } = row;
+  const showAuthor = () => showPerson(name);
+  const hasCard = !follows && row.author > 0 && hasAccount(name);
+  const author = el(follows ? 'b.unseen' : 'b', fromServers ? name : authorOf(name, row.program));
+  return [
+    !follows &&
       (fromServers
-        ? avatar('✓!'[Number(isWarning)])
-        : Object.assign(avatarOf(name), hasCard && { onclick: showAuthor }));
-    const author = el(follows ? 'b.unseen' : 'b', fromServers ? name : authorOf(name, row.program));
-    message.classList.toggle('follows', follows);
-    message.classList.toggle(
-      'mentioned',
-      Boolean(
-        row.answersMe ||
-        (row.mentionable && (mentions(body, row.mentionable) || (row.broadcasts && broadcastIn(body)))),
-      ),
-    );
-    if (fromServers) message.classList.add(isWarning ? 'warning' : 'resolved');
-    fill(
-      message,
-      renderPin(row),
-      picture,
-      el(
-        'header',
-        hasCard ? el('button.author.roving', { onclick: showAuthor }, author, el('span.unseen', ', profile')) : author,
-        hasCard && statusOf(name),
-        ' ',
-        time,
-      ),
-      row.refers && body && renderQuote(row),
-      body ? textOf(row) && renderFolded(row, id, act) : el('p.notice', row.absent),
-      row.linked.map((m) =>
-        el(
-          'a.quote.linked',
-          { href: m.href },
-          el('b', authorOf(m.name, m.program), ' ', el('time', dateAndTime(m.date))),
-          renderBrief(m, '…'),
-        ),
-      ),
-      row.files.length && renderFiles(row, id),
-      isWarning && state.me.admin && el('a', { href: `#/admin/${section}` }, `Look at the ${section}`),
-      body &&
-        (row.edited || row.alsoIn) &&
-        el(
-          'small',
-          row.edited && 'edited',
-          row.edited && row.alsoIn && ' · ',
-          row.alsoIn && ['Also sent to ', el('bdi', row.alsoIn)],
-        ),
-      row.actions.includes('unsave') && el('small.saved', icon(ACTIONS.save.lines), 'Saved'),
-      attached,
-    );
-    offerActions(message, row, act);
-  }
-  roveIn(message);
-  return el('li', row.newDay && el('h2.line', day(date)), row.isNew && el('h2.line.new', 'New messages'), message);
+        ? avatar('✓!'[Number(isWarning(row))])
+        : Object.assign(avatarOf(name), hasCard && { onclick: showAuthor })),
+    el(
+      'header',
+      hasCard ? el('button.author.roving', { onclick: showAuthor }, author, el('span.unseen', ', profile')) : author,
+      hasCard && statusOf(name),
+      ' ',
+      renderClock(row),
+    ),
+  ];
 }
 
 /**
- * renderFolded judges by the text, because measuring each row would take a layout.
- * @param {Row} row
- * @param {string} id
- * @param {(action: TimelineAction) => unknown} act
+ * renderContent is a message's text, the messages that it links to, and its files.
+ * @param {Keep} keep @param {Row | Message} m @param {Linked[]} linked @param {string} id @param {Act} act
+ * @returns {Part}
  */
-function renderFolded(row, id, act) {
-  const body = renderText(textOf(row));
+function renderContent(keep, m, linked, id, act) {
+  const text = textOf(m);
+  const hashes = linked.map(({ hash }) => hash);
+  return [
+    text && keep(['text', text, hashes], () => renderFolded(renderText(text, hashes), m.index, id, act)),
+    linked.map((other) =>
+      drawLinked(
+        keep(other.hash, () => el('div.linked')),
+        other,
+        id + other.hash.replace(/\D+/g, '-'),
+        act,
+      ),
+    ),
+    filesOf(m).length && keep(m.files, () => renderFiles(m, id)),
+  ];
+}
+
+/** @param {HTMLElement} card @param {Linked} linked @param {string} id @param {Act} act */
+const drawLinked = (card, { m, place, isForward, linked }, id, act) =>
+  redraw(card, (keep) => {
+    const sign = isForward && [icon(ACTIONS.forward.lines), el('span.unseen', 'Forwarded: ')];
+    if (!m) return el('p.notice', sign, 'You cannot read this message. It is private, or was erased.');
+    return [
+      keep(['origin', m.name, place, isForward], () =>
+        el('a', { id, href: linkToMessage(m) }, sign, renderOrigin({ in: place, author: m.name }, m)),
+      ),
+      m.body ? renderContent(keep, m, linked, id, act) : el('p.notice', whyNoText(m)),
+      m.body && m.edited > 0 && el('small', 'edited'),
+    ];
+  });
+
+/**
+ * renderFolded judges by the text, because measuring each row would take a layout.
+ * @param {HTMLElement} body
+ * @param {number} index of its message
+ * @param {string} id
+ * @param {Act} act
+ */
+function renderFolded(body, index, id, act) {
   const lines = [...body.querySelectorAll('p, pre, blockquote, li, tr, h3')].flatMap((block) =>
     block.textContent.split('\n'),
   );
   if (lines.reduce((sum, line) => sum + (Math.ceil(line.length / LINE) || 1), 0) <= FOLD_LINES) return body;
   const toggle = el('button.link.roving', { id: `${id}-fold` });
   const draw = () => {
-    const isFolded = body.classList.toggle('folded', !unfolded.has(row.index));
+    const isFolded = body.classList.toggle('folded', !unfolded.has(index));
     Object.assign(toggle, { textContent: isFolded ? 'Show more' : 'Show less', ariaExpanded: `${!isFolded}` });
   };
   toggle.onclick = () => {
-    const folds = unfolded.delete(row.index);
-    if (!folds) unfolded.add(row.index);
+    const folds = unfolded.delete(index);
+    if (!folds) unfolded.add(index);
     draw();
     if (folds) toggle.scrollIntoView({ block: 'nearest' });
     else act('unfold');
@@ -285,17 +344,20 @@ function renderFolded(row, id, act) {
   return [body, el('div.fold', toggle)];
 }
 
+/** @param {HTMLElement} message @param {number} tabIndex */
+const setStops = (message, tabIndex) =>
+  message.querySelectorAll('.roving, a[href]').forEach((node) => Object.assign(node, { tabIndex }));
+
 /**
- * roveIn lets Tab reach a message's links and controls only while it is selected.
+ * rovingArticle lets Tab reach a message's links and controls only while it is selected.
  * Otherwise a busy room would have hundreds of stops.
- * @param {HTMLElement} message
+ * @param {string} id
  */
-function roveIn(message) {
-  const setStops = (/** @type {number} */ tabIndex) =>
-    message.querySelectorAll('.roving, a[href]').forEach((node) => Object.assign(node, { tabIndex }));
-  setStops(-1);
-  message.addEventListener('focusin', () => setStops(0));
-  message.addEventListener('focusout', () => setStops(-1));
+function rovingArticle(id) {
+  const message = el('article', { id, tabIndex: -1 });
+  message.addEventListener('focusin', () => setStops(message, 0));
+  message.addEventListener('focusout', () => setStops(message, -1));
+  return message;
 }
 
 /** @param {Row} row */
@@ -318,7 +380,7 @@ function renderReplies({ replies, thread }) {
       el('span.unseen', ` by ${replies.who}, `),
       replies.unread && el('span.badge.mention', `${replies.unread} new`),
       ' ',
-      el('small', el('span', 'Last reply '), replies.last),
+      el('small', el('span', 'Last reply '), timeOf(replies.last, when)),
     )
   );
 }
@@ -353,6 +415,6 @@ export function renderOrigin({ in: where, author }, m) {
     isRoom({ name: where }) ? [' in ', place] : [' to ', where === author ? 'you' : place],
     rootOf(m) && ', in a thread',
     ' · ',
-    timeOf(m.date, dateAndTime),
+    timeOf(m.date, dayAndTime),
   );
 }

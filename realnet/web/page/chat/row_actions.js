@@ -1,17 +1,17 @@
 // What the user can do with a message. A mouse and the keys get a bar with the usual actions, and a menu with all.
 // A finger gets that menu as a sheet, as a bar would cover the text.
 
-/** @import { Row, TimelineAction } from './row.js' */
+/** @import { Act, Row } from './row.js' */
 import {
   button,
   closeDialog,
   confirm,
   dialog,
   el,
-  fill,
   focusKeeper,
   icon,
   placeDialog,
+  redraw,
   showError,
   theDialog,
 } from '../lib/dom.js';
@@ -25,7 +25,7 @@ import { copyLink, copyText } from './copy_link.js';
 import { erasing, finding, picking } from './on_demand.js';
 import { labelOf } from './people.js';
 import { goTo } from './places.js';
-import { dateAndTime } from './text.js';
+import { dayAndTime } from './text.js';
 
 const PIN = 'M7 3h6M8 3v5l-3 4h10l-3-4V3M10 12v5';
 const BIN = 'M4 6h12M8 6V3h4v3M5.5 6l1 11h7l1-11';
@@ -46,7 +46,7 @@ export const ACTIONS = {
   save: { label: 'Save for later', lines: 'M5 3h10v14l-5-4-5 4z' },
   unsave: { label: 'Remove from Saved', lines: 'M5 3h10v14l-5-4-5 4zM8 8h4' },
   edit: { label: 'Edit', lines: 'M3 17l1-4 9-9 3 3-9 9zM11 6l3 3' },
-  unsend: { label: 'Take back', lines: BIN },
+  unsend: { label: 'Delete', lines: BIN },
   report: { label: 'Report', lines: 'M5 17V3h10l-2 4 2 4H5' },
   remove: { label: 'Remove', lines: BIN },
   more: { label: 'More actions', lines: 'M4 9.5h1v1H4zM9.5 9.5h1v1h-1zM15 9.5h1v1h-1z' },
@@ -63,7 +63,7 @@ const hasKeyboard = () =>
   isTouchScreen() &&
   (visualViewport?.height ?? innerHeight) < 0.65 * screen.height;
 
-/** @param {Row} row @param {Action} action @param {(action: TimelineAction) => unknown} act */
+/** @param {Row} row @param {Action} action @param {Act} act */
 function perform(row, action, act) {
   if (action === 'react') return pickReaction(row);
   if (action === 'more') return showSheet(row, act);
@@ -84,9 +84,9 @@ function perform(row, action, act) {
  */
 export const takeBack = (m, agreed) =>
   confirm(
-    'Take this message back?',
-    `It is removed for everybody, with any files. That cannot be undone. It may remain in ${hasErasure() ? '' : 'the servers’ logs and '}backups.`,
-    'Take back',
+    'Delete this message?',
+    `It is deleted for everybody, with any files. That cannot be undone. It may remain in ${hasErasure() ? '' : 'the servers’ logs and '}backups.`,
+    'Delete',
     () => {
       agreed?.();
       return runNow({ unsend: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m));
@@ -174,35 +174,46 @@ function inBar(actions) {
   return usual.length < actions.length ? [...usual, 'more'] : usual;
 }
 
+/** @type {WeakMap<Element, {row: Row, bar: HTMLElement}>} by message, as it was drawn last */
+const offers = new WeakMap();
+
+/** @param {{row: Row, bar: HTMLElement}} offer @param {Act} act */
+const drawBar = (offer, act) =>
+  redraw(offer.bar, (keep) => [
+    quickReactions(offer.row, 1).map((node) =>
+      keep([node.ariaLabel, node.ariaPressed], () => Object.assign(node, { tabIndex: -1 })),
+    ),
+    inBar(offer.row.actions).map((action) =>
+      keep(action, () => iconButton(action, () => perform(offer.row, action, act))),
+    ),
+  ]);
+
 /**
- * offerActions draws the bar only when it is first needed.
+ * offerActions gives a message's bar, which is drawn only when it is first needed.
  * @param {HTMLElement} message
  * @param {Row} row
- * @param {(action: TimelineAction) => unknown} act
+ * @param {Act} act
  */
 export function offerActions(message, row, act) {
-  const bar = message.appendChild(el('div.actions'));
-  const draw = () =>
-    bar.firstChild ||
-    fill(
-      bar,
-      quickReactions(row, 1).map((node) => Object.assign(node, { tabIndex: -1 })),
-      inBar(row.actions).map((action) => iconButton(action, () => perform(row, action, act))),
-    );
-  message.addEventListener('focusin', draw);
-  message.onpointerenter = draw;
+  const offer = offers.get(message) ?? { row, bar: el('div.actions') };
+  offer.row = row;
+  if (offer.bar.firstChild) drawBar(offer, act);
+  if (offers.has(message)) return offer.bar;
+  offers.set(message, offer);
+  for (const type of ['focusin', 'pointerenter']) message.addEventListener(type, () => drawBar(offer, act));
   message.onpointerdown = () => {
     hadKeyboard = hasKeyboard();
   };
   // the tap that puts a keyboard away does nothing else
   message.onclick = (event) => {
     const isControl = /** @type {Element} */ (event.target).closest('a[href], button, .avatar');
-    if (forFingers.matches && !isControl && !hadKeyboard && !`${getSelection()}` && row.actions.length > 0)
-      showSheet(row, act);
+    if (forFingers.matches && !isControl && !hadKeyboard && !`${getSelection()}` && offer.row.actions.length > 0)
+      showSheet(offer.row, act);
   };
+  return offer.bar;
 }
 
-/** @param {Row} row @param {(action: TimelineAction) => unknown} act */
+/** @param {Row} row @param {Act} act */
 function showSheet(row, act) {
   const from = document.activeElement?.getBoundingClientRect();
   const message = document.activeElement?.closest('article');
@@ -217,7 +228,7 @@ function showSheet(row, act) {
     el(
       'div.sheet.choice',
       { onkeydown: moveInSheet },
-      el('time', dateAndTime(row.date)),
+      el('time', dayAndTime(row.date)),
       el('p.quote', row.absent || renderBrief(row)),
       row.actions.includes('react') &&
         el(

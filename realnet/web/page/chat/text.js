@@ -5,24 +5,38 @@
 import { directed, directionOf } from '../lib/direction.js';
 import { el } from '../lib/dom.js';
 import { emit, on, sleep, state } from '../lib/state.js';
-import { knownServers } from '../net/servers.js';
 import { blocksOf, isBlank } from './blocks.js';
 import { emojiNamed, loadEmoji } from './emoji.js';
 import { isBroadcast, renderName } from './names.js';
+import { forwardIn, ownHash } from './own_links.js';
 import { labelOf, nameOf } from './people.js';
 
 export { fold } from '../lib/fold.js';
 export { broadcastIn, mentions } from './markup.js';
 
 const MAX_ELEMENTS = 2000; // of one text; 20,000 take a browser a second
-const ZONE_MS = 3000;
+const CLOCK_MS = 3000;
+
+/**
+ * linesOf gives a forward words in the place of its address.
+ * @param {string} text
+ * @param {string[]} shown the places of the forwards to leave out, because their messages stand below the text
+ */
+const linesOf = (text, shown = []) =>
+  blocksOf(text).flatMap((line) => {
+    const hash = text.includes('#/c/') && forwardIn(line);
+    if (!hash) return line;
+    const spans = line.spans.map((span) => (span.target ? { ...span, text: 'Forwarded message' } : span));
+    return shown.includes(hash) ? [] : { ...line, spans };
+  });
 
 /**
  * renderText uses neither dir=auto nor normalize(): with thousands of children they take a browser quadratic time.
  * @param {string} text
+ * @param {string[]} [forwarded] as for linesOf
  */
-export function renderText(text) {
-  const lines = blocksOf(text);
+export function renderText(text, forwarded) {
+  const lines = linesOf(text, forwarded);
   const parts = lines
     .flatMap((line) => [line, ...line.spans])
     .filter((part) => part.kind !== 'text' || ('style' in part && part.style));
@@ -107,15 +121,6 @@ export const inStyle = (style, content) =>
 /** @param {Span} span */
 const styled = (span) => inStyle(span.style, renderSpan(span));
 
-/** ownHash gives the place that a link names in this Parley, under any of its addresses. @param {string} url */
-export function ownHash(url) {
-  const [, origin, hash] = url.match(/^(https?:\/\/[^/?#]+)\/?(?:\?account=\d+)?(#\/(?:c|to|admin)\/.+)/i) ?? [];
-  return hash &&
-    [location.origin, state.url, ...knownServers()].some((own) => own.replace(/\/$/, '') === origin.toLowerCase())
-    ? hash
-    : '';
-}
-
 /** @param {Span} span @returns {Node | string} */
 function renderSpan({ kind, text, target }) {
   if (kind === 'code') return el('code', { dir: 'ltr' }, text);
@@ -155,10 +160,10 @@ const plainSpan = (text) => ({ kind: 'text', text, target: '', style: 0 });
 
 /**
  * inOneLine gives the spans of all lines. A list keeps its numbers, which may be part of a sentence.
- * @param {string} text
+ * @param {Block[]} lines
  */
-const inOneLine = (text) =>
-  blocksOf(text)
+const inOneLine = (lines) =>
+  lines
     .filter(({ spans }) => !isBlank(spans))
     .flatMap(({ kind, marker, spans, cells }, i) => [
       plainSpan((i ? '\n' : '') + (kind === 'item' ? `${marker.trim().replace(/[-*]/, '•')} ` : '')),
@@ -169,7 +174,7 @@ const inOneLine = (text) =>
 const isPerson = ({ kind, text }) => kind === 'name' && text[0] === '@' && !isBroadcast(text.slice(1));
 
 /** renderLine shows a short text, such as a topic, with its styles and links. @param {string} text */
-export const renderLine = (text = '') => inOneLine(text.replace(/\p{Bidi_C}/gu, '')).map(styled);
+export const renderLine = (text = '') => inOneLine(blocksOf(text.replace(/\p{Bidi_C}/gu, ''))).map(styled);
 
 /**
  * renderPlain shows a message in one line, without links. Of the styles it keeps the strike, which changes the meaning.
@@ -181,7 +186,7 @@ export const renderPlain = (text, limit = 200, more = '') =>
   directed(
     el(
       'bdi',
-      inOneLine(text).map((span) => {
+      inOneLine(linesOf(text)).map((span) => {
         if (limit < 0) return '';
         const characters = [...span.text];
         const shown =
@@ -202,7 +207,7 @@ export const awaitEmoji = (text) => /:[a-z+-][\w+-]*:|:100:/.test(text) && Promi
 
 /** shownSpans have the characters that a reader sees: emoji, and people's display names. @param {string} text */
 export const shownSpans = (text) =>
-  inOneLine(text).map((span) => ({
+  inOneLine(linesOf(text)).map((span) => ({
     ...span,
     text:
       (span.kind === 'emoji' && emojiOf(span.text)) || (isPerson(span) ? `@${labelOf(span.text.slice(1))}` : span.text),
@@ -253,36 +258,57 @@ export const dateAndTime = dateFormat({ dateStyle: 'medium', timeStyle: 'short' 
 export const day = dateFormat({ dateStyle: 'full' });
 export const shortDay = dateFormat({ dateStyle: 'medium' });
 
-/** when is the time of a date that is today, and otherwise its day. @param {number} date */
-export const when = (date) => (shortDay(date) === shortDay(Date.now()) ? clock(date) : shortDay(date));
-
 /** dayKey is the same for all dates of one local day. @param {number} date */
 export const dayKey = (date) => new Date(date).toDateString();
+
+/** nearDay is Today, Yesterday, or empty. A day need not have 24 hours. @param {number} date */
+function nearDay(date) {
+  const now = new Date(Date.now());
+  if (dayKey(date) === dayKey(now.getTime())) return 'Today';
+  return dayKey(date) === dayKey(now.setDate(now.getDate() - 1)) ? 'Yesterday' : '';
+}
+
+/** dayTitle stands above the messages of a day. @param {number} date */
+export const dayTitle = (date) => nearDay(date) || day(date);
+
+/** dayAndTime is dateAndTime for a label, not for a sentence. @param {number} date */
+export const dayAndTime = (date) => (nearDay(date) ? `${nearDay(date)}, ${clock(date)}` : dateAndTime(date));
+
+/** when is the time of a date that is today, and otherwise its day. @param {number} date */
+export const when = (date) => (nearDay(date) === 'Today' ? clock(date) : nearDay(date).toLowerCase() || shortDay(date));
 
 /** @type {WeakMap<Element, () => string>} */
 const timeTexts = new WeakMap();
 
-/** timeOf makes an element that follows the time zone. @param {number} date @param {(date: number) => string} format */
+/**
+ * timeOf makes an element that follows the time zone and the calendar.
+ * @param {number} date @param {(date: number) => string} format
+ */
 export function timeOf(date, format) {
   const node = el('time', format(date));
   timeTexts.set(node, () => format(date));
   return node;
 }
 
-// No event tells that the computer has moved to another time zone.
-function checkZone() {
+let today = dayKey(Date.now());
+
+// No event tells that the computer has moved to another time zone, or that a day has begun.
+function checkClock() {
   const [oldest] = formats.values();
   if (!oldest || document.hidden) return;
-  if (oldest.resolvedOptions().timeZone === new Intl.DateTimeFormat().resolvedOptions().timeZone) return;
-  formats.clear();
-  state.zoneChanges++;
+  const hasMoved = oldest.resolvedOptions().timeZone !== new Intl.DateTimeFormat().resolvedOptions().timeZone;
+  if (!hasMoved && today === dayKey(Date.now())) return;
+  today = dayKey(Date.now());
+  if (hasMoved) formats.clear();
   for (const node of document.querySelectorAll('time')) node.textContent = timeTexts.get(node)?.() ?? node.textContent;
+  if (!hasMoved) return;
+  state.zoneChanges++;
   emit('zoneChanged');
 }
 
-setInterval(checkZone, ZONE_MS);
-addEventListener('focus', checkZone);
-document.addEventListener('visibilitychange', checkZone);
+setInterval(checkClock, CLOCK_MS);
+addEventListener('focus', checkClock);
+document.addEventListener('visibilitychange', checkClock);
 
 // The first use of Intl takes a slow phone over 100 ms, and patterns are compiled at their first use.
 // Both fit into the wait for the first answers.

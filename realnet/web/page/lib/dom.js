@@ -69,8 +69,8 @@ function nodesOf(child, nodes = []) {
   return nodes;
 }
 
-/** @type {WeakMap<Element, string>} */
-const keyOfNode = new WeakMap();
+/** @type {WeakMap<Element, {id: unknown, key: string}>} */
+const drawnAs = new WeakMap();
 
 /**
  * reconcile shows items as the children of parent.
@@ -79,27 +79,57 @@ const keyOfNode = new WeakMap();
  * @param {Element} parent
  * @param {T[]} items
  * @param {(item: T) => string} keyOf
- * @param {(item: T) => Element} render
+ * @param {(item: T, old?: Element) => Element} render
+ * @param {(item: T) => unknown} [idOf] a child whose id is unchanged stays too: render gets it, changes it and returns it
  */
-export function reconcile(parent, items, keyOf, render) {
+export function reconcile(parent, items, keyOf, render, idOf) {
   const keys = items.map(keyOf);
-  const wanted = new Set(keys);
-  /** @type {Map<string, Element>} */
+  const ids = idOf ? items.map(idOf) : keys;
+  const wanted = new Set(ids);
+  /** @type {Map<unknown, Element>} */
   const kept = new Map();
   const refocus = parent.contains(document.activeElement) && focusKeeper();
   for (const node of [...parent.children]) {
-    const key = keyOfNode.get(node);
-    if (key !== undefined && wanted.has(key)) kept.set(key, node);
+    const was = drawnAs.get(node);
+    if (was && wanted.has(was.id)) kept.set(was.id, node);
     else node.remove();
   }
   let next = parent.firstChild;
   keys.forEach((key, i) => {
-    const node = kept.get(key) ?? render(items[i]);
-    keyOfNode.set(node, key);
+    const old = kept.get(ids[i]);
+    const node = old && drawnAs.get(old)?.key === key ? old : render(items[i], old);
+    drawnAs.set(node, { id: ids[i], key });
     if (node === next) next = node.nextSibling;
     else parent.insertBefore(node, next);
   });
   if (refocus && !parent.contains(document.activeElement)) refocus();
+}
+
+/** @typedef {Element | false | '' | 0 | null | undefined | Part[]} Part */
+/** @typedef {<P extends Part>(facts: unknown, render: () => P) => P} Keep gives the last part with these facts, or a new one */
+
+/** @type {WeakMap<Element, {parts: Map<string, Part>, nodes: Element[]}>} */
+const keptParts = new WeakMap();
+
+/**
+ * redraw is fill for an element that is drawn many times. A part that is kept never leaves the document, so it also
+ * keeps its scroll position, its selected text, and what it is playing. Children that others have appended stay too.
+ * @template {Element} E @param {E} parent @param {(keep: Keep) => Part} render
+ */
+export function redraw(parent, render) {
+  const before = keptParts.get(parent);
+  const parts = new Map();
+  /** @type {Keep} */
+  const keep = (facts, renderPart) => {
+    const key = JSON.stringify(facts);
+    parts.set(key, before?.parts.get(key) ?? renderPart());
+    return parts.get(key);
+  };
+  const nodes = /** @type {Element[]} */ (nodesOf(render(keep)));
+  keptParts.set(parent, { parts, nodes });
+  for (const node of before?.nodes ?? []) if (!nodes.includes(node)) node.remove();
+  nodes.forEach((node, i) => node === parent.children[i] || parent.insertBefore(node, parent.children[i] ?? null));
+  return parent;
 }
 
 /**

@@ -8,7 +8,7 @@ import { button, el, fill, icon } from '../../lib/dom.js';
 import { size } from '../../lib/numbers.js';
 import { on } from '../../lib/state.js';
 import { kindOf } from '../../chat/attachments.js';
-import { DOWNLOAD, downloadLink, evict, isFinal, loadInto } from './source.js';
+import { DOWNLOAD, downloadLink, evict, isFinal, loadInto, readBeginning } from './source.js';
 import { mayBeText, renderTextFile } from './text_file.js';
 import { pictureButton } from './viewer.js';
 
@@ -197,6 +197,9 @@ export function renderListed(f, link, origin) {
   if (kindOf(f) === 'picture') cover(tile, `${f.key}/preview?square`);
   return el('li', el(f.lost ? 'a.file.missing' : 'a.file', link, tile, words), !f.lost && downloadButton(f));
 }
+
+/** fetchCopy is for sending a file again, in another message. @param {Received.File} f */
+export const fetchCopy = async (f) => new File([await readBeginning(f, f.size)], f.name, { type: f.type });
 
 /** showPhoto covers the letter of an avatar. @param {HTMLElement} avatar @param {string} key */
 export const showPhoto = (avatar, key) => cover(avatar, `${key}/preview?square`);

@@ -18,7 +18,7 @@ import { on } from '../../lib/state.js';
 import { pushedMessage } from '../../chat/conversations.js';
 import { nameOf } from '../../chat/people.js';
 import { latinKey } from '../../chat/keys.js';
-import { dateAndTime } from '../../chat/text.js';
+import { dayAndTime } from '../../chat/text.js';
 import { DOWNLOAD, Unavailable, downloadLink, loadInto } from './source.js';
 
 /** @typedef {{f: Received.File, m: Shared}} Picture */
@@ -106,7 +106,7 @@ class Viewer {
     fill(
       this.#facts,
       nameOf(m.name),
-      ` · ${dateAndTime(m.date)} · ${size(f.size)}`,
+      ` · ${dayAndTime(m.date)} · ${size(f.size)}`,
       el('span', ` · ${f.width} × ${f.height}`),
     );
     fill(this.#stage, preview, image).style.cssText = `--w:${f.width}px;--ratio:${f.width / f.height}`;

@@ -1,12 +1,15 @@
 // Forwarding sends a link to a message, with a comment. It copies no text, so rights and erasure hold for the message.
+// For those who cannot read it, the user may choose to send a copy instead: a message of their own.
 
-/** @import { Conversation } from '../../chat/conversations.js' */
+/** @import { Conversation, Message } from '../../chat/conversations.js' */
+/** @import { Audience } from './audience.js' */
 /** @import { Row } from '../../chat/row.js' */
 /** @import { Option } from './list.js' */
 import { utf8 } from '../../lib/bytes.js';
 import { directed } from '../../lib/direction.js';
 import {
   $,
+  button,
   clearErrors,
   closeDialog,
   dialog,
@@ -19,21 +22,27 @@ import {
   toast,
 } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { isRoom, state } from '../../lib/state.js';
+import { isRoom, on, state } from '../../lib/state.js';
 import { isTouchScreen } from '../../lib/touch.js';
+import { outage } from '../../net/outage.js';
 import { post } from '../../net/sender.js';
-import { findPerson, isWritable, joined } from '../../chat/conversations.js';
-import { wholeLink } from '../../chat/copy_link.js';
+import { filesOf, renderClip, textOf, withFiles } from '../../chat/attachments.js';
+import { blocksOf } from '../../chat/blocks.js';
+import { findConversation, findPerson, isWritable, joined, pushedMessage } from '../../chat/conversations.js';
 import { guestsIn } from '../../chat/guests.js';
-import { MentionHint } from '../../chat/mention_hint.js';
-import { authorOf, titleOf } from '../../chat/people.js';
+import { placesOfAts } from '../../chat/markup.js';
+import { fileViews, uploading } from '../../chat/on_demand.js';
+import { wholeLink } from '../../chat/own_links.js';
+import { authorOf, labelOf, titleOf } from '../../chat/people.js';
 import { mayPost, withAccountNames } from '../../chat/questions.js';
 import { whoCannotRead } from '../../chat/suspended.js';
-import { dateAndTime } from '../../chat/text.js';
+import { dayAndTime, renderText, shortDay } from '../../chat/text.js';
+import { audienceFor } from './audience.js';
 import { OptionList } from './list.js';
 import { Directory, byFit } from './names.js';
 
 const OFFERED = 5; // names; the comment stays in sight below them
+const MAX_FILES = 10; // chat.MaxFiles
 
 /** @param {Conversation} c */
 const takesMessages = (c) => isWritable(c) && !c.repliesOnly;
@@ -47,16 +56,17 @@ class Recipient {
   #directory = new Directory(() => this.name || this.offer());
   #note = el('small', { role: 'status' });
   element = el('div', this.#field, this.#list.element, this.#note);
-  #next;
+  #changed;
 
-  /** @param {HTMLElement} next gets the focus after the choice */
-  constructor(next) {
-    this.#next = next;
+  /** @param {() => unknown} changed is called when a name is chosen, and when it is typed over */
+  constructor(changed) {
+    this.#changed = changed;
     this.#input.oninput = () => {
       this.name = '';
       clearErrors();
       this.#list.typed();
       this.offer();
+      changed();
     };
     this.#input.onkeydown = (event) => this.#keyPressed(event);
   }
@@ -95,66 +105,173 @@ class Recipient {
     this.#input.value = titleOf(c);
     this.#list.close();
     fill(this.#note, guests && `${count(guests, 'guest reads', 'guests read')} there. `, whoCannotRead([this.name]));
-    this.#next.focus();
+    this.#changed();
   }
 }
 
-/** @param {number} id of the conversation that has the message */
-function whoSeesIt(id) {
-  const c = joined().find((other) => other.id === id);
-  return c && (c.private || !isRoom(c))
-    ? 'This conversation is private. People outside it see only your comment and a link that they cannot open.'
-    : 'Those who may read this room see the message below your comment.';
-}
+/** @type {Audience} */
+const UNKNOWN = { text: 'The page cannot find out now who may read it.', missing: 'some' };
 
-/** @param {Row} row */
+/** @type {Forwarding | null} the one that was opened last */
+let forwarding = null;
+
+/** offerForward passes on the original of a forward that has nothing of its own. @param {Row} row */
 export function offerForward(row) {
-  const comment = el('textarea', { name: 'comment', rows: 3, dir: 'auto' });
-  const to = new Recipient(comment);
-  const fields = [
-    el('p.quote', el('b', authorOf(row.name, row.program)), el('span', dateAndTime(row.date))),
-    to.element,
-    el('label.field', 'Comment (optional)', comment),
-    el('small', whoSeesIt(row.conversation)),
-  ];
-  const node = form(fields, 'Forward', async () => {
-    const isShown = thisDialog();
-    if (!to.name) throw Object.assign(new Error('Choose a room or a person from the list.'), { field: 'to' });
-    const c = await findPerson(to.name);
-    if (!c || !takesMessages(c)) throw new Error('You cannot write there. Choose another room or person.');
-    if (!isShown()) return;
-    const text = await withAccountNames(comment.value.trim());
-    const isWanted = text !== null && (await mayPost(c, text));
-    if (!$('app').isConnected) return; // the browser was signed out meanwhile
-    if (!isShown()) show(); // a question has taken the dialog's place
-    if (isWanted) await send(c, text, wholeLink(row.link));
-  });
-  const show = () => dialog('Forward this message', node);
-  node.classList.add('forwarding');
-  comment.oninput = () => directed(comment, comment.value);
-  comment.onkeydown = (event) => {
-    if (event.key !== 'Enter' || event.shiftKey || event.isComposing || event.keyCode === 229 || isTouchScreen())
-      return;
-    event.preventDefault();
-    node.requestSubmit();
-  };
-  show();
-  to.offer();
+  const [{ m, hash, isForward } = {}] = row.linked;
+  const isBare = m?.body && isForward && !/\s/.test(row.body.trim());
+  forwarding = isBare ? new Forwarding(m, hash ?? '') : new Forwarding(row, row.link);
 }
 
-/** @param {Conversation} c @param {string} comment @param {string} link */
-async function send(c, comment, link) {
-  const body = `${comment}\n${link}`.trim();
-  const excess = utf8(body).length - state.hello.policy.maxBody;
-  if (excess > 0) throw new Error(`The comment is too long by ${count(excess, 'byte')}.`);
-  const command = { send: { to: c.name, toUid: isRoom(c) || c.group ? c.id : c.partner, body } };
-  await post({ command, text: body, to: c.name, conversation: c.id, root: 0 });
-  closeDialog();
-  toast(state.online ? `Forwarded to ${titleOf(c)}.` : `It goes to ${titleOf(c)} when the connection is back.`);
-  const hint = new MentionHint();
-  hint.show(c);
-  const before = hint.element.textContent;
-  await hint.check(c, comment);
-  if (hint.element.textContent !== before)
-    toast(`Forwarded, but you mention people who are not in ${titleOf(c)}. They are not told. Open it to add them.`);
+class Forwarding {
+  #preview = el('section.linked', { tabIndex: 0, ariaLabel: 'The message' });
+  #to = new Recipient(() => this.#recipientChanged());
+  #comment = el('textarea', { name: 'comment', rows: 2, dir: 'auto' });
+  #note = el('p.audience', { role: 'status' });
+  #copy = button('Send a copy', () => this.#submit(true));
+  #form = form(
+    [this.#preview, this.#to.element, el('label.field', 'Comment (optional)', this.#comment), this.#note],
+    'Forward',
+    () => this.#submit(false),
+  );
+  #forward = /** @type {HTMLButtonElement} */ (this.#form.lastChild);
+  /** @type {Promise<void> | undefined} it ends when the audience of the chosen recipient is shown */
+  #looking;
+  /** @type {Audience | undefined} */
+  #audience;
+  #m;
+  #hash;
+
+  /** @param {Row | Message} m @param {string} hash its place */
+  constructor(m, hash) {
+    this.#m = m;
+    this.#hash = hash;
+    const comment = this.#comment;
+    comment.oninput = () => directed(comment, comment.value);
+    comment.onkeydown = (event) => {
+      if (event.key !== 'Enter' || event.shiftKey || event.isComposing || event.keyCode === 229 || isTouchScreen())
+        return;
+      event.preventDefault();
+      this.#form.requestSubmit();
+    };
+    this.#form.classList.add('forwarding');
+    this.#form.append(el('div.buttons', this.#forward, this.#copy));
+    this.follow(() => m);
+    this.#showAudience();
+    this.#show();
+    this.#to.offer();
+  }
+
+  #show = () => dialog('Forward this message', this.#form);
+
+  /** follow takes an edit or an erasure, so that neither is undone by a copy. @param {(m: Row | Message) => Row | Message} change */
+  follow(change) {
+    const m = (this.#m = change(this.#m));
+    fill(
+      this.#preview,
+      el('small', el('b', authorOf(m.name, m.program)), ` · ${dayAndTime(m.date)}`),
+      m.body ? renderText(textOf(m)) : el('p.notice', 'This message is gone.'),
+      filesOf(m).map((f) => el('p.name', renderClip(f.name))),
+    );
+  }
+
+  /** @param {Audience} [audience] */
+  #showAudience(audience) {
+    const { text, missing = 'nobody' } = (this.#audience = audience) ?? {};
+    this.#copy.hidden = missing === 'nobody';
+    this.#copy.className = missing === 'all' ? 'primary' : '';
+    Object.assign(this.#forward, { disabled: missing === 'all', className: missing === 'all' ? '' : 'primary' });
+    fill(
+      this.#note,
+      text,
+      missing !== 'nobody' &&
+        el('small', ' Everybody there can read a copy. It stays if the original is changed or deleted.'),
+    );
+  }
+
+  #recipientChanged() {
+    const { name } = this.#to;
+    this.#showAudience();
+    if (!name) return;
+    this.#comment.focus();
+    this.#looking = Promise.all([findConversation(this.#m.conversation), findPerson(name)])
+      .then(([from, to]) => (from && to ? audienceFor(from, to) : UNKNOWN))
+      .catch(() => UNKNOWN)
+      .then((audience) => void (name === this.#to.name && this.#showAudience(audience)));
+  }
+
+  /** @param {boolean} isCopy */
+  async #submit(isCopy) {
+    const isShown = thisDialog();
+    const { name } = this.#to;
+    const wasTold = Boolean(this.#audience);
+    if (!name) throw Object.assign(new Error('Choose a room or a person from the list.'), { field: 'to' });
+    const c = await findPerson(name);
+    if (!c || !takesMessages(c)) throw new Error('You cannot write there. Choose another room or person.');
+    await this.#looking;
+    const missing = this.#audience?.missing;
+    if (!isShown() || name !== this.#to.name || (!wasTold && missing !== 'nobody')) return;
+    if (!isCopy && missing === 'all')
+      throw new Error('Nobody there can read it. Send a copy, or choose somebody else.');
+    const comment = await withAccountNames(this.#comment.value.trim());
+    const isWanted = comment !== null && (await mayPost(c, comment));
+    if (!$('app').isConnected) return; // the browser was signed out meanwhile
+    if (!isShown()) this.#show(); // a question has taken the dialog's place
+    if (!isWanted) return;
+    const isStillShown = thisDialog();
+    const files = isCopy ? await fetchCopies(this.#m) : [];
+    if (!this.#m.body) throw new Error('The message is gone, so nothing was sent.');
+    if (!isStillShown()) return;
+    const words = isCopy ? withCopy(comment, this.#m, files) : `${comment}\n${wholeLink(this.#hash)}`.trim();
+    await send(c, words, comment, files);
+    closeDialog();
+    const done = `${isCopy ? 'A copy goes' : 'Forwarded'} to ${titleOf(c)}.`;
+    toast(outage() ? `It goes to ${titleOf(c)} when the connection is back.` : done);
+  }
+}
+
+on('push', (push) => {
+  const edit = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
+  if (edit) forwarding?.follow((m) => (m.conversation === edit.conversation && m.seq === edit.seq ? edit : m));
+});
+on('erased', (isErased) => forwarding?.follow((m) => (isErased(m) ? { ...m, body: '' } : m)));
+on('changed', (c) => c.gone && forwarding?.follow((m) => (m.conversation === c.id ? { ...m, body: '' } : m)));
+
+/** fetchCopies leaves out the files that no server has. @param {Row | Message} m */
+const fetchCopies = (m) =>
+  Promise.all(filesOf(m).flatMap((f) => (f.lost ? [] : fileViews().then((views) => views.fetchCopy(f)))));
+
+/** @param {string} words @param {File[]} files */
+const bodyOf = (words, files) =>
+  withFiles(
+    words,
+    files.map((f) => f.name),
+  );
+
+/** @param {string} body */
+const excessOf = (body) => utf8(body).length - state.hello.policy.maxBody;
+
+/**
+ * withCopy puts the text of m below a comment. Its names get a wide ＠, so that nobody is mentioned a second time.
+ * @param {string} comment @param {Row | Message} m @param {File[]} files a text that does not fit is added to these
+ */
+function withCopy(comment, m, files) {
+  const text = textOf(m);
+  const lead = `${comment}\n> _Copy of a message from ${labelOf(m.name)}, ${shortDay(m.date)}_`.trim();
+  const isQuotable = blocksOf(text).every(({ kind }) => kind === 'text'); // a quote holds no code, list or table
+  let whole = `${lead}\n${text && isQuotable ? text.replace(/^/gm, '> ') : text}`.trim();
+  if (excessOf(bodyOf(whole.replaceAll('@', '＠'), files)) > 0 && files.length < MAX_FILES) {
+    files.push(new File([text], 'message.txt'));
+    whole = lead;
+  }
+  const ats = placesOfAts(whole);
+  return whole.replace(/@/g, (at, i) => (i >= comment.length && ats.includes(i) ? '＠' : at));
+}
+
+/** @param {Conversation} c @param {string} words @param {string} comment the user's own part of them @param {File[]} files */
+async function send(c, words, comment, files) {
+  const text = bodyOf(words, files);
+  if (excessOf(text) > 0) throw new Error(`The comment is too long by ${count(excessOf(text), 'byte')}.`);
+  const command = { send: { to: c.name, toUid: isRoom(c) || c.group ? c.id : c.partner, body: words } };
+  const attached = files.length > 0 && { files: files.map((await uploading()).attach), words };
+  await post({ command, text, ...attached, untold: '', comment, to: c.name, conversation: c.id, root: 0 });
 }

@@ -14,11 +14,12 @@ import { Composer } from '../../chat/composer.js';
 import { NO_CONVERSATION, threadMessages } from '../../chat/conversations.js';
 import { loadDraft, noteRoot } from '../../chat/drafts.js';
 import { markSeen } from '../../chat/hidden_mentions.js';
+import { LinkedMessages } from '../../chat/linked.js';
 import { audienceOf, authorOf } from '../../chat/people.js';
 import { linkToThread } from '../../chat/places.js';
 import { markUnread } from '../../chat/read_marks.js';
 import { describeRow, isEditable, isMine, renderRow } from '../../chat/row.js';
-import { when } from '../../chat/text.js';
+import { timeOf, when } from '../../chat/text.js';
 import { streamKey } from '../../chat/unread.js';
 import { followedThreads, newReplies, signs } from '../../chat/waiting.js';
 
@@ -41,9 +42,14 @@ class Card {
   #read; // the mark when the card was made. What was new then stays marked as new
   #marked = 0;
   #loads = 0;
+  #linked;
 
-  /** @param {number} conversation @param {number} seq of the root @param {(card: Card) => void} answer */
-  constructor(conversation, seq, answer) {
+  /**
+   * @param {number} conversation @param {number} seq of the root
+   * @param {LinkedMessages} linked @param {(card: Card) => void} answer
+   */
+  constructor(conversation, seq, linked, answer) {
+    this.#linked = linked;
     this.conversation = conversation;
     this.seq = seq;
     this.key = streamKey(conversation, seq);
@@ -100,28 +106,41 @@ class Card {
             'a',
             { id: `followed${m.index}`, href: linkToThread(c.id, m.seq), title: 'Open the thread' },
             el('h2', el('span.name', audienceOf(c)), ' ', fresh && el('span.badge.mention', fresh)),
-            el('small', authorOf(m.name, m.program), ` · ${when(m.date)} · ${count(total, 'reply', 'replies')} `),
+            el(
+              'small',
+              authorOf(m.name, m.program),
+              ' · ',
+              timeOf(m.date, when),
+              ` · ${count(total, 'reply', 'replies')} `,
+            ),
             el('span.excerpt', renderBrief(m, '…')),
           ),
           Object.assign(button(following ? 'Unfollow' : 'Follow', follow, '.quiet'), { id: `follow${m.index}` }),
         ),
     );
     const rows = replies.map((m, i) =>
-      describeRow(c, m, { previous: replies[i - 1] ?? first, isNew: false, inThread: this.seq }),
+      describeRow(c, m, {
+        previous: replies[i - 1] ?? first,
+        linked: this.#linked.of(m.body),
+        isNew: false,
+        inThread: this.seq,
+      }),
     );
     reconcile(
       this.#list,
       rows,
       (row) => JSON.stringify(row),
-      (row) => {
+      (row, old) => {
         const node = renderRow(
           { ...row, actions: row.actions.filter((action) => ACTIONS.includes(action)) },
           `reply${row.index}`,
           (action) => action === 'markUnread' && this.#markUnread(row.seq),
+          old,
         );
         node.querySelector('article')?.setAttribute('tabindex', '0');
         return node;
       },
+      (row) => row.seq,
     );
   }
 
@@ -169,6 +188,7 @@ export class ThreadsView {
   #active;
   #visit = 0; // counts the beginnings, so that a late answer is dropped
   #isReady = false;
+  #linked = new LinkedMessages(() => this.#cards.forEach((card) => card.render()));
   composer = new Composer({
     composer: null,
     held: (seq) => [this.#active?.first, ...(this.#active?.replies ?? [])].find((m) => m?.seq === seq),
@@ -211,6 +231,7 @@ export class ThreadsView {
 
   #clear() {
     this.#visit++;
+    this.#linked.clear();
     [this.#cards, this.#active, this.#isReady] = [[], undefined, false];
     fill(this.#list);
     this.composer.show(NO_CONVERSATION);
@@ -267,7 +288,7 @@ export class ThreadsView {
       .filter((m) => !shown.has(streamKey(m.conversation, m.seq)))
       .map(
         (m) =>
-          new Card(m.conversation, m.seq, (card) => {
+          new Card(m.conversation, m.seq, this.#linked, (card) => {
             this.#answer(card);
             this.composer.focus();
           }),

@@ -1,0 +1,164 @@
+//go:build slow || nightly
+
+package browser
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"golang.org/x/text/encoding/htmlindex"
+
+	"parley/core/chat"
+	"parley/internal/tier"
+)
+
+// What is open, scrolled, selected, focused or playing in a row stays so, whatever else changes in it.
+func TestRowKeepsItsState(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startSharing(t, 1)
+	bob := c.named("bob", "Bob Okafor")
+	general := chat.Where{Name: "#general"}
+	table := "the log\n\n" + strings.Repeat("| column ", 40) + "|\n" + strings.Repeat("|--", 40) + "|"
+	m, _ := ada.share(table, sample{"build.log", `'step\n'.repeat(900)`}, sample{"hum.wav", "hum(9)"})
+	ada.click("Show build.log")
+	ada.until("all('.file-text section')[0].scrollTop = 3000, all('.table')[0].scrollLeft = 200")
+	ada.until("Object.assign(all('audio')[0], {muted: true, loop: true}), all('article').at(-1).focus(), true")
+	ada.tabTo("More actions")
+	ada.until("await all('audio')[0].play(), getSelection().selectAllChildren(all('.body p')[0]), true")
+	const filesStay = "all('.file-text section')[0].scrollTop === 3000 && !all('audio')[0].paused && document.activeElement.title === 'More actions'"
+	for _, change := range []struct {
+		command   chat.Command
+		css, text string
+	}{
+		{chat.React{In: general, Seq: m.Seq, Emoji: "👀"}, ".reactions", "👀"},
+		{chat.Pin{In: general, Seq: m.Seq}, ".pinned", "Bob"},
+		{chat.Send{To: "#general", ReplyTo: m.Seq, Placement: chat.InThread, Body: "seen"}, ".replies", "1 reply"},
+	} {
+		bob.do(change.command)
+		ada.sees(change.css, change.text)
+		ada.is(filesStay + " && all('.table')[0].scrollLeft === 200 && `${getSelection()}`.trim() === 'the log'")
+	}
+	ada.client.do(chat.Edit{In: general, Seq: m.Seq, Body: chat.WithFiles("another text", "build.log", "hum.wav")})
+	ada.shows("another text")
+	ada.is(filesStay)
+}
+
+// encoded is the expression for a text's bytes in an encoding.
+func encoded(t *testing.T, name, text string) string {
+	encoding, err := htmlindex.Get(name)
+	check(t, err)
+	bytes, err := encoding.NewEncoder().Bytes([]byte(text))
+	check(t, err)
+	return "new Uint8Array(" + strings.ReplaceAll(fmt.Sprint(bytes), " ", ",") + ")"
+}
+
+// A CSV in a code page is readable in an English browser. The reader's language decides about a single word, and they can correct it.
+func TestTextFileInACodePage(t *testing.T) {
+	tier.Nightly(t, "page")
+	_, ada := startSharing(t, 1)
+	ada.share("", sample{"sales.csv", encoded(t, "shift_jis", "請求書,1200\r\n")})
+	ada.click("Show sales.csv")
+	ada.sees(".file-text pre", "請求書,1200\n")
+	ada.look("text-file-encoding")
+	ada.until("Object.assign(all('.file-text select')[0], {value: 'windows-1251'}).dispatchEvent(new Event('change'))")
+	ada.sees(".file-text pre", "ђї")
+
+	for _, c := range []struct{ encoding, language, text string }{
+		{"windows-1252", "ru", "Müller;Hauptstraße 3;Köln;12,50 €"},
+		{"windows-1252", "pl", "Désignation;Quantité;Café crème;Hôtel à Orléans;reçu"},
+		{"windows-1252", "en", "£12;25°C;it’s “fine”"},
+		{"windows-1252", "en", "Søren;København;blåbær"},
+		{"windows-1250", "en", "Płatność;1200"},
+		{"windows-1250", "en", "Jiří;Dvořák;Plzeň"},
+		{"windows-1251", "en", "Договор;1200"},
+		{"windows-1251", "en", "ИТОГО;СУММА;НДС"},
+		{"koi8-u", "en", "Имя;Фамилия;Город;Иван;Петров;Москва"},
+		{"ibm866", "en", "Ошибка: файл не найден"},
+		{"windows-1253", "en", "Τιμολόγιο;1200"},
+		{"windows-1254", "en", "Çağrı;Yılmaz;İstanbul"},
+		{"windows-1255", "en", "חשבונית;1200"},
+		{"windows-1256", "en", "فاتورة;1200"},
+		{"windows-1257", "en", "Sąskaita;Kęstutis;Panevėžys"},
+		{"windows-874", "en", "ใบแจ้งหนี้,1200"},
+		{"gbk", "en", "合同编号,客户名称"},
+		{"big5", "en", "台北市,客戶名稱"},
+		{"euc-kr", "en", "이름,부서,금액,김철수,영업부"},
+		{"euc-kr", "ko", "청구서,1200"},
+		{"shift_jis", "en", "ﾔﾏﾀﾞ ﾀﾛｳ,東京都,振込"},
+		{"euc-jp", "en", "ファイルが見つかりません。設定を確認してください"},
+	} {
+		guess := "(await importFile('parts/files/encoding.js')).guessEncoding(" + encoded(t, c.encoding, c.text) + ", $)"
+		if got := value[string](ada.tab, guess, c.language); got != c.encoding {
+			t.Errorf("%q in %s is read as %s", c.text, c.encoding, got)
+		}
+	}
+}
+
+// A log shows its colours, and none of its escape sequences.
+func TestLogHasItsColours(t *testing.T) {
+	tier.Nightly(t, "page")
+	_, ada := startSharing(t, 1)
+	ada.share("", sample{"build.log", `'\x1b]0;title\x07\x1b[2K\x1b[32mPASS\x1b[0m a \x1b[1;91mFAIL\x1b(B\x1b[m b\n' +
+		'\x1b[38;5;220mwarn\x1b[39m \x1b[48;2;1;31;1;38:2::0:90:255mblue\x1b[35m pink\x1b[36m cyan\x1b[30;42m black\x1b[0m ' +
+		'\x1b]8;;https://a.example\x1b\\<link>\x1b]8;;\x1b\\\x1b[3'`})
+	ada.click("Show build.log")
+	ada.hasTexts(".file-text pre", "PASS a FAIL b\nwarn blue pink cyan black <link>")
+	ada.is("all('.file-text pre *').map((e) => e.localName + '.' + e.className).join(' ') === $[0]",
+		"span.hue2 b.hue1 span.hue3 span.hue4 span.hue5 span.hue6")
+	ada.look("text-file-colours")
+}
+
+// The day is Today until midnight, and then Yesterday. It covers no message.
+func TestTodayBecomesYesterday(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	bob := c.named("bob", "Bob Okafor")
+	bob.reply("#general", bob.fill("#general", 40), "a reply")
+	const days = "#talk :is(h2.line, .day-in-sight) time"
+	ada.sees(".replies", "1 reply")
+	ada.hasTexts(days, "Today,Today")
+	ada.is("all('.day-in-sight')[0].getBoundingClientRect().bottom <= all('.scroller')[0].getBoundingClientRect().top")
+	ada.until("((now) => Date.now = () => now() + 86400000)(Date.now), dispatchEvent(new Event('focus'))")
+	ada.hasTexts(days, "Yesterday,Yesterday")
+	ada.sees(".replies", "Last reply yesterday")
+	ada.look("yesterday")
+}
+
+// A long name of a room loses its end. It keeps its last part if another one begins alike.
+func TestLongRoomNames(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	bob := c.person(chat.Signup{Name: "bob"})
+	for _, name := range []string{"#customer-northwind-traders-migration", "#incidents-payments-gateway-staging", "#incidents-payments-gateway-production"} {
+		bob.createRoom(name, "ada")
+	}
+	ada.sees("#rooms", "migration")
+	ada.hasTexts(".halves > :last-child", "-production,-staging")
+	ada.until("document.getElementById('open-menu').click(), true")
+	ada.look("long-names")
+}
+
+// Sizes and times in the settings have units that people know, and the page takes them back as it writes them.
+func TestSettingsHaveUnits(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	ada.click("Administration")
+	ada.clickAmong(".tabs a", "Settings")
+	for _, s := range []struct{ name, title, shown, typed, stored string }{
+		{"daily-bytes", "Text per day", "64 MiB", "1.5 mb", "1572864"},
+		{"max-file", "Largest file", "100 MiB", "2 GiB", "2GiB"},
+		{"unconfirmed-max", "If company sign-in is down", "3 days", "12 hours", "12h"},
+		{"push-delay", "Time to read first", "10 seconds", "1 minute", "1m"},
+	} {
+		ada.hasTexts("#setting-"+s.name+" .value", s.shown)
+		ada.click(s.title)
+		ada.hasValue("value", s.shown)
+		ada.submit("value", s.typed)
+		ada.sees("#toast", s.title)
+		if out := c.operate("settings"); !strings.Contains(strings.Join(strings.Fields(out), " "), s.name+" "+s.stored+" ") {
+			t.Errorf("%s is not %s in:\n%s", s.name, s.stored, out)
+		}
+	}
+	ada.look("settings-units")
+}
