@@ -26,7 +26,7 @@ var (
 
 // connectionSource joins the modules that keep the page's socket into one script, because goja has no modules.
 func connectionSource() (script string) {
-	for _, name := range []string{"failover.js", "servers.js", "connection.js"} {
+	for _, name := range []string{"failover.js", "outage.js", "servers.js", "connection.js"} {
 		text := string(must(os.ReadFile("../../realnet/web/page/net/" + name)))
 		for _, m := range exportedName.FindAllStringSubmatch(text, -1) {
 			text += fmt.Sprintf("modules.%s = %[1]s;\n", m[2])

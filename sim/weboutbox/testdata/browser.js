@@ -4,6 +4,7 @@
 
 const window = {};
 const document = { hidden: false };
+const navigator = { onLine: true };
 const location = { origin: '' };
 const crypto = { randomUUID: () => `${sockets.length} ${clock}` };
 const performance = { now: () => clock };

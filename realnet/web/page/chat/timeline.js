@@ -10,6 +10,7 @@ import { el, fill, reconcile, speak, toast } from '../lib/dom.js';
 import { on, sleep, state } from '../lib/state.js';
 import { isTouchScreen } from '../lib/touch.js';
 import { ask } from '../net/connection.js';
+import { outage } from '../net/outage.js';
 import { activityOf, onActivity } from './activity.js';
 import { summaryOf } from './attachments.js';
 import { cache, cached, offlineSpan } from './cache.js';
@@ -156,6 +157,9 @@ export class Timeline {
     if (!this.#view.opening || !c.id) return;
     const wanted = this.#wanted();
     const known = offlineSpan(c, this.#root, wanted);
+    const { seq, place } = this.#view.opening;
+    // the next server has the message that the user has asked for
+    if ((place || Number.isFinite(seq)) && known && !covers(known, wanted) && !outage()) return;
     // the mark must not pass unread messages that the tab lacks
     if (known && known.from > wanted) this.#view.keepUnread = this.#currentMark().unread > known.messages.length;
     if (known || c.last < c.first) return this.#present(known ?? emptySpan(c.first));

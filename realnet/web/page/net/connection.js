@@ -20,6 +20,7 @@ import {
   watchDue,
   watchStep,
 } from './failover.js';
+import { failoverBegins, isLoss, isOverload, newPatience, outage, outageBegins, searchEnded } from './outage.js';
 import { Refusal, explain } from './refusals.js';
 import { NO_ANSWER, chosenServer, findServer, learnServers, pickStandby, takeStandby } from './servers.js';
 
@@ -61,21 +62,18 @@ export { request } from './servers.js';
 /** @template {keyof Answers} Q @typedef {Received.Reply & Required<Pick<Received.Reply, Answers[Q]>>} AnswerTo */
 
 const ANSWER_MS = 20000;
-// so long askNow repeats a query that a server cannot answer yet
-const ACTION_MS = 3000;
 // Messages of rooms are acknowledged after one to two times so long, or when there are so many: an acknowledgement
 // costs a server as much as an event.
 const ACK_MS = 7000;
 const ACK_EVENTS = 32;
 // the id of a whoami that only asks whether the server is of use
 const PROBE = 0;
-const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_UNAVAILABLE' });
+const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_OFFLINE' });
 const OLDER = /** @type {Received.Reply} */ ({
   class: 'CLASS_NOT_APPLIED',
   code: 'E_OLDER_SERVER',
   why: 'Threads work once this server is upgraded.',
 });
-const TEMPORARY = ['E_UNAVAILABLE', 'E_NOT_LEADER', 'E_BUSY', 'E_RATE'];
 // The newest feature level whose events the page knows.
 // A page that is open during an upgrade gets later ones as messages.
 export const LEVEL = 10;
@@ -244,17 +242,25 @@ async function reconnect() {
   const found = await findServer(leaving || Boolean(socket), signal, watch ? rushMs(watch) : 0);
   if (signal.aborted) return;
   search = null;
+  searchEnded(found);
   if (!found) return socket ? undefined : drop(NO_ANSWER);
   const { answer: session, ready, trusted } = found;
-  if (!trusted) drop(ready ? 'The servers that know this browser do not answer.' : explain('E_UNAVAILABLE'));
+  if (!trusted) drop(ready ? 'The servers that know this browser do not answer.' : whyRefused('E_UNAVAILABLE'));
   else if (isSignedOut(session.code)) end(session.code, session.why);
-  else if (session.code || !ready) drop(explain(session.code || 'E_UNAVAILABLE', session));
+  else if (session.code || !ready) drop(whyRefused(session.code || 'E_UNAVAILABLE', session));
   else if (session.device !== state.device) location.reload();
   else {
     if (socket) drop(NO_ANSWER);
     connect();
   }
 }
+
+/**
+ * whyRefused says that too few servers answer only in an outage. One server's word does not show that.
+ * @param {string} code @param {{why?: string}} [details]
+ */
+const whyRefused = (code, details) =>
+  !isLoss(code) || outage() === 'E_UNAVAILABLE' ? explain(code, details) : undefined;
 
 function endSearch() {
   search?.abort();
@@ -289,6 +295,7 @@ function drop(why = 'The connection is lost.', extraMs = yieldMs() / RUSH_RETURN
   socket = held = null;
   endInquiry();
   forgetAhead();
+  if (state.online) failoverBegins();
   state.online = false;
   for (const { answer } of calls.values()) answer(LOST);
   if (over) return;
@@ -298,7 +305,7 @@ function drop(why = 'The connection is lost.', extraMs = yieldMs() / RUSH_RETURN
 
 /**
  * abandon is drop for a server that would probably fail again. It may be overloaded, so the pause is longer.
- * @param {string} why
+ * @param {string} [why]
  */
 function abandon(why) {
   leaving = true;
@@ -310,6 +317,7 @@ function end(code, by) {
   over = true;
   endSearch();
   drop();
+  outageBegins();
   emit('ended', code, by);
 }
 
@@ -319,6 +327,7 @@ function end(code, by) {
  */
 export function connectAnew(why) {
   takeEarlySocket('');
+  outageBegins();
   drop(why);
 }
 
@@ -336,7 +345,7 @@ async function identify() {
   const who = await call({ whoami: {}, epoch: state.hello.epoch, anchor: state.index, check: state.check });
   if (!socket || state.connection !== connection) return undefined;
   if (who.code === 'E_OTHER_HISTORY' && who.epoch === state.hello.epoch) return void emit('wentBack');
-  if (who.code || !who.identity) return void drop(who.why || explain(who.code));
+  if (who.code || !who.identity) return void drop(who.why || whyRefused(who.code));
   state.me = who.identity;
   return who;
 }
@@ -435,13 +444,12 @@ function receive({ error, hello, beat, servers, address, attached = [], pushes =
   takePushes(pushes);
   for (const reply of replies) {
     if (reply.id !== PROBE) calls.get(reply.id)?.answer(reply);
-    else if (watch && !probeAnswered(watch, performance.now(), reply.code, calls.size > 0))
-      abandon(explain('E_UNAVAILABLE'));
+    else if (watch && !probeAnswered(watch, performance.now(), reply.code, calls.size > 0)) abandon();
   }
   for (const c of closings) {
     const code = ENDINGS[c.why];
     if (code) end(code, c.by);
-    else drop(c.why === 'WHY_NO_SESSION' ? undefined : c.by || explain('E_UNAVAILABLE')); // reconnect finds out more
+    else drop((c.why !== 'WHY_NO_SESSION' && c.by) || undefined); // reconnect finds out more
   }
 }
 
@@ -510,20 +518,16 @@ export function call(fields) {
  * ask repeats a query until it is answered, however long the connection is away.
  * @template {keyof Answers} Q @param {Pick<Sent.CallWhat, Q>} query @returns {Promise<AnswerTo<Q>>}
  */
-export const ask = (query) => repeat(query, () => true);
+export const ask = (query) => repeat(query, (code) => isLoss(code) || isOverload(code));
 
 /**
  * askNow is for what the user has just asked for: a late answer would come as a surprise.
- * While the page is offline, it throws a Refusal of E_OFFLINE at once.
+ * It goes on to the next server during a failover, and throws a Refusal in an outage.
  * @template {keyof Answers} Q
  * @param {Pick<Sent.CallWhat, Q>} query
  * @returns {Promise<AnswerTo<Q>>}
  */
-export function askNow(query) {
-  if (!state.online) return Promise.reject(new Refusal('E_OFFLINE'));
-  const until = performance.now() + ACTION_MS;
-  return repeat(query, () => state.online && performance.now() < until);
-}
+export const askNow = (query) => repeat(query, newPatience());
 
 /**
  * @type {Map<string, Promise<boolean>>} the answers of hasSurvived.
@@ -560,14 +564,16 @@ export async function hasSurvived(at) {
 /**
  * @template {keyof Answers} Q
  * @param {Pick<Sent.CallWhat, Q>} query
- * @param {() => boolean} goOn
+ * @param {(code: string) => boolean} goOn
  * @returns {Promise<AnswerTo<Q>>}
  */
 async function repeat(query, goOn) {
   for (;;) {
-    const reply = state.online ? await callOrTake(/** @type {Sent.Call} */ (query)) : LOST;
+    const reply = state.online
+      ? await callOrTake(/** @type {Sent.Call} */ (query))
+      : { ...LOST, code: outage() || LOST.code };
     if (!reply.code) return /** @type {AnswerTo<Q>} */ (reply);
-    if (!TEMPORARY.includes(reply.code) || !goOn()) throw new Refusal(reply.code, reply);
+    if (!goOn(reply.code)) throw new Refusal(reply.code, reply);
     await sleep(reply.afterMs || 250);
   }
 }

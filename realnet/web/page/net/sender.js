@@ -1,8 +1,9 @@
 // The I/O around outbox.js: IndexedDB, the clock, the connection, and the other tabs.
 
 import { $, button, el, toast } from '../lib/dom.js';
-import { accountKey, emit, on, position, state } from '../lib/state.js';
+import { accountKey, emit, on, position, sleep, state } from '../lib/state.js';
 import { call } from './connection.js';
+import { awaitFailover, isLoss, newPatience } from './outage.js';
 import { explain, Refusal } from './refusals.js';
 
 const OPEN_MS = 15000;
@@ -187,11 +188,30 @@ export function run(command, passwords, about, dialog) {
 }
 
 /**
- * runNow is run for a dialog that waits for the reply. While the page is offline, it throws a Refusal at once.
+ * runNow is run for a dialog that waits for the reply. In an outage, it throws a Refusal and stores nothing.
  * @param {Command} command @param {Passwords | null} [passwords] @param {About} [about]
  */
-export const runNow = (command, passwords, about) =>
-  state.online ? run(command, passwords, about, true) : Promise.reject(new Refusal('E_OFFLINE'));
+export async function runNow(command, passwords, about) {
+  if (!state.online) await awaitFailover();
+  return run(command, passwords, about, true);
+}
+
+/**
+ * callOnce is for a call that has an effect, but no number by which servers would recognise a repeat.
+ * It goes on to the next server only if the last one has certainly not carried it out.
+ * @param {Sent.Call} fields
+ */
+export async function callOnce(fields) {
+  const goOn = newPatience();
+  for (;;) {
+    await awaitFailover();
+    const reply = await call(fields);
+    if (!isLoss(reply.code)) return reply;
+    if (reply.class === 'CLASS_UNKNOWN') throw new Refusal('E_UNKNOWN');
+    if (!goOn(reply.code)) return reply;
+    await sleep(250);
+  }
+}
 
 /** @param {string} id */
 export const cancel = (id) => update((box) => Outbox.cancel(box, id));

@@ -2,8 +2,9 @@
 
 /** @import { Hello } from '../lib/state.js' */
 /** @import { Found, Memory, Search } from './failover.js' */
-import { forgetVisit, sleep } from '../lib/state.js';
+import { forgetVisit, sleep, state } from '../lib/state.js';
 import { answered, hostOf, learn, newSearch, searchDue, searchEnd, setDevice, standby, toAsk } from './failover.js';
+import { FAILOVER_MS, isLoss } from './outage.js';
 
 /**
  * @typedef {object} SignIn what a server says of the cluster and of the cookie that it gets
@@ -34,6 +35,7 @@ import { answered, hostOf, learn, newSearch, searchDue, searchEnd, setDevice, st
 export const NO_ANSWER = 'The server does not answer.';
 const REQUEST_MS = 45000;
 const SLOW_MS = 1200; // a request that takes so long makes the page check its server
+const ATTEMPTS = 4; // of a request that keeps failing although a server is ready
 const COOKIE_MS = 8000;
 const RENEW_MS = 12 * 3600 * 1000;
 
@@ -237,9 +239,13 @@ async function cookieSetter(device, signal) {
  */
 async function exchange(method, path, body) {
   const { address, tripMs } = current;
+  const { online, connection } = state;
   const over = new AbortController();
   async function check() {
-    for (await sleep(SLOW_MS); !over.signal.aborted && recall().servers.length > 1; await sleep(SLOW_MS)) {
+    for (await sleep(SLOW_MS); !over.signal.aborted; await sleep(SLOW_MS)) {
+      // behind a proxy, only the socket shows that the server is lost
+      if (online && state.online && state.connection !== connection) return over.abort();
+      if (recall().servers.length < 2) continue;
       if ((await fetchJSON('GET', `${address}/api/session`, over.signal, SLOW_MS + 4 * tripMs))?.ready) continue;
       const found = await findServer(true, over.signal);
       if (found?.ready && found.address !== address) over.abort();
@@ -251,8 +257,8 @@ async function exchange(method, path, body) {
   return answer;
 }
 
-async function needServer(leaving = false) {
-  const found = await findServer(leaving);
+async function needServer() {
+  const found = await findServer(false);
   if (!found) throw new Error(NO_ANSWER);
   return found;
 }
@@ -275,20 +281,30 @@ async function signOut() {
 async function signIn(body) {
   await needServer();
   cookieWork.abort();
-  const { answer, address, repeated } = await exchangeTwice('POST', '/api/session', body);
+  const { answer, address, repeated } = await exchangeWithAny('POST', '/api/session', body);
   if (answer.class === 'CLASS_APPLIED') remember((memory) => setDevice(memory, home, address, answer.device ?? ''));
   return { ...answer, repeated };
 }
 
-/** @param {string} method @param {string} path @param {object} [body] */
-async function exchangeTwice(method, path, body) {
-  for (const repeated of [false, true]) {
+/**
+ * exchangeWithAny goes on to the next server, and waits for it as long as a failover may take.
+ * @param {string} method @param {string} path @param {object} [body]
+ */
+async function exchangeWithAny(method, path, body) {
+  let until = Infinity;
+  for (let attempt = 1; ; attempt++) {
     const { address } = current;
     const answer = await exchange(method, path, body);
-    if (answer) return { answer, address, repeated };
-    if (!repeated && current.address === address) await needServer(true);
+    const result = { answer, address, repeated: attempt > 1 };
+    if (answer && !isLoss(answer.code)) return result;
+    until = Math.min(until, performance.now() + FAILOVER_MS);
+    const hasNext = current.address !== address || (await findServer(true))?.ready;
+    if (performance.now() > until && (!hasNext || attempt >= ATTEMPTS)) {
+      if (answer) return result;
+      throw new Error(NO_ANSWER);
+    }
+    if (current.address === address || attempt > 1) await sleep(250 * attempt);
   }
-  throw new Error(NO_ANSWER);
 }
 
 /**
@@ -305,7 +321,7 @@ export async function request(method, path, body) {
   /** @type {Record<string, (body?: object) => Promise<object>>} */
   const session = { GET: whoIsSignedIn, POST: signIn, DELETE: signOut };
   if (path === '/api/session') return /** @type {Routes[R][M]} */ (await session[method](body));
-  return (await exchangeTwice(method, path, body)).answer;
+  return (await exchangeWithAny(method, path, body)).answer;
 }
 
 /** pickStandby gives another server without a search, if there is one. @param {string} failed */

@@ -4,16 +4,21 @@
 // So the page asks for the same address itself, and reads the answer.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { confirm, el } from '../../lib/dom.js';
-import { on, sleep } from '../../lib/state.js';
+import { confirm, el, isolated, toast } from '../../lib/dom.js';
+import { on, sleep, state } from '../../lib/state.js';
+import { awaitFailover } from '../../net/outage.js';
 import { explain } from '../../net/refusals.js';
 import { chosenServer, findServer } from '../../net/servers.js';
 
 /** @typedef {HTMLImageElement | HTMLMediaElement} Target */
+/** @typedef {{parts: BlobPart[], size: number, wanted: number}} Bytes the beginning of a file, as far as it has come */
 
 export const DOWNLOAD = 'M10 3v10M6 9.5l4 4 4-4M4 17h12';
 
-const ATTEMPTS = 3;
+const ATTEMPTS = 3; // in a row that bring no bytes
+// The page holds a download up to this size in memory, so that it can go on at another server.
+const MAX_HELD = 128 << 20;
+const PROGRESS_MS = 3000;
 // a server may have to fetch the file first. The watch on the socket notices a frozen one much sooner
 const ANSWER_MS = 60000;
 
@@ -22,8 +27,8 @@ const ANSWER_MS = 60000;
  *   that has the file
  */
 const sources = new WeakMap();
-/** @type {Map<AbortController, string>} the requests of ask that wait, and their addresses */
-const asking = new Map();
+/** @type {Set<AbortController>} the open requests of ask */
+const asking = new Set();
 /** @type {Set<string>} the addresses that images and players have had, which the browser may have in its cache */
 const fetched = new Set();
 /** @type {Promise<unknown> | null} one search serves all the pictures that have failed */
@@ -60,16 +65,32 @@ export const isFinal = (code) => code === 'E_FILE_LOST' || code === 'E_NO_SUCH_F
 /**
  * ask gives a server's refusal, or null if it has the bytes. With 415 it has them, but can make no preview.
  * @param {string} url
+ * @param {Bytes} [bytes] gets those that it lacks. They leave no copy in the browser's cache
  */
-async function ask(url) {
+async function ask(url, bytes) {
   const stop = new AbortController();
-  const late = setTimeout(() => stop.abort(), ANSWER_MS);
-  asking.set(stop, url);
+  const watch = () => setTimeout(() => stop.abort(), ANSWER_MS);
+  let late = watch();
+  asking.add(stop);
   try {
-    const answer = await fetch(url, { credentials: 'include', cache: 'no-store', signal: stop.signal });
-    if (answer.ok || answer.status === 415) return null;
-    const { code, why } = await answer.json();
-    return { code: code || 'E_UNAVAILABLE', why, status: answer.status };
+    const headers = bytes && { Range: `bytes=${bytes.size}-${bytes.wanted - 1}` };
+    const answer = await fetch(url, { credentials: 'include', cache: 'no-store', headers, signal: stop.signal });
+    if (!answer.ok && answer.status !== 415) {
+      const { code, why } = await answer.json();
+      return { code: code || 'E_OFFLINE', why, status: answer.status };
+    }
+    if (!bytes) return null;
+    if (answer.status !== 206) Object.assign(bytes, { parts: [], size: 0 }); // a proxy may ignore the range
+    const reader = answer.body?.getReader();
+    while (bytes.size < bytes.wanted) {
+      const part = (await reader?.read())?.value;
+      if (!part) return { code: 'E_OFFLINE', status: 0 };
+      bytes.parts.push(part);
+      bytes.size += part.length;
+      clearTimeout(late);
+      late = watch();
+    }
+    return null;
   } catch {
     return { code: 'E_OFFLINE', status: 0 };
   } finally {
@@ -79,14 +100,24 @@ async function ask(url) {
   }
 }
 
-/** reach gives the address at which a server sends a file now, or throws Unavailable. @param {string} path */
-async function reach(path) {
+/**
+ * reach gives the address at which a server sends a file now, or throws Unavailable.
+ * @param {string} path @param {Bytes} [bytes] to fetch on the way
+ */
+async function reach(path, bytes) {
+  let most = 0;
   for (let attempt = 1; ; attempt++) {
     const url = urlOf(path);
-    const refusal = await ask(url);
+    const { connection } = state;
+    const refusal = await ask(url, bytes);
     if (!refusal) return url;
+    if (bytes && bytes.size > most) {
+      most = bytes.size;
+      attempt = 1;
+    }
     if (isFinal(refusal.code) || refusal.code === 'E_BUCKET' || attempt === ATTEMPTS) throw new Unavailable(refusal);
-    if (urlOf(path) === url && refusal.status !== 429)
+    await awaitFailover().catch(() => {}); // a server may have the file all the same
+    if (urlOf(path) === url && state.connection === connection && refusal.status !== 429)
       await (leaving ??= findServer(true).finally(() => {
         leaving = null;
       }));
@@ -94,15 +125,11 @@ async function reach(path) {
   }
 }
 
-/** readBeginning leaves no copy in the browser's cache. @param {Received.File} f @param {number} most bytes */
+/** @param {Received.File} f @param {number} most bytes */
 export async function readBeginning(f, most) {
-  const headers = { Range: `bytes=0-${Math.min(f.size, most) - 1}` };
-  const signal = AbortSignal.timeout(ANSWER_MS);
-  const bytes = await fetch(await reach(f.key), { credentials: 'include', cache: 'no-store', headers, signal })
-    .then((answer) => (answer.ok ? answer.arrayBuffer() : null))
-    .catch(() => null);
-  if (!bytes) throw new Unavailable({ code: 'E_OFFLINE' });
-  return new Uint8Array(bytes).subarray(0, most); // a proxy may ignore the range
+  const bytes = { parts: [], size: 0, wanted: Math.min(f.size, most) };
+  await reach(f.key, bytes);
+  return new Uint8Array(await new Blob(bytes.parts).slice(0, most).arrayBuffer());
 }
 
 /** point gives a node its address. A player goes on where it was. @param {Target} node @param {string} url */
@@ -144,14 +171,16 @@ export function loadInto(node, path, failed) {
 // Its share sheet can save files too.
 const mustShare = () => Reflect.get(navigator, 'standalone') && 'share' in navigator;
 
-/** @param {string} href @param {Received.File} f */
-async function download(href, { name, type }) {
-  if (!mustShare()) return el('a', { href, download: name }).click();
-  const blob = await fetch(href, { credentials: 'include', cache: 'no-store' })
-    .then((answer) => (answer.ok ? answer.blob() : null))
-    .catch(() => null);
-  if (!blob) throw new Unavailable({ code: 'E_OFFLINE' });
-  await saveFile(new File([blob], name, { type }));
+/** @param {string} path @param {Received.File} f */
+async function download(path, { name, type, size }) {
+  if (size > MAX_HELD && !mustShare()) return el('a', { href: await reach(path), download: name }).click();
+  const bytes = { parts: [], size: 0, wanted: size };
+  const tell = () =>
+    toast(`Downloading ${isolated(name)}: ${Math.floor((100 * bytes.size) / size)}%. Keep this page open.`);
+  const telling = setInterval(tell, PROGRESS_MS);
+  await reach(path, bytes).finally(() => clearInterval(telling));
+  // for another type, a browser may change the name
+  await saveFile(new File(bytes.parts, name, { type: mustShare() ? type : 'application/octet-stream' }));
 }
 
 /** saveFile gives the user a file that the page has in memory. @param {File} file */
@@ -171,8 +200,8 @@ export async function saveFile(file) {
 }
 
 /**
- * downloadLink finds a server that sends the file before the browser follows it.
- * Otherwise a refusal would be saved, or replace the page.
+ * downloadLink does not let the browser follow it.
+ * That would save a refusal, or show it in place of the page, and could not go on at another server.
  * @param {Received.File} f
  * @param {Child[]} content
  */
@@ -187,11 +216,11 @@ export function downloadLink(f, ...content) {
     event.preventDefault();
     if (link.ariaBusy) return;
     link.ariaBusy = 'true';
-    await reach(path)
-      .then((url) => download(url, f))
-      .finally(() => {
-        link.ariaBusy = null;
-      });
+    link.classList.add('uploading'); // for chat/update.js
+    await download(path, f).finally(() => {
+      link.ariaBusy = null;
+      link.classList.remove('uploading');
+    });
   };
   return link;
 }
@@ -211,7 +240,7 @@ export function evict(key) {
 
 // A frozen server causes no error. When the page has left it, all that is not loaded yet follows.
 on('online', () => {
-  for (const [stop, url] of asking) if (!url.startsWith(urlOf(''))) stop.abort();
+  for (const stop of asking) stop.abort();
   for (const node of /** @type {NodeListOf<Target>} */ (document.querySelectorAll('img, audio, video'))) {
     const source = sources.get(node);
     if (!source) continue;

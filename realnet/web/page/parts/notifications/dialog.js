@@ -17,9 +17,8 @@ import {
 } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { hasLevel8, on, state, store, stored } from '../../lib/state.js';
-import { call } from '../../net/connection.js';
 import { Refusal, explain } from '../../net/refusals.js';
-import { textsIn } from '../../net/sender.js';
+import { callOnce, textsIn } from '../../net/sender.js';
 import { clock, dateAndTime } from '../../chat/text.js';
 import {
   PAUSED_FOR_EVER,
@@ -228,8 +227,7 @@ async function sendTest() {
     await show('Parley', 'This is a test. Notifications work while Parley is open.', 'test');
     return `The page has shown a notification. ${advice}`;
   }
-  if (!state.online) throw new Refusal('E_OFFLINE');
-  const reply = await call({ tryNotify: {} }); // once: a repeat could notify twice
+  const reply = await callOnce({ tryNotify: {} });
   if (reply.code === 'E_NOT_SUBSCRIBED') await replaceSubscription();
   if (reply.code === 'E_RATE') throw new Refusal(reply.code, reply);
   untaken = reply.code === 'E_PUSH_FAILED' ? explain(reply.code, reply) : '';

@@ -5,6 +5,7 @@
 /** @import { Watcher } from './transfer.js' */
 import { $, el, fill, theDialog } from '../../lib/dom.js';
 import { on, state } from '../../lib/state.js';
+import { awaitFailover } from '../../net/outage.js';
 import { Refusal } from '../../net/refusals.js';
 import { titleOf } from '../../chat/people.js';
 import { panes } from '../../chat/routes.js';
@@ -137,7 +138,7 @@ function dropped(event) {
  */
 export async function setPhoto(picture, watcher = {}) {
   if (!(state.hello.levelInForce >= 7)) throw new Refusal('E_OLDER_SERVER');
-  if (!state.online) throw new Refusal('E_OFFLINE');
+  await awaitFailover();
   const square = await drawSquare(picture, PHOTO_PX);
   /** @type {Blob | null} */
   const small = await new Promise((resolve) => square.toBlob(resolve, 'image/jpeg', 0.9));
