@@ -6,6 +6,7 @@
 import { el } from '../../lib/dom.js';
 import { hasBroadcasts, isRoom, knowsLevel7, sleep, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
+import { outage } from '../../net/outage.js';
 import { isWritable, joined, linkTo } from '../../chat/conversations.js';
 import { avatarOf, everybody, othersIn, personOf, titleOf, updateDirectory } from '../../chat/people.js';
 import { fold } from '../../chat/text.js';
@@ -241,7 +242,7 @@ export class Directory {
    * @param {() => Promise<Page<T>>} fetch
    */
   #ask(answers, key, fetch) {
-    if (!this.#asked.has(key) && state.online) {
+    if (!this.#asked.has(key) && !outage()) {
       this.#asked.add(key);
       // a list makes do with what it has
       /** @type {Promise<unknown>} */

@@ -6,7 +6,7 @@ import { button, checkbox, el, fill, textFields } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { on, sleep, state } from '../../lib/state.js';
 import { request } from '../../net/connection.js';
-import { Refusal } from '../../net/refusals.js';
+import { awaitFailover } from '../../net/outage.js';
 import { filesOf, renderClip, textOf, whyNoText, withFiles } from '../../chat/attachments.js';
 import { joined, pushedMessage } from '../../chat/conversations.js';
 import { fetchAgain } from '../../chat/drafts.js';
@@ -66,7 +66,7 @@ on('opened', () => onlyHere.querySelector(':checked') || offerOnlyHere());
 
 /** @param {Values} values of the dialog's form */
 export async function search({ words, in: here = '' }) {
-  if (!state.online) throw new Refusal('E_OFFLINE');
+  if (!state.online) await awaitFailover();
   clearResults();
   const mine = newest;
   const query = await readQuery(words);
