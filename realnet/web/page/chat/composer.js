@@ -8,7 +8,7 @@ import { utf8 } from '../lib/bytes.js';
 import { button, confirm, el, fill, icon, reconcile, showError, toast, typeInto } from '../lib/dom.js';
 import { emit, isRoom, on, state } from '../lib/state.js';
 import { isTouchScreen } from '../lib/touch.js';
-import { aboutMessage, post } from '../net/sender.js';
+import { aboutMessage, correct, post, textsIn } from '../net/sender.js';
 import { filesOf, renderBrief, textOf, withFiles } from './attachments.js';
 import { NO_CONVERSATION, isNewsOf, isWritable, pushedMessage } from './conversations.js';
 import {
@@ -24,10 +24,11 @@ import {
 } from './drafts.js';
 import { endsInBlock } from './markup.js';
 import { showGuests } from './guests.js';
-import { MentionHint } from './mention_hint.js';
+import { MentionHint, mentionsIn } from './mention_hint.js';
 import { showNamesake } from './namesake.js';
 import { showSuspended } from './suspended.js';
 import { finding, picking, showHelp } from './on_demand.js';
+import { deletePending } from './pending_rows.js';
 import { labelOf, onPeople, titleOf } from './people.js';
 import { mayPost, offerChoice, withAccountNames } from './questions.js';
 import { changeRoom } from './rooms.js';
@@ -111,6 +112,11 @@ export class Composer {
     on('changed', (c) => isNewsOf(c, this.#conversation) && this.#changed(c));
     on('reconnected', () => this.#refreshTarget());
     on('erased', () => this.#refreshTarget());
+    on('outbox', (box) => {
+      const id = this.#draft.edit?.message.pending;
+      if (id && !textsIn(box).some((line) => line.id === id)) this.#refreshTarget();
+    });
+    on('unreached', (root) => (root === this.#root || (!this.#root && root !== state.thread)) && this.#hint.render());
     on('push', (push) => {
       const m = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
       if (m && m.conversation === this.#conversation.id) this.#retarget(m, m);
@@ -290,6 +296,8 @@ export class Composer {
     if (JSON.stringify([draft.replyTo, draft.edit]) === JSON.stringify([was.replyTo, was.edit])) return;
     if (was.edit && !draft.edit)
       toast('The message that you were editing is gone. What you wrote is kept as a new message.');
+    else if (was.edit?.message.pending && !draft.edit?.message.pending)
+      toast('Your message was sent meanwhile. Save now edits it for everybody.');
     else if (was.replyTo && !draft.replyTo)
       toast('The message that you were replying to is gone. What you wrote is kept.');
     this.#set(draft);
@@ -336,14 +344,29 @@ export class Composer {
     const isEmpty = !withFiles(typed, this.#names());
     if ((isEmpty && !edit) || this.tray?.blocksSending()) return;
     if (target && !isConfirmed(target)) return this.#submitOnceConfirmed(target);
-    if (isEmpty && edit) return takeBack(edit.message, () => this.#draft.edit && this.cancel());
+    const pending = edit?.message.pending;
+    const endEdit = () => this.#draft.edit && this.cancel();
+    if (isEmpty && pending) return deletePending(pending, endEdit);
+    if (isEmpty && edit) return takeBack(edit.message, endEdit);
 
     const isSame = this.#unchanged();
     const body = await withAccountNames(typed, edit?.message.body);
     if (body === null || !isSame()) return;
     const bytes = utf8(withFiles(body, this.#names())).length;
     if (bytes > state.hello.policy.maxBody) return this.#offerFile(bytes);
-    if ((edit || (await mayPost(this.#conversation, body))) && isSame()) await this.#post(body);
+    const isWanted = (edit && !pending) || (await mayPost(this.#conversation, body));
+    if (isWanted && isSame()) await (pending ? this.#correct(pending, body) : this.#post(body));
+  }
+
+  /** correct changes a text of the outbox. One that has left is edited when it has arrived. @param {string} id @param {string} body */
+  async #correct(id, body) {
+    const isSame = this.#unchanged();
+    if (await correct(id, body)) return isSame() && this.#draft.edit && this.cancel();
+    await this.#refreshTarget();
+    const { edit } = this.#draft;
+    if (!edit || !isSame()) return;
+    if (edit.message.pending) toast('Not saved: this message may have arrived. Save again when it is sent.');
+    else await this.#post(body);
   }
 
   /** offerFile empties the field only once the draft has the file. @param {number} bytes */
@@ -391,6 +414,8 @@ export class Composer {
         command,
         text: whole,
         ...(!edit && files && { files, words: body }),
+        ...(edit && body && whole !== body && { words: body }),
+        untold: edit && mentionsIn(body) ? mentionsIn(edit.message.body) : '',
         to: c.name,
         conversation: c.id,
         root,
@@ -402,7 +427,6 @@ export class Composer {
       this.load();
       throw error;
     }
-    await this.#hint.check(c, body, edit?.message.body);
   }
 
   /** @param {Message} target @returns {Promise<void>} */

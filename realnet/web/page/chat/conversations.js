@@ -5,6 +5,7 @@ import { count } from '../lib/numbers.js';
 import { emit, hasLevel8, isGroup, isRoom, knowsLevel7, on, state, stored } from '../lib/state.js';
 import { ask, askAhead, askNow } from '../net/connection.js';
 import { Refusal } from '../net/refusals.js';
+import { unsentTexts } from '../net/sender.js';
 import { erasing } from './on_demand.js';
 import { askAbout, hasAccount, labelOf, personOf } from './people.js';
 import { day } from './text.js';
@@ -14,7 +15,10 @@ import { markOf } from './unread.js';
  * @typedef {Received.Summary & {index: number, gone: boolean, deleted?: boolean}} Conversation
  *   index: when the summary was true; gone: the account may not see it; deleted: nobody can
  */
-/** @typedef {Received.Message & {name: string}} Message */
+/**
+ * @typedef {Received.Message & {name: string, pending?: string}} Message
+ *   pending: it is only a text of the outbox, whose line has this id
+ */
 /** @typedef {'' | 'all' | 'mentions' | 'mute'} Alerts which messages of a conversation notify; empty: the default */
 
 /** @type {Map<number, Conversation>} by id */
@@ -201,12 +205,14 @@ async function findGroup(list) {
  * findDrafted lets a first message go on without a connection. None can begin so: only a server knows of namesakes.
  * @param {string} name
  */
-function findDrafted(name) {
-  if (!stored(`draft ${name}`) || joined().some((c) => c.name === name)) return undefined;
+async function findDrafted(name) {
+  if (joined().some((c) => c.name === name)) return undefined;
+  const line = (await unsentTexts().catch(() => [])).find(({ to, conversation }) => to === name && !conversation);
+  if (!line && !stored(`draft ${name}`)) return undefined;
   const c = {
     ...NO_CONVERSATION,
     name,
-    partner: personOf(name)?.uid ?? 0,
+    partner: Number(line?.command?.send?.toUid ?? personOf(name)?.uid ?? 0),
     group: isGroup({ name }),
     member: true,
     first: 1,
@@ -221,7 +227,7 @@ function findDrafted(name) {
  */
 export async function findPerson(name) {
   if (isRoom({ name })) return findNamed(name);
-  const begun = !state.online && findDrafted(name);
+  const begun = !state.online && (await findDrafted(name));
   if (begun) return begun;
   if (isGroup({ name })) return findGroup(name);
   const known = joined().find((c) => !isRoom(c) && c.name.toLowerCase() === name.toLowerCase());

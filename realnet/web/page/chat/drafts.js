@@ -2,8 +2,9 @@
 
 /** @import { Conversation, Message } from './conversations.js' */
 import { toast } from '../lib/dom.js';
-import { accountKey, emit, on, position, store, stored } from '../lib/state.js';
+import { accountKey, emit, on, position, state, store, stored } from '../lib/state.js';
 import { ask, askAhead, askNow, hasSurvived, survivalQuery } from '../net/connection.js';
+import { readBox, textsIn } from '../net/sender.js';
 import { textOf } from './attachments.js';
 import { NO_CONVERSATION, joined, threadMessages } from './conversations.js';
 import { titleOf } from './people.js';
@@ -33,7 +34,20 @@ export const confirmTarget = (m) => confirmed.add(identity(m));
 export const targetOf = (draft) => draft.edit?.message ?? draft.replyTo;
 
 /** @param {Message} m */
-export const isConfirmed = (m) => confirmed.has(identity(m));
+export const isConfirmed = (m) => Boolean(m.pending) || confirmed.has(identity(m));
+
+/** asMessage is a text of the outbox as the target of an edit. @param {Line} line */
+export const asMessage = ({ id, added, conversation = 0, text, words, files }) =>
+  /** @type {Message} */ ({
+    pending: id,
+    conversation,
+    seq: 0,
+    index: 0,
+    time: added,
+    author: state.me.uid,
+    body: (!files && words) || text,
+    files: /** @type {unknown} */ (files),
+  });
 
 /**
  * @typedef {object} Origin where a draft was written
@@ -188,14 +202,32 @@ export const isDraftKey = (key) => /\/(draft|target) /.test(key ?? '');
 
 /**
  * fetchAgain returns m as it is today, or undefined if the conversation does not have it.
- * @param {number} conversation @param {Received.Message} m
+ * @param {number} conversation @param {Received.Message & {pending?: string}} m
  */
 export async function fetchAgain(conversation, m) {
+  if (m.pending) return fetchPending(m.pending);
   if (conversation !== m.conversation) return undefined;
-  const [found] = threadMessages((await askNow({ history: { conversation, after: m.seq - 1, limit: 1 } })).thread);
-  if (!found || identity(found) !== identity(m)) return undefined;
+  return fetchIf(conversation, m.seq, (found) => identity(found) === identity(m));
+}
+
+/** @param {number} conversation @param {number} seq @param {(found: Message) => boolean} isMeant */
+async function fetchIf(conversation, seq, isMeant) {
+  const [found] = threadMessages((await askNow({ history: { conversation, after: seq - 1, limit: 1 } })).thread);
+  if (!found || !isMeant(found)) return undefined;
   confirmTarget(found);
   return found;
+}
+
+/** fetchPending gives a text of the outbox, or the message that it has become. @param {string} id of its line */
+async function fetchPending(id) {
+  const box = await readBox();
+  const line = textsIn(box).find((l) => l.id === id);
+  if (line) return asMessage(line);
+  const receipt = box.receipts.find((r) => r.id === id);
+  const edit = receipt?.command?.edit;
+  const [conversation, seq] = edit ? [edit.in?.id, edit.seq] : [receipt?.conversation, receipt?.seq];
+  if (!receipt || !conversation || !seq) return undefined;
+  return fetchIf(Number(conversation), Number(seq), (m) => (edit ? m.edited : m.index) === receipt.index);
 }
 
 /**

@@ -7,7 +7,7 @@ import { askAhead } from '../net/connection.js';
 import { unreadIn } from './conversations.js';
 import { placeFor } from './places.js';
 import { spanQuery } from './span.js';
-import { rangesAround } from './timeline.js';
+import { rangesAround } from './view.js';
 
 /**
  * @param {number} id of the conversation that will open

@@ -1,20 +1,33 @@
 // A mention reaches only the members of a room. The hint tells the writer who was not reached, and offers to add them.
+// It does so when the message is sent, which may be long after it was written, and in another tab.
 
 /** @import { Conversation } from './conversations.js' */
-import { button, el, fill, isolated, toast } from '../lib/dom.js';
-import { isRoom, remember, remembered, state } from '../lib/state.js';
+import { $, button, el, fill, isolated, toast } from '../lib/dom.js';
+import { emit, isRoom, on, remember, remembered, state } from '../lib/state.js';
 import { ask } from '../net/connection.js';
-import { NO_CONVERSATION, isWritable } from './conversations.js';
+import { isLoss } from '../net/outage.js';
+import { update } from '../net/sender.js';
+import { NO_CONVERSATION, findConversation, isWritable } from './conversations.js';
 import { admit } from './guests.js';
 import { mentionedNames } from './markup.js';
 import { isBroadcast } from './names.js';
-import { askAbout, labelOf, personOf } from './people.js';
+import { askAbout, labelOf, personOf, titleOf } from './people.js';
 import { changeRoom } from './rooms.js';
 import { whoCannotRead } from './suspended.js';
 import { listed } from './text.js';
 import { typedNames } from './typed_names.js';
 
 const MAX_NAMES = 10; // of one text; each costs a query
+const LATE_MS = 3000; // a message that was sent later than this may not be the one that the user has in mind
+
+/** @type {Receipt[]} as they were at the last change */
+let receipts = [];
+let isTelling = false;
+let told = ''; // each toast replaces the one before
+
+/** mentionsIn has only what check needs of a text before its edit. @param {string} text */
+export const mentionsIn = (text) =>
+  [...mentionedNames(text).map((name) => `@${name}`), ...typedNames(text, []).map(({ typed }) => typed)].join('\n');
 
 /** @param {string[]} names */
 const someOf = (names) => listed([...new Set(names)].slice(0, MAX_NAMES));
@@ -52,7 +65,7 @@ export class MentionHint {
     const was = this.#room;
     this.#room = c;
     if (c.id === was.id && c.members === was.members && isWritable(c) === isWritable(was)) return;
-    this.#render();
+    this.render();
     const names = absentFrom(c);
     if (names.length > 0)
       notMembers(c, names).then((still) =>
@@ -68,12 +81,19 @@ export class MentionHint {
    * @param {Conversation} c
    * @param {string} text
    * @param {string} [replaced] the text before an edit
+   * @param {number} [root] of its thread
+   * @param {boolean} [isLate] so it is named, and what was told of the messages before it stays
    */
-  async check(c, text, replaced) {
+  async check(c, text, replaced, root = 0, isLate = false) {
     const earlier = [state.me.name.toLowerCase(), ...mentionedNames(replaced ?? '')];
     const added = mentionedNames(text).filter((name) => !earlier.includes(name));
-    let told = ''; // each toast replaces the one before
-    const tell = (/** @type {string} */ sentence) => toast((told += `${sentence} `).trim());
+    let lead = isLate ? `Your message to ${titleOf(c)} is sent. ` : '';
+    if (!isLate || $('toast').textContent !== told.trim()) told = '';
+    const tell = (/** @type {string} */ sentence) => {
+      told += `${lead}${sentence} `;
+      lead = '';
+      toast(told.trim());
+    };
     if (replaced && added.length > 0)
       tell(`An edit notifies nobody. Mention ${someOf(added.map((name) => `@${name}`))} again in a new message.`);
     const strays = typedNames(text, []).filter(({ account, typed }) => !account && !replaced?.includes(typed));
@@ -92,6 +112,9 @@ export class MentionHint {
     if (unknown.includes('@all')) tell('To reach all members, write @channel.');
     const absent = accounts.filter((name) => !personOf(name)?.suspended);
     this.#set(c, [...new Set([...absentFrom(c), ...absent])].slice(-MAX_NAMES));
+    if (absent.length > 0) emit('unreached', root);
+    if (absent.length > 0 && c.id !== state.open?.id)
+      tell(`${someOf(absent.map(labelOf))} ${absent.length > 1 ? 'are' : 'is'} not there. Open the room to add them.`);
     if (replaced) return;
     const away = names
       .filter((name) => (nonMembers.includes(name) ? personOf(name)?.suspended : whoCannotRead([name])))
@@ -104,7 +127,7 @@ export class MentionHint {
   #set(room, names) {
     if (names.join() === absentFrom(room).join()) return;
     remember(`absent ${room.name}`, names.join(' '));
-    this.#render();
+    this.render();
   }
 
   /** @param {Conversation} room @param {string[]} names */
@@ -124,7 +147,7 @@ export class MentionHint {
     );
   }
 
-  #render() {
+  render() {
     const room = this.#room;
     const names = isWritable(room) ? absentFrom(room) : [];
     const addable = state.me.guest ? [] : names;
@@ -147,3 +170,31 @@ export class MentionHint {
     );
   }
 }
+
+/** @param {Receipt} r */
+const isUntold = (r) => r.untold !== undefined && /[@＠]/.test(r.text ?? '');
+
+// tellOfSent waits until the user looks at the page. A tab that closes meanwhile leaves the rest to the next one.
+async function tellOfSent() {
+  const r = receipts.find(isUntold);
+  if (!r || isTelling || document.hidden || !state.online || !state.hasList) return;
+  isTelling = true;
+  const isLate = Date.now() - r.added > LATE_MS;
+  const replaced = r.command?.edit && `${r.untold}\n`;
+  const failure = await findConversation(r.conversation || Number(r.command?.edit?.in?.id))
+    .then((c) => c && new MentionHint().check(c, r.comment ?? r.words ?? r.text ?? '', replaced, r.root, isLate))
+    .catch((/** @type {{code: string}} */ error) => error.code); // the conversation may have gone
+  await update((box) => {
+    if (!isLoss(failure ?? '')) delete box.receipts.find(({ id }) => id === r.id)?.untold;
+  }).finally(() => {
+    isTelling = false;
+  });
+  await tellOfSent();
+}
+
+on('outbox', (box) => {
+  receipts = box.receipts;
+  tellOfSent();
+});
+on('listed', tellOfSent);
+document.addEventListener('visibilitychange', tellOfSent);

@@ -1,14 +1,13 @@
-// The texts that are not sent yet.
-// Those of the open thread stand above its composer, and all others above the conversation's.
+// The texts that are not sent yet: where each belongs, and what the user is told about them.
+// pending_rows.js draws them, and sidebar.js marks their conversations.
 
-import { directed } from '../lib/direction.js';
-import { $, button, confirm, el, reconcile, speak } from '../lib/dom.js';
-import { isRoom, on, state } from '../lib/state.js';
+/** @import { Conversation } from './conversations.js' */
+import { $, button, confirm, el, reconcile, speak, toast } from '../lib/dom.js';
+import { emit, isRoom, on, state } from '../lib/state.js';
 import { hasSurvived } from '../net/connection.js';
 import { explain } from '../net/refusals.js';
-import { cancel, discard, rename, resend, setNotice, textsIn } from '../net/sender.js';
+import { rename, resend, setNotice, textsIn, withdraw } from '../net/sender.js';
 import { joined } from './conversations.js';
-import { uploading } from './on_demand.js';
 import { titleOf } from './people.js';
 
 const QUIET_MS = 400; // most texts are sent by then, and are never shown as pending
@@ -19,10 +18,11 @@ const NOTICES = {
   E_WENT_BACK: 'The cluster went back in time: its servers were put back to an older copy.',
 };
 
-export const pendingInThread = el('ul.pending', { ariaLabel: 'Replies that are not sent yet' });
-
 /** @type {Box | null} as it was at the last change */
 let box = null;
+/** @type {Line[]} */
+let shown = [];
+let lastState = ''; // at the last event pending
 let pendingTimer = 0;
 
 /**
@@ -31,19 +31,44 @@ let pendingTimer = 0;
  */
 const hasLeftThread = (line) => Boolean(line.root) && !line.about;
 
+/** threadOf gives the root of the thread in which a text will stand, or 0. @param {Line} line */
+export const threadOf = (line) => (line.about && line.root) || 0;
+
+/**
+ * isFor goes by the name for a first message, as that has no id. After a restore or a rollback, another conversation
+ * may have the id of a failed text.
+ * @param {Line} line @param {Pick<Conversation, 'name'> & Partial<Conversation>} c
+ */
+const isFor = ({ conversation, to, code }, c) =>
+  conversation
+    ? c.id === conversation && (!code || [to, `${to} (deleted)`].includes(c.name))
+    : c.name === to && !c.archived;
+
+/** @param {Parameters<typeof isFor>[1]} c */
+export const pendingIn = (c) => shown.filter((line) => isFor(line, c));
+
+const unlisted = () => shown.filter((line) => !joined().some((c) => isFor(line, c)));
+
+/** @param {Line} line */
+const beginsConversation = ({ conversation, code, to = '#' }) => !conversation && !code && !isRoom({ name: to });
+
+// firstAddressees names the people and groups whose conversation begins with a pending text.
+export const firstAddressees = () => unlisted().flatMap((line) => (beginsConversation(line) && line.to) || []);
+
+// strayTexts are those that no conversation of the list shows.
+export const strayTexts = () =>
+  unlisted().filter((line) => !beginsConversation(line) && !(state.open && isFor(line, state.open)));
+
+// whyWaiting is the code with which a server has put off the outbox's first command.
+export const whyWaiting = () => box?.waiting ?? '';
+
 function render() {
   if (!box) return;
   const texts = textsIn(box);
-  const shown = texts.filter((line) => line.code || !state.online || Math.abs(Date.now() - line.added) >= QUIET_MS);
-  const inThread = shown.filter(
-    (line) =>
-      state.thread && line.root === state.thread && !hasLeftThread(line) && line.conversation === state.open?.id,
-  );
-  renderList(
-    $('pending'),
-    shown.filter((line) => !inThread.includes(line)),
-  );
-  renderList(pendingInThread, inThread);
+  shown = texts.filter((line) => line.code || !state.online || Math.abs(Date.now() - line.added) >= QUIET_MS);
+  const now = shown.length > 0 ? JSON.stringify([shown, state.online, box.waiting]) : '';
+  if (now !== lastState) emit('pending');
+  lastState = now;
   // the others need a look each
   const lost = texts.filter((line) => NOTICES[line.code ?? ''] && !line.files && !hasLeftThread(line));
   reconcile(
@@ -56,21 +81,15 @@ function render() {
   if (shown.length < texts.length) pendingTimer = setTimeout(render, QUIET_MS);
 }
 
-/** @param {HTMLElement} list @param {Line[]} lines */
-function renderList(list, lines) {
-  const why = state.online && box?.waiting ? explain(box.waiting) : '';
-  reconcile(
-    list,
-    lines,
-    (line) => [line.id, line.text, line.code || why, line.givenUp, addressee(line)].join(),
-    (line) => renderLine(line, why),
-  );
-}
-
 /** @param {Line} line */
-function addressee({ to = '', command }) {
+export function whyFailed(line) {
+  const { to = '', command, code = '' } = line;
   const title = titleOf({ name: to });
-  return command?.send?.placement ? `a thread ${isRoom({ name: to }) ? 'in' : 'with'} ${title}` : title;
+  const addressee = command?.send?.placement ? `a thread ${isRoom({ name: to }) ? 'in' : 'with'} ${title}` : title;
+  const moved = hasLeftThread(line)
+    ? ' Its thread may be gone, so it would stand in the conversation, not in a thread.'
+    : '';
+  return `${code === 'E_UNKNOWN' ? 'No answer for' : 'Not sent to'} ${addressee}. ${explain(code, line)}${moved}`;
 }
 
 // followRenames gives the texts that can still be changed the present names of their rooms.
@@ -83,14 +102,16 @@ async function followRenames() {
 }
 
 on('outbox', (changed) => {
-  const failed = changed.failed.some((line) => !box?.failed.some((old) => old.id === line.id));
+  const failed = changed.failed.filter((line) => !box?.failed.some((old) => old.id === line.id));
+  for (const line of box ? failed : []) (state.open && isFor(line, state.open) ? speak : toast)(whyFailed(line));
   box = changed;
   render();
   // not at each change: two tabs that know different names would take turns
-  if (failed) followRenames();
+  if (failed.length > 0) followRenames();
 });
 on('changed', followRenames);
-on('opened', render);
+on('online', render);
+on('offline', render);
 
 /** @param {string} code @param {Line[]} lost */
 function renderNotice(code, lost) {
@@ -109,50 +130,18 @@ function renderNotice(code, lost) {
       lost.length > 1 && [
         button(`Send ${lost.length} again`, forAll(resend)),
         button(
-          `Discard ${lost.length}`,
+          `Delete ${lost.length}`,
           () =>
             confirm(
-              'Discard these texts?',
+              'Delete these texts?',
               'This browser forgets them. That cannot be undone.',
-              'Discard',
-              forAll(discard),
+              'Delete',
+              forAll(withdraw),
             ),
           '.quiet',
         ),
       ],
       button('Dismiss', () => setNotice(''), '.quiet'),
-    ),
-  );
-}
-
-/** @param {Line} line @param {string} why */
-function renderLine(line, why) {
-  const text = directed(el('p', line.text));
-  if (line.files) uploading().then((loaded) => loaded.showFiles(text, line));
-  if (!line.code) {
-    const status = line.givenUp ? 'Cancelling…' : `Pending: will be sent to ${addressee(line)} once. ${why}`;
-    return el(
-      'li',
-      el('div', text, el('small', status)),
-      !line.givenUp && button('Cancel', () => cancel(line.id), '.quiet'),
-    );
-  }
-  const moved = hasLeftThread(line)
-    ? ' Its thread may be gone, so it would stand in the conversation, not in a thread.'
-    : '';
-  const status = `${line.code === 'E_UNKNOWN' ? 'No answer for' : 'Not sent to'} ${addressee(line)}. ${explain(line.code, line)}${moved}`;
-  speak(status);
-  return el(
-    'li.failed',
-    el('div', text, el('small', status)),
-    button('Send again', () => resend(line.id)),
-    button(
-      'Discard',
-      () =>
-        confirm('Discard this text?', 'This browser forgets it. That cannot be undone.', 'Discard', () =>
-          discard(line.id),
-        ),
-      '.quiet',
     ),
   );
 }

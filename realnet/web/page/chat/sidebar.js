@@ -7,6 +7,7 @@ import { count } from '../lib/numbers.js';
 import { firstScreen, isGroup, isRoom, on, state, store, stored } from '../lib/state.js';
 import { choiceOf, hasChoices, toggleChoice } from './choices.js';
 import { linkTo } from './conversations.js';
+import { firstAddressees, pendingIn, threadOf } from './pending.js';
 import { avatarOf, headingOf, isOnline, onPeople, othersIn, personOf, shownName, titleOf } from './people.js';
 import { THREADS, goTo, linkToThread } from './places.js';
 import { statusOf } from './status.js';
@@ -17,6 +18,7 @@ import { drafts, signs } from './waiting.js';
 
 const LOCK = 'M5 9h10v8H5zM7 9V6a3 3 0 0 1 6 0v3';
 const PENCIL = 'M3 17l1-4 9-9 3 3-9 9zM11 6l3 3';
+const CLOCK = 'M10 2.5a7.5 7.5 0 1 0 .01 0M10 6v4l3 2';
 // The end of a long name begins at a character that is not joined to the one before it.
 const NAME_AND_END = /^(.{6,})([!-\u02ff\u0370-\u0481\u3041-\u3096\u30a1-\u9fff\uac00-\ud7a3].{5,8})$/u;
 const list = $('lists');
@@ -35,6 +37,7 @@ const short = (n) => (n > 999 ? '999+' : `${n}`);
  * @param {Omit<Partial<Sign>, 'c'> & {c: Partial<Sign['c']> & {name: string}}} sign
  */
 function describe({ c, open, muted, waits, added, unread = 0, mentions = 0, personal, drafts: begun = [] }) {
+  const unsent = pendingIn(c);
   return {
     id: c.id,
     name: c.name,
@@ -47,6 +50,8 @@ function describe({ c, open, muted, waits, added, unread = 0, mentions = 0, pers
     mentions,
     personal: mentions > 0 || Boolean(personal && !isRoom(c)),
     draft: begun.length > 0,
+    pending: unsent.filter((line) => !line.code).length,
+    failed: unsent.filter((line) => line.code).length,
     online: isOnline(c.name),
     status: personOf(c.name)?.status,
     locked: c.private && !c.group,
@@ -74,6 +79,8 @@ function renderItem(c) {
     c.mentions && count(c.mentions, 'mention'),
     c.added && 'you were added',
     c.draft && 'draft',
+    c.pending && `${c.pending} pending`,
+    c.failed && `${c.failed} not sent`,
     c.status && `status: ${c.status}`,
   ];
   const className = [
@@ -109,6 +116,8 @@ function renderItem(c) {
           ? renderRoomName(c.name.slice(1))
           : el(c.status ? 'span.name.with-status' : 'span.name', headingOf(c), c.status && statusOf(c.name)),
         c.draft && el('span.draft', { title: 'You have a draft here' }, icon(PENCIL)),
+        c.pending && el('span.clock', { title: count(c.pending, 'pending message') }, icon(CLOCK)),
+        c.failed && el('span.badge.unsent', { title: `${count(c.failed, 'message')} not sent` }, '!'),
         c.note && el('small', c.note),
         c.added && !c.unread && el('span.added', 'new'),
         c.mentions && el(c.muted ? 'span.badge' : 'span.badge.mention', `@${c.mentions}`),
@@ -133,7 +142,7 @@ function renderItem(c) {
  */
 function renderSection(id, items, hint = '', adder = false) {
   const isFolded = Boolean(stored(`folded ${id}`));
-  const shown = items.filter((c) => !isFolded || c.open || c.waits || c.draft);
+  const shown = items.filter((c) => !isFolded || c.open || c.waits || c.draft || c.pending || c.failed);
   $(`fold-${id}`).ariaExpanded = `${!isFolded}`;
   $(`fold-${id}`).onclick = () => {
     store(`folded ${id}`, isFolded ? '' : '1');
@@ -162,10 +171,15 @@ function renderList() {
     all.filter((s) => !s.starred && !isRoom(s.c)).sort((a, b) => b.c.lastIndex - a.c.lastIndex),
   ];
   ordered = sections.flat();
-  const [starred, rooms, people] = sections.map((section) => section.filter((s) => s.listed).map(describe));
-  const unbegun = drafts
+  const [starred, rooms, people] = sections.map((section) =>
+    section.filter((s) => s.listed || pendingIn(s.c).length > 0).map(describe),
+  );
+  const drafted = drafts
     .filter((d) => !d.conversation && !isRoom(d) && !all.some((s) => s.c.name === d.name))
-    .map(({ name }) => describe({ c: { name }, drafts: [0], open: name === state.open?.name }));
+    .map((d) => d.name);
+  const unbegun = [...new Set([...drafted, ...firstAddressees()])].map((name) =>
+    describe({ c: { name }, drafts: drafted.includes(name) ? [0] : [], open: name === state.open?.name }),
+  );
   const refocus = list.contains(document.activeElement) && focusKeeper(); // a row may move to another section
   $('starred-heading').hidden = starred.length === 0;
   renderSection('starred', starred);
@@ -256,19 +270,27 @@ async function renderIcon(mark) {
 
 /**
  * renderLeads shows where the signs of the open conversation come from, if that is a thread: its root may be far up.
+ * It also leads to a text that has failed in another conversation, because a phone hides the list.
  * @param {Sign} [sign]
  */
 function renderLeads(sign) {
   const threads = sign?.threads.filter((t) => t.inList && t.root !== state.thread) ?? [];
   const draft = sign?.drafts.find((root) => root !== state.thread);
+  const replies = (sign ? pendingIn(sign.c) : []).filter((line) => threadOf(line) && line.root !== state.thread);
+  const reply = replies.find((line) => line.code) ?? replies.at(0);
+  const failedIn = ordered.find((s) => s.c.id !== sign?.c.id && pendingIn(s.c).some((line) => line.code))?.c;
   /** @type {[number | undefined, string][]} */
   const leads = [
     [threads.at(0)?.root, `New replies in ${threads.length > 1 ? `${threads.length} threads` : 'a thread'}`],
     [draft, 'Your draft in a thread'],
+    [reply?.root, `Your ${reply?.code ? 'failed' : 'pending'} reply in a thread`],
   ];
   reconcile(
     $('leads'),
-    leads.flatMap(([root, text]) => (sign && root ? [[linkToThread(sign.c.id, root), text]] : [])),
+    [
+      ...leads.flatMap(([root, text]) => (sign && root ? [[linkToThread(sign.c.id, root), text]] : [])),
+      ...(failedIn ? [[linkTo(failedIn.id), `Not sent to ${titleOf(failedIn)}`]] : []),
+    ],
     String,
     ([href, text]) => el('a', { href }, text),
   );
@@ -328,6 +350,7 @@ $('only-unread').onclick = () => toggleChoice('only-unread');
 $('star').onclick = () => toggleChoice(`star:${state.open?.id}`);
 
 on('counted', render);
+on('pending', () => state.hasList && render());
 onPeople(render);
 on('ended', () => renderIcon(''));
 on('opened', () => {

@@ -68,6 +68,9 @@ export function spanIn(thread, c, root, range) {
   return { ...within({ messages: all, from, to }, from, to), root: all.find((m) => m.seq === root) };
 }
 
+/** @param {Span} span @param {number} seq */
+export const covers = (span, seq) => span.from <= seq && seq <= span.to;
+
 /** within cuts a span down. @param {Span} span @param {number} from @param {number} to @returns {Span} */
 export function within(span, from, to) {
   [from, to] = [Math.max(from, span.from), Math.min(to, span.to)];

@@ -25,20 +25,17 @@ import {
 import { hiddenMentions } from './hidden_mentions.js';
 import { LinkedMessages } from './linked.js';
 import { finding } from './on_demand.js';
+import { PendingRows } from './pending_rows.js';
 import { labelOf, onPeople, titleOf } from './people.js';
 import { keepPlace, placeFor } from './places.js';
 import { markUnread, readConversation, readThread } from './read_marks.js';
 import { isEditable, isMine, renderRow } from './row.js';
 import { Scroller } from './scroller.js';
-import { emptySpan, fetchSpan, firstOf, isShownIn, join, rootOf, spanOf, within } from './span.js';
+import { covers, emptySpan, fetchSpan, firstOf, isShownIn, join, rootOf, spanOf, within } from './span.js';
 import { day, plainText } from './text.js';
 import { describeBeginning, describeRows } from './timeline_rows.js';
-import { View } from './view.js';
+import { PAGE, PHONE_PAGE, STEP, View, rangesAround } from './view.js';
 
-const PAGE = 50;
-const PHONE_PAGE = 30; // fills a phone's screen, and arrives and is drawn sooner
-const BEFORE = 15; // of a page, so many messages stand before the one at which it opens
-const STEP = 20; // messages fetched while scrolling: few, as they must be laid out within a frame
 const DAY_PX = 36; // the day in sight covers so much of the list
 const AHEAD_PX = 2000; // more is fetched when an end of the span is so near
 
@@ -46,14 +43,15 @@ const AHEAD_PX = 2000; // more is fetched when an end of the span is so near
 export class Timeline {
   #beginning = el('div.beginning');
   #list = el('ol.messages');
-  #scroller = new Scroller(this.#beginning, this.#list);
+  #pending = new PendingRows(this);
+  #scroller = new Scroller(this.#beginning, this.#list, this.#pending.element);
   #latest = el('button.latest', { hidden: true, onclick: () => this.showLatest() }, 'Jump to latest');
   #day = el('button.day-in-sight', { hidden: true, title: 'Jump to a date', ariaHasPopup: 'dialog' });
   element = el('div.timeline', this.#day, this.#scroller.element, this.#latest);
 
   /**
-   * @type {{compose(kind: 'reply' | 'edit', m: Message): void, focus(): void} | null} where the user
-   *   writes; a Composer sets it
+   * @type {{compose(kind: 'reply' | 'edit', m: Message): void, focus(): void, offerFocus(): boolean} | null}
+   *   where the user writes; a Composer sets it
    */
   composer = null;
   onrender = () => {};
@@ -68,6 +66,8 @@ export class Timeline {
 
   constructor(label = 'Messages') {
     this.#scroller.element.ariaLabel = `${label}. Up and Down select one, Tab then reaches its actions.`;
+    if (this.#scroller.element.id) this.#pending.element.id = 'pending';
+    on('pending', () => this.#scroller.keepStill(() => this.#showPending()));
     on('push', (push, live) => this.#pushed(push, live));
     on('changed', (c) => isNewsOf(c, this.#conversation) && this.#changed(c));
     on('reconnected', () => this.#refresh());
@@ -85,7 +85,7 @@ export class Timeline {
     this.#scroller.element.onkeydown = (event) =>
       void (event.key === 'Escape' ? this.composer?.focus() : this.#scroller.keyPressed(event, this.#root));
     const observer = new ResizeObserver(() => (this.#scroller.resized() ? this.#cameBack() : this.#scrolled()));
-    for (const node of [this.#scroller.element, this.#list]) observer.observe(node);
+    for (const node of [this.#scroller.element, this.#list, this.#pending.element]) observer.observe(node);
     document.addEventListener('visibilitychange', () => (document.hidden ? this.#keepPlace() : this.#cameBack()));
     document.addEventListener('close', () => this.#cameBack(), { capture: true }); // of a dialog
     addEventListener('focus', () => this.#cameBack());
@@ -117,6 +117,7 @@ export class Timeline {
     this.#linked.clear();
     fill(this.#list);
     fill(this.#beginning);
+    this.#showPending();
     this.#showDay();
     this.#offerLatest();
     const known = cached(c, root);
@@ -163,11 +164,13 @@ export class Timeline {
     // the mark must not pass unread messages that the tab lacks
     if (known && known.from > wanted) this.#view.keepUnread = this.#currentMark().unread > known.messages.length;
     if (known || c.last < c.first) return this.#present(known ?? emptySpan(c.first));
+    if (this.#view.waited) return;
     this.#view.waited = true;
     this.showHeading(
       'No connection',
       `The messages of ${this.#root ? 'this thread' : titleOf(c)} appear when it is back. You can write meanwhile.`,
     );
+    this.#showPending();
   }
 
   /** present shows the first messages of a view. @param {Span} span */
@@ -228,7 +231,7 @@ export class Timeline {
 
   // lastEditable is the user's last message. A span far from the end does not have it.
   lastEditable() {
-    return this.#hasEnd() ? this.#view.span.messages.findLast(isEditable) : undefined;
+    return this.#pending.lastEditable() ?? (this.#hasEnd() ? this.#view.span.messages.findLast(isEditable) : undefined);
   }
 
   /** held gives a message that is in the list, or the root of its thread. @param {number} seq */
@@ -244,12 +247,14 @@ export class Timeline {
 
   // selectLastInSight scrolls nothing, and says whether there is such a message.
   selectLastInSight() {
-    const m = this.#scroller.lastLegible();
+    // the buttons of pending texts come first
+    const m = (this.#pending.lines.length === 0 || this.#scroller.below() > 30) && this.#scroller.lastLegible();
     if (m) this.select(m.seq);
     return Boolean(m);
   }
 
   isInSight = this.#scroller.isInSight;
+  nodeOf = this.#scroller.nodeOf;
 
   get #view() {
     return this.#scroller.view;
@@ -370,11 +375,20 @@ export class Timeline {
         fill(this.#beginning, !state.online && el('p', 'Earlier messages appear when the connection is back.'));
       else if (c.gone || root >= c.first) fill(this.#beginning);
       else this.showHeading(...describeBeginning(c, root));
+      this.#showPending();
       this.onrender();
     });
     this.#showDay();
     this.#offerLatest();
     this.#markRead();
+  }
+
+  // showPending also works in a view that has no messages yet.
+  #showPending() {
+    const { opening, span } = this.#view;
+    this.#pending.show(this.#conversation, this.#root, span.messages);
+    if (opening && this.#pending.lines.length > 0)
+      this.#scroller.element.scrollTop = this.#scroller.element.scrollHeight;
   }
 
   // renderSoon draws once for all the changes that one frame of the socket brings.
@@ -519,11 +533,7 @@ export class Timeline {
     const v = this.#view;
     // an older answer may wait
     if (v.opening) return this.#conversation.id && this.#open(this.#conversation, v.opening.seq, v.opening.place);
-    for (const m of [...v.span.messages, ...v.edits.values(), v.span.root]) {
-      // until refresh has it
-      if (m && isErased(m)) v.edits.set(m.seq, { ...m, body: '', files: [], authorErased: true, edited: m.edited + 1 });
-    }
-    v.quotes.clear();
+    v.blank(isErased); // until refresh has them
     this.#merge(v.span);
     return this.#refresh();
   }
@@ -538,8 +548,7 @@ export class Timeline {
     this.#conversation = c;
     if (hasExpired) {
       if (v.opening) return this.#open(c, v.opening.seq, v.opening.place);
-      v.span = { ...within(v.span, c.first, Infinity), root: this.#root < c.first ? undefined : v.span.root };
-      for (const map of [v.edits, v.quotes]) for (const seq of map.keys()) if (seq < c.first) map.delete(seq);
+      v.dropBefore(c.first, this.#root);
       this.#renderSoon();
     }
     this.#markChanged();
@@ -579,19 +588,3 @@ export class Timeline {
     );
   }
 }
-
-/**
- * rangesAround is what a timeline asks for to open at seq: the page that has seq, and perhaps one before it.
- * @param {number} seq @param {number} first @param {number} last @returns {Range[]}
- */
-export function rangesAround(seq, first, last) {
-  const limit = matchMedia('(max-width: 700px) and (max-height: 950px)').matches ? PHONE_PAGE : PAGE;
-  if (seq > last - limit / 2) return [{ latest: true, limit }];
-  return [
-    { after: seq - 1, limit: Math.max(limit - BEFORE, STEP) },
-    ...(seq > first ? [{ before: seq, limit: BEFORE }] : []),
-  ];
-}
-
-/** @param {Span} span @param {number} seq */
-const covers = (span, seq) => span.from <= seq && seq <= span.to;

@@ -42,6 +42,8 @@ export const state = {
  * @property {[]} listed the summaries are fresh: at the start, and after a time offline
  * @property {[]} reconnected the same, while a conversation is open
  * @property {[box: Box]} outbox
+ * @property {[]} pending the texts that are not sent yet have changed, or how they stand
+ * @property {[root: number]} unreached a message in that thread, or with 0 in a conversation, has mentioned non-members
  * @property {[change: Received.ActivityChange]} activity
  *   of a message. Changes made while the page was offline are not pushed
  * @property {[typist: Received.Typist]} typist somebody else is typing
@@ -75,6 +77,8 @@ const listeners = {
   listed: [],
   reconnected: [],
   outbox: [],
+  pending: [],
+  unreached: [],
   renamed: [],
   activity: [],
   typist: [],

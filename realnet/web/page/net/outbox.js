@@ -25,7 +25,7 @@
 /**
  * @typedef {object} WithFiles what a message with files has besides
  * @property {Attached[]} [files]
- * @property {string} [words] its text without the lines that name the files
+ * @property {string} [words] its text without the lines that name the files. An edit has it too
  * @property {number} [round] how often the cluster has answered that it lacks one of them
  * @property {number} [lastRound] after this round the user is asked
  * @property {string} [history] in which its files got their ids, as Outbox.historyOf names it
@@ -40,7 +40,10 @@
  *   dialog?: boolean,
  *   about?: About | null,
  *   code?: string,
- * }} NewLine
+ *   untold?: string,
+ *   comment?: string,
+ * }} NewLine untold: the writer has yet to hear whom it has not reached. For an edit, it has the mentions from before.
+ *   comment: of a forward; only its mentions count
  */
 /**
  * @typedef {NewLine & {added: number, dseq: number, tries: number, givenUp: string, after: number}} Line
@@ -450,6 +453,31 @@ const Outbox = (() => {
   }
 
   /**
+   * isCorrectable says that no server can apply the line as it is: it has not left the browser, or has failed for sure.
+   * @param {Line} line
+   */
+  function isCorrectable(line) {
+    return line.code ? line.code !== 'E_UNKNOWN' : line.tries === 0 && !line.givenUp;
+  }
+
+  /**
+   * correct gives a text other words, and says whether it could. The line keeps its place and its files.
+   * @param {Box} box @param {string} id @param {string} words
+   */
+  function correct(box, id, words) {
+    const line = [...box.lines, ...box.held, ...box.failed].find((l) => l.id === id);
+    if (!line?.text || !isCorrectable(line)) return false;
+    const { length } = line.words ?? line.text;
+    const reworded = (text = '') => [words, text.slice(length).replace(/^\n/, '')].filter(Boolean).join('\n');
+    for (const part of [line.command?.send, line.command?.edit, line.about?.instead?.send])
+      if (part) part.body = reworded(part.body);
+    line.text = reworded(line.text);
+    if (line.words !== undefined) line.words = words;
+    delete line.comment;
+    return true;
+  }
+
+  /**
    * discard forgets a failed text.
    * @param {Box} box @param {string} id
    */
@@ -505,6 +533,8 @@ const Outbox = (() => {
     wait,
     answer,
     cancel,
+    isCorrectable,
+    correct,
     discard,
     resend,
     asResent,

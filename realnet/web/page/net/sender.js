@@ -166,7 +166,7 @@ function add(line) {
 }
 
 /**
- * post stores a command with the user's text. The list of pending texts shows what becomes of it.
+ * post stores a command with the user's text. chat/pending.js shows what becomes of it.
  * @param {Omit<NewLine, 'id'>} line
  */
 export const post = (line) => add({ ...line, id: crypto.randomUUID(), at: position() });
@@ -213,10 +213,17 @@ export async function callOnce(fields) {
   }
 }
 
-/** @param {string} id */
-export const cancel = (id) => update((box) => Outbox.cancel(box, id));
-/** @param {string} id */
-export const discard = (id) => update((box) => Outbox.discard(box, id));
+/** correct says whether a text has not left yet, and so has the new words. @param {string} id @param {string} words */
+export async function correct(id, words) {
+  let isDone = false;
+  await update((box) => {
+    isDone = Outbox.correct(box, id, words);
+  });
+  return isDone;
+}
+
+/** withdraw deletes a text, whether it waits or has failed. @param {string} id */
+export const withdraw = (id) => update((box) => [...Outbox.discard(box, id), ...Outbox.cancel(box, id)]);
 /** @param {string} id */
 export const resend = (id) => update((box) => Outbox.resend(box, id, crypto.randomUUID(), Date.now()));
 /** @param {string} id @param {string} name */
@@ -242,4 +249,6 @@ export const textsIn = (box) => [
   ...box.lines.filter((line) => line.text),
   ...box.held,
 ];
+// readBox tells no listener, so a listener may call it.
+export const readBox = async () => (await commit(await (database ??= openDatabase()), () => {})).box;
 export const unsentTexts = async () => (await transact(textsIn)).result;

@@ -102,7 +102,7 @@ function revise(old, today) {
 
 async function checkTargets() {
   for (const old of targets().flatMap(([, { edit }]) => edit?.message ?? [])) {
-    if (!old.body) continue;
+    if (!old.body || old.pending) continue;
     const [m] = await read(old.conversation, old.seq, 1);
     revise(old, m?.index === old.index ? m : undefined);
   }

@@ -9,7 +9,6 @@ import { summaryOf, whyNoText } from '../../chat/attachments.js';
 import { Composer } from '../../chat/composer.js';
 import { NO_CONVERSATION, isNewsOf } from '../../chat/conversations.js';
 import { noteRoot } from '../../chat/drafts.js';
-import { pendingInThread } from '../../chat/pending.js';
 import { audienceOf, labelOf } from '../../chat/people.js';
 import { linkToThread } from '../../chat/places.js';
 import { rootOf } from '../../chat/span.js';
@@ -22,7 +21,7 @@ export class ThreadPane {
   #title = el('h1', { id: 'thread-title', tabIndex: -1 });
   #subject = el('p.subject');
   #follow = button('', () => this.#toggleFollowing(), '.quiet');
-  #footer = el('footer', pendingInThread, this.composer.element);
+  #footer = el('footer', this.composer.element);
 
   #conversation = NO_CONVERSATION;
   #root = 0;

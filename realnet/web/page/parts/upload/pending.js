@@ -3,7 +3,7 @@
 // message is sent once.
 
 /** @import { Uploaded } from './store.js' */
-import { el, fill, isolated } from '../../lib/dom.js';
+import { el, isolated } from '../../lib/dom.js';
 import { accountKey, on, sleep } from '../../lib/state.js';
 import { textsIn, unsentTexts, update } from '../../net/sender.js';
 import { withFiles } from '../../chat/attachments.js';
@@ -104,11 +104,11 @@ const removeFile = (id, file) =>
   });
 
 /**
- * showFiles puts tiles in the place of the lines that name a pending message's files.
+ * showFiles puts the tiles of a pending message's files below its text.
  * @param {HTMLElement} text
  * @param {Line} line
  */
-export async function showFiles(text, { id, code, words, files = [] }) {
+export async function showFiles(text, { id, code, files = [] }) {
   const tiles = files.map((f) =>
     renderTile(
       f,
@@ -117,11 +117,11 @@ export async function showFiles(text, { id, code, words, files = [] }) {
     ),
   );
   const list = el('ul.tiles', { ariaLabel: 'Files' }, tiles);
-  fill(text, words).after(list);
+  text.after(list);
   const uploads = files.map((f) => uploadOf(f));
   await Promise.all(uploads.map((u) => u.look()));
   if (!code || !uploads.some((u) => u.status.phase === 'gone')) return;
-  text.closest('li')?.querySelector(':scope > button')?.remove(); // Send again
+  text.closest('li')?.querySelector('.again')?.remove();
   list.after(el('p.hint', 'Attach the missing files to a new message. Remove them here to send the rest.'));
 }
 

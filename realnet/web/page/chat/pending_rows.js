@@ -1,0 +1,157 @@
+// Draws the texts that are not sent yet, as messages at the end of their conversation or thread.
+// An edit stands below the message that it changes.
+
+/** @import { Conversation, Message } from './conversations.js' */
+import { $, button, confirm, el, reconcile, theDialog } from '../lib/dom.js';
+import { on, state } from '../lib/state.js';
+import { isLoss, outage } from '../net/outage.js';
+import { explain } from '../net/refusals.js';
+import { readBox, resend, withdraw } from '../net/sender.js';
+import { renderBrief, textOf } from './attachments.js';
+import { isWritable } from './conversations.js';
+import { asMessage } from './drafts.js';
+import { uploading } from './on_demand.js';
+import { pendingIn, strayTexts, threadOf, whyFailed, whyWaiting } from './pending.js';
+import { authorOf, avatarOf, labelOf } from './people.js';
+import { renderText } from './text.js';
+
+/**
+ * @typedef {object} Host what shows the messages above
+ * @property {{compose(kind: 'edit', m: Message): void, offerFocus(): unknown} | null} composer
+ * @property {(seq: number) => Element | null} [nodeOf]
+ */
+
+/**
+ * hasArrived says that the feed has brought a line's message before the outbox has its answer.
+ * @param {Line} line @param {Message[]} messages
+ */
+const hasArrived = ({ code, tries, after, command }, messages) =>
+  !code &&
+  tries > 0 &&
+  messages.some((m) => m.author === state.me.uid && m.index > after && m.body === command?.send?.body);
+
+/** @param {Line} line */
+function statusOf(line) {
+  if (line.code) return whyFailed(line);
+  if (line.givenUp) return line.givenUp === 'E_CANCELLED' ? 'Deleting…' : 'Pending';
+  const what = line.command?.edit ? 'Pending edit' : 'Pending';
+  if (line.tries === 0) return what;
+  if (!state.online) return `${what}. It may have arrived, so it cannot be edited yet.`;
+  return whyWaiting() && !isLoss(whyWaiting()) ? `${what}. ${explain(whyWaiting())}` : 'Sending…';
+}
+
+/**
+ * deletePending asks first. The text may leave while the question stands.
+ * @param {string} id @param {() => unknown} agreed
+ */
+export const deletePending = (id, agreed) =>
+  confirm(
+    'Delete this text?',
+    'This browser forgets it. That cannot be undone. If a server has it already, it stays in the conversation.',
+    'Delete',
+    async () => {
+      agreed();
+      await withdraw(id);
+      if ((await readBox()).receipts.some((r) => r.id === id))
+        throw new Error('It was sent meanwhile. You can delete it in the conversation.');
+    },
+  );
+
+export class PendingRows {
+  element = el('ol.pending', { ariaLabel: 'Not sent yet' });
+  /** @type {Line[]} that it shows */
+  lines = [];
+  /** @type {Element[]} the lists below messages */
+  #below = [];
+  #host;
+
+  /** @param {Host} host */
+  constructor(host) {
+    this.#host = host;
+  }
+
+  /** @param {Conversation} c @param {number} root of a thread, or 0 @param {Message[]} messages that the host shows */
+  show(c, root, messages) {
+    const isHere = (/** @type {Line} */ line) =>
+      threadOf(line) === root || (!root && line.command?.send?.placement === 'PLACEMENT_BOTH');
+    const lines = pendingIn(c).filter((line) => isHere(line) && !hasArrived(line, messages));
+    this.draw(lines, isWritable(c), messages);
+  }
+
+  /** @param {Line[]} lines @param {boolean} isEditable @param {Message[]} messages */
+  draw(lines, isEditable, messages) {
+    const lists = [this.element, ...this.#below];
+    const hadFocus = lists.some((list) => list.contains(document.activeElement));
+    const places = lines.map((line) => this.#listFor(line));
+    for (const list of new Set([...lists, ...places])) {
+      const rows = lines
+        .filter((_, i) => places[i] === list)
+        .map((line, i) => {
+          const { send, edit } = line.command ?? {};
+          const quoted = !send?.placement && messages.find((m) => m.seq === send?.replyTo);
+          return {
+            line,
+            status: statusOf(line),
+            quoted,
+            follows: i > 0 || (Boolean(edit) && list !== this.element),
+            mayEdit: isEditable && Outbox.isCorrectable(line),
+          };
+        });
+      reconcile(
+        list,
+        rows,
+        ({ line, quoted, ...rest }) => JSON.stringify([line.id, line.text, quoted && quoted.body, rest]),
+        (row) => this.#render(row),
+      );
+      if (rows.length === 0 && list !== this.element) list.remove();
+    }
+    this.lines = lines;
+    this.#below = places.filter((list) => list !== this.element);
+    if (hadFocus && document.activeElement === document.body) this.#host.composer?.offerFocus();
+  }
+
+  // lastEditable is what the key Up edits.
+  lastEditable() {
+    const line = this.lines.at(-1);
+    return line && Outbox.isCorrectable(line) ? asMessage(line) : undefined;
+  }
+
+  /** @param {Line} line */
+  #listFor({ command }) {
+    const row = this.#host.nodeOf?.(Number(command?.edit?.seq))?.parentElement;
+    return row ? (row.querySelector('.pending') ?? row.appendChild(el('ol.pending'))) : this.element;
+  }
+
+  /** @param {{line: Line, status: string, quoted?: Message | false, follows: boolean, mayEdit: boolean}} row */
+  #render({ line, status, quoted, follows, mayEdit }) {
+    const { id, code } = line;
+    const { name } = state.me;
+    const host = this.#host;
+    const refocus = () => theDialog().addEventListener('close', () => host.composer?.offerFocus(), { once: true });
+    // It is no .body, so that nothing takes it for a message that has arrived.
+    const text = Object.assign(renderText(textOf(asMessage(line))), { className: 'written' });
+    if (line.files) uploading().then((loaded) => loaded.showFiles(text, line));
+    return el(
+      code ? 'li.failed' : 'li',
+      el(
+        follows ? 'article.follows' : 'article',
+        !follows && [avatarOf(name), el('header', el('b', authorOf(name)))],
+        quoted && el('div.quote', el('b', labelOf(quoted.name)), ' ', renderBrief(quoted)),
+        text,
+        el(
+          'footer',
+          el('small', status),
+          code && button('Send again', () => resend(id), '.again'),
+          mayEdit && button('Edit', () => host.composer?.compose('edit', asMessage(line)), '.quiet'),
+          (code || !line.givenUp) && button('Delete', () => deletePending(id, refocus), '.quiet'),
+        ),
+      ),
+    );
+  }
+}
+
+// A text whose conversation has gone stands above the text field, until the user sends it again or deletes it.
+const strays = new PendingRows({ composer: null });
+$('leads').after(strays.element);
+for (const event of /** @type {const} */ (['pending', 'counted', 'opened', 'offline']))
+  on(event, () => strays.draw(state.hasList || outage() ? strayTexts() : [], false, []));
