@@ -14,9 +14,11 @@ import { Composer } from '../../chat/composer.js';
 import { NO_CONVERSATION, threadMessages } from '../../chat/conversations.js';
 import { loadDraft, noteRoot } from '../../chat/drafts.js';
 import { markSeen } from '../../chat/hidden_mentions.js';
+import { PendingRows } from '../../chat/pending_rows.js';
 import { audienceOf, authorOf } from '../../chat/people.js';
 import { linkToThread } from '../../chat/places.js';
 import { markUnread } from '../../chat/read_marks.js';
+import { panes } from '../../chat/routes.js';
 import { describeRow, isEditable, isMine, renderRow } from '../../chat/row.js';
 import { when } from '../../chat/text.js';
 import { streamKey } from '../../chat/unread.js';
@@ -35,8 +37,17 @@ class Card {
   #head = el('header');
   #list = el('ol.messages');
   #more = el('p.further');
+  pending = new PendingRows({
+    composer: {
+      compose: (kind, m) => {
+        this.answer.click();
+        panes.threads?.composer.compose(kind, m);
+      },
+      offerFocus: () => this.element.querySelector('a')?.focus(),
+    },
+  });
   footer = el('footer');
-  element = el('li.followed', { hidden: true }, this.#head, this.#list, this.#more, this.footer);
+  element = el('li.followed', { hidden: true }, this.#head, this.#list, this.#more, this.pending.element, this.footer);
   #after; // it shows the replies after this number
   #read; // the mark when the card was made. What was new then stays marked as new
   #marked = 0;
@@ -84,6 +95,7 @@ class Card {
     const { first, replies } = this;
     const c = this.summary();
     this.element.hidden = !first;
+    this.pending.show(c, this.seq, replies);
     const { following, replies: total } = activityOf(this);
     const { length } = replies.filter((m) => m.seq > this.#read && m.body && !isMine(m));
     const fresh = length && `${length}${this.#more.firstChild ? '+' : ''} new`;
@@ -172,7 +184,7 @@ export class ThreadsView {
   composer = new Composer({
     composer: null,
     held: (seq) => [this.#active?.first, ...(this.#active?.replies ?? [])].find((m) => m?.seq === seq),
-    lastEditable: () => this.#active?.replies.findLast(isEditable),
+    lastEditable: () => this.#active?.pending.lastEditable() ?? this.#active?.replies.findLast(isEditable),
     showLatest() {},
     selectLastInSight: () => false,
   });
@@ -190,6 +202,7 @@ export class ThreadsView {
     on('zoneChanged', () => this.#reload());
     on('erased', () => this.#reload());
     on('chosen', () => this.#cards.forEach((card) => card.render()));
+    on('pending', () => this.#cards.forEach((card) => card.render()));
     onActivity((conversation, seq) => this.#cardsWith(conversation, seq).forEach((card) => card.render()));
     setInterval(() => this.#markRead(), LOOK_MS);
   }
