@@ -16,7 +16,7 @@ import {
   erasing,
   prefetch,
   resuming,
-  showOnDemand,
+  showInviteOnDemand,
   showSearch,
   signingIn,
   uploading,
@@ -139,7 +139,7 @@ function listen() {
     administration: () => goTo('#/admin/accounts'),
     'close-admin': closeAdministration,
     directory: () => showFromDirectory('Directory', (loaded) => loaded.showDirectory()),
-    invite: () => showOnDemand('Invite people', 'showInvite'),
+    invite: showInviteOnDemand,
     'open-menu': () => showMenu(true),
     'close-menu': () => showMenu(false),
   };

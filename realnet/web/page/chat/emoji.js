@@ -1,5 +1,7 @@
 // Emoji by Slack's names. The table is the server's (realnet/emoji), and is fetched when it is first needed.
 
+import { chosenServer } from '../net/servers.js';
+
 /** @type {Map<string, string>} only loadEmoji changes it */
 export const byName = new Map();
 let people = ''; // the characters that take a skin tone
@@ -9,9 +11,12 @@ let loading = null;
 /** @param {RequestCache} cache @returns {Promise<{names: Record<string, string>, people: string}>} */
 const fetchTable = async (cache) => (await fetch('/emoji.json', { cache, signal: AbortSignal.timeout(20000) })).json();
 
-/** loadEmoji never fails. Without a server the table stays empty, and the next call tries again. */
+/**
+ * loadEmoji never fails. Without a server the table stays empty, and the next call tries again.
+ * Only the page's own address has the table. If the page has left that, it may hang.
+ */
 export const loadEmoji = () =>
-  (loading ??= fetchTable('default')
+  (loading ??= fetchTable(chosenServer().address === location.origin ? 'default' : 'force-cache')
     .catch(() => fetchTable('force-cache'))
     .then((table) => {
       people = table.people;

@@ -3,7 +3,7 @@
 // Their files are those of this page's version: files.go names them in #on-demand.
 
 import { $, button, dialog, el, field, fill, form, load, textFields, thisDialog } from '../lib/dom.js';
-import { remember, remembered } from '../lib/state.js';
+import { remember, remembered, state } from '../lib/state.js';
 import { closePanel } from './panel.js';
 
 /** @type {{section: string, end: AbortController} | null} */
@@ -102,7 +102,9 @@ export const prefetch = () =>
   Promise.allSettled([
     uploading(),
     startListeners(),
-    ...['find', 'thread', 'directory', 'picker', 'lists', 'files'].flatMap(linksOf).map(fetchFile),
+    ...['find', 'thread', 'directory', 'picker', 'lists', 'files', ...(state.me.admin ? ['admin'] : [])]
+      .flatMap(linksOf)
+      .map(fetchFile),
   ]);
 
 // showSearch opens its field at once, so that no key is lost while the rest loads.
@@ -169,18 +171,14 @@ export function hideAdministration() {
   fill($('admin-body'));
 }
 
-/**
- * showOnDemand opens a dialog at once, and lets the loaded one take its place.
- * @param {string} title
- * @param {'showInvite' | 'showDevices'} show
- */
-export function showOnDemand(title, show) {
+// showInviteOnDemand opens a dialog at once, and lets the loaded one take its place.
+export function showInviteOnDemand() {
   const part = el('div');
-  dialog(title, part);
+  dialog('Invite people', part);
   const isShown = thisDialog();
   load(part, async () => {
     const admin = await administration();
-    if (isShown()) admin[show]();
+    if (isShown()) admin.showInvite();
     return null;
   });
 }

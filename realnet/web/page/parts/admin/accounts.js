@@ -12,7 +12,6 @@ import { signingIn } from '../../chat/on_demand.js';
 import { askAbout, authorOf, avatarOf, directory, personOf, showFromDirectory } from '../../chat/people.js';
 import { newPasswordField } from '../../chat/signin.js';
 import { renderGivenUp, renderRefusal } from './bots.js';
-import { listDevices } from './devices.js';
 import { eraseAccount, eraseDeleted } from './erasure.js';
 import { drawCode, nanoseconds, row, searchList, showLink, tag } from './elements.js';
 import { offboard, offboardDeleted } from './offboard.js';
@@ -173,7 +172,7 @@ export async function manageAccount(name, uid) {
       ? el('p.hint', 'This is you. Only another administrator can change your role, or suspend you.')
       : renderActions(name, uid, a),
     el('h3', 'Devices'),
-    await listDevices(name, uid, () => showAccount(name, uid)),
+    await (await directory()).listDevices(name, uid, () => showAccount(name, uid)),
   ];
 }
 

@@ -16,7 +16,6 @@ import { roomsSection } from './rooms.js';
 import { settingsSection } from './settings.js';
 
 export { manageAccount } from './accounts.js';
-export { showDevices } from './devices.js';
 export { deleteRoom } from './erasure.js';
 export { showInvite } from './invites.js';
 export { chooseRetention } from './retention.js';

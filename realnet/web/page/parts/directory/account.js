@@ -17,12 +17,13 @@ import { count } from '../../lib/numbers.js';
 import { forgetDrafts, hasErasure, hasLevel8, knowsLevel7, on, sleep, state, teamName } from '../../lib/state.js';
 import { askNow, request } from '../../net/connection.js';
 import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
-import { notifying, showHelp, showOnDemand, signingIn } from '../../chat/on_demand.js';
+import { notifying, showHelp, signingIn } from '../../chat/on_demand.js';
 import { avatarOf, labelOf, nameOf } from '../../chat/people.js';
 import { PROVED, newPasswordField } from '../../chat/signin.js';
 import { renderConsequences, tryBelongings } from './belongings.js';
 import { editProfile } from './card.js';
 import { endedInvites } from './consequences.js';
+import { showDevices } from './devices.js';
 import { byShownName } from './list.js';
 
 const ended = new Promise((resolve) => on('ended', resolve));
@@ -67,7 +68,7 @@ export function showAccount() {
       entry('Notifications', 'This device, pauses and quiet hours', () =>
         showPart('Notifications', notifying, (loaded) => loaded.showNotifications()),
       ),
-      entry('Devices', 'Where you are signed in', () => showOnDemand('Your devices', 'showDevices')),
+      entry('Devices', 'Where you are signed in', showDevices),
       !multiLogin && !guest && entry('Several devices', 'This team allows one at a time', offerSeveralDevices),
       !openAuth &&
         !bot &&

@@ -3,8 +3,7 @@
 
 import { button, el, fill } from '../../lib/dom.js';
 import { state, store, stored, teamName } from '../../lib/state.js';
-import { showOnDemand } from '../../chat/on_demand.js';
-import { importedNamesake } from '../../chat/people.js';
+import { importedNamesake, showFromDirectory } from '../../chat/people.js';
 import { RECOVERED } from '../../chat/signin.js';
 import { noteUnlinked, providerName } from './provider.js';
 import { showWays } from './ways.js';
@@ -29,7 +28,7 @@ function mostUrgent() {
   if (localStorage.getItem(RECOVERED)) {
     return [
       'You have used a recovery code. If your phone is lost, sign it out, and replace its app or passkey.',
-      button('Devices', () => showOnDemand('Your devices', 'showDevices')),
+      button('Devices', () => showFromDirectory('Your devices', (loaded) => loaded.showDevices())),
       button('Signing in', showWays),
       dismiss(() => localStorage.removeItem(RECOVERED)),
     ];

@@ -1,12 +1,12 @@
 // The devices on which an account is signed in. Everybody ends their own, and administrators those of all.
 
 import { button, confirm, dialog, el, load, thisDialog } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
 import { dateAndTime } from '../../chat/text.js';
-import { duration } from './elements.js';
 
 const HOUR_MS = 3600000; // a server knows the time of the last use no better
 
@@ -19,7 +19,9 @@ export function showDevices() {
 /** @param {Received.Device} device */
 function lastUse({ current, online, idleNs }) {
   if (current || online) return current ? 'This device' : 'Online';
-  return idleNs / 1e6 < HOUR_MS ? 'Used in the last hour' : `Used about ${duration(idleNs / 1e6)} ago`;
+  const hours = idleNs / 1e6 / HOUR_MS;
+  if (hours < 1) return 'Used in the last hour';
+  return `Used about ${hours < 48 ? count(Math.round(hours), 'hour') : count(Math.round(hours / 24), 'day')} ago`;
 }
 
 /** @param {string} name @param {number} uid @param {() => unknown} showAgain after a change */
