@@ -42,6 +42,8 @@ func (w *world) check() error {
 				return fmt.Errorf("%s was applied twice", l.id)
 			case a.Device != l.device:
 				return fmt.Errorf("%s was sent by another device", l.id)
+			case a.Call.Send.Body != l.text:
+				return fmt.Errorf("%s was applied as %q, and its writer last saw %q", l.id, a.Call.Send.Body, l.text)
 			case i < last[l.box] && !slices.Contains(w.endings(l), "E_UNKNOWN"):
 				return fmt.Errorf("%s was applied out of order", l.id)
 			default:
@@ -95,15 +97,19 @@ func (w *world) checkTold(l *line, done bool) error {
 	return nil
 }
 
-// Each command takes effect at most once and in order, gets an answer, and that answer is true.
+// Each command takes effect at most once, in order and as it was last corrected. It gets an answer, and that answer is true.
 func TestPageExactlyOnce(t *testing.T) {
 	tier.Again(t, "sweeps")
 	script := compile(source())
 	met := map[string]int{}
+	corrections := map[bool]int{}
 	for seed := range *seeds {
 		w := run(script, seed)
 		if err := w.check(); err != nil {
 			t.Fatalf("seed %d, %+v: %v", seed, w.faults, err)
+		}
+		for isDone, n := range w.corrections {
+			corrections[isDone] += n
 		}
 		for _, l := range w.lines {
 			for _, code := range slices.Compact(w.endings(l)) {
@@ -111,7 +117,10 @@ func TestPageExactlyOnce(t *testing.T) {
 			}
 		}
 	}
-	t.Log(met)
+	t.Log(met, corrections)
+	if corrections[true] == 0 || corrections[false] == 0 {
+		t.Errorf("%d corrections were taken and %d refused, want some of both", corrections[true], corrections[false])
+	}
 	for _, code := range []string{"", "E_FENCED", "E_NO_SESSION", "E_UNKNOWN", "E_RESTORED", "E_WENT_BACK", "E_CANCELLED", "E_OLDER_SERVER"} {
 		if met[code] == 0 {
 			t.Errorf("no line has ended with %q", code)
@@ -145,7 +154,7 @@ func TestRestoreBringsADeviceBack(t *testing.T) {
 	w.calm()
 	w.write(w.tabs[0], "back", false)
 	w.calm()
-	if len(w.cluster.log) != 1 || w.cluster.log[0].Call.Send != "back" {
+	if len(w.cluster.log) != 1 || w.cluster.log[0].Call.Send.Body != "back" {
 		t.Errorf("applied: %+v", w.cluster.log)
 	}
 }
@@ -218,6 +227,8 @@ func TestPagePlantedBugs(t *testing.T) {
 		{"a restore keeps positions", "line.after = 0;", ";", "twice", 8},
 		{"a restore takes nothing back", "at.index <= a.index", "true", "lost", 8},
 		{"a rollback takes back only the last receipt", "box.anchor = last ? { epoch: last.epoch, index: last.index, check: last.check } : null;", "box.anchor = null;", "lost", 32},
+		{"a text that has left is corrected", "line.tries === 0 && !line.givenUp", "!line.givenUp", "last saw", 0},
+		{"a correction changes only what is shown", "if (part) part.body = reworded(part.body);", ";", "last saw", 0},
 		{"cancelling needs no Void", "if (line.tries > 0) return giveUp(box, line, 'E_CANCELLED');", "", "was applied", 16},
 	} {
 		if strings.Count(source(), bug.right) != 1 {
@@ -252,6 +263,33 @@ func TestRenameSparesCommandsInFlight(t *testing.T) {
 		[...box.lines, ...box.failed].map((l) => l.id + l.to + l.command.send.to).join(' ')`)).String()
 	if want := "sent#old#old waiting#new#new elsewhere#old#old failed#new#new"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// A correction changes the words wherever a line has them, and nothing else. It is refused where a server may have the old ones.
+func TestCorrectionKeepsFilesAndPlace(t *testing.T) {
+	const prelude = `const box = Outbox.empty(), send = (body) => ({ send: { body } }), file = [{ id: '7' }];
+		const add = (list, line) => box[list].push({ id: 'a', tries: 0, givenUp: '', ...line });`
+	const describe = `;const isDone = Outbox.correct(box, 'a', 'new'), [l] = [...box.lines, ...box.held, ...box.failed];
+		[isDone, l.text, l.words, (l.command.send ?? l.command.edit).body, l.about?.instead.send.body].join('|')`
+	for _, c := range []struct{ name, script, want string }{
+		{"a text", `add('lines', { text: 'old', command: send('old') })`, "true|new||new|"},
+		{"a reply", `add('lines', { text: 'old', command: send('old'), about: { instead: send('old') } })`, "true|new||new|new"},
+		{"files that are on their way", `add('held', { text: 'old\n[a]', words: 'old', files: file, command: send('old') })`,
+			"true|new\n[a]|new|new|"},
+		{"files that a server has renamed", `add('lines', { text: '[a]', words: '', files: file, command: send('[b]') })`,
+			"true|new\n[a]|new|new\n[b]|"},
+		{"an edit of a message with files", `add('lines', { text: 'old\n[a]', words: 'old', command: { edit: { body: 'old\n[a]' } } })`,
+			"true|new\n[a]|new|new\n[a]|"},
+		{"a refused text", `add('failed', { text: 'old', tries: 1, code: 'E_BAD_TEXT', command: send('old') })`, "true|new||new|"},
+		{"a text in doubt", `add('failed', { text: 'old', tries: 1, code: 'E_UNKNOWN', command: send('old') })`, "false|old||old|"},
+		{"a text that has left", `add('lines', { text: 'old', tries: 1, command: send('old') })`, "false|old||old|"},
+	} {
+		vm := goja.New()
+		must(vm.RunProgram(compile(source())))
+		if got := must(vm.RunString(prelude + c.script + describe)).String(); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
 	}
 }
 

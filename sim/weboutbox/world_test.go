@@ -32,7 +32,7 @@ type (
 			Dseq, Through uint64
 			Epoch, Anchor int
 			Check         uint32
-			Send          string // empty: a Void
+			Send          struct{ Body string } // empty: a Void
 		}
 	}
 	reply struct {
@@ -71,7 +71,7 @@ func deviceID(name string) (id session.DeviceID) {
 // apply follows replica's applyNumbered.
 func (c *cluster) apply(a attempt) reply {
 	r := session.Request{Device: deviceID(a.Device), DSeq: a.Call.Dseq, Through: a.Call.Through,
-		Fingerprint: uint64(crc32.ChecksumIEEE([]byte(a.Call.Send)))}
+		Fingerprint: uint64(crc32.ChecksumIEEE([]byte(a.Call.Send.Body)))}
 	v := c.table.Begin(r, false)
 	switch {
 	case v.Decision == session.Refuse && v.Code != session.Window:
@@ -80,7 +80,7 @@ func (c *cluster) apply(a attempt) reply {
 		if slices.Contains(c.fenced, a.Device) {
 			v.Result = []byte("E_FENCED")
 		}
-		if v.Result != nil || a.Call.Send == "" {
+		if v.Result != nil || a.Call.Send.Body == "" {
 			a = attempt{}
 		}
 		c.log = append(c.log, a)
@@ -123,6 +123,7 @@ type packet struct {
 // line is what a user has typed, and was told.
 type line struct {
 	id, device string
+	text       string // as it was last corrected
 	box        goja.Value
 	told       []string // codes
 }
@@ -145,6 +146,8 @@ type world struct {
 	lines   []*line
 	entries uint32 // that ever got a check
 	sockets int
+
+	corrections map[bool]int // by whether the box took them
 }
 
 func must[T any](v T, err error) T {
@@ -157,6 +160,7 @@ func must[T any](v T, err error) T {
 func newWorld(script *goja.Program, seed uint64) *world {
 	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), vm: goja.New(), cluster: cluster{table: session.NewTable()}, present: binding{Epoch: 1}}
 	w.faults = faults{seed&1 != 0, seed&2 != 0, seed&4 != 0, seed&8 != 0, seed&16 != 0, seed&32 != 0}
+	w.corrections = map[bool]int{}
 	w.vm.SetFieldNameMapper(goja.UncapFieldNameMapper())
 	must(w.vm.RunProgram(script))
 	w.outbox = must(w.vm.RunString("Outbox")).ToObject(w.vm)
@@ -190,7 +194,7 @@ func (w *world) list(box goja.Value, name string) []outcome {
 
 func (w *world) tell(settled goja.Value) {
 	for _, o := range export[[]outcome](w, settled) {
-		l := w.lines[slices.IndexFunc(w.lines, func(l *line) bool { return l.id == o.Id })]
+		l := w.line(o.Id)
 		l.told = append(l.told, o.Code)
 	}
 }
@@ -223,7 +227,27 @@ func (w *world) write(t *tab, text string, secret bool) {
 	w.lines = append(w.lines, l)
 	t.passwords = append(t.passwords, l.id)
 	text = cmp.Or(text, l.id)
-	w.tell(w.call("add", box, object{"id": l.id, "command": object{"send": text}, "text": text, "secret": secret}, w.now))
+	l.text = text
+	command := object{"send": object{"body": text}}
+	w.tell(w.call("add", box, object{"id": l.id, "command": command, "text": text, "secret": secret}, w.now))
+}
+
+// correct tries to change one of the first lines of a box, or the last one that was written. The tab may have shown Edit long ago.
+func (w *world) correct(t *tab) {
+	id := fmt.Sprint("line ", len(w.lines)-1)
+	if open := w.list(w.boxes[t.box], "lines"); len(open) > 0 {
+		id = open[w.rand.IntN(min(2, len(open)))].Id
+	}
+	text := fmt.Sprint(id, ", corrected at ", w.now)
+	isDone := w.call("correct", w.boxes[t.box], id, text).ToBoolean()
+	w.corrections[isDone]++
+	if isDone {
+		w.line(id).text = text
+	}
+}
+
+func (w *world) line(id string) *line {
+	return w.lines[slices.IndexFunc(w.lines, func(l *line) bool { return l.id == id })]
 }
 
 func (w *world) send(t *tab) {
@@ -275,6 +299,8 @@ func (w *world) step() {
 		w.openTab(i)
 	case dice < 49:
 		w.fault(t)
+	case dice < 53:
+		w.correct(t)
 	case len(w.network) > 0:
 		w.movePacket()
 	}
