@@ -185,7 +185,7 @@ func TestRestoreNoticeOffersAllLostMessages(t *testing.T) {
 	restore()
 	serveAgain()
 	bob.sees("#notice", "Repeat any recent sign-out")
-	bob.clicks("Discard 2", "Discard")
+	bob.clicks("Delete 2", "Delete")
 	ada.sees("#notice", "Repeat any recent offboarding")
 	ada.sees("button", "Send 3 again")
 	ada.look("restored")

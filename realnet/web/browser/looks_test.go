@@ -127,8 +127,8 @@ func TestLooks(t *testing.T) {
 	ada.say("Do you still have the keys to the office?")
 	ada.sees(".failed", "Not sent")
 	ada.look("error")
-	ada.click("Discard")
-	ada.click("Discard")
+	ada.clickAmong(".failed button", "Delete")
+	ada.click("Delete")
 
 	other := open(t, c.url)
 	other.click("Sign in")

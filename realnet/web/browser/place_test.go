@@ -444,7 +444,7 @@ func TestTargetsAfterARollback(t *testing.T) {
 	ada.composes("stored", "")
 	ada.sees(".failed", "Not sent to #lost")
 	ada.until("all('.failed').find((e) => e.textContent.includes('pending')).querySelector('button').click(), true")
-	ada.until("texts('.body, #pending p').join() === 'kept,another,pending,for a lost room'")
+	ada.until("texts('.body, .pending p').join() === 'kept,another,pending,for a lost room'")
 	ada.seesNo(".quote")
 	ada.openConversation("#new")
 	ada.composes("", "")

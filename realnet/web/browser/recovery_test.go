@@ -181,7 +181,7 @@ func TestRestoreReusesMessageNumbers(t *testing.T) {
 	ada.click("Close")
 	ada.act("kept", "Edit")
 	ada.say("edited")
-	ada.sees("#pending", "edited")
+	ada.sees(".pending", "edited")
 	restore()
 	serveAgain()
 	ada.until("texts('.body, .failed p').join() === 'edited,another,lost,reply'")

@@ -220,7 +220,7 @@ func TestThreadOutlastsAnOutageAndARename(t *testing.T) {
 	ada.isOnline(false)
 	thread.draft("pending")
 	ada.keys("\r")
-	ada.sees("#thread .pending", "to a thread in #old once")
+	ada.sees("#thread .pending", "pending")
 	room.draft("a draft")
 
 	unseen := c.serveUnseen()

@@ -305,7 +305,7 @@ func TestUploadWhileTheServerIsKilled(t *testing.T) {
 	ada.say("cancelled")
 	ada.sees("#pending .tile", "wrong.bin")
 	ada.isUploading()
-	ada.click("Cancel")
+	ada.clicks("Delete", "Delete")
 	ada.until(keptFiles + " === 0 && !document.querySelector('.uploading')")
 
 	room.choose(video)
