@@ -1,8 +1,9 @@
 // The I/O around outbox.js: IndexedDB, the clock, the connection, and the other tabs.
 
 import { $, button, el, toast } from '../lib/dom.js';
-import { accountKey, emit, on, position, state } from '../lib/state.js';
+import { accountKey, emit, on, position, sleep, state } from '../lib/state.js';
 import { call } from './connection.js';
+import { awaitFailover, isLoss, newPatience } from './outage.js';
 import { explain, Refusal } from './refusals.js';
 
 const OPEN_MS = 15000;
@@ -165,7 +166,7 @@ function add(line) {
 }
 
 /**
- * post stores a command with the user's text. The list of pending texts shows what becomes of it.
+ * post stores a command with the user's text. chat/pending.js shows what becomes of it.
  * @param {Omit<NewLine, 'id'>} line
  */
 export const post = (line) => add({ ...line, id: crypto.randomUUID(), at: position() });
@@ -187,16 +188,42 @@ export function run(command, passwords, about, dialog) {
 }
 
 /**
- * runNow is run for a dialog that waits for the reply. While the page is offline, it throws a Refusal at once.
+ * runNow is run for a dialog that waits for the reply. In an outage, it throws a Refusal and stores nothing.
  * @param {Command} command @param {Passwords | null} [passwords] @param {About} [about]
  */
-export const runNow = (command, passwords, about) =>
-  state.online ? run(command, passwords, about, true) : Promise.reject(new Refusal('E_OFFLINE'));
+export async function runNow(command, passwords, about) {
+  if (!state.online) await awaitFailover();
+  return run(command, passwords, about, true);
+}
 
-/** @param {string} id */
-export const cancel = (id) => update((box) => Outbox.cancel(box, id));
-/** @param {string} id */
-export const discard = (id) => update((box) => Outbox.discard(box, id));
+/**
+ * callOnce is for a call that has an effect, but no number by which servers would recognise a repeat.
+ * It goes on to the next server only if the last one has certainly not carried it out.
+ * @param {Sent.Call} fields
+ */
+export async function callOnce(fields) {
+  const goOn = newPatience();
+  for (;;) {
+    await awaitFailover();
+    const reply = await call(fields);
+    if (!isLoss(reply.code)) return reply;
+    if (reply.class === 'CLASS_UNKNOWN') throw new Refusal('E_UNKNOWN');
+    if (!goOn(reply.code)) return reply;
+    await sleep(250);
+  }
+}
+
+/** correct says whether a text has not left yet, and so has the new words. @param {string} id @param {string} words */
+export async function correct(id, words) {
+  let isDone = false;
+  await update((box) => {
+    isDone = Outbox.correct(box, id, words);
+  });
+  return isDone;
+}
+
+/** withdraw deletes a text, whether it waits or has failed. @param {string} id */
+export const withdraw = (id) => update((box) => [...Outbox.discard(box, id), ...Outbox.cancel(box, id)]);
 /** @param {string} id */
 export const resend = (id) => update((box) => Outbox.resend(box, id, crypto.randomUUID(), Date.now()));
 /** @param {string} id @param {string} name */
@@ -222,4 +249,6 @@ export const textsIn = (box) => [
   ...box.lines.filter((line) => line.text),
   ...box.held,
 ];
+// readBox tells no listener, so a listener may call it.
+export const readBox = async () => (await commit(await (database ??= openDatabase()), () => {})).box;
 export const unsentTexts = async () => (await transact(textsIn)).result;
