@@ -26,7 +26,8 @@ func TestRowKeepsItsState(t *testing.T) {
 	ada.until("Object.assign(all('audio')[0], {muted: true, loop: true}), all('article').at(-1).focus(), true")
 	ada.tabTo("More actions")
 	ada.until("await all('audio')[0].play(), getSelection().selectAllChildren(all('.body p')[0]), true")
-	const filesStay = "all('.file-text section')[0].scrollTop === 3000 && !all('audio')[0].paused && document.activeElement.title === 'More actions'"
+	const filesStay = "all('.file-text section')[0].scrollTop === 3000 && !all('audio')[0].paused &&" +
+		" document.activeElement.title === 'More actions'"
 	for _, change := range []struct {
 		command   chat.Command
 		css, text string
@@ -130,7 +131,8 @@ func TestLongRoomNames(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	bob := c.person(chat.Signup{Name: "bob"})
-	for _, name := range []string{"#customer-northwind-traders-migration", "#incidents-payments-gateway-staging", "#incidents-payments-gateway-production"} {
+	const incidents = "#incidents-payments-gateway"
+	for _, name := range []string{"#customer-northwind-traders-migration", incidents + "-staging", incidents + "-production"} {
 		bob.createRoom(name, "ada")
 	}
 	ada.sees("#rooms", "migration")

@@ -85,7 +85,8 @@ function perform(row, action, act) {
 export const takeBack = (m, agreed) =>
   confirm(
     'Delete this message?',
-    `It is deleted for everybody, with any files. That cannot be undone. It may remain in ${hasErasure() ? '' : 'the servers’ logs and '}backups.`,
+    'It is deleted for everybody, with any files. That cannot be undone. ' +
+      `It may remain in ${hasErasure() ? '' : 'the servers’ logs and '}backups.`,
     'Delete',
     () => {
       agreed?.();
