@@ -182,7 +182,7 @@ var rooms = []room{
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},
 
 	// Tests only: they run the commands as processes.
-	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/internal/webpush/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 " + examples + " " + chromedp + " " + websocket},
+	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/internal/webpush/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 golang.org/x/text " + examples + " " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "internal/latency core/raft core/replica realnet/wire",
 		modules: "github.com/prometheus/client_golang golang.org/x/net", tests: "internal/refpage"},
 	{name: "realnet/released", tests: "core/chat core/replica core/session sim/plan internal/onetime internal/openid internal/passkeytest " +

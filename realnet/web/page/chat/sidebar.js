@@ -2,7 +2,7 @@
 // leads into threads.
 
 /** @import { Sign } from './signs.js' */
-import { $, RIGHT_TO_LEFT, button, el, fill, focusKeeper, icon, reconcile, toast } from '../lib/dom.js';
+import { $, button, el, fill, focusKeeper, icon, reconcile, toast } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
 import { firstScreen, isGroup, isRoom, on, state, store, stored } from '../lib/state.js';
 import { choiceOf, hasChoices, toggleChoice } from './choices.js';
@@ -10,6 +10,7 @@ import { linkTo } from './conversations.js';
 import { firstAddressees, pendingIn, threadOf } from './pending.js';
 import { avatarOf, headingOf, isOnline, onPeople, othersIn, personOf, shownName, titleOf } from './people.js';
 import { THREADS, goTo, linkToThread } from './places.js';
+import { renderRoomName, tellingEnd } from './room_name.js';
 import { statusOf } from './status.js';
 import { EXACT } from './unread.js';
 import { drafts, signs } from './waiting.js';
@@ -19,8 +20,6 @@ import { drafts, signs } from './waiting.js';
 const LOCK = 'M5 9h10v8H5zM7 9V6a3 3 0 0 1 6 0v3';
 const PENCIL = 'M3 17l1-4 9-9 3 3-9 9zM11 6l3 3';
 const CLOCK = 'M10 2.5a7.5 7.5 0 1 0 .01 0M10 6v4l3 2';
-// The end of a long name begins at a character that is not joined to the one before it.
-const NAME_AND_END = /^(.{6,})([!-\u02ff\u0370-\u0481\u3041-\u3096\u30a1-\u9fff\uac00-\ud7a3].{5,8})$/u;
 const list = $('lists');
 const tabIcon = /** @type {HTMLLinkElement} */ ($('tab-icon'));
 /** @type {Record<string, Promise<string> | string>} the address of the icon with each mark */
@@ -42,6 +41,7 @@ function describe({ c, open, muted, waits, added, unread = 0, mentions = 0, pers
     id: c.id,
     name: c.name,
     title: titleOf(c),
+    end: isRoom(c) ? tellingEnd(c.name) : '',
     open,
     muted,
     waits,
@@ -59,16 +59,10 @@ function describe({ c, open, muted, waits, added, unread = 0, mentions = 0, pers
   };
 }
 
-/** renderRoomName cuts in the middle, because names often differ only at their end. @param {string} name */
-function renderRoomName(name) {
-  const [, start, end] = (!RIGHT_TO_LEFT.test(name) && name.match(NAME_AND_END)) || [];
-  return end ? el('bdi.name.halves', el('span', start), el('span', end)) : el('bdi.name', name);
-}
-
 /** @param {Item} c */
 function renderItem(c) {
   const members = isGroup(c) && othersIn(c).length + 1;
-  const caveat = c.unread > EXACT ? '. That may include messages that were taken back' : '';
+  const caveat = c.unread > EXACT ? '. That may include messages that were deleted' : '';
   const spoken = [
     c.title,
     members && `group of ${members}`,
@@ -113,7 +107,7 @@ function renderItem(c) {
             ? el('span.avatar.several', `${members}`)
             : avatarOf(c.name, true),
         isRoom(c)
-          ? renderRoomName(c.name.slice(1))
+          ? renderRoomName(c.name, c.end)
           : el(c.status ? 'span.name.with-status' : 'span.name', headingOf(c), c.status && statusOf(c.name)),
         c.draft && el('span.draft', { title: 'You have a draft here' }, icon(PENCIL)),
         c.pending && el('span.clock', { title: count(c.pending, 'pending message') }, icon(CLOCK)),

@@ -32,11 +32,11 @@ import { markUnread, readConversation, readThread } from './read_marks.js';
 import { isEditable, isMine, renderRow } from './row.js';
 import { Scroller } from './scroller.js';
 import { covers, emptySpan, fetchSpan, firstOf, isShownIn, join, rootOf, spanOf, within } from './span.js';
-import { day, plainText } from './text.js';
+import { dayTitle, plainText, timeOf } from './text.js';
 import { describeBeginning, describeRows } from './timeline_rows.js';
 import { PAGE, PHONE_PAGE, STEP, View, rangesAround } from './view.js';
 
-const DAY_PX = 36; // the day in sight covers so much of the list
+const DAY_PX = 8; // so much of a row is only its margin
 const AHEAD_PX = 2000; // more is fetched when an end of the span is so near
 
 // A Timeline lives as long as the page. Its owner puts element into the document, and calls show for each conversation.
@@ -366,10 +366,11 @@ export class Timeline {
         this.#list,
         rows,
         (row) => JSON.stringify(row),
-        (row) =>
+        (row, old) =>
           typeof row === 'string'
             ? el('li', el('p.line.replies-begin', row))
-            : renderRow(row, this.#scroller.idPrefix + row.seq, (action) => this.#act(action, row.seq)),
+            : renderRow(row, this.#scroller.idPrefix + row.seq, (action) => this.#act(action, row.seq), old),
+        (row) => (typeof row === 'string' ? row : row.seq),
       );
       if (v.span.from > this.#first())
         fill(this.#beginning, !state.online && el('p', 'Earlier messages appear when the connection is back.'));
@@ -470,8 +471,8 @@ export class Timeline {
     this.#day.hidden = !m;
     if (!m) return;
     const { date } = m;
-    const text = day(date);
-    if (this.#day.textContent !== text) fill(this.#day, text).ariaLabel = `${text}. Jump to a date`;
+    if (this.#day.firstChild?.textContent !== dayTitle(date))
+      fill(this.#day, timeOf(date, dayTitle), el('span.unseen', '. Jump to a date'));
     this.#day.onclick = async () => (await finding()).offerDates(this.#conversation, this.#root, date);
   }
 

@@ -13,7 +13,7 @@ import { describeRow, isMine } from './row.js';
  * @param {Conversation} c
  * @param {number} root
  * @param {View} view
- * @param {(m: Message) => {quoted?: Message, linked: Message[]}} referredBy
+ * @param {(m: Message) => {quoted?: Message, linked: import('./linked.js').Linked[]}} referredBy
  */
 export function describeRows(c, root, { readUpTo, runs, span: { messages, from } }, referredBy) {
   const firstNew = readUpTo + 1 >= from && messages.find((m) => m.seq > readUpTo && m.body && !isMine(m));

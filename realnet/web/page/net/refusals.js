@@ -121,7 +121,7 @@ const TEXTS = {
   E_TOO_MANY_OWN_INVITES: `You have as many open invites as one account may. ${setting('max-invites')}`,
   E_UNAVAILABLE: (reply) => reply.why || 'Too few servers answer.',
   E_UNKNOWN: 'It may have gone through. Look before you repeat it.',
-  E_UNSENT: 'That message was taken back or removed.',
+  E_UNSENT: 'That message was deleted or removed.',
   E_YOURSELF: 'You cannot do that to your own account.',
 };
 

@@ -38,7 +38,7 @@ let leaving = null;
 const TEXTS = {
   E_FILE_LOST: 'This file is lost: no server has a copy. An operator may find one in a backup.',
   E_NO_SUCH_FILE:
-    'This file is no longer available. Its message was taken back or erased, or you may not see it any more.',
+    'This file is no longer available. Its message was deleted or erased, or you may not see it any more.',
   E_BUCKET: 'The servers cannot reach the bucket that has this file. Try again later.',
   E_OFFLINE: 'No server answers, so the file cannot be loaded. Try again later.',
 };

@@ -16,6 +16,7 @@ import { newKey } from './transfer.js';
 import { Tray } from './tray.js';
 
 export { showFiles } from './pending.js';
+export { attach } from './queue.js';
 
 const PHOTO_PX = 512;
 const DRAG_MS = 1000; // a browser repeats dragover more often. Not every end of a drag has an event
