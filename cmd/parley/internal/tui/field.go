@@ -1,6 +1,7 @@
 package tui
 
 import (
+	"cmp"
 	"strings"
 	"unicode/utf8"
 
@@ -72,14 +73,6 @@ func (r ruler) moveInField(f *editor.Field, width, step int) bool {
 	return true
 }
 
-func typeInto(f *editor.Field, k tea.KeyPressMsg) {
-	if k.Text != "" {
-		f.Insert(k.Text)
-	} else {
-		f.Press(k.String())
-	}
-}
-
 // mostPasted is far more than a message takes. It keeps a paste by mistake from slowing each key.
 const mostPasted = 256 << 10
 
@@ -91,9 +84,13 @@ func (m *model) paste(text string) {
 	case d == nil:
 		m.active.selected = 0
 		m.draft().Insert(text)
-	case d.kind == entry || d.kind == secret:
-		d.field.Insert(strings.ReplaceAll(text, "\n", " "))
-		d.refresh()
+		if files := m.filesNamedBy(text); files.paths != nil {
+			m.draft().dropped = append(m.draft().dropped, files)
+		}
+	case d.completesAs == uploadVerb:
+		d.insert(cmp.Or(m.filesNamedBy(text).quoted(), strings.ReplaceAll(text, "\n", " ")))
+	default:
+		d.insert(strings.ReplaceAll(text, "\n", " "))
 	}
 }
 

@@ -108,14 +108,14 @@ func (m *model) drawOutput(width, height int) []string {
 		return nil
 	}
 	if o.rows == nil || o.width != width {
-		o.rows = m.ruler.wrap(strings.Join(o.lines, "\n"), width-2*boxMargin)
+		o.rows = m.ruler.wrap(linked(strings.Join(o.lines, "\n")), width-2*boxMargin)
 		o.width = width
 	}
 	o.hidden = max(0, len(o.rows)-(height-2))
 	o.offset = max(0, min(o.offset, o.hidden))
-	title := "Esc closes"
+	title := m.keys.spelled("back") + " closes"
 	if o.hidden > 0 {
-		title += fmt.Sprintf(" · PgUp and PgDn scroll · %d more", o.hidden-o.offset)
+		title += fmt.Sprintf(" · %s and %s scroll · %d more", m.keys.spelled("page-up"), m.keys.spelled("page-down"), o.hidden-o.offset)
 	}
 	return m.ruler.box(faint(title), o.rows[o.offset:o.offset+len(o.rows)-o.hidden], width, faint)
 }
