@@ -18,6 +18,7 @@ import { LinkedMessages } from '../../chat/linked.js';
 import { PendingRows } from '../../chat/pending_rows.js';
 import { audienceOf, authorOf } from '../../chat/people.js';
 import { linkToThread } from '../../chat/places.js';
+import { isPresent } from '../../chat/presence.js';
 import { markUnread } from '../../chat/read_marks.js';
 import { panes } from '../../chat/routes.js';
 import { describeRow, isEditable, isMine, renderRow } from '../../chat/row.js';
@@ -346,6 +347,7 @@ export class ThreadsView {
   }
 
   #markRead() {
+    if (!isPresent()) return;
     if (!this.#isReady || !state.online || document.hidden || !document.hasFocus() || theDialog().open) return;
     for (const card of this.#cards) card.markRead(this.#element.getBoundingClientRect());
   }
