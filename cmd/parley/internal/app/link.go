@@ -23,6 +23,7 @@ type Link interface {
 	Retry(ctx context.Context, dseq uint64, passwords ...string) (replica.Reply, error)
 	Watch(ctx context.Context, from client.WatchFrom) (Feed, error)
 	LargestFile(ctx context.Context) (int64, error)
+	OriginID(ctx context.Context) (string, error)
 	Upload(ctx context.Context, u client.Upload) (chat.File, error)
 	Download(ctx context.Context, d client.Download) (chat.File, error)
 	Pending() []client.PendingLine

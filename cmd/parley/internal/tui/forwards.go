@@ -1,0 +1,392 @@
+package tui
+
+// A forward is a link to a message of this cluster, alone in a line. The screen asks for that message, the original, with the
+// reader's own rights, and draws it in the link's place. The original of a link within a line stands below the text.
+// The page's chat/own_links.js and chat/linked.js follow the same rules.
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/render"
+	"parley/core/chat"
+	"parley/internal/markup"
+)
+
+const (
+	mostOriginals  = 3 // of one message
+	forwardDepth   = 2 // a forward of a forward
+	originalsBatch = 16
+	originalsPoll  = 15 * time.Second // a room that one has not joined sends no events
+	originalBar    = "┃ "
+)
+
+// forwards holds the originals that the panes show. Drawing adds those that are wanted, and loadOriginals asks for them.
+type forwards struct {
+	site      *site // nil until a server has told it
+	siteDue   bool
+	originals map[event.MessageID]*original
+	asking    bool // one request runs at a time
+	polledAt  time.Time
+}
+
+// original is a message that a link leads to.
+type original struct {
+	event.Event      // zero: the account cannot read it, or it is not known
+	known       bool // a server has answered
+	due         bool // it must be asked for. An answer that is on its way is too old
+	drawn       bool // since the last redrawOriginals
+}
+
+// site is what a link to this cluster can be told by.
+type site struct {
+	id    string   // see client.Client.OriginID
+	pages []string // the addresses of its page, as far as the servers know them
+}
+
+func (b servers) site() (s site, err error) {
+	s.id, err = b.Session.Link.OriginID(b.ctx)
+	if err != nil {
+		return s, err
+	}
+	for _, server := range b.Session.Link.Status(b.ctx) {
+		s.pages = append(s.pages, server.Page, server.Policy.SignInPage)
+	}
+	return s, nil
+}
+
+func (b servers) originals(ids []event.MessageID) ([]event.Event, error) {
+	list := make([]event.Event, len(ids))
+	err := cluster.Together(len(ids), func(i int) (err error) {
+		list[i], err = b.Session.Message(b.ctx, ids[i])
+		return err
+	})
+	b.Session.AddQuotes(b.ctx, list) // for the authors' display names
+	return list, err
+}
+
+// messageLink has as its groups the origin, the beginning of the cluster's id, the conversation and the number.
+var messageLink = regexp.MustCompile(
+	`^((?i:https?)://[^/?#]+)/?(?:\?account=\d+|\?cluster=(\w+))?#/c/([1-9]\d{0,14})(?:/t(?:/\d+)?)?/([1-9]\d{0,14})$`)
+
+var loopbackName = regexp.MustCompile(`/(localhost|\[::1\])(:|$)`)
+
+func originOf(address string) string {
+	return loopbackName.ReplaceAllString(strings.TrimSuffix(strings.ToLower(address), "/"), "/127.0.0.1$2")
+}
+
+// messageAt gives the message of this cluster that a URL leads to.
+func (s *site) messageAt(url string) (id event.MessageID, ok bool) {
+	const markDigits = 8
+	parts := messageLink.FindStringSubmatch(url)
+	if parts == nil {
+		return id, false
+	}
+	conversation, _ := strconv.ParseUint(parts[3], 10, 64)
+	seq, _ := strconv.ParseUint(parts[4], 10, 64)
+	id = event.MessageID{Conversation: chat.ConversationID(conversation), Seq: seq}
+	if mark := parts[2]; mark != "" {
+		return id, len(mark) == markDigits && strings.HasPrefix(s.id, mark)
+	}
+	return id, slices.ContainsFunc(s.pages, func(page string) bool { return originOf(page) == originOf(parts[1]) })
+}
+
+// reference is a link to a message.
+type reference struct {
+	to      event.MessageID
+	forward string // the link, if it has a line to itself
+}
+
+func mayRefer(e *event.Event) bool { return !e.Notice && strings.Contains(e.Body, "#/c/") }
+
+// referencesIn lists the messages that a text links to, each once.
+func (s *site) referencesIn(text string) (list []reference) {
+	for _, line := range markup.Parse(text) {
+		spans := slices.DeleteFunc(line.Spans, func(span markup.Span) bool { return strings.TrimSpace(span.Text) == "" })
+		for _, span := range spans {
+			id, ok := s.messageAt(span.Target)
+			if !ok {
+				continue
+			}
+			if !slices.ContainsFunc(list, func(r reference) bool { return r.to == id }) {
+				list = append(list, reference{to: id})
+			}
+			if line.Kind == markup.Text && span.Kind == markup.Link && len(spans) == 1 {
+				list[slices.IndexFunc(list, func(r reference) bool { return r.to == id })].forward = span.Text
+			}
+		}
+	}
+	return list[:min(len(list), mostOriginals)]
+}
+
+// references is empty until the site is known.
+func (f *forwards) references(e *event.Event) []reference {
+	if f.site == nil || !mayRefer(e) {
+		return nil
+	}
+	return f.site.referencesIn(e.Body)
+}
+
+// bodyWithOriginals is the body of a message, and below it those that it links to, down to a depth.
+func (m *model) bodyWithOriginals(e *event.Event, width, depth int) string {
+	if depth == 0 || !mayRefer(e) {
+		return m.body(e)
+	}
+	f := &m.forwards
+	if f.originals == nil { // the first link
+		f.originals = map[event.MessageID]*original{}
+		f.siteDue = true
+	}
+	own := *e
+	var below []string
+	for _, r := range f.references(e) {
+		if f.originals[r.to] == nil {
+			f.originals[r.to] = &original{due: true}
+		}
+		o := f.originals[r.to]
+		o.drawn = true
+		if r.forward == "" && o.Seq == 0 {
+			continue
+		}
+		own.Body = withoutLine(own.Body, r.forward)
+		inner := width - m.ruler.width(originalBar)
+		for _, line := range m.ruler.wrap(m.drawOriginal(o, r.forward != "", inner, depth), inner) {
+			below = append(below, accent(originalBar)+line)
+		}
+	}
+	own.Edited = own.Edited && own.Body != "" // or it would look taken back
+	if text := m.body(&own); text != "" {
+		below = slices.Insert(below, 0, text)
+	}
+	return strings.Join(below, "\n")
+}
+
+func withoutLine(text, line string) string {
+	isIt := func(other string) bool { return line != "" && strings.TrimSpace(other) == line }
+	return strings.Join(slices.DeleteFunc(strings.Split(text, "\n"), isIt), "\n")
+}
+
+func (m *model) drawOriginal(o *original, isForward bool, width, depth int) string {
+	switch {
+	case !o.known:
+		return faint("Forwarded: loading…")
+	case o.Seq == 0:
+		return faint("Forwarded: you cannot read this message. It is private, or was erased.")
+	}
+	lead := ""
+	if isForward {
+		lead = faint("Forwarded: ")
+	}
+	at := m.timeOf(o.Date)
+	origin := fmt.Sprintf(" %s · %s, %s", whereSaid(&o.Event), m.day(at), at.Format("15:04"))
+	return lead + throughout(boldOn, m.paint.Author(&o.Event)) + faint(origin) + "\n" + m.bodyWithOriginals(&o.Event, width, depth-1)
+}
+
+func whereSaid(e *event.Event) string {
+	where := "to " + oneLine(e.Peer())
+	switch {
+	case strings.HasPrefix(e.Peer(), "#"):
+		where = "in " + oneLine(e.Peer())
+	case !e.InRoom() && !e.Own():
+		where = "to you"
+	}
+	if e.Root() != 0 {
+		return where + ", in a thread"
+	}
+	return where
+}
+
+// redrawOriginals has the messages with links drawn anew. Originals that none of them draws are then forgotten.
+func (m *model) redrawOriginals() {
+	for _, o := range m.forwards.originals {
+		o.drawn = false
+	}
+	for _, p := range m.panes() {
+		for _, msg := range p.messages {
+			if mayRefer(&msg.Event) {
+				msg.rows = nil
+			}
+		}
+	}
+}
+
+// loadOriginals runs after the panes are laid out.
+func (m *model) loadOriginals() {
+	f := &m.forwards
+	maps.DeleteFunc(f.originals, func(_ event.MessageID, o *original) bool { return !o.drawn })
+	if f.asking {
+		return
+	}
+	if f.siteDue {
+		m.loadSite()
+		return
+	}
+	var ids []event.MessageID
+	var asked []*original
+	for id, o := range f.originals {
+		if o.due && len(ids) < originalsBatch {
+			o.due = false
+			ids = append(ids, id)
+			asked = append(asked, o)
+		}
+	}
+	if len(ids) == 0 {
+		return
+	}
+	f.asking = true
+	ask(m, func() ([]event.Event, error) { return m.backend.originals(ids) }, func(list []event.Event, err error) {
+		f.asking = false
+		for i, o := range asked {
+			if err == nil && !o.due {
+				o.Event = list[i]
+				o.known = true
+			}
+		}
+		m.redrawOriginals()
+	})
+}
+
+func (m *model) loadSite() {
+	f := &m.forwards
+	f.siteDue = false
+	f.asking = true
+	ask(m, m.backend.site, func(s site, err error) {
+		f.asking = false
+		if err == nil {
+			f.site = &s
+			m.redrawOriginals()
+		}
+	})
+}
+
+// followOriginals takes what the backend tells, so that no original outlasts an edit, an erasure or the reader's rights.
+func (m *model) followOriginals(msg tea.Msg) {
+	f := &m.forwards
+	if f.originals == nil {
+		return
+	}
+	all := func(event.MessageID, *original) bool { return true }
+	switch msg := msg.(type) {
+	case tick:
+		if time.Time(msg).Sub(f.polledAt) >= originalsPoll {
+			f.polledAt = time.Time(msg)
+			f.siteDue = f.siteDue || f.site == nil
+			m.renewOriginals(true, func(id event.MessageID, o *original) bool {
+				c := m.list.byID(id.Conversation)
+				return !o.known || (o.Seq != 0 && (c == nil || !c.Member))
+			})
+		}
+	case linemode.Attached:
+		f.siteDue = true
+		m.renewOriginals(true, all)
+	case linemode.Restored:
+		m.redrawOriginals()
+		m.forwards = forwards{}
+	case linemode.Received:
+		for _, e := range msg.Events {
+			m.originalsHear(e)
+		}
+		for _, push := range msg.Live {
+			if push.Erased {
+				m.renewOriginals(false, all)
+			}
+		}
+	}
+}
+
+func (m *model) originalsHear(e event.Event) {
+	isIn := func(id event.MessageID, _ *original) bool { return id.Conversation == e.Conversation }
+	switch {
+	case e.Former:
+	case e.Kind == event.KindEdit:
+		m.renewOriginals(true, func(id event.MessageID, o *original) bool {
+			isIt := isIn(id, o) && id.Seq == e.Seq
+			if isIt && o.Seq != 0 {
+				o.Follow(&e)
+			}
+			return isIt
+		})
+	case e.Kind == event.KindMembership, e.Kind == event.KindSkipped:
+		m.renewOriginals(false, isIn)
+	case e.Notice: // the room may have another name, or hide its history
+		m.renewOriginals(true, isIn)
+	}
+}
+
+// renewOriginals has some originals asked for again. With keep their texts stay until the answer comes.
+func (m *model) renewOriginals(keep bool, isStale func(event.MessageID, *original) bool) {
+	changed := false
+	for id, o := range m.forwards.originals {
+		if !isStale(id, o) {
+			continue
+		}
+		if !keep {
+			*o = original{}
+		}
+		o.due = true
+		changed = true
+	}
+	if changed {
+		m.redrawOriginals()
+	}
+}
+
+// originalsOf lists the originals that are shown below a message, down to a depth.
+func (m *model) originalsOf(e *event.Event, depth int) (list []event.Event) {
+	for _, r := range m.forwards.references(e) {
+		if o := m.forwards.originals[r.to]; depth > 0 && o != nil && o.Seq != 0 {
+			list = append(list, o.Event)
+			list = append(list, m.originalsOf(&o.Event, depth-1)...)
+		}
+	}
+	return list
+}
+
+// originalItems offers to go to the originals below a message, and to open their files and links.
+func (m *model) originalItems(e *event.Event) (items []item) {
+	for _, o := range m.originalsOf(e, forwardDepth) {
+		label := "the message of " + oneLine(o.Author()) + " " + whereSaid(&o)
+		items = append(items, item{left: label, choose: func() { m.openMessage(o, false) }})
+		for _, f := range o.Files {
+			items = append(items, item{left: "↓ " + render.FileName(f), right: render.FileSize(f), choose: func() { m.openFile(f) }})
+		}
+		for _, l := range linksOf(&o) {
+			items = append(items, item{left: l.shown, choose: func() { m.openLink(l) }})
+		}
+	}
+	return items
+}
+
+// filesToSave has an item for a message with files, and for each original below it that has some.
+func (m *model) filesToSave(e *event.Event) (items []item) {
+	if hasFiles(e) {
+		own := *e
+		items = append(items, item{left: "the files of this message", choose: func() { m.saveFiles(own) }})
+	}
+	for _, o := range m.originalsOf(e, forwardDepth) {
+		in := o.Peer()
+		if !strings.HasPrefix(in, "#") {
+			in = "@" + in
+		}
+		if hasFiles(&o) {
+			label := "the files of " + oneLine(o.Author()) + " " + whereSaid(&o)
+			items = append(items, item{left: label, choose: func() { m.command(fmt.Sprintf(`\download %s %d`, in, o.Seq)) }})
+		}
+	}
+	return items
+}
+
+func (m *model) showsFiles() bool {
+	return m.selection() != nil && len(m.filesToSave(m.selection())) > 0
+}
+func (m *model) saveShownFiles() { m.offer("Save", m.filesToSave(m.selection())) }
