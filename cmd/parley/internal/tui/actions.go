@@ -89,7 +89,7 @@ func actionTable() []action {
 		{name: "copy-link", keys: "ctrl+u", where: onMessage, help: "copy its link", hint: says("copy link"),
 			when: selected(hasLinks), do: onSelected((*model).copyLinkOf)},
 		{name: "save-files", keys: "ctrl+s", where: onMessage, help: "save its files in the current folder", hint: says("save"),
-			when: selected(hasFiles), do: onSelected((*model).saveFiles)},
+			when: (*model).showsFiles, do: (*model).saveShownFiles},
 		{name: "reply", keys: "ctrl+r", where: onMessage, help: "reply with a quote", hint: says("reply"),
 			when: selected(hasText), do: onSelected((*model).replyWithQuote)},
 		{name: "react", keys: "+", where: onMessage, help: "add or remove a reaction", hint: says("react"),

@@ -37,6 +37,8 @@ type backend interface {
 	revise(in string, seq uint64, body string) error
 	react(in string, seq uint64, emoji string, remove bool) error
 	message(event.MessageID) (event.Event, error)
+	site() (site, error)
+	originals([]event.MessageID) ([]event.Event, error)
 	savedMessages() ([]event.Event, error)
 	people(names []string) ([]chat.Person, error)
 	facts([]attention.Doubt, []attention.Gap) (facts, error)

@@ -130,7 +130,7 @@ func (m *model) choose(title string, items []item) {
 }
 
 func (m *model) openLinkOrFile(e event.Event) {
-	var items []item
+	items := m.originalItems(&e)
 	for _, l := range linksOf(&e) {
 		items = append(items, item{left: l.shown, choose: func() { m.openLink(l) }})
 	}

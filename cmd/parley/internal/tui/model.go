@@ -47,6 +47,7 @@ type model struct {
 	typists    []typist
 	typedAt    time.Time // when the others were last told that this account types
 	marks      readMarks
+	forwards   forwards
 
 	dialogs []*dialog // the last one is shown, and gets the keys
 	output  output
@@ -103,6 +104,7 @@ func (m *model) Init() tea.Cmd { return nil }
 func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	m.cmds = nil
 	m.fromTerminal(msg)
+	m.followOriginals(msg)
 	m.fromBackend(msg)
 	m.settle()
 	return m, tea.Batch(m.cmds...)
@@ -192,6 +194,7 @@ func (m *model) settle() {
 		m.load(p)
 		m.noteShown(p)
 	}
+	m.loadOriginals()
 	m.sendMarks()
 	m.refreshList()
 	m.refreshFacts()

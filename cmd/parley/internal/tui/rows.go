@@ -175,7 +175,7 @@ func (m *model) draw(e *event.Event, s shape) (rows []row) {
 	if e.ReplyTo != 0 && !e.Unsent() && (!s.inThread || e.Root() == 0) {
 		add(kind, faint(m.ruler.cut("↳ "+m.quote(e.Quote), s.width-len(indent))))
 	}
-	add(kind, s.found.marked(m.body(e)))
+	add(kind, s.found.marked(m.bodyWithOriginals(e, s.width-len(indent), forwardDepth)))
 	if a := e.Activity; a != nil && !e.Unsent() && (len(a.Reactions) > 0 || a.PinnedBy != "") {
 		add(kind, reactions(a))
 	}
