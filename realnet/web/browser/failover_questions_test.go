@@ -73,7 +73,7 @@ func (p *tab) setTrap(question, mode string) {
 	}
 }
 
-// freezeTrapped stops the server that the trapped question was for.
+// freezeTrapped stops the server that the trapped question was for, until thaw is called or the test ends.
 func (c *cluster) freezeTrapped(p *tab) (thaw func()) {
 	p.t.Helper()
 	p.until("trap.lost")
@@ -84,7 +84,7 @@ func (c *cluster) freezeTrapped(p *tab) (thaw func()) {
 	}
 	check(p.t, syscall.Kill(c.pid(node), syscall.SIGSTOP))
 	thaw = func() { _ = syscall.Kill(c.pid(node), syscall.SIGCONT) } // it may have ended
-	c.t.Cleanup(thaw)
+	p.t.Cleanup(thaw)
 	return thaw
 }
 
@@ -130,7 +130,7 @@ var waysToAsk = map[string]struct {
 	"listConversations":  {[]string{"#/to/%23lunch"}, "without being a member"},
 	"listDevices":        {[]string{"Settings", "Devices"}, "This device"},
 	"listErased":         {[]string{"#/admin/retention"}, ""},
-	"listFactors":        {[]string{"Settings", "Signing in"}, "passkey"},
+	"listFactors":        {[]string{"Settings", "Signing in"}, "Authenticator app"},
 	"listHooks":          {[]string{"#/admin/webhooks"}, ""},
 	"listInvites":        {[]string{"#/admin/invites"}, ""},
 	"listMembers":        {[]string{"Details"}, "2 members"},
@@ -142,7 +142,7 @@ var waysToAsk = map[string]struct {
 	"previewErasure":     {[]string{"#/admin/rooms", "lunch", "Delete room"}, "Its name becomes free"},
 	"search":             {[]string{"Search or jump", "search invoice"}, "the invoice is a zebra"},
 	"showNotify":         {[]string{"askNow({ showNotify: {} })"}, ""},
-	"whoami":             {[]string{"Settings", "Signing in"}, "passkey"},
+	"whoami":             {[]string{"Settings", "Signing in"}, "Authenticator app"},
 	"/api/session":       {[]string{"Settings", "Change password"}, "New password"},
 	"/api/cluster":       {[]string{"#/admin/cluster"}, "leader"},
 	"/api/filters":       {[]string{"Search or jump", "search zebra from:bob"}, "the invoice is a zebra"},
@@ -202,29 +202,34 @@ func TestEveryQuestionGoesToTheNextServer(t *testing.T) {
 	bob.fill("#general", 150)
 	general := bob.say("#general", "@ada the invoice is a zebra").Conversation
 	for _, question := range pageQuestions(t) {
-		way := waysToAsk[question]
 		for _, mode := range []string{"during", "between"} {
-			t.Log(question, mode)
-			ada.visit("#/c/%d/150", general)
-			ada.sees("#talk .body", "message 150")
-			last := len(way.steps) - 1
-			for _, step := range way.steps[:last] {
-				ada.step(step)
-			}
-			ada.setTrap(question, mode)
-			ada.step(way.steps[last])
-			thaw := func() {}
-			if mode == "during" {
-				thaw = c.freezeTrapped(ada)
-			}
-			ada.is("trap.release()")
-			ada.until("trap.answered")
-			ada.sees("dialog[open] *, #panel, #admin, #talk:not(:has(~ #panel:not([hidden])))", way.shows)
-			ada.hasNotComplained()
-			thaw()
-			ada.is("document.querySelector('dialog').close(), (await import('/chat/panel.js')).closePanel(), true")
+			t.Run(strings.TrimPrefix(question, "/api/")+"-"+mode, func(t *testing.T) {
+				p := *ada
+				p.t = t
+				p.is("document.querySelector('dialog').close(), (await import('/chat/panel.js')).closePanel(), true")
+				p.visit("#/c/%d/150", general)
+				p.sees("#talk .body", "message 150")
+				c.askAcrossFailover(&p, question, mode)
+			})
 		}
 	}
+}
+
+func (c *cluster) askAcrossFailover(p *tab, question, mode string) {
+	way := waysToAsk[question]
+	last := len(way.steps) - 1
+	for _, step := range way.steps[:last] {
+		p.step(step)
+	}
+	p.setTrap(question, mode)
+	p.step(way.steps[last])
+	if mode == "during" {
+		c.freezeTrapped(p)
+	}
+	p.is("trap.release()")
+	p.until("trap.answered")
+	p.sees("dialog[open] *, #panel, #admin, #talk:not(:has(~ #panel:not([hidden])))", way.shows)
+	p.hasNotComplained()
 }
 
 // A change whose answer is lost with its server takes effect once. A call that servers cannot recognise is not repeated.
@@ -258,13 +263,14 @@ func TestChangeSurvivesFailoverOnce(t *testing.T) {
 func TestQuestionNamesTheOutage(t *testing.T) {
 	tier.Nightly(t, "failover")
 	c, ada := startForFailover(t)
+	const bannerSays = "document.getElementById('banner').textContent.includes($[0])"
 	c.kill(1)
 	c.kill(2)
 	ada.click("Details")
 	ada.sees(".error", "Too few servers answer")
-	ada.sees("#banner", "Too few servers answer")
+	ada.until(bannerSays, "Too few servers answer")
 	c.kill(3)
-	ada.sees("#banner", "does not answer")
+	ada.until(bannerSays, "does not answer")
 	ada.click("Try again")
 	ada.sees(".error", "no connection")
 }

@@ -358,7 +358,10 @@ export class Composer {
     if (isWanted && isSame()) await (pending ? this.#correct(pending, body) : this.#post(body));
   }
 
-  /** correct changes a text of the outbox. One that has left is edited when it has arrived. @param {string} id @param {string} body */
+  /**
+   * correct changes a text of the outbox. One that has left is edited when it has arrived.
+   * @param {string} id @param {string} body
+   */
   async #correct(id, body) {
     const isSame = this.#unchanged();
     if (await correct(id, body)) return isSame() && this.#draft.edit && this.cancel();

@@ -12,7 +12,7 @@ import { isWritable } from './conversations.js';
 import { asMessage } from './drafts.js';
 import { uploading } from './on_demand.js';
 import { pendingIn, strayTexts, threadOf, whyFailed, whyWaiting } from './pending.js';
-import { authorOf, avatarOf, labelOf } from './people.js';
+import { authorOf, avatarOf, labelOf, titleOf } from './people.js';
 import { renderText } from './text.js';
 
 /**
@@ -91,7 +91,8 @@ export class PendingRows {
           const quoted = !send?.placement && messages.find((m) => m.seq === send?.replyTo);
           return {
             line,
-            status: statusOf(line),
+            status:
+              (this.#host.composer || line.code ? '' : `To ${titleOf({ name: line.to ?? '' })}: `) + statusOf(line),
             quoted,
             follows: i > 0 || (Boolean(edit) && list !== this.element),
             mayEdit: isEditable && Outbox.isCorrectable(line),
@@ -143,7 +144,8 @@ export class PendingRows {
           el('small', status),
           code && button('Send again', () => resend(id), '.again'),
           mayEdit && button('Edit', () => host.composer?.compose('edit', asMessage(line)), '.quiet'),
-          (code || !line.givenUp) && button('Delete', () => deletePending(id, refocus), '.quiet'),
+          (code || !line.givenUp) &&
+            button(line.command?.edit ? 'Discard' : 'Delete', () => deletePending(id, refocus), '.quiet'),
         ),
       ),
     );

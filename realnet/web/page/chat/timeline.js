@@ -387,6 +387,8 @@ export class Timeline {
   #showPending() {
     const { opening, span } = this.#view;
     this.#pending.show(this.#conversation, this.#root, span.messages);
+    const label = this.#pending.lines.some((line) => line.code) ? 'Jump to what was not sent' : 'Jump to latest';
+    if (this.#latest.textContent !== label) fill(this.#latest, label);
     if (opening && this.#pending.lines.length > 0)
       this.#scroller.element.scrollTop = this.#scroller.element.scrollHeight;
   }
