@@ -96,8 +96,11 @@ func linkPage(sources map[string]string) pageVersion {
 	sources = maps.Clone(sources)
 	joined := joinModules(sources)
 	for name, text := range sources {
-		if path.Ext(name) == ".js" {
+		switch path.Ext(name) {
+		case ".js":
 			sources[name] = withoutSpaces(text)
+		case ".css":
+			sources[name] = withoutBreaks(text)
 		}
 	}
 	all, _ := json.Marshal(sources) // sorted by name
@@ -159,7 +162,7 @@ var files = sync.OnceValue(func() map[string]*file {
 		byPath[at] = f
 		if f.isText() {
 			var gzipped bytes.Buffer
-			w := gzip.NewWriter(&gzipped)
+			w, _ := gzip.NewWriterLevel(&gzipped, gzip.BestCompression) // only a wrong level fails
 			_, _ = w.Write(f.plain)
 			_ = w.Close()
 			f.gzipped = gzipped.Bytes()

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 )
@@ -56,25 +57,33 @@ func withoutLastComment(line string) string {
 	return found[1]
 }
 
-var spacedPunctuation = regexp.MustCompile(` *([=,;:{}()\[\]?&|>]) *`)
+var (
+	spacedPunctuation = regexp.MustCompile(` *([=,;:{}()\[\]?&|>]) *`)
+	simpleString      = regexp.MustCompile(`^'(?:[^'\\]|\\.)*'`)
+	styleSpaces       = regexp.MustCompile(`(?m)^([\w-]+:) | ?([;{},])\n+`)
+)
 
 // withoutSpaces removes the spaces around punctuation from a script. Like withoutComments it parses nothing, and keeps the lines.
-// So it spares all between the first and the last sign in a line that may delimit a string or a pattern, and any line of a template.
+// It steps over strings in single quotes, and spares the rest of a line from any sign that may begin another literal.
 func withoutSpaces(script string) string {
 	var kept strings.Builder
-	squeeze := func(code string) string { return spacedPunctuation.ReplaceAllString(code, "$1") }
 	for line := range strings.Lines(script) {
-		const delimiters = `'"/`
-		first := strings.IndexAny(line, delimiters)
-		end := strings.LastIndexAny(line, delimiters) + 1
-		switch {
-		case strings.Contains(line, "`") || strings.Contains(line, "${"):
-			kept.WriteString(line)
-		case first < 0:
-			kept.WriteString(squeeze(line))
-		default:
-			kept.WriteString(squeeze(line[:first]) + line[first:end] + squeeze(line[end:]))
+		signs := "'\"/`"
+		if strings.Contains(line, "`") || strings.Contains(line, "${") { // it may begin within a template's expression
+			signs += "}"
+		}
+		for line != "" {
+			end := strings.IndexAny(line, signs)
+			if end < 0 {
+				end = len(line)
+			}
+			spared := cmp.Or(simpleString.FindString(line[end:]), line[end:])
+			kept.WriteString(spacedPunctuation.ReplaceAllString(line[:end], "$1") + spared)
+			line = line[end+len(spared):]
 		}
 	}
 	return kept.String()
 }
+
+// withoutBreaks joins the lines of a style sheet, in which no stack trace needs them.
+func withoutBreaks(styles string) string { return styleSpaces.ReplaceAllString(styles, "$1$2") }

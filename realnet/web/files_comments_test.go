@@ -30,13 +30,22 @@ func TestWithoutComments(t *testing.T) {
 func TestWithoutSpaces(t *testing.T) {
 	for source, want := range map[string]string{
 		"const f = (a, b) => a ? { b: [1, 2] } : a && b;\n": "const f=(a,b)=>a?{b:[1,2]}:a&&b;\n",
-		"f(a, 'b, c', \"d: e\", g);\nh(i, j);\n":            "f(a,'b, c', \"d: e\",g);\nh(i,j);\n",
+		"f(a, 'b, c', \"d: e\", g);\nh(i, j);\n":            "f(a,'b, c',\"d: e\", g);\nh(i,j);\n",
 		"x = /a, b/ instanceof RegExp;\n":                   "x=/a, b/ instanceof RegExp;\n",
 		"return a - -b + +c < !--d;\n":                      "return a - -b + +c < !--d;\n",
-		"f(`a, ${g(\nb, c)}: d, ${h(\ne)}, i`);\n":          "f(`a, ${g(\nb, c)}: d, ${h(\ne)}, i`);\n",
+		"f(`a, ${g(\nb, c)}: d, ${h(\ne)}, i`);\n":          "f(`a, ${g(\nb,c)}: d, ${h(\ne)}, i`);\n",
+		`f('a\\', b, 'c\', d', e);`:                         `f('a\\',b,'c\', d',e);`,
 	} {
 		if got := withoutSpaces(source); got != want {
 			t.Errorf("%q became %q, want %q", source, got, want)
 		}
+	}
+}
+
+// A style sheet loses its line breaks, but no space that parts two selectors or two values.
+func TestWithoutBreaks(t *testing.T) {
+	got := withoutBreaks("a:hover,\np :is(b) {\ncontent: \"a: b\";\nfont:\n1rem\nserif;\n}\n\n")
+	if want := "a:hover,p :is(b){content:\"a: b\";font:\n1rem\nserif;}"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
