@@ -6,7 +6,7 @@ import { count } from '../../lib/numbers.js';
 import { teamName } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { fileViews } from '../../chat/on_demand.js';
-import { dateAndTime } from '../../chat/text.js';
+import { dayAndTime } from '../../chat/text.js';
 import { setText, showRows } from './elements.js';
 
 /** @param {number} before @param {number} [limit] */
@@ -35,7 +35,7 @@ export function recordSection() {
           'span.words',
           el('b', el('strong', by || 'An operator'), ' ', el('bdi', inWords(text))),
           ' ',
-          el('small', dateAndTime(date)),
+          el('small', dayAndTime(date)),
         ),
       ),
     );

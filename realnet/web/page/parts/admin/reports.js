@@ -11,7 +11,7 @@ import { joined } from '../../chat/conversations.js';
 import { erasing } from '../../chat/on_demand.js';
 import { authorOf, headingOf, nameOf } from '../../chat/people.js';
 import { linkToMessage } from '../../chat/places.js';
-import { dateAndTime, renderText } from '../../chat/text.js';
+import { dayAndTime, renderText } from '../../chat/text.js';
 import { setText, showRows } from './elements.js';
 
 /**
@@ -97,7 +97,7 @@ function renderCase({ m, where, reports }) {
       'p',
       el('b', authorOf(m.name, m.program)),
       ' ',
-      el('small', place, ` · ${dateAndTime(m.date)}`, m.body && m.edited > 0 && ' · edited'),
+      el('small', place, ` · ${dayAndTime(m.date)}`, m.body && m.edited > 0 && ' · edited'),
     ),
     el(
       'div.said',
@@ -113,7 +113,7 @@ function renderCase({ m, where, reports }) {
           nameOf(by),
           reason && [': ', el('bdi', reason)],
           ' ',
-          el('small', dateAndTime(date)),
+          el('small', dayAndTime(date)),
           m.body && m.edited > position && el('p', el('b', 'Edited after this report. The reported text is erased.')),
         ),
       ),

@@ -21,7 +21,8 @@ async function othersOf(c) {
 /** @param {Conversation} from @param {Conversation} to @returns {Promise<Audience>} */
 export async function audienceFor(from, to) {
   const isPublic = isRoom(from) && !from.private;
-  const readers = (await othersOf(to)).filter(({ guest }) => guest || !isPublic);
+  const isOpenToAll = isPublic && isRoom(to) && !to.guests && !state.me.guest; // that holds without a connection too
+  const readers = (isOpenToAll ? [] : await othersOf(to)).filter(({ guest }) => guest || !isPublic);
   const members = new Set(readers.length > 0 ? (await othersOf(from)).map(({ name }) => name) : []);
   const outside = readers.filter(({ name }) => !members.has(name)).map(({ name }) => labelOf(name));
   const isAll = outside.length >= (isRoom(to) ? to.members - 1 : othersIn(to).length);

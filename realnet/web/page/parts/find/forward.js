@@ -24,11 +24,12 @@ import {
 import { count } from '../../lib/numbers.js';
 import { isRoom, on, state } from '../../lib/state.js';
 import { isTouchScreen } from '../../lib/touch.js';
+import { askNow } from '../../net/connection.js';
 import { outage } from '../../net/outage.js';
 import { post } from '../../net/sender.js';
 import { filesOf, renderClip, textOf, withFiles } from '../../chat/attachments.js';
 import { blocksOf } from '../../chat/blocks.js';
-import { findConversation, findPerson, isWritable, joined, pushedMessage } from '../../chat/conversations.js';
+import { findConversation, findPerson, isWritable, joined, pushedMessage, threadMessages } from '../../chat/conversations.js';
 import { guestsIn } from '../../chat/guests.js';
 import { placesOfAts } from '../../chat/markup.js';
 import { fileViews, uploading } from '../../chat/on_demand.js';
@@ -165,7 +166,9 @@ class Forwarding {
 
   /** follow takes an edit or an erasure, so that neither is undone by a copy. @param {(m: Row | Message) => Row | Message} change */
   follow(change) {
-    const m = (this.#m = change(this.#m));
+    const m = change(this.#m);
+    if (m === this.#m && this.#preview.firstChild) return;
+    this.#m = m;
     fill(
       this.#preview,
       el('small', el('b', authorOf(m.name, m.program)), ` · ${dayAndTime(m.date)}`),
@@ -176,7 +179,8 @@ class Forwarding {
 
   /** @param {Audience} [audience] */
   #showAudience(audience) {
-    const { text, missing = 'nobody' } = (this.#audience = audience) ?? {};
+    const { text, missing = 'nobody' } = audience ?? {};
+    this.#audience = audience;
     this.#copy.hidden = missing === 'nobody';
     this.#copy.className = missing === 'all' ? 'primary' : '';
     Object.assign(this.#forward, { disabled: missing === 'all', className: missing === 'all' ? '' : 'primary' });
@@ -199,6 +203,13 @@ class Forwarding {
       .then((audience) => void (name === this.#to.name && this.#showAudience(audience)));
   }
 
+  // readAgain is for changes of which no event has told, as in a room that one has not joined.
+  async #readAgain() {
+    const { conversation, seq, index } = this.#m;
+    const { thread } = await askNow({ history: { conversation, after: seq - 1, limit: 1 } });
+    this.follow((m) => threadMessages(thread).find((now) => now.index === index) ?? { ...m, body: '' });
+  }
+
   /** @param {boolean} isCopy */
   async #submit(isCopy) {
     const isShown = thisDialog();
@@ -218,6 +229,7 @@ class Forwarding {
     if (!isShown()) this.#show(); // a question has taken the dialog's place
     if (!isWanted) return;
     const isStillShown = thisDialog();
+    if (isCopy && !outage()) await this.#readAgain();
     const files = isCopy ? await fetchCopies(this.#m) : [];
     if (!this.#m.body) throw new Error('The message is gone, so nothing was sent.');
     if (!isStillShown()) return;
