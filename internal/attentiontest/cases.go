@@ -68,6 +68,7 @@ var Cases = []Case{
 		Sign{Unread: 2, Mentions: 1, Personal: true}},
 	{"until it was shown", room, "reply@channel say start open key thread key", Sign{}},
 	{"or is taken back", room, "reply@channel say start open key unsend:2 key", Sign{}},
+	{"also before anybody has looked", room, "reply@channel start unsend:2", Sign{}},
 	{"or the conversation is marked as read", room, "reply@channel say start open key read say key", Sign{}},
 
 	{"what is shown to a person is read", direct, "say start open key say key", Sign{}},

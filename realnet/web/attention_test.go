@@ -16,7 +16,7 @@ import (
 )
 
 // attentionScript is testdata/attention.js, with the page's own code wherever that has a line "// page: FILE", or
-// "// page: FILE PATTERN" for one member of a class that otherwise needs a browser.
+// "// page: FILE PATTERN" for a part of a file that otherwise needs a browser.
 func attentionScript(t *testing.T) string {
 	world, err := os.ReadFile("testdata/attention.js")
 	check(t, err)

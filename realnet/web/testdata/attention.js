@@ -8,12 +8,17 @@ let dseq = 1;
 const handlers = {};
 const performance = { now: () => nowMs };
 const document = { hidden: false, hasFocus: () => true };
-const state = { online: true };
+const state = { online: true, me: { uid: world.me } };
 const addEventListener = (type, handler) => (handlers[type] = handler);
 const theDialog = () => ({ open: false });
 const knowsLevel7 = () => true;
 const sleep = async () => {};
-const [on, emit, onActivity, aboutMessage] = Array(4).fill(() => {});
+const onActivity = () => {};
+const aboutMessage = () => {};
+const listeners = {}; // the last one of each event, because the earlier ones only draw
+const on = (event, listener) => (listeners[event] = listener);
+const emit = (event, value) => listeners[event](value);
+const signs = { conversations: { get: () => ({ c: summary }) } };
 
 function query(fields) {
   const [reply] = JSON.parse(call(JSON.stringify(fields).slice(1, -1))).replies;
@@ -41,6 +46,7 @@ const unreadIn = (c) => markOf(c).unread;
 // page: chat/signs.js
 // page: chat/hidden_mentions.js
 // page: chat/read_marks.js
+// page: chat/waiting.js ^on\('seen'.*?^\}\);
 
 class Scroller {
   view = { atEnd: true, keepUnread: false, marking: false };

@@ -100,6 +100,9 @@ func (l Lead) rank() int {
 // ignores the marks of threads.
 func (f *Facts) newMentions(c *chat.Summary, seen Replies) (outside int, inThreads []message) {
 	outside = int(c.Mentions)
+	if _, needed := f.DoubtAbout(c); !needed { // nobody has asked for them lately
+		return outside, nil
+	}
 	for _, m := range f.mentions[c.ID] {
 		if m.seq > c.Read {
 			outside--

@@ -59,8 +59,16 @@ func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
 	return p, nil
 }
 
+// ErrBehind says that a server lacks what another has told. That happens only with --stale.
+var ErrBehind = &problem.Error{Exit: exit.NotApplied, Text: "the server is behind"}
+
 // lostRoom says why the account cannot read a room that it knows.
 func (s *Session) lostRoom(ctx context.Context, id chat.ConversationID) error {
+	if s.Settings.Stale {
+		if reply, _ := s.Link.Ask(ctx, replica.ListConversations{Only: chat.Where{ID: id}}, false); reply.Listing != nil {
+			return ErrBehind
+		}
+	}
 	reply, err := s.askQuietly(ctx, replica.ListErased{})
 	if err != nil {
 		return err

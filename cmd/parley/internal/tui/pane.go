@@ -222,8 +222,8 @@ func (m *model) fetch(p *pane, q replica.History, anew bool) {
 		if p.jumps != jumps {
 			return
 		}
-		if err == nil && page.Last < last { // with --stale
-			err = &problem.Error{Exit: exit.NotApplied, Text: "the server is behind"}
+		if err == nil && page.Last < last {
+			err = cluster.ErrBehind
 		}
 		p.loading = false
 		p.failure = err

@@ -117,24 +117,28 @@ func counted(label string, n int, open func()) item {
 	return item{bold(label), urgent(strconv.Itoa(n)), open}
 }
 
-// reserveRows chooses the conversations that stay in sight: those in which something waits, the most urgent first, and then those
-// with a draft. While the person scrolls the list, only the urgent ones stay, or the wheel might have no rows to turn.
+// reserveRows chooses the conversations that stay in sight, by their claims. Stars get only a part, because nothing may wait in
+// them. While the person scrolls the list, only urgent ones stay, or the wheel might have no rows to turn.
 func (m *model) reserveRows(shown []*conversation, most int) (reserved []*conversation) {
-	least := forAnybody
+	reserve := func(list []*conversation, upTo int, fits func(*conversation) bool) {
+		for _, c := range list {
+			if len(reserved) >= min(upTo, most) {
+				return
+			}
+			if c != m.main.in && fits(c) && !slices.Contains(reserved, c) {
+				reserved = append(reserved, c)
+			}
+		}
+	}
+	isUrgent := func(c *conversation) bool { return m.urgency(c) == forMe }
 	if m.list.scrolledIn == m.main.in {
-		least = forMe
-		most = most * 2 / 3
+		reserve(m.list.withNews, most*2/3, isUrgent)
+		return reserved
 	}
-	for _, c := range m.list.withNews {
-		if len(reserved) < most && m.urgency(c) >= least && c != m.main.in {
-			reserved = append(reserved, c)
-		}
-	}
-	for _, c := range shown {
-		if len(reserved) < most && least == forAnybody && !c.sign.Waits() && c != m.main.in && m.hasDraft(c) {
-			reserved = append(reserved, c)
-		}
-	}
+	reserve(m.list.withNews, most, isUrgent)
+	reserve(shown, len(reserved)+(most-len(reserved))/3, func(c *conversation) bool { return c.sign.Starred })
+	reserve(m.list.withNews, most, func(c *conversation) bool { return c.sign.Waits() })
+	reserve(shown, most, m.hasDraft)
 	return reserved
 }
 
@@ -148,7 +152,7 @@ func shareRows(sections *[sectionCount]section, open, free int) {
 	}
 	give(open, 1)
 	give(starredSection, free*2/3)
-	give(directSection, free/3)
+	give(directSection, free/2)
 	for _, i := range []int{roomsSection, starredSection, directSection} {
 		give(i, free)
 	}

@@ -44,12 +44,13 @@ func (w *team) lists(want ...string) {
 }
 
 // Conversations that are read give way to those in which something waits, and those to what is personal, wherever the list
-// is scrolled to. The open one stays in sight.
+// is scrolled to. The open one and a star stay in sight.
 func TestWhatWaitsIsInSight(t *testing.T) {
-	for _, height := range []int{10, 24, 50} {
+	for _, height := range []int{11, 24, 50} {
 		w := newTeam(t)
 		room := w.addMany("#room-%d", 40)
 		person := w.addMany("zed%d", 40)
+		w.choices = []chat.Choice{{Key: "star:2", Value: "1"}}
 		w.start(80, height)
 		w.chatter(room, 1)
 		w.chatter(person, 2)
@@ -62,9 +63,10 @@ func TestWhatWaitsIsInSight(t *testing.T) {
 		w.tell()
 		w.tell()
 		w.lists("#room-45 @1 2", "zed85 2", "#general")
-		if height > 10 {
-			w.tell(tea.MouseWheelMsg{Y: 5, Button: tea.MouseWheelDown})
-			w.lists("#room-45 @1 2", "zed85 2", "#room-11")
+		if height > 11 {
+			w.lists("#ops")
+			w.tell(tea.MouseWheelMsg{Y: 7, Button: tea.MouseWheelDown})
+			w.lists("#room-45 @1 2", "zed85 2", "#room-13")
 		}
 	}
 }

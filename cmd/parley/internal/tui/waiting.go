@@ -91,6 +91,9 @@ func (m *model) refreshFacts() {
 	l := &m.list
 	doubts := l.doubts
 	gaps := l.gaps
+	if len(doubts) == 0 {
+		l.settled = nil
+	}
 	if slices.Equal(doubts, l.settled) {
 		doubts = nil
 	}
