@@ -133,7 +133,7 @@ func TestForwardAndCopyText(t *testing.T) {
 	ada.click("Cancel")
 	ada.hasValue("comment", "/remind me")
 	ada.submit("comment", "for @cy")
-	ada.sees("#toast", "not in #ops")
+	ada.sees("#toast", "Cy Young is not there")
 	ada.openConversation("#ops")
 	ada.sees(".linked", "the plan")
 	ada.sees(".absent", "Cy Young")

@@ -158,7 +158,7 @@ func TestSettingsHaveUnits(t *testing.T) {
 		ada.hasValue("value", s.shown)
 		ada.submit("value", s.typed)
 		ada.sees("#toast", s.title)
-		if out := c.operate("settings"); !strings.Contains(strings.Join(strings.Fields(out), " "), s.name+" "+s.stored+" ") {
+		if out := c.operate("set"); !strings.Contains(strings.Join(strings.Fields(out), " "), s.name+" "+s.stored+" ") {
 			t.Errorf("%s is not %s in:\n%s", s.name, s.stored, out)
 		}
 	}

@@ -29,7 +29,14 @@ import { outage } from '../../net/outage.js';
 import { post } from '../../net/sender.js';
 import { filesOf, renderClip, textOf, withFiles } from '../../chat/attachments.js';
 import { blocksOf } from '../../chat/blocks.js';
-import { findConversation, findPerson, isWritable, joined, pushedMessage, threadMessages } from '../../chat/conversations.js';
+import {
+  findConversation,
+  findPerson,
+  isWritable,
+  joined,
+  pushedMessage,
+  threadMessages,
+} from '../../chat/conversations.js';
 import { guestsIn } from '../../chat/guests.js';
 import { placesOfAts } from '../../chat/markup.js';
 import { fileViews, uploading } from '../../chat/on_demand.js';
