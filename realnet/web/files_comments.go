@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 )
@@ -55,3 +56,34 @@ func withoutLastComment(line string) string {
 	}
 	return found[1]
 }
+
+var (
+	spacedPunctuation = regexp.MustCompile(` *([=,;:{}()\[\]?&|>]) *`)
+	simpleString      = regexp.MustCompile(`^'(?:[^'\\]|\\.)*'`)
+	styleSpaces       = regexp.MustCompile(`(?m)^([\w-]+:) | ?([;{},])\n+`)
+)
+
+// withoutSpaces removes the spaces around punctuation from a script. Like withoutComments it parses nothing, and keeps the lines.
+// It steps over strings in single quotes, and spares the rest of a line from any sign that may begin another literal.
+func withoutSpaces(script string) string {
+	var kept strings.Builder
+	for line := range strings.Lines(script) {
+		signs := "'\"/`"
+		if strings.Contains(line, "`") || strings.Contains(line, "${") { // it may begin within a template's expression
+			signs += "}"
+		}
+		for line != "" {
+			end := strings.IndexAny(line, signs)
+			if end < 0 {
+				end = len(line)
+			}
+			spared := cmp.Or(simpleString.FindString(line[end:]), line[end:])
+			kept.WriteString(spacedPunctuation.ReplaceAllString(line[:end], "$1") + spared)
+			line = line[end+len(spared):]
+		}
+	}
+	return kept.String()
+}
+
+// withoutBreaks joins the lines of a style sheet, in which no stack trace needs them.
+func withoutBreaks(styles string) string { return styleSpaces.ReplaceAllString(styles, "$1$2") }

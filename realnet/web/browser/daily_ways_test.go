@@ -133,13 +133,13 @@ func TestForwardAndCopyText(t *testing.T) {
 	ada.click("Cancel")
 	ada.hasValue("comment", "/remind me")
 	ada.submit("comment", "for @cy")
-	ada.sees("#toast", "not in #ops")
+	ada.sees("#toast", "Cy Young is not there")
 	ada.openConversation("#ops")
 	ada.sees(".linked", "the plan")
 	ada.sees(".absent", "Cy Young")
 	ada.look("forwarded")
 	bob.takeBack(plan)
-	ada.sees(".linked", "taken back")
+	ada.sees(".linked", "was deleted")
 }
 
 // A text file opens in its message, up to a limit, as it was written. It goes with its message.

@@ -14,12 +14,15 @@ import { Composer } from '../../chat/composer.js';
 import { NO_CONVERSATION, threadMessages } from '../../chat/conversations.js';
 import { loadDraft, noteRoot } from '../../chat/drafts.js';
 import { markSeen } from '../../chat/hidden_mentions.js';
+import { LinkedMessages } from '../../chat/linked.js';
+import { PendingRows } from '../../chat/pending_rows.js';
 import { audienceOf, authorOf } from '../../chat/people.js';
 import { linkToThread } from '../../chat/places.js';
 import { isPresent } from '../../chat/presence.js';
 import { markUnread } from '../../chat/read_marks.js';
+import { panes } from '../../chat/routes.js';
 import { describeRow, isEditable, isMine, renderRow } from '../../chat/row.js';
-import { when } from '../../chat/text.js';
+import { timeOf, when } from '../../chat/text.js';
 import { streamKey } from '../../chat/unread.js';
 import { followedThreads, newReplies, signs } from '../../chat/waiting.js';
 
@@ -36,15 +39,29 @@ class Card {
   #head = el('header');
   #list = el('ol.messages');
   #more = el('p.further');
+  pending = new PendingRows({
+    composer: {
+      compose: (kind, m) => {
+        this.answer.click();
+        panes.threads?.composer.compose(kind, m);
+      },
+      offerFocus: () => this.element.querySelector('a')?.focus(),
+    },
+  });
   footer = el('footer');
-  element = el('li.followed', { hidden: true }, this.#head, this.#list, this.#more, this.footer);
+  element = el('li.followed', { hidden: true }, this.#head, this.#list, this.#more, this.pending.element, this.footer);
   #after; // it shows the replies after this number
   #read; // the mark when the card was made. What was new then stays marked as new
   #marked = 0;
   #loads = 0;
+  #linked;
 
-  /** @param {number} conversation @param {number} seq of the root @param {(card: Card) => void} answer */
-  constructor(conversation, seq, answer) {
+  /**
+   * @param {number} conversation @param {number} seq of the root
+   * @param {LinkedMessages} linked @param {(card: Card) => void} answer
+   */
+  constructor(conversation, seq, linked, answer) {
+    this.#linked = linked;
     this.conversation = conversation;
     this.seq = seq;
     this.key = streamKey(conversation, seq);
@@ -85,6 +102,7 @@ class Card {
     const { first, replies } = this;
     const c = this.summary();
     this.element.hidden = !first;
+    this.pending.show(c, this.seq, replies);
     const { following, replies: total } = activityOf(this);
     const { length } = replies.filter((m) => m.seq > this.#read && m.body && !isMine(m));
     const fresh = length && `${length}${this.#more.firstChild ? '+' : ''} new`;
@@ -101,28 +119,41 @@ class Card {
             'a',
             { id: `followed${m.index}`, href: linkToThread(c.id, m.seq), title: 'Open the thread' },
             el('h2', el('span.name', audienceOf(c)), ' ', fresh && el('span.badge.mention', fresh)),
-            el('small', authorOf(m.name, m.program), ` · ${when(m.date)} · ${count(total, 'reply', 'replies')} `),
+            el(
+              'small',
+              authorOf(m.name, m.program),
+              ' · ',
+              timeOf(m.date, when),
+              ` · ${count(total, 'reply', 'replies')} `,
+            ),
             el('span.excerpt', renderBrief(m, '…')),
           ),
           Object.assign(button(following ? 'Unfollow' : 'Follow', follow, '.quiet'), { id: `follow${m.index}` }),
         ),
     );
     const rows = replies.map((m, i) =>
-      describeRow(c, m, { previous: replies[i - 1] ?? first, isNew: false, inThread: this.seq }),
+      describeRow(c, m, {
+        previous: replies[i - 1] ?? first,
+        linked: this.#linked.of(m.body),
+        isNew: false,
+        inThread: this.seq,
+      }),
     );
     reconcile(
       this.#list,
       rows,
       (row) => JSON.stringify(row),
-      (row) => {
+      (row, old) => {
         const node = renderRow(
           { ...row, actions: row.actions.filter((action) => ACTIONS.includes(action)) },
           `reply${row.index}`,
           (action) => action === 'markUnread' && this.#markUnread(row.seq),
+          old,
         );
         node.querySelector('article')?.setAttribute('tabindex', '0');
         return node;
       },
+      (row) => row.seq,
     );
   }
 
@@ -170,10 +201,11 @@ export class ThreadsView {
   #active;
   #visit = 0; // counts the beginnings, so that a late answer is dropped
   #isReady = false;
+  #linked = new LinkedMessages(() => this.#cards.forEach((card) => card.render()));
   composer = new Composer({
     composer: null,
     held: (seq) => [this.#active?.first, ...(this.#active?.replies ?? [])].find((m) => m?.seq === seq),
-    lastEditable: () => this.#active?.replies.findLast(isEditable),
+    lastEditable: () => this.#active?.pending.lastEditable() ?? this.#active?.replies.findLast(isEditable),
     showLatest() {},
     selectLastInSight: () => false,
   });
@@ -191,6 +223,7 @@ export class ThreadsView {
     on('zoneChanged', () => this.#reload());
     on('erased', () => this.#reload());
     on('chosen', () => this.#cards.forEach((card) => card.render()));
+    on('pending', () => this.#cards.forEach((card) => card.render()));
     onActivity((conversation, seq) => this.#cardsWith(conversation, seq).forEach((card) => card.render()));
     setInterval(() => this.#markRead(), LOOK_MS);
   }
@@ -212,6 +245,7 @@ export class ThreadsView {
 
   #clear() {
     this.#visit++;
+    this.#linked.clear();
     [this.#cards, this.#active, this.#isReady] = [[], undefined, false];
     fill(this.#list);
     this.composer.show(NO_CONVERSATION);
@@ -268,7 +302,7 @@ export class ThreadsView {
       .filter((m) => !shown.has(streamKey(m.conversation, m.seq)))
       .map(
         (m) =>
-          new Card(m.conversation, m.seq, (card) => {
+          new Card(m.conversation, m.seq, this.#linked, (card) => {
             this.#answer(card);
             this.composer.focus();
           }),

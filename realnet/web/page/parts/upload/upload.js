@@ -5,6 +5,7 @@
 /** @import { Watcher } from './transfer.js' */
 import { $, el, fill, theDialog } from '../../lib/dom.js';
 import { on, state } from '../../lib/state.js';
+import { awaitFailover } from '../../net/outage.js';
 import { Refusal } from '../../net/refusals.js';
 import { titleOf } from '../../chat/people.js';
 import { panes } from '../../chat/routes.js';
@@ -15,6 +16,7 @@ import { newKey } from './transfer.js';
 import { Tray } from './tray.js';
 
 export { showFiles } from './pending.js';
+export { attach } from './queue.js';
 
 const PHOTO_PX = 512;
 const DRAG_MS = 1000; // a browser repeats dragover more often. Not every end of a drag has an event
@@ -137,7 +139,7 @@ function dropped(event) {
  */
 export async function setPhoto(picture, watcher = {}) {
   if (!(state.hello.levelInForce >= 7)) throw new Refusal('E_OLDER_SERVER');
-  if (!state.online) throw new Refusal('E_OFFLINE');
+  await awaitFailover();
   const square = await drawSquare(picture, PHOTO_PX);
   /** @type {Blob | null} */
   const small = await new Promise((resolve) => square.toBlob(resolve, 'image/jpeg', 0.9));
