@@ -44,6 +44,7 @@ const (
 
 	// OldRelease says that an earlier release has founded the cluster, and that all servers run it. Arg is its feature level.
 	// Without an Upgrade, the servers get the new version when all heals, and only a crowd in the epilogue raises the level.
+	// Plan.Older takes precedence over it.
 	OldRelease FaultKind = "old-release"
 
 	// Upgrade restarts the servers with the new version, one after the other, and asks for the newest level. Each is down for For.

@@ -88,9 +88,6 @@ func (c Catalog) checkFault(p *Plan, f Fault) error {
 	if f.Kind == OldRelease && (f.Arg < uint64(chat.Rooms) || f.Arg > uint64(chat.NewestLevel)) {
 		return fmt.Errorf("%s has the feature level %d as its \"arg\", want %d to %d", f.Kind, f.Arg, chat.Rooms, chat.NewestLevel)
 	}
-	if f.Kind == OldRelease && len(p.Older) > 0 {
-		return fmt.Errorf("%s and \"older\" both say which version the servers begin with: leave one out", f.Kind)
-	}
 	for _, spec := range c.Faults {
 		if spec.Kind == f.Kind {
 			if err := f.On.check(p, spec.SampleTarget(p), f.When != ""); err != nil {

@@ -40,7 +40,7 @@ func levelsChecker() Checker {
 // OldReleaseLevel is the feature level of the release that founds a plan's cluster, or 0 if that is this version.
 func OldReleaseLevel(p *plan.Plan) uint8 {
 	for _, f := range p.Faults {
-		if f.Kind == plan.OldRelease {
+		if f.Kind == plan.OldRelease && len(p.Older) == 0 {
 			return uint8(f.Arg)
 		}
 	}

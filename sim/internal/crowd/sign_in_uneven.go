@@ -23,7 +23,6 @@ func (c *signInCrowd) sufferUnevenOutage() {
 	provider := c.world.Provider()
 	c.operate(chat.SetProvider{Provider: p})
 	c.operate(chat.Set{Name: "registration", Value: "open"})
-	c.operate(chat.Set{Name: "unconfirmed-max", Value: "3d"})
 	var colleagues []*proofs.Person
 	for range 4 + c.upTo(3) {
 		who := provider.Person(fmt.Sprint("v", c.next()))
@@ -41,9 +40,18 @@ func (c *signInCrowd) sufferUnevenOutage() {
 	c.passSlowly(retryPause)
 }
 
+// approachRenewals has all tokens renewed, and goes on to just before they are due again. Its last command gives the log that time,
+// from which the checker counts how long refusals last.
+func (c *signInCrowd) approachRenewals() {
+	c.world.Leap(longInterval)
+	c.world.Await(time.Second, func() bool { return false })
+	c.world.Leap(longInterval - retryPause/2)
+	c.operate(chat.Set{Name: "unconfirmed-max", Value: "3d"})
+}
+
 // refuseSome has the provider answer with an error for some people, while it renews the others.
 func (c *signInCrowd) refuseSome(people []*proofs.Person) {
-	c.world.Leap(longInterval - retryPause/2)
+	c.approachRenewals()
 	for _, who := range people {
 		who.Outage = chat.TokenRefused
 	}
@@ -55,10 +63,10 @@ func (c *signInCrowd) refuseSome(people []*proofs.Person) {
 // seen all of it must not take their invalid_grant for a departure, although others work again.
 func (c *signInCrowd) refuseEverybody(colleagues []*proofs.Person) {
 	failure := pick(c.crowd, chat.TokenInvalid, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRefused)
+	c.approachRenewals()
 	term := c.world.Term()
 	c.world.RefuseAllTokens(time.Hour, failure)
-	c.world.Leap(longInterval - retryPause/2) // all tokens come due
-	c.passSlowly(retryPause)
+	c.passSlowly(2 * retryPause)
 	for _, who := range colleagues {
 		who.Outage = failure
 		who.OutageSeenIn = term

@@ -208,7 +208,7 @@ func (w *World) birth() {
 		w.After(r.Between(0, 300*time.Millisecond), "birth", uint64(s.ID), s.start)
 	}
 	switch {
-	case w.Plan.Has(plan.OldRelease):
+	case check.OldReleaseLevel(&w.Plan) != 0:
 		w.foundWithOldRelease()
 	case w.upgrades():
 		w.demand(0)
