@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"parley/internal/tier"
@@ -40,3 +41,19 @@ func TestSignInUnderFaults(t *testing.T) {
 
 var wantedSignInMarks = []Mark{coverage.FactorUsed, coverage.WayTooWeak, coverage.RemovedAtProvider, coverage.RefusalWithdrawn,
 	"authorization code comes again after its exchange", "refresh token rotated", "request to the provider times out"}
+
+// A lone leader sees the provider refuse everybody, and then recover for one person after another. Nobody loses a device by that.
+func TestProviderRecoversUnevenly(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	for seed := range 2 {
+		p, err := ReadPlan(strings.NewReader(fmt.Sprintf(`{"seed": %d, "voters": 1, "newest": true, "password": true, "chaos": "1s",
+			"faults": [{"kind": "provider-uneven"}], "ops": [{"op": "sign-in-crowd"}]}`, seed)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r := Run(p); r.Failure != nil || r.Stats.Marks[coverage.RefusalWithdrawn] == 0 {
+			t.Errorf("seed %d: %d refused tokens work again; %v", seed, r.Stats.Marks[coverage.RefusalWithdrawn], r.Failure)
+		}
+	}
+}
