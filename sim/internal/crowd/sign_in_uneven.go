@@ -16,14 +16,13 @@ const (
 )
 
 // sufferUnevenOutage has the provider refuse some colleagues, and later everybody. It recovers for one after another, within an
-// interval. Nobody may lose a device by that. Then one of them really leaves, and must be out within three intervals (G22).
+// interval. Nobody may lose a device by that. Then one of them really leaves, and must still be found out (G22).
 func (c *signInCrowd) sufferUnevenOutage() {
 	p := chat.Provider{Issuer: "https://id.example", ClientID: "crowd", Everybody: true, RefreshSec: int64(longInterval / time.Second)}
 	p.Epoch, _ = c.world.Position()
 	provider := c.world.Provider()
 	c.operate(chat.SetProvider{Provider: p})
 	c.operate(chat.Set{Name: "registration", Value: "open"})
-	c.operate(chat.Set{Name: "unconfirmed-max", Value: "3d"})
 	var colleagues []*proofs.Person
 	for range 4 + c.upTo(3) {
 		who := provider.Person(fmt.Sprint("v", c.next()))
@@ -34,16 +33,23 @@ func (c *signInCrowd) sufferUnevenOutage() {
 	c.refuseEverybody(colleagues)
 	colleagues[0].Refusal = pick(c.crowd, chat.TokenRefused, chat.TokenInvalid)
 	provider.Remove(colleagues[0])
-	c.passSlowly(3 * longInterval)
-	c.world.SettleSignIns()
-	p.RefreshSec = 1
+	p.RefreshSec = 1 // SettleSignIns waits for a minute, which a token that two leaders have spent would otherwise outlast
 	c.operate(chat.SetProvider{Provider: p})
 	c.passSlowly(retryPause)
 }
 
+// approachRenewals has all tokens renewed, and goes on to just before they are due again. Its last command gives the log that time,
+// from which the checker counts how long refusals last.
+func (c *signInCrowd) approachRenewals() {
+	c.world.Leap(longInterval)
+	c.world.Await(time.Second, func() bool { return false })
+	c.world.Leap(longInterval - retryPause/2)
+	c.operate(chat.Set{Name: "unconfirmed-max", Value: "3d"})
+}
+
 // refuseSome has the provider answer with an error for some people, while it renews the others.
 func (c *signInCrowd) refuseSome(people []*proofs.Person) {
-	c.world.Leap(longInterval - retryPause/2)
+	c.approachRenewals()
 	for _, who := range people {
 		who.Outage = chat.TokenRefused
 	}
@@ -55,10 +61,10 @@ func (c *signInCrowd) refuseSome(people []*proofs.Person) {
 // seen all of it must not take their invalid_grant for a departure, although others work again.
 func (c *signInCrowd) refuseEverybody(colleagues []*proofs.Person) {
 	failure := pick(c.crowd, chat.TokenInvalid, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRefused)
+	c.approachRenewals()
 	term := c.world.Term()
 	c.world.RefuseAllTokens(time.Hour, failure)
-	c.world.Leap(longInterval - retryPause/2) // all tokens come due
-	c.passSlowly(retryPause)
+	c.passSlowly(2 * retryPause)
 	for _, who := range colleagues {
 		who.Outage = failure
 		who.OutageSeenIn = term
@@ -88,7 +94,8 @@ func (c *signInCrowd) recoverInTurn(people []*proofs.Person) {
 	c.passSlowly(retryPause + retryPause/2)
 }
 
-// passSlowly lets cluster time pass in steps of half a pause, and gives the provider time to answer after each.
+// passSlowly lets cluster time pass in steps of half a pause, and gives the provider time to answer after each. A leader with
+// peers takes each step for their silence, so only a lone server stays in its term.
 func (c *signInCrowd) passSlowly(d time.Duration) {
 	for ; d > 0 && !c.world.Over(); d -= retryPause / 2 {
 		c.world.Leap(retryPause / 2)
