@@ -1,5 +1,5 @@
 # Short names for commands of go and .ci. The logic stays there, so Parley needs no make.
-.PHONY: help demo build test slow seed lint generate ci nightly
+.PHONY: help demo build test slow seed play site lint generate ci nightly
 
 SEED ?= 1
 
@@ -20,6 +20,12 @@ slow: ## run the slow tests too, which need Chromium and git
 
 seed: ## run one simulated world: make seed SEED=7
 	go test ./sim -v -seed=$(SEED)
+
+play: ## watch a simulated cluster in a browser, and try to break it
+	go run ./cmd/parleysim play
+
+site: ## write that page, with its simulator, as static files into dist/play
+	go run ./cmd/parleysim play --static=dist/play
 
 lint: ## run go vet, the linters and the type checker
 	.ci/run vet lint

@@ -73,6 +73,31 @@ jobs:
       - run: .ci/publish "$GITHUB_REF_NAME" dist
         env:
           GH_TOKEN: ${{ github.token }}
+  # It puts the release's playground on GitHub Pages, if the repository asks for that: docs/internals/play.md.
+  playground:
+    if: vars.PUBLISH_PLAYGROUND == 'true' && !contains(github.ref_name, '-')
+    needs: release
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: read
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deploy.outputs.page_url }}
+    steps:
+      - run: |
+          gh release download "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --pattern 'parley-play_*_web.tar.gz'
+          mkdir site
+          tar -xzf parley-play_*_web.tar.gz -C site --strip-components=1
+        env:
+          GH_TOKEN: ${{ github.token }}
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: site
+      - id: deploy
+        uses: actions/deploy-pages@v4
   nightly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     needs: list

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,18 +22,27 @@ type playCommand struct {
 	conditions
 	seed, plan string
 	port       uint16
+	static     string
 }
 
 func newPlay(s stdio) *cobra.Command {
 	c := &playCommand{stdio: s, conditions: conditions{codec: "copy"}}
 	cmd := &cobra.Command{
-		Use: "play [--seed=SEED|--plan=FILE]", Short: "Watch a simulated cluster in a browser, and try to break it",
+		Use: "play [--seed=SEED|--plan=FILE] [--static=DIR]", Short: "Watch a simulated cluster in a browser, and try to break it",
 		Long: "play serves a page on this machine, and prints its address. It begins with three calm servers and\n" +
 			"two people, and has five short lessons.\n\n" +
 			"Choose a moment, and send a message, crash or pause a server, cut a link, damage a disk, or cut all\n" +
 			"power. Each click edits the plan, and runs the world again with all checkers. You can undo it, and\n" +
-			"save the plan for go test ./sim -plan=FILE. Ctrl+C stops serving.",
-		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
+			"save the plan for go test ./sim -plan=FILE. Ctrl+C stops serving.\n\n" +
+			"A challenge has a planted bug, with which you can lose a message or read a stale one. The bugs are\n" +
+			"built when you first choose a challenge, which needs a checkout of Parley, Go and git.\n\n" +
+			"--static writes all of this as files for any web server. The simulator then runs in the browser.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("static") && c.static == "" {
+				return usage("--static needs a folder, such as --static=site")
+			}
+			return c.run(cmd.Context())
+		},
 	}
 	f := cmd.Flags()
 	f.StringVar(&c.seed, "seed", "", "begin with the world of this `SEED`: a number, or any text")
@@ -40,19 +50,28 @@ func newPlay(s stdio) *cobra.Command {
 	f.StringVar(&c.profile, "profile", string(sim.Lite), "the size of the seed's world: lite or std")
 	f.StringSliceVar(&c.noCheckers, "no-checker", nil, "turn off the checker called `NAME`, to see what a planted bug leads to")
 	f.Uint16Var(&c.port, "port", 0, "listen on this `PORT` of 127.0.0.1 (default: a free one)")
+	f.StringVar(&c.static, "static", "", "serve nothing, and write the page with its simulator into the folder `DIR`")
 	return cmd
 }
 
 func (c *playCommand) run(ctx context.Context) error {
+	if c.static != "" && (c.port != 0 || len(c.noCheckers) > 0) {
+		return usage("--static serves nothing, and its page runs all checkers: leave out --port and --no-checker")
+	}
 	page, err := c.page()
 	if err != nil {
 		return err
+	}
+	if c.static != "" {
+		return c.writeStatic(ctx, page)
 	}
 	listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", c.port))
 	if err != nil {
 		return &exitError{exitNo, err, "without --port, parleysim play takes a free port"}
 	}
-	server := &http.Server{Handler: newPlayHandler(page, c.noCheckers), ReadHeaderTimeout: 10 * time.Second}
+	runner := newChallengeRunner()
+	defer runner.close()
+	server := &http.Server{Handler: newPlayHandler(page, c.noCheckers, runner), ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(ctx, func() { server.Close() })()
 	fmt.Fprintf(c.out, "Open http://%s/ in a browser. Ctrl+C stops serving.\n", listener.Addr())
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
@@ -83,13 +102,24 @@ func (c *playCommand) page() ([]byte, error) {
 // maxPlayRequest is in bytes.
 const maxPlayRequest = 1 << 20
 
-// newPlayHandler serves the page, and runs its worlds. It keeps no state: each request brings its plan.
-func newPlayHandler(page []byte, noCheckers []string) http.Handler {
+// newPlayHandler serves the page, and runs its worlds. It keeps no plan: each request brings its own.
+func newPlayHandler(page []byte, noCheckers []string, runner *challengeRunner) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Write(page)
 	})
+	mux.HandleFunc("GET /"+manifestName, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		json.NewEncoder(w).Encode(manifest{Challenges: runner.challenges})
+	})
+	mux.HandleFunc("POST /build", runner.serveBuild)
+	play := func(r *http.Request, request []byte) ([]byte, error) {
+		if name := r.URL.Query().Get("challenge"); name != "" {
+			return runner.play(r.Context(), name, request)
+		}
+		return sim.Play(request, noCheckers...)
+	}
 	turn := make(chan struct{}, 1) // one world at a time bounds the memory
 	mux.HandleFunc("POST /run", func(w http.ResponseWriter, r *http.Request) {
 		request, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxPlayRequest))
@@ -100,15 +130,15 @@ func newPlayHandler(page []byte, noCheckers []string) http.Handler {
 		select {
 		case turn <- struct{}{}:
 			defer func() { <-turn }()
-			answerPlay(w, request, noCheckers)
+			picture, err := play(r, request)
+			answerPlay(w, picture, err)
 		case <-r.Context().Done():
 		}
 	})
 	return onlyOwnPage(mux)
 }
 
-func answerPlay(w http.ResponseWriter, request []byte, noCheckers []string) {
-	picture, err := sim.Play(request, noCheckers...)
+func answerPlay(w http.ResponseWriter, picture []byte, err error) {
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusUnprocessableEntity)
 		return

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -34,16 +33,21 @@ var (
 
 // collectLicences returns the copyright file for these binaries: the texts of Parley, Go, each linked module, and embedded data.
 func collectLicences(binaries ...string) ([]byte, error) {
-	linked := map[string]bool{}
+	var linked []string
 	for _, binary := range binaries {
 		info, err := buildinfo.ReadFile(binary)
 		if err != nil {
 			return nil, err
 		}
 		for _, module := range info.Deps {
-			linked[module.Path+"@"+module.Version] = true
+			linked = append(linked, module.Path+"@"+module.Version)
 		}
 	}
+	return licencesOf(linked)
+}
+
+// licencesOf is collectLicences for a program that links these modules. Each is PATH@VERSION, and may be repeated.
+func licencesOf(linked []string) ([]byte, error) {
 	own, err := os.ReadFile("LICENSE")
 	if err != nil {
 		return nil, err
@@ -58,7 +62,7 @@ func collectLicences(binaries ...string) ([]byte, error) {
 	if err := addTexts(out, "Go", os.DirFS(filepath.Join(goroot, "src/vendor/golang.org/x/crypto"))); err != nil {
 		return nil, fmt.Errorf("collect the licence of Go in %s: %w", goroot, err)
 	}
-	for _, module := range slices.Sorted(maps.Keys(linked)) {
+	for _, module := range slices.Compact(slices.Sorted(slices.Values(linked))) {
 		dir, err := moduleDir(module)
 		if err == nil {
 			err = addTexts(out, module, os.DirFS(dir))

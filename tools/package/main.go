@@ -1,5 +1,5 @@
 // Command package builds a .tar.gz for each platform, a .deb and a container image for each Linux, compose.yaml, the Helm chart,
-// and SHA256SUMS:
+// the simulator's playground as static files, and SHA256SUMS:
 //
 //	go run -C tools ./package
 //
@@ -30,7 +30,7 @@ const (
 
 var (
 	programs  = []string{"parley", "parleyd"}
-	platforms = []string{"linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64"}
+	platforms = []string{"linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64", browsers}
 )
 
 //go:embed files/compose.yaml
@@ -179,6 +179,9 @@ func (r *release) add(path string, content []byte) error {
 }
 
 func (r *release) pack(platform string) error {
+	if platform == browsers {
+		return r.packPlayground()
+	}
 	bin, err := r.build(platform)
 	if err != nil {
 		return err

@@ -15,11 +15,16 @@ var pageFiles embed.FS
 const sharedModules = "elements.js run.js scale.js lanes.js packets.js follow.js moment.js texts.js viewer.js"
 
 // playModules are the scripts that only the playground has.
-const playModules = "transport.js play.js start.js"
+const playModules = "loading.js browser_simulator.js transport.js address.js play.js challenges.js start.js"
 
 // WritePlayground writes the page of parleysim play. Its scripts begin with setup, and ask their server for pictures.
 func WritePlayground(w io.Writer, setup any) error {
-	return writePage(w, setup, playModules, pageFile("play.html"), "'self'")
+	return writePage(w, setup, playModules, pageFile("play.html")+challengeParts(), "'self'")
+}
+
+// challengeParts are the dialogs and styles that only the playground has.
+func challengeParts() string {
+	return pageFile("challenges.html") + "<style>\n" + pageFile("challenges.css") + "</style>\n"
 }
 
 // writePage joins all parts into one file. connect is where its scripts may send requests.

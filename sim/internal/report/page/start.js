@@ -1,8 +1,50 @@
-// The start of parleysim play.
+// The start of parleysim play. It opens the run that the address holds, or else the first plan.
+import { readAddress, writeAddress } from './address.js';
+import { offerChallenges } from './challenges.js';
 import { byId } from './elements.js';
-import { offerLessons, openPlan } from './play.js';
+import { offerLessons, onRun, openPlan, setStatus } from './play.js';
+import { playManifest } from './transport.js';
 
 /** @type {string[]} */
 const plans = JSON.parse(byId('data').textContent);
+let isRunInView = false;
+/** The first plan needs no address, and a refused address stays for whoever wants to mend it. */
+let keepsAddress = false;
+
+/** @returns {Promise<string>} why the address is refused, or '' */
+async function openAddress() {
+  try {
+    const { plan, build } = await readAddress();
+    if (!plan && !build) return '';
+    const { challenges } = await playManifest;
+    return await openPlan(plan || (challenges.find((c) => c.name === build)?.plan ?? ''), build);
+  } catch (error) {
+    return /** @type {Error} */ (error).message;
+  }
+}
+
+async function followAddress() {
+  const refusal = await openAddress();
+  if (!isRunInView) {
+    keepsAddress = true;
+    const obstacle = await openPlan(plans[0]);
+    keepsAddress = false;
+    if (obstacle) {
+      byId('head').textContent = 'The simulator cannot start';
+      byId('lead').textContent = byId('status').textContent;
+      return;
+    }
+  }
+  if (!refusal) return;
+  setStatus(`This address cannot be opened: ${refusal.trim()}.`, 'refused');
+  byId('status').scrollIntoView({ block: 'nearest' });
+}
+
+onRun(({ run, build }) => {
+  isRunInView = true;
+  if (!keepsAddress) writeAddress({ plan: run.plan, build });
+});
 offerLessons(plans);
-openPlan(plans[0]);
+playManifest.then(({ challenges }) => offerChallenges(challenges));
+addEventListener('hashchange', followAddress);
+followAddress();

@@ -1,0 +1,153 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"parley/cmd/parleysim/internal/challenge"
+)
+
+// playerPackage is the program that runs challenges, and all worlds of the static folder.
+const playerPackage = "./cmd/parleysim/internal/player"
+
+// checkout is the root of Parley's source.
+type checkout string
+
+// findCheckout looks in the current directory and above it.
+func findCheckout() (checkout, error) {
+	start, err := os.Getwd()
+	if err != nil {
+		return "", err
+	}
+	for dir := start; ; dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, playerPackage)); err == nil {
+			return checkout(dir), nil
+		}
+		if dir == filepath.Dir(dir) {
+			return "", fmt.Errorf("planted bugs are built from Parley's source, and %s is not in a checkout. "+
+				"Clone Parley, and start parleysim there", start)
+		}
+	}
+}
+
+// mutant reads the patch of sim/mutants that has this file name.
+func (c checkout) mutant(patch string) (m mutant, text string, err error) {
+	file := filepath.Join(string(c), "sim", "mutants", patch)
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return m, "", fmt.Errorf("read a planted bug: %w", err)
+	}
+	m, err = parseMutant(file, string(data))
+	if err != nil {
+		return m, "", fmt.Errorf("%s: %w", patch, err)
+	}
+	return m, string(data), nil
+}
+
+// playerBuild says how the player is built.
+type playerBuild struct {
+	program     string // the file to write
+	forBrowsers bool
+	progress    func(pkg string) // called for each package that the build cache lacks
+}
+
+// buildPlayer builds one program with the bugs of all challenges grafted in. An overlay leaves the checkout as it is, and lets Go reuse
+// each package that does not depend on a bug.
+func (c checkout) buildPlayer(ctx context.Context, b playerBuild) error {
+	for _, tool := range []string{"go", "git"} {
+		if _, err := exec.LookPath(tool); err != nil {
+			return fmt.Errorf("planted bugs are built with Go and git, and %s is not on PATH. Install it, and start parleysim again", tool)
+		}
+	}
+	scratch, err := os.MkdirTemp("", "parleysim-build-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(scratch)
+	overlay, err := c.writeOverlay(ctx, scratch)
+	if err != nil {
+		return err
+	}
+	args := []string{"build", "-v", "-buildvcs=false", "-ldflags=-s -w", "-overlay", overlay, "-o", b.program}
+	env := append(os.Environ(), "GOTMPDIR="+scratch) // an interrupted build leaves its files behind
+	if b.forBrowsers {
+		args = append(args, "-trimpath") // the program is published
+		env = append(env, "GOOS=js", "GOARCH=wasm")
+	}
+	cmd := exec.CommandContext(ctx, "go", append(args, playerPackage)...)
+	cmd.Dir = string(c)
+	cmd.Env = env
+	if err := runBuild(cmd, b.progress); err != nil {
+		return cmp.Or(ctx.Err(), fmt.Errorf("build the planted bugs: %w", err))
+	}
+	return nil
+}
+
+// runBuild runs go build -v, which prints the name of each package, and the compiler's errors between them.
+func runBuild(cmd *exec.Cmd, progress func(pkg string)) error {
+	output, err := cmd.StderrPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	var complaints strings.Builder
+	lines := bufio.NewScanner(output)
+	for lines.Scan() {
+		if line := lines.Text(); strings.Contains(line, " ") {
+			complaints.WriteString("\n" + line)
+		} else {
+			progress(line)
+		}
+	}
+	if err := cmd.Wait(); err != nil {
+		return fmt.Errorf("%w%s", err, &complaints)
+	}
+	return nil
+}
+
+// writeOverlay grafts the bugs onto copies of their files in scratch, and returns the file for go build -overlay.
+func (c checkout) writeOverlay(ctx context.Context, scratch string) (string, error) {
+	l := lab{dir: scratch, root: string(c)}
+	g := graft{tree: filepath.Join(scratch, "tree"), lines: map[string][]insertion{}, files: map[string]string{}}
+	for _, one := range challenge.All() {
+		m, _, err := c.mutant(one.Patch)
+		if err != nil {
+			return "", err
+		}
+		if err := l.copy(m.files, g.tree); err != nil {
+			return "", err
+		}
+		if err := l.plant(ctx, &g, &m); err != nil {
+			return "", fmt.Errorf("plant %s: %w", m.id, err)
+		}
+	}
+	for name, lines := range g.lines {
+		text, err := os.ReadFile(filepath.Join(g.tree, name))
+		if err != nil {
+			return "", err
+		}
+		g.files[name] = string(inserted(text, lines))
+	}
+	replaced := map[string]string{}
+	for name, text := range g.files {
+		replaced[name] = filepath.Join(g.tree, name)
+		if err := os.WriteFile(replaced[name], []byte(text), 0o666); err != nil {
+			return "", err
+		}
+	}
+	data, err := json.Marshal(map[string]any{"Replace": replaced})
+	if err != nil {
+		return "", err
+	}
+	overlay := filepath.Join(scratch, "overlay.json")
+	return overlay, os.WriteFile(overlay, data, 0o666)
+}

@@ -1,0 +1,132 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"parley/cmd/parleysim/internal/challenge"
+)
+
+// manifestName is the file beside the page that tells it which challenges there are, and who runs its worlds.
+const manifestName = "play.json"
+
+// manifest is that file. page/challenges.d.ts in sim/internal/report has this type for the scripts.
+type manifest struct {
+	Challenges []challenge.Challenge `json:"challenges"`
+	Simulator  *simulatorFile        `json:"simulator"` // nil: the page's server runs the worlds
+}
+
+// challenges returns all challenges with their bugs, as this checkout has them.
+func (c checkout) challenges() ([]challenge.Challenge, error) {
+	all := challenge.All()
+	for i := range all {
+		m, patch, err := c.mutant(all[i].Patch)
+		if err != nil {
+			return nil, err
+		}
+		hunks, err := challenge.ReadHunks(os.DirFS(string(c)), patch)
+		if err != nil {
+			return nil, fmt.Errorf("plant %s: %w", m.id, err)
+		}
+		all[i].Bug = &challenge.Bug{Source: m.source, Hunks: hunks}
+	}
+	return all, nil
+}
+
+// challengeRunner runs the challenges of one parleysim play. It builds the player when the first is chosen.
+type challengeRunner struct {
+	challenges []challenge.Challenge
+	source     checkout
+	obstacle   error // why no challenge can be played; nil: they can
+
+	mu  sync.Mutex // held during the build
+	dir string     // has the player; empty until it is built
+}
+
+func newChallengeRunner() *challengeRunner {
+	r := &challengeRunner{}
+	r.source, r.obstacle = findCheckout()
+	if r.obstacle == nil {
+		r.challenges, r.obstacle = r.source.challenges()
+	}
+	if r.obstacle != nil {
+		r.challenges = challenge.All() // the page lists them, and tells the obstacle to whoever chooses one
+	}
+	return r
+}
+
+// close removes the player. It waits for a build, whose context must have ended.
+func (r *challengeRunner) close() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	os.RemoveAll(r.dir)
+}
+
+// player returns the program's file, and builds it if that has not been done.
+func (r *challengeRunner) player(ctx context.Context, progress func(pkg string)) (string, error) {
+	if r.obstacle != nil {
+		return "", r.obstacle
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.dir != "" {
+		return filepath.Join(r.dir, "player"), nil
+	}
+	dir, err := os.MkdirTemp("", "parleysim-play-")
+	if err != nil {
+		return "", err
+	}
+	program := filepath.Join(dir, "player")
+	if err := r.source.buildPlayer(ctx, playerBuild{program: program, progress: progress}); err != nil {
+		os.RemoveAll(dir)
+		return "", err
+	}
+	r.dir = dir
+	return program, nil
+}
+
+// serveBuild answers with a line for each package that is compiled. Then comes an empty line, and "ready" or the error.
+func (r *challengeRunner) serveBuild(w http.ResponseWriter, request *http.Request) {
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	_, err := r.player(request.Context(), func(pkg string) {
+		fmt.Fprintln(w, pkg)
+		http.NewResponseController(w).Flush()
+	})
+	outcome := "ready"
+	if err != nil {
+		outcome = err.Error()
+	}
+	fmt.Fprint(w, "\n", outcome)
+}
+
+// play is sim.Play with the bug of the challenge that has this name.
+func (r *challengeRunner) play(ctx context.Context, name string, request []byte) ([]byte, error) {
+	i := slices.IndexFunc(r.challenges, func(c challenge.Challenge) bool { return c.Name == name })
+	if i < 0 {
+		return nil, fmt.Errorf("there is no challenge %q", name)
+	}
+	program, err := r.player(ctx, func(string) {})
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.CommandContext(ctx, program)
+	cmd.Env = append(os.Environ(), "PARLEY_PLANTED="+r.challenges[i].Mutant())
+	cmd.Stdin = bytes.NewReader(request)
+	picture, err := cmd.Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 {
+		return nil, errors.New(strings.TrimSpace(string(exit.Stderr)))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("run the build with the planted bug: %w", err)
+	}
+	return picture, nil
+}

@@ -1,0 +1,158 @@
+//go:build slow || nightly
+
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/cmd/parleysim/internal/challenge"
+	"parley/internal/tier"
+)
+
+// playedRun is the part of a picture that these tests read.
+type playedRun struct {
+	Passed                     bool
+	Checker, Head, Plan, Repro string
+	Losses                     []string
+}
+
+func postToPlay(t *testing.T, url, body string) (status int, answer string) {
+	t.Helper()
+	r, err := http.Post(url, "text/plain", strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Body.Close()
+	text, err := io.ReadAll(r.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r.StatusCode, string(text)
+}
+
+// playAt asks for a run as the page does.
+func playAt(t *testing.T, url, patch, plan string, edit map[string]string) (run playedRun) {
+	t.Helper()
+	request, _ := json.Marshal(map[string]any{"plan": plan, "edit": edit, "patch": patch})
+	status, answer := postToPlay(t, url, string(request))
+	if err := json.Unmarshal([]byte(answer), &run); err != nil {
+		t.Fatalf("%v gets %d %.300s", edit, status, answer)
+	}
+	return run
+}
+
+// lossOf is what the clicks of each challenge cost.
+func lossOf(c challenge.Challenge) string {
+	if c.Name == "paused-leader" {
+		return `without "Make it one o'clock"`
+	}
+	return `ada's message "Lunch?" was acknowledged, and is lost`
+}
+
+// The real code takes the clicks of each challenge, and passes. Each bug can be shown, and grafted beside the others.
+func TestChallengesPassOnTheRealCode(t *testing.T) {
+	url := startPlay(t)
+	source, err := findCheckout()
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, err := source.challenges()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := source.writeOverlay(t.Context(), t.TempDir()); err != nil {
+		t.Error(err)
+	}
+	for _, c := range all {
+		run := playedRun{Plan: c.Plan}
+		for _, click := range c.Clicks {
+			run = playAt(t, url+"run", "", run.Plan, click.Edit)
+		}
+		if !run.Passed || len(run.Losses) > 0 || len(c.Hints) == 0 || len(c.Bug.Hunks) == 0 {
+			t.Errorf("%s: %s %v, with %d hints and %d hunks", c.Name, run.Head, run.Losses, len(c.Hints), len(c.Bug.Hunks))
+		}
+	}
+}
+
+// Each challenge is won by its last click, and only by all of them. The real code passes that plan.
+func TestChallengesCanBeWon(t *testing.T) {
+	tier.Nightly(t, "play")
+	url := startPlay(t)
+	if _, output := postToPlay(t, url+"build", ""); !strings.HasSuffix(output, "\nready") {
+		t.Fatal(output)
+	}
+	for _, c := range challenge.All() {
+		t.Run(c.Name, func(t *testing.T) {
+			play := func(clicks []challenge.Click) playedRun {
+				run := playAt(t, url+"run?challenge="+c.Name, c.Patch, c.Plan, nil)
+				for _, click := range clicks {
+					run = playAt(t, url+"run?challenge="+c.Name, c.Patch, run.Plan, click.Edit)
+				}
+				return run
+			}
+			won := play(c.Clicks)
+			if won.Checker != "porcupine" || len(won.Losses) != 1 || !strings.Contains(won.Losses[0], lossOf(c)) {
+				t.Errorf("its clicks end with %q and the losses %q", won.Head, won.Losses)
+			}
+			if !strings.HasPrefix(won.Repro, "git apply sim/mutants/"+c.Patch+" && ") {
+				t.Errorf("%q does not repeat the run", won.Repro)
+			}
+			if real := playAt(t, url+"run", "", won.Plan, nil); !real.Passed {
+				t.Errorf("the real code fails too: %s", real.Head)
+			}
+			for i, click := range c.Clicks {
+				if run := play(slices.Delete(slices.Clone(c.Clicks), i, i+1)); !run.Passed {
+					t.Errorf("it fails also unless %s: %s", click.Words, run.Head)
+				}
+			}
+		})
+	}
+}
+
+// Without a checkout or without Go, the lessons work, and who chooses a challenge is told what is missing.
+func TestChallengesSayWhatTheyNeed(t *testing.T) {
+	for want, takeAway := range map[string]func(*testing.T){
+		"is not in a checkout": func(t *testing.T) { t.Chdir(t.TempDir()) },
+		"go is not on PATH":    func(t *testing.T) { t.Setenv("PATH", "") },
+	} {
+		t.Run(want, func(t *testing.T) {
+			dir := t.TempDir()
+			takeAway(t)
+			url := startPlay(t)
+			playAt(t, url+"run", "", `{"chaos": "1s"}`, nil)
+			for _, path := range []string{"build", "run?challenge=figure-8"} {
+				if _, answer := postToPlay(t, url+path, ""); !strings.Contains(answer, want) {
+					t.Errorf("/%s answers %q", path, answer)
+				}
+			}
+			if r := parleysim(t, "play", "--static="+dir); r.code != exitNo || !strings.Contains(r.err, want) {
+				t.Errorf("%+v", r)
+			}
+		})
+	}
+}
+
+// --static replaces no files of others, and refuses flags that it would ignore.
+func TestPlayStaticRefusesWrongUsage(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "index.html"), nil, 0o666); err != nil {
+		t.Fatal(err)
+	}
+	for want, flags := range map[string][]string{
+		"has other files":  {"--static=" + dir},
+		"needs a folder":   {"--static="},
+		"leave out --port": {"--static=" + t.TempDir(), "--port=1"},
+		"--no-checker":     {"--static=" + t.TempDir(), "--no-checker=raft"},
+	} {
+		if r := parleysim(t, append([]string{"play"}, flags...)...); r.code != exitUsage || !strings.Contains(r.err, want) {
+			t.Errorf("%v: %+v", flags, r)
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// workerScript runs the player in a web worker. It follows Go's wasm_exec.js in one file.
+//
+//go:embed play_worker.js
+var workerScript []byte
+
+// simulatorName is the player as WebAssembly. The page unpacks it, so the host need not compress or know any type.
+const simulatorName = "simulator.wasm.gz"
+
+// simulatorFile tells the page where the player is. The addresses change with its bytes, so that no cache mixes two versions.
+type simulatorFile struct {
+	Worker   string `json:"worker"`
+	Program  string `json:"program"`
+	Packed   int    `json:"packed"` // its size in bytes
+	Unpacked int    `json:"unpacked"`
+}
+
+// writeStatic writes the playground into dir, as files that any web server can serve.
+func (c *playCommand) writeStatic(ctx context.Context, page []byte) error {
+	if err := checkStaticDir(c.static); err != nil {
+		return err
+	}
+	source, err := findCheckout()
+	if err != nil {
+		return err
+	}
+	challenges, err := source.challenges()
+	if err != nil {
+		return err
+	}
+	program, err := c.buildWebAssembly(ctx, source)
+	if err != nil {
+		return err
+	}
+	runtime, err := source.wasmRuntime(ctx)
+	if err != nil {
+		return err
+	}
+	packed := gzipped(program)
+	worker := append(runtime, workerScript...)
+	version := fmt.Sprintf("?v=%.6x", sha256.Sum256(append(program, worker...)))
+	list, err := json.Marshal(manifest{challenges, &simulatorFile{"worker.js" + version, simulatorName + version, len(packed), len(program)}})
+	if err != nil {
+		return err
+	}
+	write := func(name string, data []byte) error { return os.WriteFile(filepath.Join(c.static, name), data, 0o666) }
+	if err := errors.Join(write(manifestName, list), write("index.html", page), write("worker.js", worker), write(simulatorName, packed)); err != nil {
+		return err
+	}
+	fmt.Fprintf(c.out, "Wrote the playground into %s. Put that folder on any web server: a visitor loads %.1f MB.\n",
+		c.static, float64(len(packed)+len(page))/1e6)
+	return nil
+}
+
+// checkStaticDir makes the folder. It refuses one that has other files, because its index.html would be replaced.
+func checkStaticDir(dir string) error {
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return fmt.Errorf("--static: %w", err)
+	}
+	there, err := os.ReadDir(dir)
+	if err != nil {
+		return fmt.Errorf("--static: %w", err)
+	}
+	if _, err := os.Stat(filepath.Join(dir, simulatorName)); errors.Is(err, fs.ErrNotExist) && len(there) > 0 {
+		return usage("--static=%s has other files: want a new or an empty directory, or one that this command has written", dir)
+	}
+	return nil
+}
+
+func (c *playCommand) buildWebAssembly(ctx context.Context, source checkout) ([]byte, error) {
+	dir, err := os.MkdirTemp("", "parleysim-static-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	program := filepath.Join(dir, "player.wasm")
+	compiled := 0
+	progress := func(string) {
+		compiled++
+		if compiled%25 == 1 && isTerminal(c.err) {
+			fmt.Fprintf(c.err, "Compiling the simulator to WebAssembly: package %d…\n", compiled)
+		}
+	}
+	if err := source.buildPlayer(ctx, playerBuild{program: program, forBrowsers: true, progress: progress}); err != nil {
+		return nil, err
+	}
+	return os.ReadFile(program)
+}
+
+// wasmRuntime returns wasm_exec.js, which must come from the Go that has compiled the program.
+func (c checkout) wasmRuntime(ctx context.Context) ([]byte, error) {
+	cmd := exec.CommandContext(ctx, "go", "env", "GOROOT")
+	cmd.Dir = string(c)
+	root, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("find Go's wasm_exec.js: %w", err)
+	}
+	return os.ReadFile(filepath.Join(strings.TrimSpace(string(root)), "lib", "wasm", "wasm_exec.js"))
+}
+
+func gzipped(data []byte) []byte {
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	w.Write(data) // a buffer does not fail
+	w.Close()
+	return packed.Bytes()
+}

@@ -1,0 +1,41 @@
+// The file play.json beside the playground, as cmd/parleysim writes it.
+
+interface Manifest {
+  challenges: Challenge[];
+  /** Null if the page's server runs the worlds. */
+  simulator: SimulatorFile | null;
+}
+
+/** The simulator as WebAssembly. Sizes are in bytes. */
+interface SimulatorFile {
+  worker: string;
+  program: string;
+  packed: number;
+  unpacked: number;
+}
+
+interface Challenge {
+  name: string;
+  patch: string;
+  title: string;
+  task: string;
+  hints: string[];
+  clicks: { edit: Edit; words: string }[];
+  moral: string;
+  plan: string;
+  /** Null without a checkout. Then the challenge cannot be played. */
+  bug: { source: string; hunks: Hunk[] } | null;
+}
+
+/** Each line begins with "-" if Parley has it, with "+" if the bug has it, and with a space if both do. */
+interface Hunk {
+  file: string;
+  line: number;
+  lines: string[];
+}
+
+/** What the page's address holds. An empty plan stands for the start of the challenge that build names. */
+interface Address {
+  plan: string;
+  build: string;
+}
