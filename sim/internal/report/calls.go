@@ -20,6 +20,7 @@ type pageCall struct {
 	Outcome  tape.Outcome `json:"outcome"`
 	Attempts int          `json:"attempts"`
 	Hops     []pageHop    `json:"hops"`
+	Read     []string     `json:"read,omitzero"` // the texts that a read has shown
 }
 
 type pageHop struct {
@@ -35,7 +36,7 @@ type pageHop struct {
 
 func (d *picturing) call(c *tape.Call) pageCall {
 	short := func(s string) string { return describe.CutTo(describe.OneLine(s), 240) }
-	shown := pageCall{interval: interval{d.times[c.Began], d.times[c.Ended]}, On: c.By.String(), Text: short(c.Text),
+	shown := pageCall{interval: interval{d.times[c.Began], d.times[c.Ended]}, On: c.By.String(), Text: short(d.c.withNames(c.Text)),
 		Body: short(c.Body), Outcome: c.Outcome, Hops: []pageHop{}}
 	for i, h := range c.Hops {
 		hop := pageHop{Kind: h.Kind, At: d.times[h.Step], On: h.On.String(), Sent: d.times[h.Sent]}
@@ -55,6 +56,10 @@ func (d *picturing) call(c *tape.Call) pageCall {
 	}
 	shown.Attempts = len(attempts)
 	shown.Hops = foldRetries(shown.Hops, attempts)
+	for i := range shown.Hops {
+		shown.Hops[i].Text = tape.WithNames(shown.Hops[i].Text)
+	}
+	tellRead(&shown, c.Read)
 	return shown
 }
 
@@ -85,8 +90,7 @@ func hopWords(h tape.Hop, before []tape.Hop) (word, text string) {
 	case tape.HopNewLeader:
 		return "", newLeaderText(h, before)
 	case tape.HopCommit:
-		return "commit", fmt.Sprintf("%v commits entry %d, which is on disk at %s.%s", h.On, h.Entry.Index, listOf(h.Disks),
-			only(again, " This is a repeat, which must not take effect twice."))
+		return "commit", commitText(h) + only(again, " This is a repeat, which must not take effect twice.")
 	case tape.HopDelivery:
 		return "delivered", fmt.Sprintf("%v delivers it to the feed of %v%s.", h.Peer, h.On, only(again, ", which reads it again"))
 	}
@@ -107,7 +111,7 @@ func answerWords(h tape.Hop) (word, text string) {
 func newLeaderText(h tape.Hop, before []tape.Hop) string {
 	switch {
 	case h.Entry.Index > 0:
-		return fmt.Sprintf("The log of %v has it, as %v.", h.On, h.Entry)
+		return fmt.Sprintf("The log of %v has it, as %v.", h.On, h.Entry) + ownEntryText(h, before)
 	case slices.ContainsFunc(before, func(g tape.Hop) bool { return g.Kind == tape.HopAnswer && g.Code == "" }):
 		return fmt.Sprintf("The log of %v lacks it, although it was acknowledged: it is lost.", h.On)
 	}
