@@ -102,6 +102,9 @@ func (w *World) run(until time.Duration) {
 // runUntil lets the world go on until something is so, and says whether it came to be within the
 // time. It looks after every event.
 func (w *World) runUntil(limit time.Duration, done func() bool) bool {
+	if w.healed && w.longestWait > 0 {
+		limit = min(limit, w.longestWait)
+	}
 	w.waitBegan = w.now
 	until := w.now + limit
 	for w.failure == nil {

@@ -111,6 +111,8 @@ type World struct {
 	failure  *result.Failure
 	acting   *Server // its machine takes a step
 
+	longestWait time.Duration // see Config
+
 	own   []watching // checks of the caller's
 	lossy []lossy    // faults of the caller's that lose packets
 
@@ -141,11 +143,14 @@ type Config struct {
 	Codec    Codec
 	Without  []string
 	Checks   []Check
+
+	LongestWait time.Duration // for anything, once all has healed; 0: as long as the checker "liveness" allows
 }
 
 // New makes a world in which everybody is about to begin.
 func New(p plan.Plan, o Config) *World {
 	w := &World{Plan: p, dice: plan.Dice(p.Seed), tape: taper{o.Tape}, until: o.Until, without: o.Without, chain: raft.Chain{'s', 'i', 'm'}, codec: o.Codec, epoch: 1}
+	w.longestWait = o.LongestWait
 	w.install(o.Features)
 	w.watch(o.Checks)
 	w.stats.Faults = result.FaultCounts{}
