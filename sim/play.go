@@ -49,39 +49,54 @@ func WritePlayground(w io.Writer, start *Plan) error {
 
 // playRequest asks for the picture of a plan, after an edit if there is one.
 type playRequest struct {
-	Plan string `json:"plan"` // a text, because JavaScript would round its numbers
-	Edit *edit  `json:"edit"`
+	Plan  string `json:"plan"` // a text, because JavaScript would round its numbers
+	Edit  *edit  `json:"edit"`
+	Patch string `json:"patch"` // of a challenge: the file in sim/mutants that this program was built with
 }
+
+const repeatSavedPlan = `go test ./sim -v -plan="$PWD/plan.json"`
 
 // Play answers one request of the page that WritePlayground writes: it edits a plan, and runs it with all checkers
 // but those named in without. An error tells the page's user why that cannot be done. The formats of request and
 // answer are private to the page.
 func Play(request []byte, without ...string) ([]byte, error) {
-	p, e, err := readPlayRequest(request)
+	p, r, err := readPlayRequest(request)
 	if err != nil {
 		return nil, err
 	}
-	c := Case{Tape: &Tape{}, Repro: `go test ./sim -v -plan="$PWD/plan.json"`}
+	var c Case
+	draw := report.Picture
+	if r.Patch == "" {
+		c = runPlayed(p, without)
+	} else {
+		c = runChallenge(p, r.Patch)
+		draw = report.ChallengePicture
+	}
+	if c.Result.Stats.Events > maxPlayEvents {
+		return nil, tooLargeToPlay("it takes more than %d events", maxPlayEvents)
+	}
+	if r.Edit != nil {
+		if why := r.Edit.whyNotDone(&c); why != "" {
+			return nil, errors.New(why)
+		}
+	}
+	return draw(&c)
+}
+
+func runPlayed(p Plan, without []string) Case {
+	c := Case{Tape: &Tape{}, Repro: repeatSavedPlan}
 	if len(without) > 0 {
 		c.Repro = "go run ./cmd/parleysim run --plan=plan.json --no-checker=" + strings.Join(without, ",")
 	}
 	c.Result = Options{Tape: c.Tape, Events: maxPlayEvents, Without: without}.newWorld(p).Try()
-	if c.Result.Stats.Events > maxPlayEvents {
-		return nil, tooLargeToPlay("it takes more than %d events", maxPlayEvents)
-	}
-	if e != nil {
-		if why := e.whyNotDone(&c); why != "" {
-			return nil, errors.New(why)
-		}
-	}
-	return report.Picture(&c)
+	return c
 }
 
 // readPlayRequest returns the plan with its edit applied.
-func readPlayRequest(request []byte) (Plan, *edit, error) {
+func readPlayRequest(request []byte) (Plan, playRequest, error) {
 	var r playRequest
 	if err := json.Unmarshal(request, &r); err != nil {
-		return Plan{}, nil, fmt.Errorf("read the request: %w", err)
+		return Plan{}, r, fmt.Errorf("read the request: %w", err)
 	}
 	p, err := ReadPlan(strings.NewReader(r.Plan))
 	if err == nil && r.Edit != nil {
@@ -90,7 +105,7 @@ func readPlayRequest(request []byte) (Plan, *edit, error) {
 	if err == nil {
 		err = checkPlayable(&p)
 	}
-	return p, r.Edit, err
+	return p, r, err
 }
 
 func checkPlayable(p *Plan) error {

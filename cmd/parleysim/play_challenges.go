@@ -19,7 +19,7 @@ import (
 // manifestName is the file beside the page that tells it which challenges there are, and who runs its worlds.
 const manifestName = "play.json"
 
-// manifest is that file. page/challenges.d.ts in sim/internal/report has this type for the scripts.
+// manifest is that file. page/manifest.d.ts in sim/internal/report has this type for the scripts.
 type manifest struct {
 	Challenges []challenge.Challenge `json:"challenges"`
 	Simulator  *simulatorFile        `json:"simulator"` // nil: the page's server runs the worlds

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"parley/sim"
 )
 
 // serve answers the one request on standard input. A refusal goes to standard error, with exit code 1.
@@ -21,7 +23,7 @@ func answer(in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	picture, err := play(request)
+	picture, err := sim.Play(request)
 	if err != nil {
 		return err
 	}

@@ -1,11 +1,15 @@
 package main
 
-import "syscall/js"
+import (
+	"syscall/js"
+
+	"parley/sim"
+)
 
 // serve gives the worker's script the function parleyPlay, which takes a request and returns {picture} or {refusal}.
 func serve() {
 	js.Global().Set("parleyPlay", js.FuncOf(func(_ js.Value, args []js.Value) any {
-		picture, err := play([]byte(args[0].String()))
+		picture, err := sim.Play([]byte(args[0].String()))
 		if err != nil {
 			return map[string]any{"refusal": err.Error()}
 		}

@@ -15,10 +15,13 @@ async function unpackPlan(packed) {
   let isTooLarge = false;
   try {
     const bytes = Uint8Array.from(atob(packed.replaceAll('-', '+').replaceAll('_', '/')), (c) => c.charCodeAt(0));
-    const plan = await readWatched(new Blob([bytes]).stream().pipeThrough(new DecompressionStream('deflate')), (size) => {
-      isTooLarge = size > maxPlanBytes; // a short address can unpack to gigabytes
-      if (isTooLarge) throw new RangeError();
-    });
+    const plan = await readWatched(
+      new Blob([bytes]).stream().pipeThrough(new DecompressionStream('deflate')),
+      (size) => {
+        isTooLarge = size > maxPlanBytes; // a short address can unpack to gigabytes
+        if (isTooLarge) throw new RangeError();
+      },
+    );
     if (plan.size === 0) throw new RangeError();
     return await plan.text();
   } catch (cause) {

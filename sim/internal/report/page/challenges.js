@@ -1,6 +1,7 @@
 // Challenges: choosing one, its task and hints, what a win shows, and the same clicks on the real code.
 import { button, byId, capitalize, element, seconds } from './elements.js';
 import { applyEditAt, onRun, openPlan } from './play.js';
+import { nameOf } from './run.js';
 
 const challengeMotto = 'This Raft has a bug. Lose a message, or read a stale one.';
 
@@ -29,7 +30,11 @@ function chooseChallenge() {
   const won = new Set(winningPlans.values());
   const row = (/** @type {Challenge} */ c) => {
     const title = element('b', '', c.title, won.has(c) ? element('span', 'won', ' ✓ won') : '');
-    return element('li', '', button('', () => startChallenge(c), title, element('span', '', c.task)));
+    return element(
+      'li',
+      '',
+      button('', () => startChallenge(c), title, element('span', '', c.task)),
+    );
   };
   byId('challenge-list').replaceChildren(...allChallenges.map(row));
   dialogById('challenge-chooser').showModal();
@@ -55,6 +60,7 @@ function showChallenge({ run, build }) {
   const challenge = allChallenges.find((c) => c.name === build) ?? winningPlans.get(run.plan);
   byId('challenge').hidden = !challenge;
   if (!challenge) return;
+  byId('intro').className = 'of-lesson';
   byId('head').textContent = build ? challenge.title : `${challenge.title}, without the bug`;
   if (!build) showRealCode(challenge, run);
   else if (run.checker === 'porcupine') showWin(challenge, run);
@@ -71,7 +77,11 @@ function showTask(challenge) {
     showTask(challenge);
     byId('hint').focus();
   };
-  let more = namedButton('hint', shown < hints.length ? `Hint ${shown + 1} of ${hints.length}` : 'Show the clicks', askForHint);
+  let more = namedButton(
+    'hint',
+    shown < hints.length ? `Hint ${shown + 1} of ${hints.length}` : 'Show the clicks',
+    askForHint,
+  );
   if (shown > hints.length) {
     hint.textContent = clicks.map(({ edit, words }) => `At ${edit.at.replace('s', ' s')}, ${words}.`).join(' ');
     more = namedButton('hint', 'Make these clicks', () => makeWinningClicks(challenge));
@@ -110,7 +120,7 @@ function showWin(challenge, run) {
 
 /** @param {Run} run */
 function lossesInWords(run) {
-  const losses = run.losses.length > 0 ? run.losses : ['The people have got answers that contradict each other'];
+  const losses = run.losses?.length ? run.losses : ['The people have got answers that contradict each other'];
   return losses.map((loss) => `${loss}.`);
 }
 
@@ -119,10 +129,14 @@ function showVictory(challenge, run) {
   const porcupine = run.verdicts.find((v) => v.by === 'Porcupine');
   byId('victory-title').textContent = `You have won: ${challenge.title}`;
   byId('victory-losses').replaceChildren(...lossesInWords(run).map((loss) => element('p', '', loss)));
-  byId('victory-verdict').replaceChildren(element('b', '', 'Not linearizable. '), capitalize(porcupine?.why ?? run.head));
+  byId('victory-verdict').replaceChildren(
+    element('b', '', 'Not linearizable. '),
+    capitalize(porcupine?.why ?? run.head),
+  );
   byId('victory-lines').replaceChildren(...(challenge.bug?.hunks.flatMap(hunkInView) ?? []));
   byId('victory-moral').textContent = challenge.moral;
-  byId('victory-source').textContent = `The patch is sim/mutants/${challenge.patch}. Its source: ${challenge.bug?.source}`;
+  byId('victory-source').textContent =
+    `The patch is sim/mutants/${challenge.patch}. Its source: ${challenge.bug?.source}`;
   byId('victory-buttons').replaceChildren(
     namedButton('victory-real-code', 'Run the same clicks on the real code', () => runOnRealCode(run), 'go'),
     namedButton('victory-close', 'Look at the run', () => dialogById('victory').close()),
@@ -153,7 +167,7 @@ function runOnRealCode(run) {
 function showRealCode(challenge, run) {
   const read = run.calls.findLast((call) => call.read && call.from < run.chaos);
   const texts = read?.read?.map((body) => `"${body}"`).join(' and ') || 'an empty conversation';
-  const seen = read ? ` At ${seconds(read.until, 1)}, ${run.names[read.on]} reads ${texts}.` : '';
+  const seen = read ? ` At ${seconds(read.until, 1)}, ${nameOf(run, read.on)} reads ${texts}.` : '';
   const verdict = run.passed
     ? 'On the real code, the same clicks pass all checkers and Porcupine.'
     : 'This plan fails on the real code too, so the planted bug is not the cause. See the card below.';

@@ -37,7 +37,9 @@ export async function requestRun({ plan, build, edit }, showProgress) {
 /** @param {string} path @param {string} [body] */
 async function postToServer(path, body) {
   if (location.protocol === 'file:') {
-    throw new Error('a browser runs the simulator only from a web server. Serve this folder, as with python3 -m http.server');
+    throw new Error(
+      'a browser runs the simulator only from a web server. Serve this folder, as with python3 -m http.server',
+    );
   }
   const answer = await fetch(path, { method: 'POST', body }).catch(serverIsGone);
   if (answer.ok) return answer;

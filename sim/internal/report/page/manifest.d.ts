@@ -20,7 +20,7 @@ interface Challenge {
   title: string;
   task: string;
   hints: string[];
-  clicks: { edit: Edit; words: string }[];
+  clicks: { edit: Edit & { at: string }; words: string }[];
   moral: string;
   plan: string;
   /** Null without a checkout. Then the challenge cannot be played. */
@@ -32,6 +32,11 @@ interface Hunk {
   file: string;
   line: number;
   lines: string[];
+}
+
+interface Picture {
+  /** What people have lost, in words. Only the run of a challenge has it. */
+  losses?: string[];
 }
 
 /** What the page's address holds. An empty plan stands for the start of the challenge that build names. */
