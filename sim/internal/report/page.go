@@ -24,7 +24,7 @@ func WriteReport(w io.Writer, c *Case) error {
 	if err != nil {
 		return err
 	}
-	return writePage(w, json.RawMessage(data), "report.js", "", "'none'")
+	return writePage(w, json.RawMessage(data), "report.js", "", reportPolicy)
 }
 
 // Picture returns all that the page shows of a run, as JSON.

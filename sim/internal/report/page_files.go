@@ -18,9 +18,15 @@ const sharedModules = "elements.js run.js scale.js lanes.js packets.js follow.js
 // playModules are the scripts that only the playground has.
 const playModules = "loading.js browser_simulator.js transport.js address.js aftermath.js controls.js play.js challenges.js start.js"
 
-// WritePlayground writes the page of parleysim play. Its scripts begin with setup, and ask their server for pictures.
+// A report loads nothing. The playground asks its own host for runs, or for the simulator as WebAssembly.
+const (
+	reportPolicy = "connect-src 'none'; script-src 'unsafe-inline'"
+	playPolicy   = "connect-src 'self'; worker-src 'self'; script-src 'unsafe-inline' 'wasm-unsafe-eval'"
+)
+
+// WritePlayground writes the page of parleysim play. Its scripts begin with setup, and ask for pictures as page/transport.js says.
 func WritePlayground(w io.Writer, setup any) error {
-	return writePage(w, setup, playModules, pageFile("play.html")+challengeParts(), "'self'")
+	return writePage(w, setup, playModules, pageFile("play.html")+challengeParts(), playPolicy)
 }
 
 // challengeParts are the dialogs and styles that only the playground has.
@@ -28,8 +34,8 @@ func challengeParts() string {
 	return pageFile("challenges.html") + "<style>\n" + pageFile("challenges.css") + "</style>\n"
 }
 
-// writePage joins all parts into one file. connect is where its scripts may send requests.
-func writePage(w io.Writer, data any, ownModules, controls, connect string) error {
+// writePage joins all parts into one file. policy is the part of the Content-Security-Policy that is about scripts.
+func writePage(w io.Writer, data any, ownModules, controls, policy string) error {
 	text, err := json.Marshal(data)
 	if err != nil {
 		return fmt.Errorf("write a report: %w", err)
@@ -44,7 +50,7 @@ func writePage(w io.Writer, data any, ownModules, controls, connect string) erro
 	}
 	styles := pageFile("page.css") + pageFile("picture.css") + pageFile("layout.css")
 	parts := strings.NewReplacer("/*STYLE*/", styles, "/*DATA*/", string(text), "/*SCRIPT*/", script.String(),
-		"<!--CONTROLS-->", controls, "/*CONNECT*/", connect)
+		"<!--CONTROLS-->", controls, "/*POLICY*/", policy)
 	_, err = parts.WriteString(w, pageFile("page.html"))
 	return err
 }
