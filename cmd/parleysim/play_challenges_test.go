@@ -18,7 +18,7 @@ import (
 
 // playedRun is the part of a picture that these tests read.
 type playedRun struct {
-	Passed                     bool
+	Passed, UnseenLoss         bool
 	Checker, Head, Plan, Repro string
 	Losses                     []string
 }
@@ -88,6 +88,7 @@ func TestChallengesCanBeWon(t *testing.T) {
 	if _, output := postToPlay(t, url+"build", ""); !strings.HasSuffix(output, "\nready") {
 		t.Fatal(output)
 	}
+	checkUnseenLoss(t, url)
 	for _, c := range challenge.All() {
 		t.Run(c.Name, func(t *testing.T) {
 			play := func(clicks []challenge.Click) playedRun {
@@ -113,6 +114,17 @@ func TestChallengesCanBeWon(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// checkUnseenLoss wants a loss that no answer shows not to win, and the page to be told. Here n3 remembers the commit, and stops.
+func checkUnseenLoss(t *testing.T, url string) {
+	c := challenge.All()[2]
+	url += "run?challenge=" + c.Name
+	cutOff := playAt(t, url, c.Patch, c.Plan, map[string]string{"do": "isolate", "at": "2s", "on": "n1", "for": "500ms"})
+	crashed := playAt(t, url, c.Patch, cutOff.Plan, map[string]string{"do": "crash", "at": "2.4s", "on": "n2", "for": "2s"})
+	if cutOff.UnseenLoss || !crashed.UnseenLoss || !crashed.Passed {
+		t.Errorf("%s: a loss is unseen: %t, then %t, and the run ends with %q", c.Name, cutOff.UnseenLoss, crashed.UnseenLoss, crashed.Head)
 	}
 }
 

@@ -1,6 +1,11 @@
 package report
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"slices"
+
+	"parley/sim/internal/tape"
+)
 
 // ChallengePicture is Picture for a run that only Porcupine has judged. It also tells what people have lost.
 func ChallengePicture(c *Case) ([]byte, error) {
@@ -14,6 +19,14 @@ func ChallengePicture(c *Case) ([]byte, error) {
 	p.Verdicts[0].Why = "they are off in a challenge, because they would stop the run before anybody loses a message"
 	return json.Marshal(struct {
 		*picture
-		Losses []string `json:"losses"`
-	}{p, Losses(c)})
+		Losses     []string `json:"losses"`
+		UnseenLoss bool     `json:"unseenLoss"`
+	}{p, Losses(c), p.Passed && slices.ContainsFunc(tape.OutlineOf(c.Tape).Calls, isLostByALeader)})
+}
+
+// isLostByALeader says that a message was acknowledged, and that a later leader's log lacks it.
+func isLostByALeader(call *tape.Call) bool {
+	answer := slices.IndexFunc(call.Hops, func(h tape.Hop) bool { return h.Kind == tape.HopAnswer && h.Code == "" })
+	lacksIt := func(h tape.Hop) bool { return h.Kind == tape.HopNewLeader && h.Entry.Index == 0 }
+	return call.Body != "" && answer >= 0 && slices.ContainsFunc(call.Hops[answer:], lacksIt)
 }

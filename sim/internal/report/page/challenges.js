@@ -2,8 +2,12 @@
 import { button, byId, capitalize, element, seconds } from './elements.js';
 import { applyEditAt, onRun, openPlan } from './play.js';
 import { nameOf } from './run.js';
+import { openPorcupine } from './texts.js';
 
 const challengeMotto = 'This Raft has a bug. Lose a message, or read a stale one.';
+const unseenLossText =
+  'Almost: a leader lacks an acknowledged message, but no answer shows it. Servers that remember the commit stop, ' +
+  'and who has seen the message is not served. Somebody else must read, at a cluster that still works.';
 
 /** @type {Challenge[]} */
 let allChallenges = [];
@@ -11,6 +15,7 @@ let allChallenges = [];
 const hintsShown = new Map();
 /** The plans that have won, and the challenge of each. @type {Map<string, Challenge>} */
 const winningPlans = new Map();
+let isWinInView = false;
 
 /** @param {string} id */
 const dialogById = (id) => /** @type {HTMLDialogElement} */ (byId(id));
@@ -56,15 +61,19 @@ function nextChallengeButton(challenge, id = 'next-challenge') {
 }
 
 /** @param {Shown} shown */
-function showChallenge({ run, build }) {
+function showChallenge({ run, build, cause }) {
+  const isNewWin = cause === 'edit' ? !isWinInView : !winningPlans.has(run.plan);
+  isWinInView = build !== '' && run.checker === 'porcupine';
   const challenge = allChallenges.find((c) => c.name === build) ?? winningPlans.get(run.plan);
   byId('challenge').hidden = !challenge;
   if (!challenge) return;
   byId('intro').className = 'of-lesson';
   byId('head').textContent = build ? challenge.title : `${challenge.title}, without the bug`;
   if (!build) showRealCode(challenge, run);
-  else if (run.checker === 'porcupine') showWin(challenge, run);
+  else if (isWinInView) showWin(challenge, run);
   else showTask(challenge);
+  if (isWinInView && isNewWin) showVictory(challenge, run);
+  if (run.unseenLoss) byId('status').append(' ', element('b', '', unseenLossText));
 }
 
 /** @param {Challenge} challenge */
@@ -113,9 +122,7 @@ function showWin(challenge, run) {
       nextChallengeButton(challenge),
     ),
   );
-  if (winningPlans.has(run.plan)) return;
   winningPlans.set(run.plan, challenge);
-  showVictory(challenge, run);
 }
 
 /** @param {Run} run */
@@ -131,7 +138,7 @@ function showVictory(challenge, run) {
   byId('victory-losses').replaceChildren(...lossesInWords(run).map((loss) => element('p', '', loss)));
   byId('victory-verdict').replaceChildren(
     element('b', '', 'Not linearizable. '),
-    capitalize(porcupine?.why ?? run.head),
+    `${capitalize(porcupine?.why ?? run.head)}. `, button('text', () => openPorcupine(run), 'See its picture'),
   );
   byId('victory-lines').replaceChildren(...(challenge.bug?.hunks.flatMap(hunkInView) ?? []));
   byId('victory-moral').textContent = challenge.moral;

@@ -37,6 +37,8 @@ interface Hunk {
 interface Picture {
   /** What people have lost, in words. Only the run of a challenge has it. */
   losses?: string[];
+  /** The challenge is not won, although a leader lacks an acknowledged message. */
+  unseenLoss?: boolean;
 }
 
 /** What the page's address holds. An empty plan stands for the start of the challenge that build names. */
