@@ -66,7 +66,7 @@ function verdictBox(run, { by, word, why }) {
 }
 
 /** Porcupine measures its texts as it loads, so the dialog must be open by then. @param {Run} run */
-function openPorcupine(run) {
+export function openPorcupine(run) {
   const dialog = /** @type {HTMLDialogElement} */ (byId('porcupine'));
   const frame = document.createElement('iframe');
   frame.title = "Porcupine's picture";
