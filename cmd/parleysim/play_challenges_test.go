@@ -117,12 +117,12 @@ func TestChallengesCanBeWon(t *testing.T) {
 	}
 }
 
-// checkUnseenLoss wants a loss that no answer shows not to win, and the page to be told. Here n3 remembers the commit, and stops.
+// checkUnseenLoss wants a loss that no answer shows not to win, and the page to be told. Here the others remember the commit, and stop.
 func checkUnseenLoss(t *testing.T, url string) {
 	c := challenge.All()[2]
 	url += "run?challenge=" + c.Name
-	cutOff := playAt(t, url, c.Patch, c.Plan, map[string]string{"do": "isolate", "at": "2s", "on": "n1", "for": "500ms"})
-	crashed := playAt(t, url, c.Patch, cutOff.Plan, map[string]string{"do": "crash", "at": "2.4s", "on": "n2", "for": "2s"})
+	cutOff := playAt(t, url, c.Patch, c.Plan, map[string]string{"do": "isolate", "at": "2s", "on": "n1", "for": "2s"})
+	crashed := playAt(t, url, c.Patch, cutOff.Plan, map[string]string{"do": "crash", "at": "3.9s", "on": "n2", "for": "1s"})
 	if cutOff.UnseenLoss || !crashed.UnseenLoss || !crashed.Passed {
 		t.Errorf("%s: a loss is unseen: %t, then %t, and the run ends with %q", c.Name, cutOff.UnseenLoss, crashed.UnseenLoss, crashed.Head)
 	}

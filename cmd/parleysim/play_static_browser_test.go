@@ -96,7 +96,7 @@ func winEachChallenge(p tab) {
 			p.makeClick(click)
 		}
 		p.shows("#victory-losses", lossOf(c))
-		p.shows("#victory-verdict", "he conversation of ada and bob")
+		p.shows("#victory-verdict", "Not linearizable. The conversation of")
 		p.shows("#victory-lines", "core/raft/")
 		p.await(`$('#victory-lines .wrong code').textContent.trim()`)
 		p.click("#victory-real-code")

@@ -138,7 +138,8 @@ function showVictory(challenge, run) {
   byId('victory-losses').replaceChildren(...lossesInWords(run).map((loss) => element('p', '', loss)));
   byId('victory-verdict').replaceChildren(
     element('b', '', 'Not linearizable. '),
-    `${capitalize(porcupine?.why ?? run.head)}. `, button('text', () => openPorcupine(run), 'See its picture'),
+    `${capitalize(porcupine?.why ?? run.head)}. `,
+    button('text', () => openPorcupine(run), 'See its picture'),
   );
   byId('victory-lines').replaceChildren(...(challenge.bug?.hunks.flatMap(hunkInView) ?? []));
   byId('victory-moral').textContent = challenge.moral;
