@@ -102,7 +102,7 @@ func runBuild(cmd *exec.Cmd, progress func(pkg string)) error {
 	var complaints strings.Builder
 	lines := bufio.NewScanner(output)
 	for lines.Scan() {
-		if line := lines.Text(); strings.Contains(line, " ") {
+		if line := lines.Text(); line == "" || strings.ContainsAny(line, " \t") {
 			complaints.WriteString("\n" + line)
 		} else {
 			progress(line)

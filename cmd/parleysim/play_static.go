@@ -56,12 +56,14 @@ func (c *playCommand) writeStatic(ctx context.Context, page []byte) error {
 	packed := gzipped(program)
 	worker := append(runtime, workerScript...)
 	version := fmt.Sprintf("?v=%.6x", sha256.Sum256(append(program, worker...)))
-	list, err := json.Marshal(manifest{challenges, &simulatorFile{"worker.js" + version, simulatorName + version, len(packed), len(program)}})
+	simulator := simulatorFile{Worker: "worker.js" + version, Program: simulatorName + version, Packed: len(packed), Unpacked: len(program)}
+	list, err := json.Marshal(manifest{challenges, &simulator})
 	if err != nil {
 		return err
 	}
 	write := func(name string, data []byte) error { return os.WriteFile(filepath.Join(c.static, name), data, 0o666) }
-	if err := errors.Join(write(manifestName, list), write("index.html", page), write("worker.js", worker), write(simulatorName, packed)); err != nil {
+	err = errors.Join(write(simulatorName, packed), write("worker.js", worker), write(manifestName, list), write("index.html", page))
+	if err != nil {
 		return err
 	}
 	fmt.Fprintf(c.out, "Wrote the playground into %s. Put that folder on any web server: a visitor loads %.1f MB.\n",
