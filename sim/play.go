@@ -25,6 +25,8 @@ const (
 	maxPlayTime   = Span(2 * time.Minute)
 	maxPlayItems  = 5000
 	maxPlayEvents = 400_000
+
+	maxBrowserEvents = 60_000 // WebAssembly would take a minute and a gigabyte for maxPlayEvents
 )
 
 // WritePlayground writes the page of parleysim play. It begins with start, or with a calm world if start is nil.
@@ -52,6 +54,8 @@ type playRequest struct {
 	Plan  string `json:"plan"` // a text, because JavaScript would round its numbers
 	Edit  *edit  `json:"edit"`
 	Patch string `json:"patch"` // of a challenge: the file in sim/mutants that this program was built with
+
+	InBrowser bool `json:"inBrowser"` // this program runs as WebAssembly
 }
 
 const repeatSavedPlan = `go test ./sim -v -plan="$PWD/plan.json"`
@@ -64,16 +68,20 @@ func Play(request []byte, without ...string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	events := uint64(maxPlayEvents)
+	if r.InBrowser {
+		events = maxBrowserEvents
+	}
 	var c Case
 	draw := report.Picture
 	if r.Patch == "" {
-		c = runPlayed(p, without)
+		c = runPlayed(p, events, without)
 	} else {
-		c = runChallenge(p, r.Patch)
+		c = runChallenge(p, events, r.Patch)
 		draw = report.ChallengePicture
 	}
-	if c.Result.Stats.Events > maxPlayEvents {
-		return nil, tooLargeToPlay("it takes more than %d events", maxPlayEvents)
+	if c.Result.Stats.Events > events {
+		return nil, tooLargeToPlay("it takes more than %d events", events)
 	}
 	if r.Edit != nil {
 		if why := r.Edit.whyNotDone(&c); why != "" {
@@ -83,12 +91,12 @@ func Play(request []byte, without ...string) ([]byte, error) {
 	return draw(&c)
 }
 
-func runPlayed(p Plan, without []string) Case {
+func runPlayed(p Plan, events uint64, without []string) Case {
 	c := Case{Tape: &Tape{}, Repro: repeatSavedPlan}
 	if len(without) > 0 {
 		c.Repro = "go run ./cmd/parleysim run --plan=plan.json --no-checker=" + strings.Join(without, ",")
 	}
-	c.Result = Options{Tape: c.Tape, Events: maxPlayEvents, Without: without}.newWorld(p).Try()
+	c.Result = Options{Tape: c.Tape, Events: events, Without: without}.newWorld(p).Try()
 	return c
 }
 

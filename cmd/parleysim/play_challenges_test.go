@@ -151,6 +151,15 @@ func TestChallengesSayWhatTheyNeed(t *testing.T) {
 	}
 }
 
+// The simulator in a browser refuses a world that would keep it busy for long.
+func TestPlayInABrowserTakesFewerEvents(t *testing.T) {
+	tier.Nightly(t, "play")
+	const request = `{"inBrowser": true, "plan": "{\"voters\": 7, \"clients\": 64, \"chaos\": \"110s\"}"}`
+	if _, answer := postToPlay(t, startPlay(t)+"run", request); !strings.Contains(answer, "more than 60000 events") {
+		t.Errorf("%.200s", answer)
+	}
+}
+
 // --static replaces no files of others, and refuses flags that it would ignore.
 func TestPlayStaticRefusesWrongUsage(t *testing.T) {
 	dir := t.TempDir()

@@ -26,7 +26,7 @@ export async function requestRun({ plan, build, edit }, showProgress) {
   const { challenges, simulator } = await playManifest;
   const challenge = challenges.find((c) => c.name === build);
   if (build && !challenge) throw new Error(`there is no challenge ${JSON.stringify(build.slice(0, 40))}`);
-  const request = JSON.stringify({ plan, edit, patch: challenge?.patch });
+  const request = JSON.stringify({ plan, edit, patch: challenge?.patch, inBrowser: !!simulator });
   if (new Blob([request]).size > maxPlanBytes) throw new Error(planTooLarge);
   if (simulator) return playInBrowser(simulator, challenge?.patch.split('-')[0] ?? 'none', request);
   if (!challenge) return (await postToServer('run', request)).text();
