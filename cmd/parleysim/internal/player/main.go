@@ -1,0 +1,12 @@
+// Command player runs the worlds of the playground where parleysim itself cannot: with a planted bug, or in a browser.
+// parleysim play builds it from the checkout, with the bugs of all challenges grafted in. The environment variable
+// PARLEY_PLANTED turns one of them on by its id, such as M17.
+package main
+
+import "runtime/debug"
+
+func main() {
+	debug.SetGCPercent(800)         // a world is small and soon gone
+	debug.SetMemoryLimit(512 << 20) // but a browser never gets memory back
+	serve()
+}
