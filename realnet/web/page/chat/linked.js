@@ -9,7 +9,7 @@ import { parse } from './markup.js';
 import { TO_MESSAGE, forwardIn, ownHash } from './own_links.js';
 
 /**
- * @typedef {{conversation: number, seq: number, m?: Message, place?: string, isHidden?: boolean}} Link
+ * @typedef {{conversation: number, seq: number, m?: Message, place?: string, isHidden?: boolean, hasFailed?: boolean}} Link
  *   place: the name of its conversation. Without m, the message is on its way, or isHidden from this account
  */
 /**
@@ -49,10 +49,9 @@ export class LinkedMessages {
     on('erased', (isErased) => this.#renew(({ m }) => !m || isErased(m)));
     on('reconnected', () => this.#renew(() => true, keep));
     // A room that one has not joined sends no events.
-    setInterval(
-      () => document.hidden || this.#renew(({ m }) => m && !joined().some((c) => c.id === m.conversation), keep),
-      15000,
-    );
+    const isDue = (/** @type {Link} */ { m, hasFailed }) =>
+      hasFailed || (m && !joined().some((c) => c.id === m.conversation));
+    setInterval(() => document.hidden || this.#renew(isDue, keep), 15000);
   }
 
   clear = () => this.#links.clear();
@@ -90,6 +89,7 @@ export class LinkedMessages {
   /** @param {string} hash @param {Link} link */
   async #fetch(hash, link) {
     this.#links.set(hash, link);
+    link.hasFailed = false;
     try {
       const { thread: t } = await askNow({
         history: { conversation: link.conversation, after: link.seq - 1, limit: 1 },
@@ -99,6 +99,7 @@ export class LinkedMessages {
       link.isHidden = !link.m;
     } catch (error) {
       link.isHidden = /^E_NO(_SUCH|T_MEMBER)/.test(/** @type {{code: string}} */ (error).code);
+      link.hasFailed = !link.isHidden;
       if (state.online) link.m = undefined;
     }
     this.#changed();

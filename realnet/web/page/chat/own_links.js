@@ -13,8 +13,13 @@ const clusterMark = () =>
     .map((byte) => byte.charCodeAt(0).toString(16).padStart(2, '0'))
     .join('');
 
-/** wholeLink names the cluster, because a reader cannot know all its addresses. @param {string} hash */
-export const wholeLink = (hash) => new URL(`/?cluster=${clusterMark()}${hash}`, state.url).href;
+/**
+ * wholeLink names the cluster, because a reader cannot know all its addresses.
+ * Below level 10 a reader's page may be an older one, which would take such a link for a stranger's.
+ * @param {string} hash
+ */
+export const wholeLink = (hash) =>
+  new URL(state.hello.levelInForce >= 10 ? `/?cluster=${clusterMark()}${hash}` : `/${hash}`, state.url).href;
 
 /** @param {string} address */
 const originOf = (address) =>

@@ -49,6 +49,7 @@ import { audienceFor } from './audience.js';
 import { OptionList } from './list.js';
 import { Directory, byFit } from './names.js';
 
+const MAX_COPIED = 128 << 20; // bytes: a copy holds its files in memory
 const OFFERED = 5; // names; the comment stays in sight below them
 const MAX_FILES = 10; // chat.MaxFiles
 
@@ -256,8 +257,12 @@ on('erased', (isErased) => forwarding?.follow((m) => (isErased(m) ? { ...m, body
 on('changed', (c) => c.gone && forwarding?.follow((m) => (m.conversation === c.id ? { ...m, body: '' } : m)));
 
 /** fetchCopies leaves out the files that no server has. @param {Row | Message} m */
-const fetchCopies = (m) =>
-  Promise.all(filesOf(m).flatMap((f) => (f.lost ? [] : fileViews().then((views) => views.fetchCopy(f)))));
+function fetchCopies(m) {
+  const files = filesOf(m).filter((f) => !f.lost);
+  if (files.reduce((sum, f) => sum + f.size, 0) > MAX_COPIED)
+    throw new Error('Its files are too large to copy here. Download them, and send them yourself.');
+  return Promise.all(files.map(async (f) => (await fileViews()).fetchCopy(f)));
+}
 
 /** @param {string} words @param {File[]} files */
 const bodyOf = (words, files) =>
@@ -275,7 +280,8 @@ const excessOf = (body) => utf8(body).length - state.hello.policy.maxBody;
  */
 function withCopy(comment, m, files) {
   const text = textOf(m);
-  const lead = `${comment}\n> _Copy of a message from ${labelOf(m.name)}, ${shortDay(m.date)}_`.trim();
+  const author = labelOf(m.name).replace(/[[\]`*_~]+/g, ' '); // else a display name could become a link
+  const lead = `${comment}\n> _Copy of a message from ${author.trim()}, ${shortDay(m.date)}_`.trim();
   const isQuotable = blocksOf(text).every(({ kind }) => kind === 'text'); // a quote holds no code, list or table
   let whole = `${lead}\n${text && isQuotable ? text.replace(/^/gm, '> ') : text}`.trim();
   if (excessOf(bodyOf(whole.replaceAll('@', '＠'), files)) > 0 && files.length < MAX_FILES) {
