@@ -10,27 +10,17 @@ const (
 
 func (o *operation) changesBlock() bool { return o.op == opBlock || o.op == opUnblock }
 
-// noteBlocked notes whom the calls of a history may have blocked.
-func (r *record) noteBlocked(all []operation) {
-	r.blocked = map[int32]bool{}
-	for i := range all {
-		if o := &all[i]; o.op == opBlock && o.code() == "" {
-			r.blocked[o.key] = true
-		}
-	}
-}
-
-// knowsBlocks says that the history has the blocks of the account that o names. Browsers record nothing, so a history that is not
-// whole may lack a block.
-func (o *operation) knowsBlocks() bool { return o.in.whole || o.in.blocked[o.key] }
+// hasAllChanges says that no block, unblock or change of a setting is missing. Browsers record nothing, so any other history may lack
+// one, and their refusals are neither demanded nor judged there. Only the simulator writes the log's entries, and it records everybody.
+func (r *record) hasAllChanges() bool { return r.whole || len(r.entries) > 0 }
 
 // modelsBlock says that o was refused with a code about blocks, and that the specification knows when it is.
 func (o *operation) modelsBlock() bool {
 	switch o.code() {
 	case codeBlocked:
-		return o.knowsBlocks()
+		return o.in.hasAllChanges()
 	case codeNotBlocked:
-		return o.op == opUnblock
+		return o.op == opUnblock && o.in.hasAllChanges()
 	}
 	return o.code() == codeYourself && (o.op == opBlock || o.verb == RoomReport)
 }
@@ -73,19 +63,19 @@ func (sp *spec) unblock(s *state, st *step) outcome {
 	me := s.devices[st.dev].account
 	other := s.names[st.key]
 	switch {
-	case other != nobody && sp.blocks(s, me, other):
+	case other != nobody && sp.blocks(s, me, other) && (st.in.hasAllChanges() || st.code() == ""):
 		sp.setBlock(s, me, other, false)
 	case sp.seen(s, st, st.key) == nobody:
 		return outcome{code: codeNoSuchUser}
-	case st.knowsBlocks() || !st.ok():
+	case st.in.hasAllChanges() || !st.ok():
 		return outcome{code: codeNotBlocked}
 	}
 	return outcome{account: other}
 }
 
-// blocksPartner says that the caller blocks the other one of a direct conversation. A block ends with that account.
+// blocksPartner says that the caller surely blocks the other one of a direct conversation. A block ends with that account.
 func (x *roomStep) blocksPartner() bool {
-	if !x.me.blocks {
+	if !x.me.blocks || !x.st.in.hasAllChanges() {
 		return false
 	}
 	for other := range int32(len(x.s.accounts)) {

@@ -37,3 +37,29 @@ func TestUnrecordedBlockIsBelieved(t *testing.T) {
 	judgeBothWays(t, "d1 unblock bob = 12 @13", Pass, "")
 	judgeBothWays(t, "d1 send bob x ! E_BLOCKED @13", Unknown, RuleVacuous)
 }
+
+// A history that is not whole may also lack an unblock, or somebody else's block of the same account.
+func TestUnrecordedUnblockIsBelieved(t *testing.T) {
+	const talked = "d1 send bob m1 = 11,12#1 @13; d1 block bob = 12 @14;"
+	for call, want := range map[string]Verdict{
+		"d1 send bob x = 11,12#2":                           Pass,
+		"d1 room edit to=bob seq=1 body=x = 13#1":           Pass,
+		"d1 room react to=bob seq=1 body=x = 13#1":          Pass,
+		"d1 unblock bob ! E_NOT_BLOCKED":                    Unknown,
+		"d3 signup cat = 15 @15; d3 send bob x ! E_BLOCKED": Unknown,
+	} {
+		judgeBothWays(t, talked+call+" @20", want, "")
+		judgeBothWays(t, "phase whole;"+talked+call+" @20", Illegal, "")
+	}
+}
+
+// A world that ends before it has drained has all blocks all the same.
+func TestHistoryWithTheLogHasAllBlocks(t *testing.T) {
+	const calls = annAndBob + "d1 block bob = 12 @13\n"
+	if newRecord(script(t, never0, calls)).hasAllChanges() {
+		t.Error("a history of clients alone is taken for whole")
+	}
+	if !newRecord(script(t, never0, calls+"entry 11 d1 1")).hasAllChanges() {
+		t.Error("a history with the log's entries is not taken for whole")
+	}
+}

@@ -360,7 +360,7 @@ func (sp *spec) send(s *state, st *step) outcome {
 		}
 	}
 	switch {
-	case sp.blocks(s, from, to):
+	case st.in.hasAllChanges() && sp.blocks(s, from, to):
 		return outcome{code: codeBlocked}
 	case s.isTooLarge(st):
 		return outcome{code: codeTooLarge}

@@ -214,7 +214,6 @@ type record struct {
 	setsLimits            bool // a command may have set a limit of rooms
 	leastNames, leastRows uint64
 
-	blocked     map[int32]bool    // by key: a call may have blocked that name
 	firstSet    map[string]uint64 // by setting: when the first command that set it was answered
 	mostWritten map[uint64]uint64 // by id of a call: see noteWritten
 
@@ -304,7 +303,6 @@ func newRecord(h *History) *record {
 	}
 	slices.SortStableFunc(r.expires, func(a, b lapse) int { return compare(a.pos, b.pos) })
 	slices.SortFunc(r.times, func(a, b logTime) int { return compare(a.pos, b.pos) })
-	r.noteBlocked(w.all)
 	r.noteFirstSets(w.all)
 	r.keep(w.all, w.gone)
 	r.foldPosts()

@@ -113,7 +113,9 @@ func (sp *spec) set(s *state, st *step) {
 		}
 	default:
 		next.limits = next.limits.with(name, n)
-		next.settingLimits = next.settingLimits.with(name, value, n)
+		if st.in.hasAllChanges() {
+			next.settingLimits = next.settingLimits.with(name, value, n)
+		}
 	}
 	s.setSettings(next)
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // The refusals that settings cause, written from docs/operating/limits.md. A history does not say with which values its cluster was
-// founded. So each refusal is in the specification once a command of the history has set its setting.
+// founded. So each refusal is in the specification once a command has set its setting, in a history that has all changes.
 
 const (
 	setRegistration = "registration"
@@ -73,7 +73,7 @@ func (r *record) noteFirstSets(all []operation) {
 
 func (o *operation) followsSet(name string) bool {
 	first, known := o.in.firstSet[name]
-	return known && first < o.call
+	return known && first < o.call && o.in.hasAllChanges()
 }
 
 // writesText says that o sends or edits a message for a device. Servers cut the text of a post themselves.

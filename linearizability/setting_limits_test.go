@@ -40,3 +40,17 @@ func TestRefusalOfUnknownSettingIsNotJudged(t *testing.T) {
 		judgeBothWays(t, "phase whole;"+text+" @13", Unknown, RuleVacuous)
 	}
 }
+
+// A history that is not whole may lack a later change of a setting, such as one from a browser.
+func TestUnrecordedChangeOfSettingIsBelieved(t *testing.T) {
+	for text, want := range map[string]Verdict{
+		"registration=closed = @20; d3 signup cat = 99":                  Pass,
+		"registration=open = @20; d3 signup cat ! E_REGISTRATION_CLOSED": Unknown,
+		"max-body=3 = @20; d1 send bob abcd = 11,12#1":                   Pass,
+		"max-body=9 = @20; d1 send bob abcd ! E_TOO_LARGE":               Unknown,
+		"daily-bytes=9000 = @20; d1 send bob x ! E_DAILY_LIMIT":          Unknown,
+	} {
+		judgeBothWays(t, "operator admin set "+text+" @99", want, "")
+		judgeBothWays(t, "phase whole; operator admin set "+text+" @99", Illegal, "")
+	}
+}
