@@ -27,7 +27,7 @@ func (o Options) AskPorcupine(c *Case) {
 	f := c.Result.Failure
 	switch {
 	case f == nil || c.Result.History == nil || c.Result.Plan.Load != nil:
-	case f.Checker == "history" || f.Checker == check.Porcupine:
+	case slices.Contains([]string{"history", check.Porcupine, "invariant", "budget"}, f.Checker): // it would get no further
 		report.Continue(c, c)
 	default:
 		o.Without = slices.DeleteFunc(append(Checkers(), Refusals()...), func(name string) bool { return name == check.Porcupine })

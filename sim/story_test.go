@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/sim/internal/describe"
 	"parley/sim/internal/report"
 )
 
@@ -30,12 +31,12 @@ func wantAll(t *testing.T, text string, parts ...string) {
 	}
 }
 
-// A summary ends with the messages. One that waits for the servers to come back is not acknowledged while faults strike.
+// A summary ends with the messages. One that waits for the servers to come back is not acknowledged during the chaos.
 func TestSummaryEndsWithTheMessages(t *testing.T) {
 	t.Parallel()
 	r := Run(smallPlan(t, `"faults": [{"kind": "power-cut", "at": "3s", "for": "1s"}],
 		"ops": [`+lunch+`, {"op": "send", "client": 1, "to": 0, "at": "3.5s", "text": "Yes"}]`))
-	want := "messages   2 messages acknowledged, 1 of them while faults struck\n           none was lost, repeated or reordered\n"
+	want := "messages   2 messages acknowledged, 1 of them during the chaos\n           none was lost, repeated or reordered\n"
 	if text := Summary(&r, "how"); !strings.HasSuffix(text, want) || strings.Contains(text, "left out") {
 		t.Error(text)
 	}
@@ -70,6 +71,9 @@ func TestPorcupineIsAskedAfterACheckerHasFailed(t *testing.T) {
 	Options{}.AskPorcupine(&c)
 	wantAll(t, Card(&c), "FAIL durable-ack", `ada's message "Lunch?" was acknowledged, and is lost`,
 		"Porcupine finds no order for the conversation of ", `gets number 1 for "Plans?" by bob`)
+	c.KeepIDs = true
+	wantAll(t, Card(&c), `u0's message "Lunch?" was acknowledged`, "c1")
+	c.KeepIDs = false
 	picture, err := report.Picture(&c)
 	if err != nil {
 		t.Fatal(err)
@@ -149,4 +153,35 @@ func TestCardShowsEntriesWithTheSameValue(t *testing.T) {
 		return ""
 	})
 	wantAll(t, card, `which also has "lunch?": bob: send "LUNCH?" to "bob"`)
+}
+
+// A summary names the reads and messages that were skipped while their client was down.
+func TestSummaryNamesSkippedReads(t *testing.T) {
+	t.Parallel()
+	r := Run(smallPlan(t, `"faults": [{"kind": "client-crash", "on": "c0", "at": "2.5s", "for": "1s"}], "ops": [`+lunch+`,
+		{"op": "history", "client": 0, "to": 1, "at": "3s"}, {"op": "send", "client": 0, "to": 1, "at": "3.1s", "text": "Tea?"}]`))
+	wantAll(t, Summary(&r, "how"), "the read at 3s did not happen, because ada is not running", `the message "Tea?" at 3.1s was not sent`)
+}
+
+// A card says that a run goes on without checkers only if it does, and says where Porcupine's view ends.
+func TestCardSaysHowFarPorcupineHasSeen(t *testing.T) {
+	t.Parallel()
+	p := smallPlan(t, `"ops": [`+lunch+`]`)
+	c := Options{Events: 300}.Case(p)
+	Options{}.AskPorcupine(&c)
+	wantAll(t, Card(&c), "FAIL budget", "outside Porcupine finds nothing wrong in what the clients saw, until the run stopped at event 301")
+	for events, want := range map[uint64]string{300: "outside Porcupine finds", 350: "the run goes on, and Porcupine finds"} {
+		again := Options{Events: events}.Case(p)
+		report.Continue(&c, &again)
+		wantAll(t, Card(&c), want, fmt.Sprint("until the run stopped at event ", events+1))
+	}
+}
+
+// Short hashes and keys are not taken for clients.
+func TestHexIsNoName(t *testing.T) {
+	for _, text := range []string{describe.Hash([]byte{0, 0xc3}), describe.Hash([]byte{0xc3, 0x12}), describe.Value([8]byte{0xc0})} {
+		if named := WithNames(text); named != text {
+			t.Errorf("%s became %s", text, named)
+		}
+	}
 }

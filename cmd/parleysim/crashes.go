@@ -73,6 +73,6 @@ func (c *crashes) found(r *sim.Result) error {
 		}
 		repro = c.repro(&r.Pinned, c.save)
 	}
-	fmt.Fprint(c.out, c.card(r, repro))
+	printCard(c.out, c.caseOf(r, repro))
 	return said(exitNo)
 }

@@ -153,6 +153,9 @@ func TestAFailureIsACard(t *testing.T) {
 	if r.code != exitNo || !strings.HasPrefix(r.out, "FAIL durable-ack: ") || r.err != "" {
 		t.Fatalf("exit %d\n%s%s", r.code, r.out, r.err)
 	}
+	if strings.Contains(r.out, "ada") || strings.Contains(r.out, "bob") {
+		t.Errorf("a card in a pipe has first names:\n%s", r.out)
+	}
 	found := sim.Run(canary).Failure
 	until := parleysim(t, "replay", "--plan="+plan, "--until=500")
 	if until.code != exitOK || !strings.Contains(until.out, "event 500") || !strings.Contains(until.out, "n3 ") {

@@ -60,7 +60,7 @@ func (c *replayCommand) run() error {
 		fmt.Fprint(c.out, named(c.out, r.Stopped))
 	case r.Failure != nil:
 		sim.Options{}.AskPorcupine(&told)
-		fmt.Fprint(c.out, sim.Card(&told))
+		printCard(c.out, &told)
 		return said(exitNo)
 	case c.until > r.Stats.Events:
 		return usage("--until=%d: the world ends after %d events", c.until, r.Stats.Events)

@@ -3,8 +3,8 @@ package main
 import (
 	"fmt"
 	"os"
-	"slices"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -59,7 +59,7 @@ func (c *runCommand) run() error {
 		}
 	}
 	if r.Failure != nil {
-		fmt.Fprint(c.out, c.card(&r, c.repro(&p, c.plan)))
+		printCard(c.out, c.caseOf(&r, c.repro(&p, c.plan)))
 		return said(exitNo)
 	}
 	if isTerminal(c.out) {
@@ -122,15 +122,15 @@ func (c *conditions) repro(p *sim.Plan, file string) string {
 	return c.again(p)
 }
 
-// card is what is said of a world in which something was found. It is run once more, with a tape.
-func (c *conditions) card(r *sim.Result, repro string) string {
+// caseOf is what is said of a world in which something was found. It is run once more, with a tape.
+func (c *conditions) caseOf(r *sim.Result, repro string) *sim.Case {
 	told := sim.Case{Result: *r, Repro: repro, Build: build()}
 	if f := r.Failure.Checker; f != crash && f != twin {
 		told.Tape = &sim.Tape{}
 		told.Result = guarded(r.Plan, sim.Options{Tape: told.Tape, Without: c.noCheckers})
 		sim.Options{}.AskPorcupine(&told)
 	}
-	return sim.Card(&told)
+	return &told
 }
 
 // build says which program this is.

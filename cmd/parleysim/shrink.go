@@ -135,7 +135,7 @@ func (c *shrinkCommand) tell(told *sim.Case) error {
 		fmt.Fprintln(c.stdio.out, told.Result.String())
 		return nil
 	}
-	fmt.Fprint(c.stdio.out, sim.Card(told))
+	printCard(c.stdio.out, told)
 	return said(exitNo)
 }
 

@@ -111,6 +111,12 @@ func named(out io.Writer, text string) string {
 	return text
 }
 
+// printCard is like named for a card.
+func printCard(out io.Writer, told *sim.Case) {
+	told.KeepIDs = !isTerminal(out)
+	fmt.Fprint(out, sim.Card(told))
+}
+
 func (f *failure) card(out io.Writer) string {
 	plan := ""
 	if f.Plan != "" {
@@ -136,7 +142,7 @@ func (v *voice) shrunk(f *failure, s *sim.Shrunk) {
 	told := sim.Case{Tape: &sim.Tape{}, Was: s, Repro: repro, Build: build()}
 	told.Result = guarded(s.Now.Plan, sim.Options{Tape: told.Tape})
 	sim.Options{}.AskPorcupine(&told)
-	fmt.Fprint(v.out, sim.Card(&told))
+	printCard(v.out, &told)
 }
 
 // progress tells in JSON how far the fleet is, every half minute.

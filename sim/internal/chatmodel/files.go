@@ -11,6 +11,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/describe"
 )
 
 // The rows of files, and who may name and read them, by docs/using/messages.md. The checker "files" has the rules about their bytes.
@@ -306,7 +307,8 @@ func (msg *Message) filesAt(pos uint64) (list []chat.File) {
 
 func fileText(f *chat.File) string {
 	state := [...]string{"without a state", chat.FileReserved: "reserved", chat.FileStored: "stored", chat.FileLost: "lost"}[f.State]
-	return fmt.Sprintf("file %d (%q, %d bytes, sum %x, %s, %d×%d), %s", f.ID, f.Name, f.Size, f.Sum[:2], f.Type, f.Width, f.Height, state)
+	return fmt.Sprintf("file %d (%q, %d bytes, sum %s, %s, %d×%d), %s", f.ID, f.Name, f.Size, describe.Hex(f.Sum[:2]),
+		f.Type, f.Width, f.Height, state)
 }
 
 // compareFiles demands that core has changed the same rows in the same way.

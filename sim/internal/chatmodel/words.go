@@ -178,7 +178,8 @@ func (m *Model) messageText(msg *chat.Message) string {
 		unlessZero("removed by %s", msg.RemovedBy), when(msg.AuthorErased, "erased with its author"), when(msg.Program, "of a program"),
 		fmt.Sprintf("%s %d of %s by %s", cmp.Or(when(msg.Notice, "notice"), "message"), msg.Seq, m.conversationText(msg.Conversation), m.accountText(msg.Author)),
 		unlessZero("a reply to %d", msg.ReplyTo), when(msg.Placement != chat.InConversation, "in its thread"), when(msg.Placement == chat.InBoth, "and outside"),
-		fmt.Sprintf("from entry %d (time %d, date %d, chain %x)", msg.Index, msg.Time, msg.Date, msg.Chain[:2]), when(msg.Activity != nil, "with "+activityText(msg.Activity)))
+		fmt.Sprintf("from entry %d (time %d, date %d, chain %s)", msg.Index, msg.Time, msg.Date, describe.Hex(msg.Chain[:2])),
+		when(msg.Activity != nil, "with "+activityText(msg.Activity)))
 }
 
 func activityText(a *chat.Activity) string {

@@ -1,7 +1,6 @@
 package describe
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 
@@ -35,7 +34,7 @@ func value(c row.Column, v row.Value) string {
 	case len(v.Str) == len(session.DeviceID{}) && strings.Contains(c.Name, "dev"), len(v.Str) == len(session.DeviceID{}) && c.Name == "id":
 		return Device(session.DeviceID([]byte(v.Str)))
 	}
-	return cutWithChecksum(fmt.Sprintf("%x", v.Str))
+	return cutWithChecksum(Hex([]byte(v.Str)))
 }
 
 // cutWithChecksum shortens a text so that two which differ only behind the cut still look different.

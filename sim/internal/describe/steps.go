@@ -238,7 +238,7 @@ var Closings = [...]string{replica.Resume: "resume", replica.LoggedOut: "logged 
 func Device(d session.DeviceID) string { return strconv.FormatUint(binary.BigEndian.Uint64(d[:8]), 16) }
 
 // ShortDevice shows enough of a device to tell two apart.
-func ShortDevice(d session.DeviceID) string { return fmt.Sprintf("%x", d[:2]) }
+func ShortDevice(d session.DeviceID) string { return Hex(d[:2]) }
 
 // Remark says what a packet means beyond its kind, in brackets, or nothing.
 func Remark(m *replica.PeerMessage) string {

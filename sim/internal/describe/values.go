@@ -2,6 +2,7 @@ package describe
 
 import (
 	"bytes"
+	"encoding/hex"
 	"fmt"
 	"hash/crc32"
 	"reflect"
@@ -79,14 +80,23 @@ func bytesText(v reflect.Value) string {
 	if v.Kind() == reflect.Array {
 		b = bytes.TrimRight(b, "\x00")
 	}
-	return either(len(b) == 0, "none", fmt.Sprintf("%x", b))
+	return either(len(b) == 0, "none", Hex(b))
+}
+
+// Hex puts 0x before digits that would be taken for a client, such as c3, and be replaced by a first name.
+func Hex(b []byte) string {
+	text := hex.EncodeToString(b)
+	if len(b) <= 2 && strings.HasPrefix(text, "c") && strings.Trim(text[1:], "0123456789") == "" {
+		return "0x" + text
+	}
+	return text
 }
 
 // Hash shows the beginning of a hash or a key, and a checksum of all of it, because keys may differ only at their ends. It skips
 // zeros, because those of crowds are counters.
 func Hash(hash []byte) string {
 	rest := bytes.ReplaceAll(hash, []byte{0}, nil)
-	return either(len(rest) == 0, "0", fmt.Sprintf("%.3x.%s", rest, checksum(hash)))
+	return either(len(rest) == 0, "0", Hex(rest[:min(3, len(rest))])+"."+checksum(hash))
 }
 
 // checksum has five digits.

@@ -17,8 +17,18 @@ type Case struct {
 	Log    string         // where the log is; empty: nowhere
 	Build  string         // commit and Go version; empty: not known
 
+	KeepIDs bool // its card says c0 and u0, as programs expect, and not ada
+
 	unchecked *Case // the same run with the checkers off, or the case itself; nil: see Continue
 }
 
 // withNames makes a text about the run fit for people.
-func (c *Case) withNames(text string) string { return tape.Named(c.Tape, text) }
+func (c *Case) withNames(text string) string { return c.withNamesOf(c, text) }
+
+// withNamesOf is withNames for a text about another run of the plan, which may have more devices and accounts.
+func (c *Case) withNamesOf(run *Case, text string) string {
+	if c.KeepIDs {
+		return run.Tape.WithClientNames(text)
+	}
+	return tape.Named(run.Tape, text)
+}

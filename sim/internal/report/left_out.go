@@ -63,20 +63,16 @@ func faultLeftOut(r *result.Result, f plan.Fault) (text string, struck bool) {
 }
 
 func messagesLeftOut(r *result.Result) (lines []string) {
-	if r.History == nil {
-		return nil
-	}
-	calls := readMessages(r.History).calls
 	for _, op := range r.Plan.Ops {
-		late := op.At > r.Plan.Chaos
-		why := "its client was down or not signed in"
-		if late {
+		why := result.WhySkipped(r, op)
+		if op.At > r.Plan.Chaos {
 			why = fmt.Sprint("the chaos ends at ", r.Plan.Chaos)
 		}
 		switch {
-		case op.Text != "" && (late || calls[op.Text] == 0):
+		case why == "" || !op.IsTimed():
+		case op.Text != "":
 			lines = append(lines, fmt.Sprintf("the message %q at %v was not sent, because %s", describe.CutTo(op.Text, 40), op.At, why))
-		case late:
+		default:
 			lines = append(lines, fmt.Sprintf("the read at %v did not happen, because %s", op.At, why))
 		}
 	}

@@ -78,7 +78,7 @@ func messagesFate(r *result.Result) (count, fate string) {
 	count = describe.Count(len(l.sends), "message") + " acknowledged"
 	if faultsByFamily(r.Stats.Faults) != "none" {
 		early := slices.DeleteFunc(slices.Clone(l.sends), func(x exchange) bool { return l.healed != 0 && x.answer.T > l.healed })
-		count += fmt.Sprintf(", %d of them while faults struck", len(early))
+		count += fmt.Sprintf(", %d of them during the chaos", len(early))
 	}
 	switch {
 	case r.Report.Stats.Events == 0, r.Report.Verdict != lin.Pass && !r.Vacuous:
@@ -95,11 +95,11 @@ func Losses(c *Case) (lines []string) {
 	if Porcupine(c).Word != "Fail" {
 		return nil
 	}
-	c = c.seenByClients()
-	l := readMessages(c.Result.History)
+	seen := c.seenByClients()
+	l := readMessages(seen.Result.History)
 	for i := range l.sends {
 		if text := l.lossOf(i); text != "" {
-			lines = append(lines, c.withNames(describe.OneLine(text)))
+			lines = append(lines, c.withNamesOf(seen, describe.OneLine(text)))
 		}
 	}
 	return lines

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"fmt"
 	"slices"
 	"sort"
 	"strings"
@@ -22,12 +23,25 @@ type Opinion struct {
 // Continue gives a case that a checker has stopped the same run with the checkers off, in which Porcupine sees what came of the bug.
 func Continue(c, unchecked *Case) { c.unchecked = unchecked }
 
-// seenByClients is the longest run of a case.
+// seenByClients is the longest run of a case. The run without checkers is no longer if a replica breaks down at the same event.
 func (c *Case) seenByClients() *Case {
-	if c.unchecked != nil && c.unchecked.Result.History != nil {
-		return c.unchecked
+	u := c.unchecked
+	if u == nil || u.Result.History == nil || (u.isCutShort() && u.Result.Stats.Events <= c.Result.Stats.Events) {
+		return c
 	}
-	return c
+	return u
+}
+
+// isCutShort says that a run has stopped before its end, where the judge and Porcupine are asked.
+func (c *Case) isCutShort() bool {
+	r := &c.Result
+	return r.Stopped != "" || (r.Failure != nil && !failedBy(r, "history") && !failedBy(r, check.Porcupine))
+}
+
+// howFar limits Porcupine's Pass to the part of the run that it has seen. It is "" if that is all.
+func (c *Case) howFar() string {
+	seen := c.seenByClients()
+	return only(seen.isCutShort(), fmt.Sprintf(", until the run stopped at event %d", seen.Result.Stats.Events))
 }
 
 // crosschecked has Porcupine check the history of a case, as far as it goes. It is false if no client has recorded any.
@@ -40,13 +54,13 @@ func (c *Case) crosschecked() (crosscheck.Report, bool) {
 
 // Porcupine asks Porcupine about any case, also one that a checker has stopped.
 func Porcupine(c *Case) Opinion {
-	c = c.seenByClients()
-	report, ok := c.crosschecked()
+	seen := c.seenByClients()
+	report, ok := seen.crosschecked()
 	if !ok {
 		return Opinion{"Skipped", notAsked}
 	}
 	if i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }); i >= 0 {
-		return Opinion{"Fail", c.withNames(strings.Replace(report.Findings[i].Text, "after 1 operations", "after 1 operation", 1))}
+		return Opinion{"Fail", c.withNamesOf(seen, strings.Replace(report.Findings[i].Text, "after 1 operations", "after 1 operation", 1))}
 	}
 	return opinionOf(report.Counts)
 }
@@ -124,7 +138,7 @@ func (c *Case) outside(line func(label, format string, args ...any)) {
 		return
 	}
 	intro := "Porcupine"
-	if c.unchecked != c {
+	if c.seenByClients() != c {
 		intro = "with the checkers off the run goes on, and Porcupine"
 	}
 	switch o := Porcupine(c); o.Word {
@@ -133,7 +147,7 @@ func (c *Case) outside(line func(label, format string, args ...any)) {
 		line("outside", "%s finds no order for %s:", intro, object)
 		line("outside", "%s", rest)
 	case "Pass":
-		line("outside", "%s finds nothing wrong in what the clients saw", intro)
+		line("outside", "%s finds nothing wrong in what the clients saw%s", intro, c.howFar())
 	case "Unknown":
 		line("outside", "%s cannot decide: %s", intro, o.Why)
 	}

@@ -30,7 +30,7 @@ func Summary(r *result.Result, picture string) string {
 		}
 		word, why := checkersVerdict(r)
 		for _, text := range LeftOut(r) {
-			line("left out", text)
+			line("left out", tape.WithNames(text))
 		}
 		line("checkers", word+": "+why)
 		line("picture", picture)
@@ -42,7 +42,7 @@ func Summary(r *result.Result, picture string) string {
 		line("  "+tenths(time.Duration(f.At)), tape.WithNames(text))
 	}
 	for _, text := range LeftOut(r) {
-		line("left out", text)
+		line("left out", tape.WithNames(text))
 	}
 	line("network", fmt.Sprintf("lost %d of %s between servers", s.Lost, describe.Count(int(s.Packets), "packet")))
 	line("servers", fmt.Sprintf("elected a leader %s, and committed %d log entries",
@@ -154,9 +154,8 @@ func (c *Case) verdicts() []verdict {
 		last.Why = describe.OneLine(o.Why)
 		if c.seenByClients() != c {
 			last.Why = "with the checkers off, " + last.Why
-		} else if o.Word == "Pass" && !failedBy(&c.Result, "history") {
-			last.Why += ", until a checker stopped the run"
 		}
+		last.Why += only(o.Word == "Pass", c.howFar())
 	}
 	return all
 }

@@ -29,7 +29,15 @@ type Result struct {
 	Stopped string   // at Options.Until: the state of everybody
 
 	Story []string // of a plan with a Load: its faults and elections, and how long pages were away
+
+	skipped map[uint64]string // see WhySkipped
 }
+
+// SetSkipped notes by id why timed operations were skipped. It is no method, because package sim exports those of Result.
+func SetSkipped(r *Result, reasons map[uint64]string) { r.skipped = reasons }
+
+// WhySkipped says why a client could not give a timed operation, or returns "".
+func WhySkipped(r *Result, op plan.Op) string { return r.skipped[op.ID] }
 
 // Failure is the first thing that was found wrong.
 type Failure struct {

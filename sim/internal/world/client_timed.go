@@ -54,6 +54,10 @@ func (c *Client) readTimed(op plan.Op) {
 }
 
 func (c *Client) noteSkipped(op plan.Op, why string) {
+	if c.World.skipped == nil {
+		c.World.skipped = map[uint64]string{}
+	}
+	c.World.skipped[op.ID] = why
 	if o := c.World.outliner; o != nil {
 		o.Skipped = append(o.Skipped, tape.SkippedSend{Step: c.World.tape.Here(), ID: op.ID, By: tape.Client(c.Number), Why: why,
 			IsRead: op.Text == ""})

@@ -92,6 +92,7 @@ func (w *World) Result() result.Result {
 	w.trace.end(w)
 	r := result.Result{Plan: w.Plan, Pinned: w.Plan, Trace: uint64(w.trace)}
 	r.Pinned.Faults = w.pinned
+	result.SetSkipped(&r, w.skipped)
 	pinExiles(&r.Pinned, w.banished)
 	for _, c := range w.Clients[:w.Plan.Clients] {
 		r.Begun = append(r.Begun, min(c.item, len(w.Plan.Script(c.Number))))

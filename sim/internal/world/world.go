@@ -91,8 +91,9 @@ type World struct {
 	features []Feature
 	ops      map[plan.OpKind]func(*Client, *plan.Roll, plan.Op)
 	strikes  map[plan.FaultKind]strike
-	codec    Codec        // of packets; nil: a deep copy
-	pinned   []plan.Fault // that struck, and whom
+	codec    Codec             // of packets; nil: a deep copy
+	pinned   []plan.Fault      // that struck, and whom
+	skipped  map[uint64]string // why, by the id of a timed operation
 	lurking  []waitingFault
 	hunts    []hunt
 	healed   bool
