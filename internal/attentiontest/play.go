@@ -151,7 +151,9 @@ func (w *World) begin(kind, roomName, third string) {
 
 var (
 	placements = map[string]chat.Placement{"say": chat.InConversation, "reply": chat.InThread, "also": chat.InBoth}
-	levels     = map[string]chat.NotifyLevel{"everything": chat.NotifyEverything, "mentions": chat.NotifyMentions, "mute": chat.NotifyNothing}
+	levels     = map[string]chat.NotifyLevel{
+		"everything": chat.NotifyEverything, "mentions": chat.NotifyMentions, "mute": chat.NotifyNothing,
+	}
 )
 
 // happen does what a word of a story says. It gives the number of the message that is new or changed, if there is one.

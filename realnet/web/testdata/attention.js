@@ -119,7 +119,8 @@ async function sign() {
   const [chosen] = query({ showNotify: {} }).notify.levels;
   const facts = {
     me: world.me, conversations: [summary], unread, seen, drafts: [], open: 0,
-    threads: new Map(roots.map(({ conversation, seq, activity }) => [streamKey(conversation, seq), { conversation, root: seq, ...activity }])),
+    threads: new Map(roots.map(({ conversation, seq, activity }) =>
+      [streamKey(conversation, seq), { conversation, root: seq, ...activity }])),
     alertsOf: () => ALERTS[chosen?.level] ?? '',
     choiceOf: (key) => choices.find((choice) => choice.key === key)?.value ?? '',
   };

@@ -89,14 +89,17 @@ func (d *Dialogue) marksMoved(in marksMoved) (acts []Action) {
 			d.stops = map[attention.Place]uint64{}
 		}
 		d.stops[stop.Place] = stop.Seq
-		in := d.address(stop.Name)
-		if stop.Mention != 0 {
-			acts = append(acts, d.hint(`a reply in %s mentions you; \thread %[1]s %d shows its thread`, in, stop.Mention)...)
-		} else {
-			acts = append(acts, d.hint(`%s stays unread from message %d; \history %[1]s shows more, \mark read %[1]s ends that`, in, stop.Seq)...)
-		}
+		acts = append(acts, d.explain(stop)...)
 	}
 	return acts
+}
+
+func (d *Dialogue) explain(stop attention.Stop) []Action {
+	in := d.address(stop.Name)
+	if stop.Mention != 0 {
+		return d.hint(`a reply in %s mentions you; \thread %[1]s %d shows its thread`, in, stop.Mention)
+	}
+	return d.hint(`%s stays unread from message %d; \history %[1]s shows more, \mark read %[1]s ends that`, in, stop.Seq)
 }
 
 // marksByKeysEvery is how often keys move the read marks. A busy room has a new message for each of them.

@@ -175,7 +175,8 @@ var sentences = map[string]sentence{
 
 	"E_BAD_NOTIFY_SETTING": {exit.Data, "the cluster does not take that notification setting", "parley notifications shows the present ones"},
 	"E_BAD_CHOICE":         {exit.Data, "the cluster does not take that choice", "use a short key and value in ASCII"},
-	"E_TOO_MANY_CHOICES":   {exit.Refused, "this account has too many stars and saved messages", "parley saved lists the messages; parley unsave CONV NUMBER removes one"},
+	"E_TOO_MANY_CHOICES": {exit.Refused, "this account has too many stars and saved messages",
+		"parley saved lists the messages; parley unsave CONV NUMBER removes one"},
 
 	// Only devices that get pushes, such as the page, get these.
 	"E_PUSH_OFF":         {exit.Refused, "this cluster sends no pushes at present", "ask whoever runs the servers"},

@@ -75,7 +75,8 @@ func (s *stale) add(id chat.ConversationID) {
 func (m *model) refreshList() {
 	l := &m.list
 	due := m.list.stale
-	if (!due.all && !due.threads && !due.choices && len(due.ids) == 0) || !l.requests.begin() {
+	isDue := due.all || due.threads || due.choices || len(due.ids) > 0
+	if !isDue || !l.requests.begin() {
 		return
 	}
 	l.stale = stale{}
@@ -126,10 +127,12 @@ func (m *model) takeSummaries(list []chat.Summary, all bool) {
 		named[s.ID] = s.Name != ""
 	}
 	for _, c := range m.list.all {
-		switch isThere, isListed := named[c.ID]; {
+		isThere, isListed := named[c.ID]
+		wasExpected := isListed || (all && c.Member)
+		switch {
 		case c.ID == 0 && all:
 			c.Member = !chat.IsRoom(c.Name) // the servers list no conversation without a message
-		case !isThere && c.lost == nil && (isListed || (all && c.Member)):
+		case wasExpected && !isThere && c.lost == nil:
 			c.Member = false
 			m.inPanes(c.ID, (*pane).reload) // that tells whether it can be read
 		}

@@ -18,7 +18,8 @@ func (w *team) loseOps(deleted, told bool) {
 	w.room(ops).Member = false
 	if told {
 		w.down = true // the event is enough
-		w.tell(linemode.Received{Events: []event.Event{{Kind: event.KindMembership, Conversation: ops, Change: chat.RemovedEvent, Erased: deleted}}})
+		removal := event.Event{Kind: event.KindMembership, Conversation: ops, Change: chat.RemovedEvent, Erased: deleted}
+		w.tell(linemode.Received{Events: []event.Event{removal}})
 	}
 }
 

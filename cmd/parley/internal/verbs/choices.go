@@ -41,11 +41,12 @@ var choiceVerbs = []verb{
 	{use: "only-unread [on|off]", short: "Leave what is read out of your list, or show it again", group: groupList,
 		arguments: []argument{argWord}, words: []string{"on", "off"}, command: onlyUnreadCommand,
 		line: `\only-unread [on|off]`, help: "list only what is unread", section: linemode.ForList, typed: typedOnlyUnread},
-	{use: "save CONV NUMBER", short: "Save a message for later", group: groupList, arguments: oneMessage, command: messageCommand(saveMessage),
-		line: `\save N`, help: "save message N for later", section: linemode.ForList, typed: typedSave},
+	{use: "save CONV NUMBER", short: "Save a message for later", group: groupList, arguments: oneMessage,
+		command: messageCommand(saveMessage), line: `\save N`, help: "save message N for later", section: linemode.ForList,
+		typed: typedSave},
 	{use: "unsave CONV NUMBER", short: "Take a message off your saved ones", group: groupList, arguments: oneMessage,
-		command: messageCommand(unsaveMessage),
-		line:    `\unsave N`, help: "take it off the saved ones", section: linemode.ForList, typed: typedSave},
+		command: messageCommand(unsaveMessage), line: `\unsave N`, help: "take it off the saved ones", section: linemode.ForList,
+		typed: typedSave},
 	{use: "saved", short: "Print your saved messages, the last saved first", group: groupList, command: savedCommand,
 		line: `\saved`, help: "your saved messages", section: linemode.ForList, typed: typedSaved},
 }
@@ -102,8 +103,8 @@ func unstar(name string) cluster.Job {
 func closeConversation(name string) cluster.Job {
 	if chat.IsRoom(name) {
 		return func(context.Context, *cluster.Session) (cluster.JobResult, error) {
-			return cluster.JobResult{}, &problem.Error{Exit: exit.Usage, Text: "only a person or a group can be closed; mute a room, or leave it",
-				Hint: "parley room leave ROOM"}
+			return cluster.JobResult{}, &problem.Error{Exit: exit.Usage, Hint: "parley mute CONV",
+				Text: "only a person or a group can be closed; mute a room, or leave it"}
 		}
 	}
 	const text = "%s is closed until it has a new message."
@@ -253,8 +254,11 @@ func setSaved(m messageRef, saved bool) cluster.Job {
 			e, err = s.Message(ctx, id)
 			found = e.Seq != 0 && !e.Unsent()
 		}
-		if err != nil || !found {
-			return r, cmp.Or(err, error(problem.Refusal(0, string(chat.NoSuchMessage), problem.Details{Name: c.FullName(), Seq: seq}).Local()))
+		if err != nil {
+			return r, err
+		}
+		if !found {
+			return r, problem.Refusal(0, string(chat.NoSuchMessage), problem.Details{Name: c.FullName(), Seq: seq}).Local()
 		}
 		reply, err := s.Choose(ctx, attention.Save(id, saved))
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "saved", Pos: uint64(reply.Pos.Index), Seq: seq}
