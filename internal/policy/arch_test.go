@@ -240,7 +240,8 @@ var rooms = []room{
 		"realnet/loopback realnet/recording"},
 	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") +
 		"linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
-	{name: "cmd/parley/internal/linemode", ours: inParley("app attention cluster editor event exit format problem profile render safe textinput") +
+	{name: "cmd/parley/internal/linemode", ours: inParley("app attention cluster editor event exit format problem profile "+
+		"render safe textinput") +
 		"internal/onpanic core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress",
 		tests: inParley("verbs") + "core/session internal/attentiontest realnet/realnettest realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
