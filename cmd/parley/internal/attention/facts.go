@@ -147,7 +147,7 @@ func (f *Facts) GapsIn(c *chat.Summary, level chat.NotifyLevel) (gaps []Gap) {
 			gaps = append(gaps, Gap{at, m.read})
 		}
 	}
-	if CountsAll(level) {
+	if countsAll(level) {
 		add(0, conversationMark(c))
 	}
 	for _, t := range f.threads[c.ID] {

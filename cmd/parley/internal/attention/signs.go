@@ -37,8 +37,8 @@ type Lead struct {
 // Waits reports whether the conversation stands out in a list.
 func (s Sign) Waits() bool { return s.Unread+s.Mentions > 0 || s.Added }
 
-// CountsAll reports whether every message counts as unread at a level. At the others only mentions do.
-func CountsAll(level chat.NotifyLevel) bool {
+// countsAll reports whether every message counts as unread at a level. At the others only mentions do.
+func countsAll(level chat.NotifyLevel) bool {
 	return level == chat.NotifyDefault || level == chat.NotifyEverything
 }
 
@@ -60,7 +60,7 @@ func (f *Facts) SignOf(c *chat.Summary, level chat.NotifyLevel, seen Replies) Si
 		}
 	}
 	messages := 0
-	if CountsAll(level) {
+	if countsAll(level) {
 		messages, _ = f.count(c, 0, conversationMark(c))
 	}
 	replies := 0 // that messages does not count
@@ -71,7 +71,7 @@ func (f *Facts) SignOf(c *chat.Summary, level chat.NotifyLevel, seen Replies) Si
 		}
 		s.Threads++
 		replies += n
-		if CountsAll(level) {
+		if countsAll(level) {
 			replies -= inBoth
 		}
 		mentioned := slices.ContainsFunc(inThreads, func(m message) bool { return m.root == t.root })
