@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -154,7 +155,12 @@ func TestChallengesSayWhatTheyNeed(t *testing.T) {
 // The simulator in a browser refuses a world that would keep it busy for long.
 func TestPlayInABrowserTakesFewerEvents(t *testing.T) {
 	tier.Nightly(t, "play")
-	const request = `{"inBrowser": true, "plan": "{\"voters\": 7, \"clients\": 64, \"chaos\": \"110s\"}"}`
+	var ops []string
+	for i := range 1000 {
+		ops = append(ops, fmt.Sprintf(`{"id": %d, "op": "send", "client": %d}`, i+1, i%64))
+	}
+	plan := fmt.Sprintf(`{"voters": 7, "clients": 64, "chaos": "110s", "ops": [%s]}`, strings.Join(ops, ","))
+	request := fmt.Sprintf(`{"inBrowser": true, "plan": %q}`, plan)
 	if _, answer := postToPlay(t, startPlay(t)+"run", request); !strings.Contains(answer, "more than 60000 events") {
 		t.Errorf("%.200s", answer)
 	}
