@@ -206,6 +206,9 @@ func (n *intentCheck) stepped(step view.Step) {
 	if calls, ok := step.In.(replica.Calls); ok && len(calls.List) == 1 {
 		n.changeLeavesNoTrace(s, &calls.List[0])
 	}
+	if from, ok := step.In.(replica.PeerMessage); ok && from.Change != nil {
+		n.relayedChangeLeavesNoTrace(s, &from)
+	}
 }
 
 // refusalOf returns the answer "not applied" that a server's last step has given to a call, or nil.
@@ -249,10 +252,25 @@ func (n *intentCheck) changeLeavesNoTrace(s *view.Server, c *replica.Call) {
 	sent := slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
 		return p.Change != nil && p.Change.Change.Kind == change.Kind
 	})
-	before := n.k.facts[s.ID].members
-	appended := s.Leads() != 0 && before != nil && s.InForce().Index != before.Index
-	if sent || appended {
+	if sent || n.hasAppendedMembers(s) {
 		n.k.fail(ofAnswers, "n%d goes on with a change of members that it has answered \"not applied\"\nit says %s, and was asked to %s",
 			s.ID, refusal.Code, describe.Change(&change))
 	}
+}
+
+// relayedChangeLeavesNoTrace demands the same of a leader that refuses a change which a follower has passed on.
+func (n *intentCheck) relayedChangeLeavesNoTrace(s *view.Server, from *replica.PeerMessage) {
+	refused := slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
+		isAnswer := p.Changed != nil && p.To == from.From && p.Changed.Nonce == from.Change.Nonce
+		return isAnswer && p.Changed.Class == session.NotApplied && p.Changed.Code != replica.Busy
+	})
+	if refused && n.hasAppendedMembers(s) {
+		n.k.fail(ofAnswers, "n%d goes on with a change of members that it has answered \"not applied\"\nn%d had asked it to %s",
+			s.ID, from.From, describe.Change(&from.Change.Change))
+	}
+}
+
+func (n *intentCheck) hasAppendedMembers(s *view.Server) bool {
+	before := n.k.facts[s.ID].members
+	return s.Leads() != 0 && before != nil && s.InForce().Index != before.Index
 }
