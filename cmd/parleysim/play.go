@@ -147,8 +147,8 @@ func answerPlay(w http.ResponseWriter, picture []byte, err error) {
 	w.Write(picture)
 }
 
-// onlyOwnPage keeps other sites from using the port through the visitor's browser: by a request, in a frame, or under
-// a name of their own that resolves to 127.0.0.1.
+// onlyOwnPage keeps other sites from using the port through the visitor's browser: by a request, in a frame, under
+// a name of their own that resolves to 127.0.0.1, or by opening the page with a plan in its address.
 func onlyOwnPage(next http.Handler) http.Handler {
 	next = http.NewCrossOriginProtection().Handler(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -156,12 +156,14 @@ func onlyOwnPage(next http.Handler) http.Handler {
 		if err != nil {
 			host = r.Host
 		}
-		if host != "127.0.0.1" && host != "localhost" {
+		isOpenedByOthers := r.URL.Path == "/" && r.Header.Get("Sec-Fetch-Site") == "cross-site"
+		if isOpenedByOthers || (host != "127.0.0.1" && host != "localhost") {
 			http.Error(w, "open the address that parleysim play has printed", http.StatusForbidden)
 			return
 		}
 		h := w.Header()
 		h.Set("Content-Security-Policy", "frame-ancestors 'none'")
+		h.Set("Cross-Origin-Opener-Policy", "same-origin")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Cache-Control", "no-store")

@@ -206,8 +206,8 @@ func (n *intentCheck) stepped(step view.Step) {
 	if calls, ok := step.In.(replica.Calls); ok && len(calls.List) == 1 {
 		n.changeLeavesNoTrace(s, &calls.List[0])
 	}
-	if from, ok := step.In.(replica.PeerMessage); ok && from.Change != nil {
-		n.relayedChangeLeavesNoTrace(s, &from)
+	if p, ok := step.In.(replica.Peer); ok && p.Message != nil && p.Message.Change != nil {
+		n.relayedChangeLeavesNoTrace(s, p.Message)
 	}
 }
 
