@@ -3,7 +3,9 @@
 
 const PRESENT_MS = 60000; // after a key, a touch or a move of the pointer
 
-let lastSign = performance.now();
+// The page also reloads itself, as after an upgrade. So a reload is no sign of a person: the time without one goes on.
+const isReload = performance.getEntriesByType('navigation').some((entry) => Reflect.get(entry, 'type') === 'reload');
+let lastSign = isReload ? -Number(sessionStorage.getItem('idle ms') ?? Infinity) : performance.now();
 /** @type {(() => void)[]} */
 const returnListeners = [];
 
@@ -18,15 +20,16 @@ function noteSign() {
   if (!wasPresent) for (const listener of returnListeners) listener();
 }
 
-for (const type of [
-  'keydown',
-  'pointerdown',
-  'pointermove',
-  'wheel',
-  'click',
-  'input',
-  'hashchange',
-  'visibilitychange',
-])
+function keepIdleTime() {
+  try {
+    sessionStorage.setItem('idle ms', String(performance.now() - lastSign));
+  } catch {
+    // The storage is full. The next page then waits for a sign.
+  }
+}
+
+for (const type of ['keydown', 'pointerdown', 'pointermove', 'wheel', 'click', 'input', 'hashchange'])
   addEventListener(type, noteSign, { capture: true, passive: true });
 addEventListener('focus', noteSign); // only of the window, because scripts move it among the elements
+addEventListener('visibilitychange', () => document.hidden || noteSign(), { capture: true }); // a reload hides it
+addEventListener('pagehide', keepIdleTime);

@@ -11,6 +11,7 @@ import { summaryOf } from '../../chat/attachments.js';
 import { alertsOf, joined, levelOf, linkTo, pushedMessage, threadMessages } from '../../chat/conversations.js';
 import { labelOf, titleOf } from '../../chat/people.js';
 import { linkToMessage } from '../../chat/places.js';
+import { isPresent } from '../../chat/presence.js';
 import { panes } from '../../chat/routes.js';
 import { isShownIn, rootOf } from '../../chat/span.js';
 import { awaitEmoji, broadcastIn, mentions, plainText } from '../../chat/text.js';
@@ -35,7 +36,7 @@ const isPagesTurn = () => isOn() && !hasWebPush();
 const isWanted = (id) => isPagesTurn() && alertsOf(id) !== 'mute';
 
 /** @param {number} id */
-const isOpen = (id) => document.hasFocus() && state.open?.id === id;
+const isOpen = (id) => isPresent() && document.hasFocus() && state.open?.id === id;
 
 /** In a narrow window a thread covers its conversation. @param {Message} m */
 const isInSight = (m) =>
