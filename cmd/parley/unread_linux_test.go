@@ -37,3 +37,14 @@ func TestUnreadAtTerminal(t *testing.T) {
 	ada.see("Thread 2 in @bob is unread from message 3")
 	p.play([]step{{"ada", 0, "unread bob --json", `"read":1,`}, {"ada", 0, "threads", `\(1 new\)`}})
 }
+
+// A terminal lists a room to which one was added, until that is marked as read. A pipe does not.
+func TestUnreadListsAddedRoom(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	p.typesLines("bob", 0, "\\create #new\n\\invite #new ada\n", "")
+	p.play([]step{{"ada", 0, "unread", `\Aparley: nothing is unread\n\z`}})
+	p.sit("ada", "unread").see("#new  0 unread (you were added)")
+	p.sit("ada", "mark", "read", "#new").see("nothing is unread")
+	p.sit("ada", "unread").see("nothing is unread")
+}

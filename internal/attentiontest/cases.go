@@ -31,6 +31,7 @@ const (
 //	unread:N, unread-thread:N
 //	start                her client starts. Without this word, it does so at the end
 //	open, thread         she has it show the conversation, or the thread
+//	keep:N               she marks a message of the open conversation as unread
 //	key                  she presses a key
 //	away                 she leaves the client for some minutes. Its window keeps the focus
 type Case struct {
@@ -79,6 +80,9 @@ var Cases = []Case{
 	{"marked as unread stays so", direct, "say start open key unread:2 say key", Sign{Unread: 2, Personal: true}},
 	{"until the next visit", direct, "say start open key unread:2 say key open key", Sign{}},
 	{"a thread stays unread too", room, "follow reply start thread key unread-thread:2 reply key", Sign{Threads: 1, Personal: true}},
+	{"so does a reply in both that was read long ago", room, "follow also read read-thread start thread key unread:2 unread-thread:2 key",
+		Sign{Unread: 1, Threads: 1, Personal: true}},
+	{"and a message behind a mention in a thread", room, "reply@channel say start open key keep:3 thread key", Sign{Unread: 1}},
 
 	{"a star holds", room, "start star", Sign{Starred: true}},
 	{"a closed conversation leaves the list", direct, "close", Sign{Unlisted: true}},

@@ -20,6 +20,7 @@ type Client interface {
 	Hear(seq uint64, changed bool)
 	Open()
 	OpenThread()
+	MarkUnread(seq uint64)
 	PressKey()
 	WalkAway()
 	Sign() Sign
@@ -94,6 +95,10 @@ func Play(t *testing.T, c *realnettest.Cluster, start func(*testing.T, *World) C
 					act()
 					continue
 				}
+				if strings.HasPrefix(word, "keep:") {
+					ada.MarkUnread(w.seqIn(word))
+					continue
+				}
 				seq := w.happen(word)
 				ada.Hear(seq, strings.HasPrefix(word, "unsend"))
 			}
@@ -156,14 +161,20 @@ var (
 	}
 )
 
+// seqIn gives the number of the message that a word names behind its colon, or 0.
+func (w *World) seqIn(word string) uint64 {
+	_, number, _ := strings.Cut(word, ":")
+	if n, err := strconv.Atoi(number); err == nil {
+		return w.seqs[n-1]
+	}
+	return 0
+}
+
 // happen does what a word of a story says. It gives the number of the message that is new or changed, if there is one.
 func (w *World) happen(word string) uint64 {
 	word, mention, _ := strings.Cut(word, "@")
-	word, number, _ := strings.Cut(word, ":")
-	var seq uint64
-	if n, err := strconv.Atoi(number); err == nil {
-		seq = w.seqs[n-1]
-	}
+	seq := w.seqIn(word)
+	word, _, _ = strings.Cut(word, ":")
 	switch word {
 	case "say", "reply", "also":
 		text := map[string]string{"": "hello", "ada": "@" + w.Ada.Name, "channel": "@channel"}[mention]

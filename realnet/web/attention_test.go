@@ -15,10 +15,10 @@ import (
 	"parley/internal/attentiontest"
 )
 
-// attentionScript is testdata/attention.js, with the page's own code wherever that has a line "// page: FILE", or
+// attentionScript is testdata/NAME.tmpl, with the page's own code wherever that has a line "// page: FILE", or
 // "// page: FILE PATTERN" for a part of a file that otherwise needs a browser.
-func attentionScript(t *testing.T) string {
-	world, err := os.ReadFile("testdata/attention.js")
+func attentionScript(t *testing.T, name string) string {
+	world, err := os.ReadFile("testdata/" + name + ".tmpl")
 	check(t, err)
 	sources := pageSources()
 	moduleSyntax := regexp.MustCompile(`(?m)^import [^;]*;|^export `)
@@ -38,7 +38,7 @@ func attentionScript(t *testing.T) string {
 // The page reads and counts as the table says that line mode and parley tui follow too.
 func TestAttentionCases(t *testing.T) {
 	c := start(t, Config{}, attentiontest.Options()).Upgraded()
-	program, err := goja.Compile("attention.js", attentionScript(t), true)
+	program, err := goja.Compile("attention.js", attentionScript(t, "attention.js"), true)
 	check(t, err)
 	attentiontest.Play(t, c, func(t *testing.T, w *attentiontest.World) attentiontest.Client {
 		v := visit(t, c, 0)
@@ -71,6 +71,7 @@ func (s scriptTab) run(call string) goja.Value {
 }
 
 func (s scriptTab) Hear(seq uint64, _ bool) { s.run(fmt.Sprintf("hear(%d)", seq)) }
+func (s scriptTab) MarkUnread(seq uint64)   { s.run(fmt.Sprintf("keepUnread(%d)", seq)) }
 func (s scriptTab) Open()                   { s.run("show(0)") }
 func (s scriptTab) OpenThread()             { s.run("show(world.root)") }
 func (s scriptTab) PressKey()               { s.run("pressKey()") }
@@ -79,4 +80,30 @@ func (s scriptTab) WalkAway()               { s.run("walkAway()") }
 func (s scriptTab) Sign() (sign attentiontest.Sign) {
 	check(s.t, s.vm.ExportTo(s.run("sign()"), &sign))
 	return sign
+}
+
+// The page of somebody who has walked away reads nothing, and notifies of the open conversation. A reload does not change that.
+func TestPresence(t *testing.T) {
+	const there = "reads, silent"
+	const away = "keeps, notifies"
+	vm := goja.New()
+	_, err := vm.RunString(attentionScript(t, "presence.js"))
+	check(t, err)
+	for story, want := range map[string]string{
+		"navigate wait":                    there,
+		"navigate wait wait":               away,
+		"navigate wait wait reload":        away,
+		"navigate wait wait reload reload": away,
+		"navigate wait wait reload key":    there,
+		"navigate wait wait navigate":      there,
+		"navigate wait reload":             there,
+		"navigate wait reload wait":        away,
+		"reload":                           away, // by the page of a release that keeps no idle time
+	} {
+		got, err := vm.RunString(fmt.Sprintf("play(%q)", story))
+		check(t, err)
+		if got.String() != want {
+			t.Errorf("after %q: %s, want %s", story, got, want)
+		}
+	}
 }

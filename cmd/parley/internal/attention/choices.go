@@ -103,6 +103,16 @@ func Accept(s *chat.Summary) chat.SetChoice {
 	return choose(choiceKey{"opened", s.ID}.String(), true, s.Read)
 }
 
+// AcceptAll is Accept for those conversations that need it.
+func (c Choices) AcceptAll(list []chat.Summary) (accepts []chat.SetChoice) {
+	for i := range list {
+		if s := &list[i]; s.Added && !c.opened(s) {
+			accepts = append(accepts, Accept(s))
+		}
+	}
+	return accepts
+}
+
 // Save puts a message on the list of saved ones, or takes it off.
 func Save(m event.MessageID, on bool) chat.SetChoice {
 	return choose(fmt.Sprintf("saved:%d:%d", m.Conversation, m.Seq), on, 1)

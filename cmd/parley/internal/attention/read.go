@@ -6,6 +6,7 @@
 package attention
 
 import (
+	"cmp"
 	"maps"
 	"time"
 
@@ -43,7 +44,8 @@ type Place struct {
 type Reader struct {
 	visits  map[Place]*Visit
 	replies Replies
-	paused  map[chat.ConversationID]Stop // the marks that stand before a mention in a thread
+	paused  map[chat.ConversationID]Stop   // the marks that stand before a mention in a thread
+	kept    map[chat.ConversationID]uint64 // the first message that was marked as unread since the last Take
 }
 
 // Replies are those that this run has shown. A thread has no read mark for those who do not follow it.
@@ -73,6 +75,7 @@ type Stop struct {
 	Place
 	Name    string // of the conversation
 	Seq     uint64
+	Left    uint64 // so many of the conversation's last messages reach back to it, at most
 	Mention uint64 // if the message is a mention that only a thread shows: the root of that thread
 	Clear   uint64 // then: nothing but such mentions keeps the mark from this number
 }
@@ -132,6 +135,34 @@ func (r *Reader) Skip(at Place, seq uint64) {
 	v.Last = max(v.Last, seq)
 }
 
+// KeepUnread notes that the person has marked a conversation as unread from a message on. The servers cannot tell of that
+// while the mark stands further back, as it does before a mention in a thread.
+func (r *Reader) KeepUnread(from event.MessageID) {
+	id := from.Conversation
+	if r.kept == nil {
+		r.kept = map[chat.ConversationID]uint64{}
+	}
+	r.kept[id] = min(cmp.Or(r.kept[id], from.Seq), from.Seq)
+	if stop, found := r.paused[id]; found {
+		r.pause(stop)
+	}
+	if v := r.visits[Place{Conversation: id}]; v != nil {
+		maps.DeleteFunc(v.shown, func(seq uint64, _ bool) bool { return seq >= from.Seq })
+		v.skipTo = min(v.skipTo, from.Seq-1)
+	}
+}
+
+// pause notes a mark that stands before a mention. The stop may be from a batch that is older than KeepUnread.
+func (r *Reader) pause(stop Stop) {
+	if seq, found := r.kept[stop.Conversation]; found {
+		stop.Clear = min(stop.Clear, seq-1)
+	}
+	if r.paused == nil {
+		r.paused = map[chat.ConversationID]Stop{}
+	}
+	r.paused[stop.Conversation] = stop
+}
+
 // Retry has a mark try again that stands before a mention, which an edit may have removed.
 func (r *Reader) Retry(id chat.ConversationID) {
 	if _, found := r.paused[id]; found {
@@ -153,6 +184,7 @@ func (r *Reader) Take() Batch {
 	}
 	b.Replies = maps.Clone(r.replies)
 	r.visits = nil
+	r.kept = nil
 	if len(r.replies) >= mostReplies {
 		r.replies = nil
 	}
@@ -173,13 +205,9 @@ func (r *Reader) Done(b Batch, stops []Stop) {
 		}
 	}
 	for _, stop := range stops {
-		if stop.Mention == 0 {
-			continue
+		if stop.Mention != 0 {
+			r.pause(stop)
 		}
-		if r.paused == nil {
-			r.paused = map[chat.ConversationID]Stop{}
-		}
-		r.paused[stop.Conversation] = stop
 	}
 }
 

@@ -94,7 +94,10 @@ func (s *Session) NotifyRules(ctx context.Context) (NotifyRules, error) {
 	return NotifyRulesOf(reply.Notify), err
 }
 
-// Signs says what waits in each of some conversations. seen may be nil.
+// mostGaps is how many histories Signs reads. For the other conversations and threads, the servers' counts stand.
+const mostGaps = 48
+
+// Signs says what waits in each of some conversations, most exactly for the first ones. seen may be nil.
 func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention.Replies) ([]attention.Sign, error) {
 	rules, err := s.NotifyRules(ctx)
 	if err != nil {
@@ -111,7 +114,8 @@ func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention
 	for i := range list {
 		gaps = append(gaps, facts.GapsIn(&list[i], rules.Level(list[i].ID))...)
 	}
-	pages, err := s.PagesOf(ctx, gaps)
+	gaps = gaps[:min(len(gaps), mostGaps)]
+	pages, _ := s.PagesOf(ctx, gaps) // where a page is missing, the servers' count stands
 	for i, g := range gaps {
 		facts.Fill(g, pages[i])
 	}
@@ -119,7 +123,7 @@ func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention
 	for i := range list {
 		signs[i] = facts.SignOf(&list[i], rules.Level(list[i].ID), seen)
 	}
-	return signs, err
+	return signs, nil
 }
 
 // threadFacts asks which threads the account follows, and which of their replies in some conversations mention it.
@@ -182,6 +186,7 @@ func (s *Session) markConversation(ctx context.Context, at attention.Place, b at
 			to = m.Seq - 1
 		}
 	}
+	stop.Left = c.Last + 1 - stop.Seq
 	if to > c.Read {
 		err = MoveMarks(ctx, s.Link, event.ReadMarks{c.ID: to})
 	}

@@ -59,6 +59,16 @@ func (s *Session) chooseAll(ctx context.Context, list []chat.SetChoice) error {
 	})
 }
 
+// AcceptRooms ends the sign of rooms to which the account was added, because a person has seen to them. A script does not.
+func (s *Session) AcceptRooms(ctx context.Context, list ...chat.Summary) {
+	if !s.Painter().People || !slices.ContainsFunc(list, func(c chat.Summary) bool { return c.Added }) {
+		return
+	}
+	if choices, err := s.ChoicesIfKept(ctx); err == nil {
+		_ = s.chooseAll(ctx, choices.AcceptAll(list)) // at worst the sign stays
+	}
+}
+
 // Message reads one message. It is zero if it is erased, or the account may not read it.
 func (s *Session) Message(ctx context.Context, m event.MessageID) (event.Event, error) {
 	reply, err := s.askQuietly(ctx, replica.History{Conversation: m.Conversation, After: m.Seq - 1, Limit: 1})

@@ -17,6 +17,8 @@ type JobResult struct {
 	Notes []string // what is not data
 	Pos   uint64   // of the command that the cluster decided; 0: the job only read
 
+	UnreadFrom event.MessageID // the job has marked a conversation as unread from this message on; zero: it has not
+
 	Failed error // why the job did only a part. It is told after the lines
 }
 

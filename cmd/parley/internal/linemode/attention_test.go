@@ -3,9 +3,11 @@
 package linemode
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,7 +18,9 @@ import (
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/internal/attentiontest"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -40,6 +44,11 @@ func TestAttentionCases(t *testing.T) {
 type deviceLink struct {
 	*attentiontest.Device
 	noLink
+}
+
+func (l deviceLink) Start(r client.Request) {
+	reply, err := l.Do(context.Background(), r.Command)
+	r.Done(client.Outcome{Reply: reply, Err: err})
 }
 
 type noLink struct{ app.Link }
@@ -94,6 +103,10 @@ func (s sitter) enter(line string) {
 func (s sitter) Open()       { s.enter(`\history ` + s.Name) }
 func (s sitter) OpenThread() { s.enter(fmt.Sprint(`\thread `, format.Address(s.Name), " ", s.Root)) }
 
+func (s sitter) MarkUnread(seq uint64) {
+	s.enter(fmt.Sprint(`\mark unread `, format.Address(s.Name), " ", seq))
+}
+
 // WalkAway has nothing to do, because line mode moves the marks only at a key.
 func (s sitter) WalkAway() {}
 
@@ -119,19 +132,75 @@ func printedMarks(d *Dialogue) (room, thread uint64) {
 	return marks[opsRoom.ID], inThreads[event.MessageID{Conversation: opsRoom.ID, Seq: 2}]
 }
 
-// Line mode says once why a conversation stays unread, and what to type.
+// Line mode says once why a conversation stays unread, and what to type. It says so again after a history that was too short.
 func TestStoppedMarkIsExplained(t *testing.T) {
 	d := atTerminal()
 	d.reading.Show(inOps(2, 5, "hi"))
 	batch := d.reading.Take()
 	at := attention.Place{Conversation: opsRoom.ID}
-	unread := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 3}}}
+	unread := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 3, Left: 30}}}
+	far := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 1, Left: mostHistory + 1}}}
 	mention := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 4, Mention: 2, Clear: 5}}}
 	play(t, d, []exchange{
-		{unread, `-- #ops stays unread from message 3; \history #ops shows more, \mark read #ops ends that`, ""},
+		{unread, `-- #ops stays unread from message 3; \history #ops 30 shows it, \mark read #ops ends that`, ""},
 		{unread, "", ""},
+	})
+	d.pastWith(&past{"#ops", []event.Event{inOps(2, 5, "hi")}})
+	play(t, d, []exchange{
+		{unread, `-- #ops stays unread from message 3; \history #ops 30 shows it, \mark read #ops ends that`, ""},
+		{far, `-- #ops stays unread from message 1; \mark read #ops ends that, or: parley unread '#ops' --show`, ""},
 		{mention, `-- a reply in #ops mentions you; \thread #ops 2 shows its thread`, ""},
 	})
+}
+
+// Messages that a catch-up leaves out stay unread, and so do those before them.
+func TestLeftOutMessagesStayUnread(t *testing.T) {
+	d := atTerminal()
+	skipped := inOps(2, 10, "")
+	skipped.Kind = event.KindSkipped
+	skipped.To = 19
+	d.step(came{skipped})
+	d.step(came{inOps(2, 20, "hi")})
+	v := d.reading.Take().Visits[attention.Place{Conversation: opsRoom.ID}]
+	for _, read := range []uint64{4, 9} {
+		if to := v.Passes(read); to != read {
+			t.Errorf("the mark goes from %d to %d", read, to)
+		}
+	}
+}
+
+// withoutHistory is a link that counts the queries of a history. It fails them, or finds nothing.
+type withoutHistory struct {
+	noLink
+	asked *atomic.Int64
+	err   error
+}
+
+func (l withoutHistory) Ask(_ context.Context, q replica.Query, _ bool) (replica.Reply, error) {
+	if h, isHistory := q.(replica.History); isHistory && h.WithoutReplies {
+		l.asked.Add(1)
+		return replica.Reply{}, l.err
+	}
+	return replica.Reply{}, nil
+}
+
+// Counting what waits reads only a few histories. For the rest, and after a failure, the servers' counts stand.
+func TestCountingReadsFewHistories(t *testing.T) {
+	list := make([]chat.Summary, 2000)
+	for i := range list {
+		list[i] = chat.Summary{ID: chat.ConversationID(i + 1), Name: "#ops", Member: true, Last: 3, Unread: 3}
+	}
+	for _, failure := range []error{nil, io.EOF} {
+		link := withoutHistory{asked: new(atomic.Int64), err: failure}
+		s := &cluster.Session{App: &app.App{}, Profile: &profile.Profile{Device: &profile.Device{}}, Link: link}
+		signs, err := s.Signs(t.Context(), list, nil)
+		if err != nil || signs[0].Unread != 3 || signs[1999].Unread != 3 {
+			t.Errorf("with the failure %v, the counts are wrong: %v", failure, err)
+		}
+		if n := link.asked.Load(); n == 0 || n > 50 {
+			t.Errorf("with the failure %v, %d histories are read", failure, n)
+		}
+	}
 }
 
 // What was shown is marked at the next key, if no server has answered.

@@ -77,13 +77,16 @@ func (d *Dialogue) Send(c Call) []Action {
 	return d.writeOnce(d.draftTo, text)
 }
 
+// mostHistory is how many messages \history shows at most.
+const mostHistory = 1000
+
 // History is \history [NAME] [N].
 func (d *Dialogue) History(c Call) []Action {
 	ask := showPast{with: d.to, limit: 20}
 	named := false
 	for _, word := range strings.Fields(c.Rest) {
 		if n, err := strconv.Atoi(word); err == nil && n > 0 && ask.with != "" {
-			ask.limit = min(n, 1000)
+			ask.limit = min(n, mostHistory)
 			continue
 		}
 		if named {

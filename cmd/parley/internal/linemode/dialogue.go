@@ -60,6 +60,7 @@ type Dialogue struct {
 	rooms    map[string]bool // that were on the screen, in lower case
 
 	reading    attention.Reader                  // what was shown, and is not marked as read yet; the shell takes it
+	unreadFrom event.MessageID                   // the last cluster.JobResult.UnreadFrom; a screen takes it for its view
 	stops      map[attention.Place]uint64        // where a read mark has stopped short, as it was told last
 	activities map[event.MessageID]chat.Activity // the newest that have come or were shown
 	told       []uint64                          // positions of the commands whose results jobs have shown

@@ -1,6 +1,7 @@
 package linemode
 
 import (
+	"fmt"
 	"maps"
 	"time"
 
@@ -16,8 +17,6 @@ import (
 func (d *Dialogue) noteShown(e *event.Event) {
 	switch {
 	case d.me == "" || e.Former:
-	case e.Kind == event.KindSkipped && !e.Erased: // its line says how to read those that are left out
-		d.reading.Skip(attention.Place{Conversation: e.Conversation}, e.To)
 	case e.Kind == event.KindEdit:
 		d.reading.Retry(e.Conversation)
 	default:
@@ -74,7 +73,7 @@ type marksMoved struct {
 
 func (marksMoved) isInput() {}
 
-// marksMoved says once why a conversation stays unread, although its newest messages were shown.
+// marksMoved says why a conversation stays unread, although its newest messages were shown: once, and after each history.
 func (d *Dialogue) marksMoved(in marksMoved) (acts []Action) {
 	if in.err != nil { // people are told of an outage anyway, and the next key tries again
 		d.reading.PutBack(in.batch)
@@ -99,7 +98,11 @@ func (d *Dialogue) explain(stop attention.Stop) []Action {
 	if stop.Mention != 0 {
 		return d.hint(`a reply in %s mentions you; \thread %[1]s %d shows its thread`, in, stop.Mention)
 	}
-	return d.hint(`%s stays unread from message %d; \history %[1]s shows more, \mark read %[1]s ends that`, in, stop.Seq)
+	if stop.Left > mostHistory {
+		return d.shellHint(fmt.Sprintf(`%s stays unread from message %d; \mark read %[1]s ends that, or: parley unread '%[1]s' --show`,
+			in, stop.Seq))
+	}
+	return d.hint(`%s stays unread from message %d; \history %[1]s %[3]d shows it, \mark read %[1]s ends that`, in, stop.Seq, stop.Left)
 }
 
 // marksByKeysEvery is how often keys move the read marks. A busy room has a new message for each of them.

@@ -152,6 +152,10 @@ func (d *Dialogue) jobDone(in jobDone) []Action {
 		acts = append(acts, note{d.withSlashes(text)})
 	}
 	acts = append(acts, d.failure(in.result.Failed, "")...)
+	if from := in.result.UnreadFrom; from.Seq != 0 && d.terminal {
+		d.reading.KeepUnread(from)
+		d.unreadFrom = from
+	}
 	if in.result.Pos != 0 {
 		d.told = append(d.told, in.result.Pos)
 	}

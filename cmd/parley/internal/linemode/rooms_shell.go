@@ -31,6 +31,7 @@ func (m *shell) findRoom(ctx context.Context, line string, recall bool) roomFoun
 	found := roomFound{line: line}
 	if found.room, found.err = m.Summary(ctx, name); found.room.Member && recall && text == "" {
 		found.past, _ = m.Messages(ctx, replica.History{Conversation: found.room.ID, Latest: true, WithoutReplies: true}, 5) // one can write without
+		m.AcceptRooms(ctx, found.room)
 	}
 	return found
 }

@@ -86,6 +86,8 @@ type (
 		Moves  *Place   // where that command has moved the prompt
 		Prompt string   // a question, which waits for Answer or Interrupt
 		Secret bool
+
+		UnreadFrom event.MessageID // see cluster.JobResult
 	}
 	// Quoted names a message. Its conversation is an address, such as @bob or #ops.
 	Quoted struct {
@@ -276,6 +278,8 @@ func (s *Screen) report() {
 	case d.mode == atWork && s.running != nil:
 		p.Ends = s.running
 		s.running = nil
+		p.UnreadFrom = d.unreadFrom
+		d.unreadFrom = event.MessageID{}
 		if d.to != "" && (d.to != p.Ends.Name || d.thread.root != p.Ends.Root) {
 			p.Moves = &Place{d.to, d.toUID, d.thread.root}
 		}

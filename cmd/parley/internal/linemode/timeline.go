@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/cmd/parley/internal/attention"
 	"parley/cmd/parley/internal/editor"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
@@ -190,6 +191,7 @@ func (d *Dialogue) pastWith(p *past) []Action {
 	default:
 		acts = d.hint("the last %d messages with %s", len(p.events), with)
 	}
+	delete(d.stops, attention.Place{Conversation: p.events[0].Conversation}) // these may be too few
 	return append(acts, d.conversationLines(p.events)...)
 }
 

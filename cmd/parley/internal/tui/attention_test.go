@@ -88,6 +88,16 @@ func (w watcher) OpenThread() {
 	w.tell(answer(func() { w.m.openMessage(w.message(w.world.Root), true) }))
 }
 
+// MarkUnread does what the shell would for /mark unread.
+func (w watcher) MarkUnread(seq uint64) {
+	id := w.world.Conversation
+	if _, err := w.world.Ada.Do(w.Context(), chat.MarkRead{In: chat.Where{ID: id}, Seq: seq - 1, Back: true}); err != nil {
+		w.Fatal(err)
+	}
+	w.tell(linemode.Printed{UnreadFrom: event.MessageID{Conversation: id, Seq: seq}})
+	w.Hear(0, false)
+}
+
 func (w watcher) PressKey() { w.press("left") }
 func (w watcher) WalkAway() { w.walkAway() }
 

@@ -71,6 +71,9 @@ func (m *model) printed(p linemode.Printed) {
 	if p.Prompt != "" {
 		m.askForShell(p)
 	}
+	if p.UnreadFrom.Seq != 0 {
+		m.marks.KeepUnread(p.UnreadFrom)
+	}
 	if p.Ends != nil {
 		m.list.stale.all = true
 	}

@@ -47,6 +47,8 @@ type pane struct {
 	newAfter uint64
 	halfRead bool // it had unread messages when it was last on the screen
 
+	replies map[uint64]bool // of a thread: those that were in view during this visit
+
 	// These are set by arrange and layOutRows.
 	x, width, height int // height counts only the rows for messages
 	rows             []row
@@ -77,6 +79,7 @@ const (
 func (p *pane) enter(read uint64, hasUnread bool) {
 	p.selected = 0
 	p.read = read
+	p.replies = nil
 	p.newAfter = read
 	p.hasNew = hasUnread
 	if hasUnread {

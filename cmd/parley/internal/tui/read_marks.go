@@ -112,14 +112,22 @@ func (m *model) hasUnread(at place) bool {
 }
 
 // noteReplies reports each reply in view, wherever the thread's mark stands, because one may be a mention.
+// It looks at each once in a visit, so that one which is then marked as unread stays so.
 func (m *model) noteReplies(p *pane) {
 	view := p.inView()
 	if p.root == 0 || len(view) == 0 || !p.in.Member {
 		return
 	}
+	if p.replies == nil {
+		p.replies = map[uint64]bool{}
+	}
 	i, _ := p.index(view[0].seq)
 	for ; i < len(p.messages) && !p.endsBelowView(p.messages[i].Seq); i++ {
 		e := &p.messages[i].Event
+		if p.replies[e.Seq] {
+			continue
+		}
+		p.replies[e.Seq] = true
 		isNew := e.Seq > p.in.Read && !m.marks.Replies()[event.MessageID{Conversation: e.Conversation, Seq: e.Seq}]
 		if isNew && e.Root() != 0 && !e.Own() {
 			m.marks.ShowInThread(*e)

@@ -59,6 +59,7 @@ func (m *model) recount() {
 			l.gaps = append(l.gaps, l.facts.GapsIn(&c.Summary, l.rules.Level(c.ID))...)
 		}
 	}
+	l.gaps = l.gaps[:min(len(l.gaps), gapsAtOnce)] // one conversation may have many threads
 }
 
 func newestFirst(a, b *conversation) int { return cmp.Compare(b.LastIndex, a.LastIndex) }

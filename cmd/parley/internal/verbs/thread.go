@@ -145,7 +145,9 @@ func markThreadUnread(name string, root, seq uint64) cluster.Job {
 		back := chat.MarkThread{In: chat.Where{ID: e.Conversation}, Root: e.Root(), Seq: e.Seq - 1, Back: true}
 		reply, err := s.Decide(ctx, back, problem.Details{Name: name, Seq: e.Root()})
 		text := fmt.Sprintf("Thread %d in %s is unread from message %d.", e.Root(), s.Painter().Address(name), e.Seq)
-		return cluster.Decided(reply, nil, text), err
+		both := cluster.Decided(reply, nil, text)
+		both.UnreadFrom = r.UnreadFrom
+		return both, err
 	}
 }
 

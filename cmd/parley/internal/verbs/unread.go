@@ -173,7 +173,7 @@ func countUnread(name, threads string, seen attention.Replies) cluster.Job {
 			return r, err
 		}
 		p := s.Painter()
-		isListed := func(sign attention.Sign) bool { return name != "" || sign.Unread+sign.Mentions > 0 }
+		isListed := func(sign attention.Sign) bool { return name != "" || sign.Waits() }
 		width := 0
 		news := 0
 		for i, c := range list {
@@ -205,6 +205,9 @@ func countsText(sign attention.Sign) string {
 	}
 	if sign.Mentions >= chat.KeptNumbers {
 		text += " or more"
+	}
+	if sign.Added {
+		text += " (you were added)"
 	}
 	if sign.Muted {
 		text += " (muted)"
@@ -275,10 +278,11 @@ func showUnread(ctx context.Context, s *cluster.Session, name string) error {
 // markRead marks a conversation as read up to seq, or without a name all of them.
 func markRead(name string, seq uint64) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		list, err := listUnread(ctx, s, name)
+		list, err := listNamedOrAll(ctx, s, name)
 		if err != nil {
 			return r, err
 		}
+		s.AcceptRooms(ctx, list...)
 		list = slices.DeleteFunc(list, func(c chat.Summary) bool { return c.Unread == 0 })
 		moved := make([]cluster.JobResult, len(list))
 		if err := cluster.Together(len(list), func(i int) (err error) {
@@ -310,7 +314,9 @@ func markUnread(name string, seq uint64) cluster.Job {
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
-		return moveMark(ctx, s, c, chat.MarkRead{Seq: seq - 1, Back: true})
+		r, err := moveMark(ctx, s, c, chat.MarkRead{Seq: seq - 1, Back: true})
+		r.UnreadFrom = event.MessageID{Conversation: c.ID, Seq: seq}
+		return r, err
 	}
 }
 
