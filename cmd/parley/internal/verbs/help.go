@@ -27,11 +27,13 @@ PARLEY_PASSWORD_FILE  as --password-file
 PARLEY_COLOR          as --color
 PARLEY_HOME           replaces all directories below
 VISUAL, EDITOR        the editor that Ctrl+X opens in tui; default vi
+BROWSER               the program that opens links in tui; default: the desktop's own
 NO_COLOR              if it is set, names get no colour
 TERM                  if it is dumb, there is no colour and no editing of lines
 TZ                    the time zone of printed times, and the default one of quiet hours
 
 $XDG_CONFIG_HOME/parley/config     global flags, one "flag = value" per line
+$XDG_CONFIG_HOME/parley/tui-keys   your own keys for tui
 $XDG_STATE_HOME/parley/PROFILE/    the device (a secret), its outbox, inbox, receipts and locks,
                                    and the addresses and keys of its servers
 $XDG_STATE_HOME/parley/history     lines typed in line mode, without passwords
@@ -43,6 +45,8 @@ These variables seldom need your attention:
   LC_ALL, LC_CTYPE, LANG      the character set of the terminal
   LC_TERMINAL, TERM_PROGRAM   which terminal this is, for desktop notifications
   TMUX, STY, XTERM_VERSION    whether it is tmux, screen or xterm, for notifications and redrawing
+  DISPLAY, WAYLAND_DISPLAY    whether tui has a desktop on which to open links and files
+  SSH_CONNECTION              whether it runs on another machine than that desktop
   XDG_RUNTIME_DIR             where versions 0.1 and 0.2 look for the locks of a profile
   GOGC, GOMEMLIMIT            if one is set, the command check leaves garbage collection to Go
   PARLEY_CHECKS_APART         the command check sets it for the process in which it judges large files`
