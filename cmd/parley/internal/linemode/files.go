@@ -26,7 +26,7 @@ func (d *Dialogue) Transfer(do cluster.Job) []Action { return d.work(runTransfer
 
 // SendFiles uploads files, and then sends them with a text to where a plain line goes.
 func (d *Dialogue) SendFiles(text string, upload func(context.Context, *cluster.Session) ([]event.File, error)) []Action {
-	l := d.thread.place(pendingSend{to: d.to, uid: d.toUID}, chat.InThread)
+	l := d.thread.place(pendingSend{to: d.to, uid: d.toUID, replyTo: d.thread.replyTo}, chat.InThread)
 	return d.work(runTransfer{runJob{
 		func(ctx context.Context, s *cluster.Session) (_ cluster.JobResult, err error) {
 			l.files, err = upload(ctx, s)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"parley/cmd/parley/internal/event"
+	"parley/core/chat"
 )
 
 // Paths are read as a terminal pastes them, and the text stays as it was typed.
@@ -49,5 +50,17 @@ func TestDeclinedMessageDropsItsFiles(t *testing.T) {
 	acts := d.answerQuestion("n")
 	if _, drops := acts[len(acts)-1].(runJob); !drops {
 		t.Errorf("no is followed by %v", acts)
+	}
+}
+
+// An upload that the full screen gives a message to quote is a reply to it.
+func TestUploadQuotes(t *testing.T) {
+	d := atTerminal()
+	d.to = "#ops"
+	d.thread = thread{in: "#ops", replyTo: 3}
+	acts := d.SendFiles("hi", nil)
+	acts = acts[len(acts)-1].(runTransfer).then(d)
+	if got := acts[0].(send).letter.command(); got.ReplyTo != 3 || got.Placement != chat.InConversation {
+		t.Errorf("it sends %+v", got)
 	}
 }

@@ -56,7 +56,8 @@ type Place struct {
 // Command is a line with a verb, and where it was typed.
 type Command struct {
 	Place
-	Line string
+	Line    string
+	ReplyTo uint64 // the message that an upload quotes; 0: none
 }
 
 // What a Screen tells its view.
@@ -249,7 +250,7 @@ func (s *Screen) advance() {
 		s.queue = s.queue[1:]
 		d.to = c.Name
 		d.toUID = c.UID
-		d.thread = thread{in: c.Name, root: c.Root}
+		d.thread = thread{in: c.Name, root: c.Root, replyTo: c.ReplyTo}
 		// Only the view knows what was shown.
 		d.reading = attention.Reader{}
 		d.told = nil

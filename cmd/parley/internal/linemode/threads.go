@@ -22,6 +22,8 @@ type thread struct {
 	in    string // the conversation
 	root  uint64
 	quote *event.Quote // of the root
+
+	replyTo uint64 // outside a thread: see Command.ReplyTo
 }
 
 // place makes a message a reply in the thread, if there is one.
@@ -89,7 +91,7 @@ func (d *Dialogue) OpenThread(name, text string, placement chat.Placement, find 
 			if format.SameName(to, d.to) && d.toUID != 0 {
 				uid = d.toUID
 			}
-			found := thread{to, t.Root, root.AsQuote()}
+			found := thread{in: to, root: t.Root, quote: root.AsQuote()}
 			if text != "" {
 				return d.submit(found.place(pendingSend{to: to, uid: uid, body: text}, placement))
 			}

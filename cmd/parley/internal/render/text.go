@@ -24,7 +24,17 @@ const (
 // Text is the text of a message, to stand behind a line's beginning.
 func (p Painter) Text(body string) string { return p.text(body, false) }
 
+// A Linker gets a painted address and where it leads, and returns what stands in its place.
+type Linker func(painted, target string) string
+
+// LinkedText is Text with each link passed through link. A painter that does not format finds no links.
+func (p Painter) LinkedText(body string, link Linker) string { return p.linkedText(body, false, link) }
+
 func (p Painter) text(body string, stressed bool) string {
+	return p.linkedText(body, stressed, func(painted, _ string) string { return painted })
+}
+
+func (p Painter) linkedText(body string, stressed bool, link Linker) string {
 	if !p.formats {
 		if stressed {
 			return p.bold(safe.Text(body))
@@ -39,7 +49,7 @@ func (p Painter) text(body string, stressed bool) string {
 		case l.Kind == markup.Code:
 			rows = append(rows, codeRows(l)...)
 		case l.Kind != markup.Text || len(l.Spans) > 0 || !besideCode:
-			rows = append(rows, marker(l)+paintSpans(l.Spans, stressed))
+			rows = append(rows, marker(l)+paintSpans(l.Spans, stressed, link))
 		}
 	}
 	if first := lines[0]; len(rows) > 1 && (first.Kind != markup.Text || (len(first.Spans) == 0 && lines[1].Kind == markup.Code)) {
@@ -71,7 +81,7 @@ func marker(l markup.Line) string {
 	return ""
 }
 
-func paintSpans(spans []markup.Span, stressed bool) string {
+func paintSpans(spans []markup.Span, stressed bool, link Linker) string {
 	var b strings.Builder
 	for _, span := range spans {
 		style := ""
@@ -88,9 +98,9 @@ func paintSpans(spans []markup.Span, stressed bool) string {
 		case markup.Code:
 			b.WriteString(paint(style+codeText, span.Text))
 		case markup.Link:
-			b.WriteString(paint(style+linkText, span.Text))
+			b.WriteString(link(paint(style+linkText, span.Text), span.Target))
 		case markup.Label:
-			b.WriteString(paint(style, span.Text+" (") + paint(style+linkText, span.Target) + paint(style, ")"))
+			b.WriteString(paint(style, span.Text+" (") + link(paint(style+linkText, span.Target), span.Target) + paint(style, ")"))
 		case markup.Name:
 			b.WriteString(paint(style+nameText, span.Text))
 		case markup.Emoji:

@@ -32,7 +32,7 @@ type backend interface {
 	directory() ([]listed, error)
 	page(replica.History) (cluster.Page, error)
 	list(replica.ListKind) ([]event.Event, error)
-	search(text string) ([]event.Event, error)
+	search(text string) (Found, error)
 	mentionNotes(to, body string) []string
 	revise(in string, seq uint64, body string) error
 	react(in string, seq uint64, emoji string, remove bool) error
@@ -50,7 +50,14 @@ type backend interface {
 type Jobs struct {
 	Revise func(in string, seq uint64, body string) cluster.Job // an empty body takes the message back
 	React  func(in string, seq uint64, emoji string, remove bool) cluster.Job
-	Search func(ctx context.Context, s *cluster.Session, text string, limit int) ([]event.Event, error)
+	Search func(ctx context.Context, s *cluster.Session, text string, limit int) (Found, error)
+}
+
+// Found is what a search came to.
+type Found struct {
+	Hits   []event.Event
+	Query  replica.Search // as it was sent, with the accounts behind display names
+	Advice string         // how to find more, if there are no hits
 }
 
 // servers is the real backend.
@@ -176,7 +183,7 @@ func (b servers) list(kind replica.ListKind) ([]event.Event, error) {
 	return b.Session.ListMessages(b.ctx, replica.ListMessages{Kind: kind}, mostHits, nil)
 }
 
-func (b servers) search(text string) ([]event.Event, error) {
+func (b servers) search(text string) (Found, error) {
 	return b.jobs.Search(b.ctx, b.Session, text, mostHits)
 }
 

@@ -8,25 +8,40 @@ import (
 	"parley/cmd/parley/internal/linemode"
 )
 
-// command has line mode do a verb in the active place.
+// command has line mode do a verb in the active place. An upload is the next message, so it takes the draft's quote.
 func (m *model) command(line string) {
 	m.output = output{}
-	m.backend.Do(linemode.Command{Place: m.active.forShell(), Line: line})
+	c := linemode.Command{Place: m.active.forShell(), Line: line}
+	word, _ := linemode.CutWord(line[1:])
+	if d := m.draft(); word == "upload" && d.about != nil && !d.editing {
+		c.ReplyTo = d.about.Seq
+		d.cancel()
+	}
+	m.backend.Do(c)
 }
 
 // parseDraft tells a command from a message. Several lines are a command only if they begin with a verb, and keep a
-// doubled mark, because pasted code often begins with a slash or two.
+// doubled mark before any other word, because pasted code often begins with a slash or two.
 func (m *model) parseDraft(text string) (_ string, isCommand bool) {
 	word, _ := linemode.CutWord(text)
 	switch {
 	case strings.IndexAny(word, `\/`) != 0:
 		return text, false
-	case strings.Contains(text, "\n"):
-		return text, m.backend.IsVerb(word[1:])
+	case strings.Contains(text, "\n") && !m.backend.IsVerb(strings.TrimLeft(word, word[:1])):
+		return text, false
 	case len(word) > 1 && word[1] == word[0]:
-		return text[1:], false
+		return strings.Replace(text, word[:1], "", 1), false
 	}
 	return text, true
+}
+
+// asDraft is the inverse of parseDraft: what the field must have, so that Enter sends this text.
+func (m *model) asDraft(text string) string {
+	if sent, isCommand := m.parseDraft(text); sent == text && !isCommand {
+		return text
+	}
+	i := strings.IndexAny(text, `\/`)
+	return text[:i+1] + text[i:]
 }
 
 // ircVerbs gives the verbs for the commands of IRC that mean the same.

@@ -242,7 +242,7 @@ func (m *model) answered(a linemode.Answered) {
 		m.outgoing = slices.Delete(m.outgoing, i, i+1)
 		returns := problem.From(a.Err).Class == "rejected" && !o.withdrawn
 		if d := m.drafts[o.from]; returns && d != nil && d.Text() == "" && d.about == nil {
-			d.Set(o.Body)
+			m.returnToField(o.from, o.Send)
 		}
 		return
 	}

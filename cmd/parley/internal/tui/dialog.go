@@ -21,6 +21,8 @@ type dialog struct {
 
 	enterDoes string // for the key line, where "ok" would mislead
 
+	typingAccepts bool // typing takes the first item, and goes on in the field
+
 	height int // how many rows it keeps for items, so that the screen stays still while they change
 	items  []item
 	chosen int
@@ -96,6 +98,19 @@ func (m *model) dismiss() {
 	if d.cancelled != nil {
 		d.cancelled()
 	}
+}
+
+// takesText prepares for a typed or pasted text. It reports whether a field has the keys, and otherwise says why not.
+func (m *model) takesText() bool {
+	if d := m.dialog(); d != nil && d.typingAccepts {
+		d.chosen = 0
+		m.accept()
+	}
+	if d := m.dialog(); d != nil && (d.kind == choice || d.kind == yesOrNo) {
+		m.brief("Nothing can be typed here. " + m.keys.spelled("back") + " returns to the field.")
+		return false
+	}
+	return true
 }
 
 func (d *dialog) insert(text string) {

@@ -78,7 +78,9 @@ const mostPasted = 256 << 10
 
 func (m *model) paste(text string) {
 	text = cleanLines(text)
+	takes := m.takesText()
 	switch d := m.dialog(); {
+	case !takes:
 	case len(text) > mostPasted:
 		m.fail(linemode.TooLarge(text))
 	case d == nil:

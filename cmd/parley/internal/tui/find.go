@@ -11,7 +11,6 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/replica"
 	"parley/internal/accountname"
-	"parley/realnet/client"
 )
 
 // How many rows the lists have.
@@ -123,8 +122,13 @@ func (m *model) askForSearch() {
 		return nil
 	}
 	d.entered = func(text string) {
-		q, _ := client.ParseForgivingSearch(m.withAccountNames(text, ""), m.paint.Me, m.now) // the search itself says what is wrong
-		m.fill(d, &hits{typed: text, query: q}, "Nothing found.", func() ([]event.Event, error) { return m.backend.search(text) })
+		h := &hits{typed: text}
+		m.fill(d, h, "Nothing found.", func() ([]event.Event, error) {
+			found, err := m.backend.search(text)
+			h.query = found.Query // the model reads h only after the answer
+			h.advice = found.Advice
+			return found.Hits, err
+		})
 	}
 	m.push(d)
 	if m.hits != nil && m.hits.typed != "" {
@@ -172,6 +176,9 @@ func (m *model) fill(d *dialog, h *hits, empty string, request func() ([]event.E
 			return
 		}
 		d.note = empty
+		if h.advice != "" {
+			d.note += " " + capitalized(h.advice) + "."
+		}
 		if err != nil {
 			d.note = safe.Text(problem.From(err).Text)
 		}

@@ -20,8 +20,9 @@ type hits struct {
 	history int           // see model
 	threads bool          // each opens the thread that it begins
 
-	typed string         // the search; empty for another list
-	query replica.Search // of typed
+	typed  string         // the search; empty for another list
+	query  replica.Search // of typed
+	advice string         // see Found
 }
 
 func (m *model) hasHits() bool { return m.hits != nil && m.hits.history == m.history }

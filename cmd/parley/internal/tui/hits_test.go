@@ -23,6 +23,7 @@ func TestHitShowsItsMatch(t *testing.T) {
 		{"zeppelin", strings.Repeat("many words ", 30) + "the *Zeppelin* project", "Zeppelin"},
 		{"cafe", strings.Repeat("a line\n", 80) + "Café\n" + strings.Repeat("a line\n", 80), "Café"},
 		{"東京", strings.Repeat("今日は", 60) + "東京です", "東京"},
+		{"Nora", strings.Repeat("many words ", 30) + "ask @nq", "nq"},
 		{"builds", longLink + "/builds/1", "builds"},
 	} {
 		w := newTeam(t)
@@ -58,4 +59,11 @@ func TestKeysLeadThroughHits(t *testing.T) {
 	w.tell(linemode.Restored{})
 	w.press("esc alt+n")
 	w.sees("ship two", 0)
+}
+
+// A search without hits says how to find more.
+func TestSearchWithoutHitsGivesAdvice(t *testing.T) {
+	w := newTeam(t).start(80, 24)
+	w.press("^f zeppelin enter")
+	w.sees("Nothing found. Try fewer.", 1)
 }

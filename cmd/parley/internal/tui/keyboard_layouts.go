@@ -26,13 +26,17 @@ var keyboardLayouts = []string{
 	"ㅂㅈㄷㄱㅅㅛㅕㅑㅐㅔㅁㄴㅇㄹㅎㅗㅓㅏㅣㅋㅌㅊㅍㅠㅜㅡ", // Korean
 }
 
-// latinKey gives the key of a Latin keyboard in the place of the one that was pressed. It is 0 if that is not known.
+// signsAtLetters has the ASCII signs that Greek and Hebrew put in the places of Latin letters.
+var signsAtLetters = map[rune]rune{';': 'q', '/': 'q', '\'': 'w'}
+
+// latinKey gives the key of a Latin keyboard in the place of the one that was pressed. It is 0 if that is not known, and if the
+// key counts by its own label: Dvorak's Ctrl+' is not Ctrl+Q.
 func latinKey(k tea.Key) rune {
-	if k.BaseCode != 0 {
-		return k.BaseCode
-	}
-	if k.Code <= unicode.MaxASCII {
+	switch {
+	case k.Code <= unicode.MaxASCII && signsAtLetters[k.Code] != k.BaseCode:
 		return 0
+	case k.Code <= unicode.MaxASCII, k.BaseCode != 0:
+		return k.BaseCode
 	}
 	for _, layout := range keyboardLayouts {
 		if i := slices.Index([]rune(layout), unicode.ToLower(k.Code)); i >= 0 {
@@ -43,7 +47,8 @@ func latinKey(k tea.Key) rune {
 }
 
 // keyNames lists what a key may be meant as. Its own label comes first, so Dvorak's Ctrl+K is where its K is.
-func keyNames(k tea.Key) []string {
+// In a question a letter without Ctrl counts only as itself: the Russian word for no begins with the letter in the place of Y.
+func keyNames(k tea.Key, isQuestion bool) []string {
 	names := []string{k.Text}
 	if k.Text == "" || k.Text == " " {
 		names[0] = tea.Key{Code: unicode.ToLower(k.Code), Mod: k.Mod}.Keystroke()
@@ -56,8 +61,8 @@ func keyNames(k tea.Key) []string {
 		}
 		names = append(names, sign.Keystroke())
 	}
-	isLatinLetter := k.Code <= unicode.MaxASCII && unicode.IsLetter(k.Code)
-	if latin := latinKey(k); latin != 0 && !isLatinLetter {
+	goesByPlace := !isQuestion || k.Mod.Contains(tea.ModCtrl)
+	if latin := latinKey(k); latin != 0 && goesByPlace {
 		names = append(names, tea.Key{Code: latin, Mod: k.Mod}.Keystroke())
 	}
 	return names

@@ -43,7 +43,7 @@ func (m *model) possible() (list bindings) {
 
 func (m *model) press(k tea.KeyPressMsg) {
 	possible := m.possible()
-	for _, name := range keyNames(k.Key()) {
+	for _, name := range keyNames(k.Key(), m.scope() == inQuestion) {
 		if b := possible.of(name); b != nil {
 			b.do(m)
 			return
@@ -54,12 +54,20 @@ func (m *model) press(k tea.KeyPressMsg) {
 		m.usePlainKeys()
 	case d != nil && d.kind == yesOrNo:
 		m.dismiss()
-	case k.Text == "":
+	case k.Text != "":
+		m.typeText(k.Text)
+	}
+}
+
+func (m *model) typeText(text string) {
+	takes := m.takesText()
+	switch d := m.dialog(); {
+	case !takes:
 	case d != nil:
-		d.insert(k.Text)
+		d.insert(text)
 	default:
 		m.active.selected = 0
-		m.draft().Insert(k.Text)
+		m.draft().Insert(text)
 		m.announceTyping()
 	}
 }

@@ -98,7 +98,7 @@ func TestKeyboardLayouts(t *testing.T) {
 	}
 	for _, k := range []tea.Key{
 		{Code: 'л'}, {Code: 'Л'}, {Code: 'K'}, {Code: 'κ'}, {Code: 'ל'}, {Code: 'ن'}, {Code: 'า'}, {Code: 'ㅏ'}, {Code: 'კ'},
-		{Code: 'н', BaseCode: 'k'}, {Code: ';', BaseCode: 'k'}, {Code: 'k', BaseCode: 'v'},
+		{Code: 'н', BaseCode: 'k'}, {Code: 'k', BaseCode: 'v'},
 	} {
 		w := newTeam(t).start(80, 24)
 		k.Mod = tea.ModCtrl
@@ -108,8 +108,12 @@ func TestKeyboardLayouts(t *testing.T) {
 	w := sampleTeam(t).start(80, 24)
 	w.tell(tea.KeyPressMsg{Code: 't', BaseCode: 'k', Mod: tea.ModCtrl}) // Dvorak
 	w.sees("Go to", 0)
-	w.press("esc up ^d н л")
-	w.tell(tea.KeyPressMsg{Code: 'ф', Mod: tea.ModCtrl}, keyOf("о"))
+	w.press("esc up ^d н")
+	if len(w.did) > 0 {
+		t.Errorf("the first letter of нет agreed to %q", w.did)
+	}
+	w.press("^d")
+	w.tell(tea.KeyPressMsg{Code: 'н', Mod: tea.ModCtrl}, keyOf("л"), tea.KeyPressMsg{Code: 'ф', Mod: tea.ModCtrl}, keyOf("о"))
 	if got := w.m.draft().Text(); !slices.Equal(w.did, []string{"revise #general 4"}) || got != "ол" {
 		t.Errorf("did %q, and typed %q", w.did, got)
 	}
@@ -135,4 +139,16 @@ func TestPreviousConversationAndHiddenList(t *testing.T) {
 	w.sees("Mentions", 0)
 	w.press("alt+l")
 	w.sees("Mentions", 1)
+}
+
+// Dvorak's signs count as themselves, and those of Greek and Hebrew as the letters in their places.
+func TestSignsInThePlacesOfLetters(t *testing.T) {
+	for signAndPlace, want := range map[string]string{
+		"'q": "ctrl+'", ";z": "ctrl+;", ",w": "ctrl+,", ";q": "ctrl+; ctrl+q", "/q": "ctrl+/ ctrl+q", "'w": "ctrl+' ctrl+w",
+	} {
+		k := tea.Key{Code: rune(signAndPlace[0]), BaseCode: rune(signAndPlace[1]), Mod: tea.ModCtrl}
+		if got := strings.Join(keyNames(k, false), " "); got != want {
+			t.Errorf("%s: got %q, want %q", signAndPlace, got, want)
+		}
+	}
 }

@@ -22,22 +22,11 @@ import (
 type link struct{ shown, target string }
 
 // linksIn lists the links of a text, in order.
-func linksIn(text string) (links []link) {
+func linksIn(text string) []link {
 	if !strings.ContainsAny(text, ":.") {
 		return nil
 	}
-	for _, line := range markup.Parse(text) {
-		for _, span := range line.Spans {
-			switch {
-			case !isSafeLink(span.Target):
-			case span.Kind == markup.Label: // its target is shown behind its text
-				links = append(links, link{span.Target, span.Target})
-			default:
-				links = append(links, link{span.Text, span.Target})
-			}
-		}
-	}
-	return links
+	return slices.DeleteFunc(partsOf(text), func(l link) bool { return !isSafeLink(l.target) })
 }
 
 // isSafeLink admits the web and mail. Other schemes can start any program, and an opener takes -x for a flag.
@@ -66,28 +55,67 @@ const (
 	longestHyperlink = 2048 // terminals ignore longer ones, and each row repeats the target
 )
 
-// withHyperlinks makes the links in a painted text hyperlinks of the terminal. The id tells it which rows are one link.
-func withHyperlinks(painted string, links []link) string {
-	var b strings.Builder
-	for _, l := range links {
-		before, after, found := strings.Cut(painted, l.shown)
-		if !found {
-			continue
-		}
-		b.WriteString(before)
-		painted = after
-		if uri := l.uri(); len(uri) <= longestHyperlink {
-			id := fmt.Sprintf("id=%x", crc32.ChecksumIEEE([]byte(uri)))
-			b.WriteString(ansi.SetHyperlink(uri, id) + l.shown + linkEnd)
-		} else {
-			b.WriteString(l.shown)
-		}
+// asHyperlink makes a painted address a hyperlink of the terminal. The id tells it which rows are one link.
+func asHyperlink(painted, target string) string {
+	uri := link{target: target}.uri()
+	if !isSafeLink(target) || len(uri) > longestHyperlink {
+		return painted
 	}
-	return b.String() + painted
+	return ansi.SetHyperlink(uri, fmt.Sprintf("id=%x", crc32.ChecksumIEEE([]byte(uri)))) + painted + linkEnd
 }
 
-// linked is withHyperlinks for a safe text that is no message.
-func linked(text string) string { return withHyperlinks(text, linksIn(ansi.Strip(text))) }
+// linked adds the hyperlinks to a safe text that is shown with its marks, and may have styles. It passes over all that stands
+// before a link, because a label or code may contain the same address as part of another.
+func linked(text string) string {
+	plain := ansi.Strip(text)
+	if !strings.ContainsAny(plain, ":.") {
+		return text
+	}
+	var b strings.Builder
+	for _, part := range partsOf(plain) {
+		i := strings.Index(plain, part.shown)
+		if i < 0 {
+			break
+		}
+		plain = plain[i+len(part.shown):]
+		before, rest := cutStyled(text, i)
+		shown, rest := cutStyled(rest, len(part.shown))
+		b.WriteString(before + asHyperlink(shown, part.target))
+		text = rest
+	}
+	return b.String() + text
+}
+
+// partsOf lists what a text has between its marks, in order. Only its links have targets.
+func partsOf(text string) (parts []link) {
+	for _, line := range markup.Parse(text) {
+		if line.Kind == markup.Code {
+			parts = append(parts, link{shown: line.Marker})
+		}
+		for _, span := range line.Spans {
+			if span.Kind == markup.Label { // its target is shown behind its text
+				parts = append(parts, link{shown: span.Text}, link{span.Target, span.Target})
+			} else {
+				parts = append(parts, link{span.Text, span.Target})
+			}
+		}
+	}
+	return parts
+}
+
+// cutStyled cuts a text behind its first n bytes that are no styles.
+func cutStyled(text string, n int) (before, after string) {
+	i := 0
+	for n > 0 && i < len(text) {
+		if text[i] == '\x1b' {
+			i += sequenceSize(text[i:])
+		} else {
+			i++
+			n--
+		}
+	}
+	return text[:i], text[i:]
+}
 
 // unclosedLink is the sequence of the hyperlink that holds at the end of a text. It is empty if none does.
 func unclosedLink(text string) string {

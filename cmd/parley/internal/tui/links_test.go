@@ -109,3 +109,19 @@ func TestOpeningLinksAndFiles(t *testing.T) {
 		t.Errorf("copied %q", got)
 	}
 }
+
+// An address that is also the beginning of another, in a label or in code, is a hyperlink only in its own place.
+func TestHyperlinkStandsWhereItsLinkIs(t *testing.T) {
+	w := newTeam(t)
+	for _, text := range []string{
+		"[https://bank.com/login](https://bank.co)", "`https://bank.com/login` https://bank.co",
+		"```\nhttps://bank.com/login\n```\nhttps://bank.co",
+	} {
+		for _, painted := range []string{w.m.formatted(text), linked(text), linked(faint(text[:9]) + text[9:])} {
+			at := hyperlink.FindAllStringIndex(painted, -1)
+			if len(at) != 1 || !strings.Contains(ansi.Strip(painted[:at[0][0]]), "https://bank.com/login") {
+				t.Errorf("%q is painted as %q", text, painted)
+			}
+		}
+	}
+}

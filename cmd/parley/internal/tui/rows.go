@@ -227,8 +227,11 @@ func (m *model) body(e *event.Event) string {
 }
 
 func (m *model) formatted(text string) string {
-	painted := strings.TrimPrefix(strings.ReplaceAll(m.paint.Text(text), safe.Continuation, "\n"), "\n")
-	return withHyperlinks(painted, linksIn(text))
+	painted := strings.TrimPrefix(strings.ReplaceAll(m.paint.LinkedText(text, asHyperlink), safe.Continuation, "\n"), "\n")
+	if !m.paint.Formats() {
+		return linked(painted)
+	}
+	return painted
 }
 
 // reactions puts one's own in brackets. A space that does not break keeps each with its count.

@@ -206,7 +206,13 @@ func (w *team) note(words ...any) error {
 	return nil
 }
 
-func (w *team) Do(c linemode.Command)       { w.note(c.Name, c.Root, c.Line) }
+func (w *team) Do(c linemode.Command) {
+	if c.ReplyTo != 0 {
+		w.note("quote", c.ReplyTo)
+	}
+	w.note(c.Name, c.Root, c.Line)
+}
+
 func (w *team) Answer(text string)          { w.note("answer", text) }
 func (w *team) Interrupt()                  { w.note("interrupt") }
 func (w *team) IsVerb(word string) bool     { return word == "send" }
@@ -242,7 +248,11 @@ func (w *team) mentionNotes(_, body string) []string {
 	return nil
 }
 
-func (w *team) search(string) ([]event.Event, error) { return w.list(replica.Mentions) }
+// search finds the mentions, and knows nq as Nora.
+func (w *team) search(text string) (Found, error) {
+	list, err := w.list(replica.Mentions)
+	return Found{list, replica.Search{Words: text, Forgiving: true, Aliases: "nq Nora"}, "try fewer"}, err
+}
 
 func (w *team) list(replica.ListKind) (hits []event.Event, _ error) {
 	for _, r := range w.rooms {

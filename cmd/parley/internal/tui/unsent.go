@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/core/chat"
 )
@@ -156,11 +157,38 @@ func (m *model) withdraw(o *outgoing) {
 	if o.Placement != chat.InConversation {
 		at.root = o.ReplyTo
 	}
-	m.draftAt(at).giveBack(withoutFiles(o.Send))
 	m.saving.due = true
 	if at != m.active.place {
 		m.openPlace(at)
 	}
+	m.returnToField(at, o.Send)
+}
+
+// returnToField adds the text of a message behind what the draft has, so that Enter sends both as text, and restores its quote.
+func (m *model) returnToField(at place, c chat.Send) {
+	d := m.draftAt(at)
+	begun, _ := m.parseDraft(d.unsent())
+	d.setUnsent(m.asDraft(strings.Trim(begun+"\n"+withoutFiles(c), "\n")))
+	switch {
+	case c.ReplyTo == 0 || c.Placement != chat.InConversation:
+	case d.about == nil:
+		m.restoreQuote(at, c.ReplyTo)
+	case d.editing || d.about.Seq != c.ReplyTo:
+		m.brief("The text is back without its quote, because the field is about another message.")
+	}
+}
+
+// restoreQuote takes the message as it is now, because it may have been edited or erased. Its number stands in until it is read.
+func (m *model) restoreQuote(at place, seq uint64) {
+	d := m.draftAt(at)
+	if i, found := m.main.index(seq); found && m.main.place == at {
+		e := m.main.messages[i].Event
+		d.about = &e
+		return
+	}
+	name := fmt.Sprint("message ", seq)
+	d.about = &event.Event{Conversation: at.in.ID, Seq: seq, Names: [2]string{name, name}, Body: "…"}
+	m.checkQuote(d)
 }
 
 func (m *model) tellTooLate(o *outgoing) {
@@ -175,8 +203,9 @@ func withoutFiles(c chat.Send) string {
 }
 
 // giveBack adds a text behind what the draft has.
-func (d *draft) giveBack(text string) {
-	whole := strings.Trim(d.unsent()+"\n"+text, "\n")
+func (d *draft) giveBack(text string) { d.setUnsent(strings.Trim(d.unsent()+"\n"+text, "\n")) }
+
+func (d *draft) setUnsent(whole string) {
 	if d.editing {
 		d.before = whole
 	} else {

@@ -11,6 +11,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 )
@@ -96,16 +97,18 @@ func TestCancelledEditIsRecalled(t *testing.T) {
 func TestDroppedFile(t *testing.T) {
 	const upload = `#general 0 \upload `
 	for _, c := range []struct{ before, pasted, after, want string }{
-		{"", "/a/b.png", "enter enter", upload + "'/a/b.png'"},
-		{"", `'/a/my notes.txt' `, "enter enter", upload + "'/a/my notes.txt'"},
-		{"", `/a/my\ notes.txt /a/b.png`, "enter enter", upload + "'/a/my notes.txt' '/a/b.png'"},
-		{"", "/a/my notes.txt\r\n/a/it's", "enter enter", upload + `'/a/my notes.txt' '/a/it'"'"'s'`},
-		{"", "file:///a/my%20notes.txt", "enter enter", upload + "'/a/my notes.txt'"},
-		{"'/a/b.png'", "", "enter enter", upload + "'/a/b.png'"},
-		{"see:", "/a/b.png ", "this enter enter", upload + "'/a/b.png' -- see:this"},
+		{"", "/a/b.png", "enter down enter", upload + "'/a/b.png'"},
+		{"", `'/a/my notes.txt' `, "enter down enter", upload + "'/a/my notes.txt'"},
+		{"", `/a/my\ notes.txt /a/b.png`, "enter down enter", upload + "'/a/my notes.txt' '/a/b.png'"},
+		{"", "/a/my notes.txt\r\n/a/it's", "enter down enter", upload + `'/a/my notes.txt' '/a/it'"'"'s'`},
+		{"", "file:///a/my%20notes.txt", "enter down enter", upload + "'/a/my notes.txt'"},
+		{"'/a/b.png'", "", "enter down enter", upload + "'/a/b.png'"},
+		{"see:", "/a/b.png ", "this enter down enter", upload + "'/a/b.png' -- see:this"},
 		{"^o", "file:///a/b.png", "enter", upload + "'/a/b.png'"},
-		{"", "/a/b.png", "enter down enter", "/a/b.png"},
+		{"", "/a/b.png", "enter enter", "/a/b.png"},
 		{"", "/a/b.png", "enter esc", ""},
+		{"see:", "/a/b.png", "enter next enter", "see:/a/b.png; next"},
+		{"see:", "/a/b.png", "enter down next enter", "see:/a/b.png; next"},
 		{"", "/a/b.png", "^u hi enter", "hi"},
 		{"see:", "/a/gone.png", "enter", "see:/a/gone.png"},
 		{"/send ^j", "/a/b.png", "enter", "#general 0 /send\n/a/b.png"},
@@ -122,5 +125,59 @@ func TestDroppedFile(t *testing.T) {
 		if strings.Join(got, "; ") != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
+	}
+}
+
+// A list without a field says that it takes no text.
+func TestTypingIntoAListIsAnswered(t *testing.T) {
+	w := sampleTeam(t).start(80, 24)
+	w.press("^g x")
+	w.sees("Nothing can be typed here", 1)
+}
+
+// A withdrawn or refused text is sent again as it was, and never runs as a command.
+func TestReturnedTextIsNoCommand(t *testing.T) {
+	const withdraw = " alt+w enter y "
+	for keys, want := range map[string]string{
+		"//send enter" + withdraw:                    "/send",
+		`\\send enter` + withdraw:                    `\send`,
+		"///x enter" + withdraw:                      "//x",
+		"//x ^j y enter" + withdraw:                  "//x\ny",
+		"//send ^j y enter" + withdraw:               "/send\ny",
+		"//send enter y enter" + withdraw + withdraw: "/send\ny",
+		"y enter /send" + withdraw:                   "/send\ny",
+	} {
+		w := newTeam(t).start(80, 24)
+		w.press(keys + "enter")
+		if len(w.did) > 0 || len(w.outbox) != 1 || w.outbox[0].Body != want {
+			t.Errorf("%s: did %q, and the outbox has %+v", keys, w.did, w.outbox)
+		}
+	}
+	w := sampleTeam(t).start(80, 24)
+	w.press("up up ^r //send enter")
+	w.tell(linemode.Answered{ID: w.outbox[0].ID, Err: &problem.Error{Code: "E_BLOCKED", Class: "rejected"}})
+	w.press("enter")
+	reply := chat.Send{To: "#general", ToUID: 1, Body: "/send", ReplyTo: 3}
+	w.hasSent(reply, reply)
+}
+
+// A quote stays with its message: when that is withdrawn, and when it is a file.
+func TestQuoteStaysWithItsMessage(t *testing.T) {
+	reply := chat.Send{To: "#general", ToUID: 1, Body: "hi", ReplyTo: 3}
+	for _, away := range []string{"", "^k bob enter"} {
+		w := sampleTeam(t).start(80, 24)
+		w.press("up up ^r hi enter " + away + " alt+w enter y")
+		w.sees("@ada the log", 2)
+		w.press("enter")
+		w.hasSent(reply, reply)
+	}
+	for _, keys := range []string{"/a/b.png enter down enter", "^o '/a/b.png' enter"} {
+		w := sampleTeam(t).start(80, 24)
+		w.files = []string{"/a/b.png"}
+		w.press("up up ^r " + keys + " hi enter")
+		if !slices.Equal(w.did, []string{"quote 3", `#general 0 \upload '/a/b.png'`}) {
+			t.Errorf("%s: did %q", keys, w.did)
+		}
+		w.hasSent(chat.Send{To: "#general", ToUID: 1, Body: "hi"})
 	}
 }

@@ -87,10 +87,12 @@ func typedSearch(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 }
 
 func (request searchRequest) job(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-	hits, end, err := request.run(ctx, s)
+	found, err := request.run(ctx, s)
 	if err != nil {
 		return r, err
 	}
+	hits := found.hits
+	end := found.end
 	s.AddQuotes(ctx, hits)
 	r.AddMessages(s.Painter(), hits)
 	r.Add(end, "")

@@ -49,7 +49,14 @@ func leavesOut(q replica.Search) bool { return q.NotFrom+q.NotIn != "" || exclud
 
 func (r searchRequest) forgives() bool { return r.mode == forgiving || r.mode == forgivingIfKnown }
 
-func (r searchRequest) run(ctx context.Context, s *cluster.Session) ([]event.Event, render.SearchJSON, error) {
+// searchResult is what a search has found, and the query that was sent last.
+type searchResult struct {
+	hits  []event.Event
+	end   render.SearchJSON
+	query replica.Search
+}
+
+func (r searchRequest) run(ctx context.Context, s *cluster.Session) (searchResult, error) {
 	if r.mode == byOutput && s.Painter().People {
 		r.mode = forgivingIfKnown
 	}
@@ -59,7 +66,7 @@ func (r searchRequest) run(ctx context.Context, s *cluster.Session) ([]event.Eve
 	}
 	q, err := r.query(ctx, s, people)
 	if err != nil {
-		return nil, render.SearchJSON{}, err
+		return searchResult{}, err
 	}
 	hits, end, err := collectHits(ctx, s, q, r.limit)
 	if q.Forgiving && q.From+q.NotFrom+q.NotIn != "" && problem.HasCode(err, string(replica.BadSearch)) {
@@ -72,9 +79,9 @@ func (r searchRequest) run(ctx context.Context, s *cluster.Session) ([]event.Eve
 	if mayBeExact && problem.HasCode(err, string(replica.OlderServer)) {
 		s.Note("the server runs an older version, and finds only whole words")
 		q.Forgiving = false
-		return collectHits(ctx, s, q, r.limit)
+		hits, end, err = collectHits(ctx, s, q, r.limit)
 	}
-	return hits, end, err
+	return searchResult{hits, end, q}, err
 }
 
 func (r searchRequest) query(ctx context.Context, s *cluster.Session, people markup.Directory) (replica.Search, error) {

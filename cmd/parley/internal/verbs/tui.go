@@ -8,7 +8,6 @@ import (
 
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
@@ -83,9 +82,10 @@ func screenJobs() tui.Jobs {
 		React: func(in string, seq uint64, emoji string, remove bool) cluster.Job {
 			return react(messageRef{name: in, seq: seq}, emoji, remove)
 		},
-		Search: func(ctx context.Context, s *cluster.Session, text string, limit int) ([]event.Event, error) {
-			hits, _, err := searchRequest{text: text, limit: limit, mode: forgivingIfKnown}.run(ctx, s)
-			return hits, err
+		Search: func(ctx context.Context, s *cluster.Session, text string, limit int) (tui.Found, error) {
+			request := searchRequest{text: text, limit: limit, mode: forgivingIfKnown}
+			found, err := request.run(ctx, s)
+			return tui.Found{Hits: found.hits, Query: found.query, Advice: request.advice()}, err
 		},
 	}
 }
