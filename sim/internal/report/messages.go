@@ -48,7 +48,7 @@ func readMessages(h *lin.History) *messageLog {
 			l.healed = cmp.Or(l.healed, e.T)
 		case e.E == lin.Phase && e.Name == lin.PhaseDrained:
 			l.drained = true
-		case !known || (e.E != lin.OK && e.E != lin.Resolved) || e.Code != "" || e.Never:
+		case !known || !isSuccess(&e):
 		case call.Op == lin.OpSignup || call.Op == lin.OpLogin:
 			l.owners[call.Dev] = call.Name
 		case isSend(&call):
@@ -61,6 +61,10 @@ func readMessages(h *lin.History) *messageLog {
 		}
 	}
 	return l
+}
+
+func isSuccess(e *lin.Event) bool {
+	return (e.E == lin.OK || e.E == lin.Resolved) && e.Code == "" && !e.Never
 }
 
 func isSend(e *lin.Event) bool {
