@@ -1,6 +1,8 @@
 package check
 
 import (
+	"slices"
+
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/view"
@@ -138,8 +140,12 @@ func (k *Checks) obeyed(s *view.Server, m *raft.Message, was *raft.Status) {
 	k.Looked(ofRaft)
 	now := &s.Status.Raft
 	writes := was.Role.Kind == raft.Leader // its log grows in any step, by what had to wait until then
+	role := was.Role
+	if slices.ContainsFunc(s.Out.Notes, func(n replica.Note) bool { return n.Kind == replica.DiskStalled }) {
+		role = raft.Role{Kind: raft.Follower, Term: role.Term} // any step may be the one that notices a stall
+	}
 	switch {
-	case now.Role == was.Role && (writes || (now.Last == was.Last && now.Commit == was.Commit)):
+	case now.Role == role && (writes || (now.Last == was.Last && now.Commit == was.Commit)):
 	case m.Kind == raft.TimeoutNow:
 		k.fail(ofRaft, "n%d, in term %d, obeys n%d, whose order to stand is of term %d", s.ID, was.Role.Term, m.From, m.Term)
 	default:
