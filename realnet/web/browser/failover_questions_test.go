@@ -288,8 +288,10 @@ func TestDownloadGoesOnAtTheNextServer(t *testing.T) {
 	devtools(ada, cdpbrowser.SetDownloadBehavior, `{"behavior":"allow","downloadPath":%q,"browserContextId":%q}`,
 		saved, chromedp.FromContext(ada.ctx).BrowserContextID)
 	devtools(ada, network.EmulateNetworkConditionsByRule,
-		`{"matchedNetworkConditions":[{"urlPattern":"%s/api/files/*","latency":0,"downloadThroughput":200000,"uploadThroughput":-1}]}`, c.pageOf(1))
-	ada.is("((real) => window.fetch = (url, options) => (window.lastRange = options?.headers?.Range ?? window.lastRange, real(url, options)))(fetch)")
+		`{"matchedNetworkConditions":[{"urlPattern":"%s/api/files/*","latency":0,"downloadThroughput":200000,"uploadThroughput":-1}]}`,
+		c.pageOf(1))
+	ada.is(`((real) => window.fetch = (url, options) =>
+		(window.lastRange = options?.headers?.Range ?? window.lastRange, real(url, options)))(fetch)`)
 	ada.click("Download video.bin")
 	ada.until("/Downloading .*: [1-9]/.test(texts('#toast')[0])")
 	ada.is("trap.lost = $[0]", c.pageOf(1))

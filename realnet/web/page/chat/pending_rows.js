@@ -6,7 +6,7 @@ import { $, button, confirm, el, reconcile, theDialog } from '../lib/dom.js';
 import { on, state } from '../lib/state.js';
 import { isLoss, outage } from '../net/outage.js';
 import { explain } from '../net/refusals.js';
-import { readBox, resend, withdraw } from '../net/sender.js';
+import { isCorrectable, readBox, resend, withdraw } from '../net/sender.js';
 import { renderBrief, textOf } from './attachments.js';
 import { isWritable } from './conversations.js';
 import { asMessage } from './drafts.js';
@@ -95,7 +95,7 @@ export class PendingRows {
               (this.#host.composer || line.code ? '' : `To ${titleOf({ name: line.to ?? '' })}: `) + statusOf(line),
             quoted,
             follows: i > 0 || (Boolean(edit) && list !== this.element),
-            mayEdit: isEditable && Outbox.isCorrectable(line),
+            mayEdit: isEditable && isCorrectable(line),
           };
         });
       reconcile(
@@ -114,7 +114,7 @@ export class PendingRows {
   // lastEditable is what the key Up edits.
   lastEditable() {
     const line = this.lines.at(-1);
-    return line && Outbox.isCorrectable(line) ? asMessage(line) : undefined;
+    return line && isCorrectable(line) ? asMessage(line) : undefined;
   }
 
   /** @param {Line} line */

@@ -84,7 +84,10 @@ export class Timeline {
     this.#scroller.element.onscroll = () => this.#scrolled();
     this.#scroller.element.onkeydown = (event) =>
       void (event.key === 'Escape' ? this.composer?.focus() : this.#scroller.keyPressed(event, this.#root));
-    const observer = new ResizeObserver(() => (this.#scroller.resized() ? this.#cameBack() : this.#scrolled()));
+    const observer = new ResizeObserver(() => {
+      if (this.#view.opening) this.#showPending();
+      return this.#scroller.resized() ? this.#cameBack() : this.#scrolled();
+    });
     for (const node of [this.#scroller.element, this.#list, this.#pending.element]) observer.observe(node);
     document.addEventListener('visibilitychange', () => (document.hidden ? this.#keepPlace() : this.#cameBack()));
     document.addEventListener('close', () => this.#cameBack(), { capture: true }); // of a dialog
