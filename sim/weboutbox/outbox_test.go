@@ -293,6 +293,31 @@ func TestCorrectionKeepsFilesAndPlace(t *testing.T) {
 	}
 }
 
+// A text that its writer has deleted is not offered again, however it ends. One that is sent again keeps its former ids.
+func TestDeletedTextStaysDeleted(t *testing.T) {
+	const prelude = `const box = Outbox.empty(), session = { device: 'd', epoch: 1, index: 1, connection: 'c', ancestors: [] };
+		const attempt = () => Outbox.attempt(Object.assign(box, { checked: ['c'], due: 0 }), session, 0, []);
+		const reject = (sent, code) => Outbox.answer(box, sent, { class: 'CLASS_REJECTED', code, index: 2 }, 0);
+		Outbox.connected(box, session, 0);
+		box.next = 1;
+		Outbox.add(box, { id: 'a', text: 'a', command: { send: { body: 'a' } } }, 0);
+		const first = attempt();`
+	const describe = `;[...settled.map((s) => s.code), ...box.failed.map((l) => [l.id, ...l.formerIDs ?? []].join(' '))].join(', ')`
+	for _, c := range []struct{ name, script, want string }{
+		{"a server has applied it", `Outbox.cancel(box, 'a'); const settled = reject(attempt(), 'E_SEQ_REUSED')`, "E_UNKNOWN"},
+		{"its refusal comes late", `Outbox.cancel(box, 'a'); const settled = reject(first, 'E_NOT_MEMBER')`, "E_NOT_MEMBER"},
+		{"its device has ended", `Outbox.cancel(box, 'a'); const settled = reject(attempt(), 'E_NO_SESSION')`, "E_UNKNOWN"},
+		{"it is sent again twice", `reject(first, 'E_NOT_MEMBER'); Outbox.resend(box, 'a', 'b', 0); reject(attempt(), 'E_NOT_MEMBER');
+			Outbox.resend(box, 'b', 'c', 0); const settled = reject(attempt(), 'E_NOT_MEMBER')`, "E_NOT_MEMBER, c a b"},
+	} {
+		vm := goja.New()
+		must(vm.RunProgram(compile(source())))
+		if got := must(vm.RunString(prelude + c.script + describe)).String(); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
 // A message waits for its files without holding up other commands, and shares their fate.
 func TestMessageWithFilesIsHeld(t *testing.T) {
 	const prelude = `const box = Outbox.empty(), session = { device: 'd', epoch: 1, index: 1, connection: 'c', ancestors: [] };

@@ -232,7 +232,8 @@ func (c *cluster) askAcrossFailover(p *tab, question, mode string) {
 	p.hasNotComplained()
 }
 
-// A change whose answer is lost with its server takes effect once. A call that servers cannot recognise is not repeated.
+// A change whose answer is lost with its server takes effect once, and one that is cancelled between two servers not at all.
+// A call that servers cannot recognise is not repeated.
 func TestChangeSurvivesFailoverOnce(t *testing.T) {
 	tier.Nightly(t, "failover")
 	c, ada := startForFailover(t)
@@ -250,6 +251,18 @@ func TestChangeSurvivesFailoverOnce(t *testing.T) {
 		ada.hasNotComplained() // a second room would find its name taken
 		thaw()
 	}
+
+	ada.clicks("Find or create a room", "Create a room")
+	ada.write("[name=name]", "cancelled")
+	ada.setTrap("changeRoom", "between")
+	ada.keys("\r")
+	ada.sees("dialog form [aria-busy]", "Create")
+	ada.clickAmong("dialog button", "Close")
+	ada.sees("#toast", "It was cancelled")
+	ada.is("trap.release()")
+	ada.isOnline(true)
+	ada.outboxIsEmpty()
+	ada.is("trap.sent === 0")
 
 	ada.setTrap("tryNotify", "answer")
 	ada.is("await import('/net/sender.js').then(({ callOnce }) => void callOnce({ tryNotify: {} }).catch((e) => trap.code = e.code)) ?? true")

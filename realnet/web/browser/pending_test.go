@@ -12,6 +12,9 @@ import (
 	"parley/internal/tier"
 )
 
+// storedTarget is the message that the only stored draft edits.
+const storedTarget = "JSON.parse(localStorage[Object.keys(localStorage).find((key) => key.includes('/target '))]).edit.message"
+
 // waitsWith waits until the pane has exactly these pending texts, with commas between them.
 func (p pane) waitsWith(texts string) {
 	p.t.Helper()
@@ -149,6 +152,7 @@ func TestPendingTextIsCorrected(t *testing.T) {
 	second.draft("first")
 	ada.reloadAnew()
 	ada.composes("first", "Editing")
+	ada.is(storedTarget + ".seq === 1") // a released page asks a server for the messages after seq - 1
 	ada.lookIfAsked("pending-edit")
 	ada.press("Save")
 	second.waitsWith("first,third")
@@ -158,7 +162,7 @@ func TestPendingTextIsCorrected(t *testing.T) {
 	ada.draft("third, at last")
 	serveAgain()
 	ada.shows("first", "third")
-	ada.until("JSON.parse(localStorage[Object.keys(localStorage).find((key) => key.includes('/target '))]).edit.message.seq")
+	ada.until(storedTarget + ".index > 0")
 	ada.press("Save")
 	second.shows("first", "third, at last")
 	ada.until("texts('article > small').join() === 'edited'")
@@ -186,6 +190,87 @@ func TestTextThatHasLeftIsNotCorrected(t *testing.T) {
 	ada.composes("new", "Editing")
 	ada.press("Save")
 	ada.shows("new")
+
+	// A server applies a text after its writer has deleted it, and the answer is lost.
+	ada.outboxIsEmpty()
+	ada.is(`((send) => WebSocket.prototype.send = function (frame) {
+		if (frame.includes('"send"')) window.deliver = () => send.call(this, frame.replace(/"id":\d+/g, '"id":999999'));
+		else if (!window.holdsVoid || !frame.includes('"void"')) send.call(this, frame);
+	})(WebSocket.prototype.send), window.holdsVoid = true`)
+	ada.say("regretted")
+	ada.until("window.deliver")
+	ada.pressOn("regretted", "Delete")
+	ada.clickAmong("dialog button", "Delete")
+	ada.sees("#pending footer", "Deleting…")
+	ada.is("deliver(), true")
+	ada.sees(".body", "regretted")
+	ada.is("window.holdsVoid = false, true")
+	ada.sees("#toast", "It was sent meanwhile")
+	ada.outboxIsEmpty()
+	ada.shows("new", "regretted")
+}
+
+// Up and the jump button lead to a failed text only where that is meant. A correction follows a text that is sent again,
+// and keeps no copy of it once it is deleted.
+func TestFailedTextIsFoundAndCorrected(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	bob := c.named("bob", "Bob Berg")
+	ada := pane{open(t, c.url).signUp("ada"), "#talk"}
+	bob.createRoom("#ops", "ada")
+	ada.say("early")
+	ada.shows("early")
+	ada.outboxIsEmpty()
+	// refuse has the next text fail for a reason that does not last.
+	const refuse = `((attempt) => {
+		Outbox.attempt = (box, ...rest) => {
+			if (!box.lines[0]?.text) return attempt(box, ...rest);
+			Outbox.attempt = attempt;
+			box.failed.push({ ...box.lines.shift(), code: 'E_TOO_LARGE' });
+			return null;
+		};
+	})(Outbox.attempt), true`
+	ada.is(refuse)
+	ada.act("early", "Edit")
+	ada.say("earlier")
+	ada.sees(".messages .failed", "earlier")
+	bob.fill("#general", 40)
+	ada.sees(".body", "message 40")
+	ada.scrollsUp(300)
+	ada.click("Jump to what was not sent")
+	ada.until("document.activeElement.querySelector('.body').textContent === 'early'")
+	ada.click("Jump to latest")
+
+	ada.is(refuse)
+	ada.say("red secret")
+	ada.sees("#pending .failed", "red secret")
+	ada.do(chromedp.KeyEvent(kb.ArrowUp))
+	ada.composes("red secret", "Editing")
+	ada.press("Cancel")
+	ada.say("newer")
+	ada.sees(".body", "newer")
+	ada.do(chromedp.KeyEvent(kb.ArrowUp))
+	ada.composes("newer", "Editing")
+	ada.press("Cancel")
+
+	ada.pressOn("red secret", "Edit")
+	ada.draft("corrected")
+	ada.pressOn("red secret", "Send again")
+	ada.sees("#toast", "Save now edits it")
+	ada.press("Save")
+	ada.sees(".body", "corrected")
+
+	ada.is(refuse)
+	ada.say("other secret")
+	ada.pressOn("other secret", "Edit")
+	ada.openConversation("#ops")
+	ada.is(`await import('/net/sender.js').then(async ({ readBox, resend }) => resend((await readBox()).failed.at(-1).id)), true`)
+	ada.hasReceiptOf("other secret")
+	ada.is(`await import('/net/sender.js').then(async ({ readBox, run }) => {
+		const { conversation, seq } = (await readBox()).receipts.at(-1);
+		return run({ unsend: { in: { id: conversation }, seq } });
+	}), true`)
+	ada.hasNoCopyOf("other secret")
 }
 
 // The writer hears whom a text has not reached, and that another has failed, when they are sent: after a reload, and from elsewhere.

@@ -36,12 +36,16 @@ export const targetOf = (draft) => draft.edit?.message ?? draft.replyTo;
 /** @param {Message} m */
 export const isConfirmed = (m) => Boolean(m.pending) || confirmed.has(identity(m));
 
-/** asMessage is a text of the outbox as the target of an edit. @param {Line} line */
+/**
+ * asMessage is a text of the outbox as the target of an edit. A page of version 0.5 or earlier may find it in a draft,
+ * and asks a server for its number. So that is a valid one, and the index matches no message.
+ * @param {Line} line
+ */
 export const asMessage = ({ id, added, conversation = 0, text, words, files }) =>
   /** @type {Message} */ ({
     pending: id,
     conversation,
-    seq: 0,
+    seq: 1,
     index: 0,
     time: added,
     author: state.me.uid,
@@ -218,12 +222,15 @@ async function fetchIf(conversation, seq, isMeant) {
   return found;
 }
 
+/** hasID also goes by the ids that a text had before it was sent again. @param {Line} line @param {string} id */
+export const hasID = (line, id) => line.id === id || Boolean(line.formerIDs?.includes(id));
+
 /** fetchPending gives a text of the outbox, or the message that it has become. @param {string} id of its line */
 async function fetchPending(id) {
   const box = await readBox();
-  const line = textsIn(box).find((l) => l.id === id);
+  const line = textsIn(box).find((l) => hasID(l, id));
   if (line) return asMessage(line);
-  const receipt = box.receipts.find((r) => r.id === id);
+  const receipt = box.receipts.find((r) => hasID(r, id));
   const edit = receipt?.command?.edit;
   const [conversation, seq] = edit ? [edit.in?.id, edit.seq] : [receipt?.conversation, receipt?.seq];
   if (!receipt || !conversation || !seq) return undefined;

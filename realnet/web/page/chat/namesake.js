@@ -5,6 +5,7 @@ import { confirm, el, fill, thisDialog } from '../lib/dom.js';
 import { isRoom, state } from '../lib/state.js';
 import { ask, askNow } from '../net/connection.js';
 import { Refusal } from '../net/refusals.js';
+import { watchCancel } from '../net/sender.js';
 import { othersIn } from './people.js';
 import { day } from './text.js';
 
@@ -22,9 +23,14 @@ async function lookUp(name, query = askNow) {
   };
 }
 
-/** checkSame throws if a name has gone to another account. @param {string} name @param {number} uid */
+/**
+ * checkSame throws if a name has gone to another account, or if the user cancels before the answer.
+ * @param {string} name @param {number} uid
+ */
 export async function checkSame(name, uid) {
+  const checkCancel = watchCancel();
   if ((await lookUp(name)).uid !== uid) throw new Refusal('E_RECREATED');
+  checkCancel();
 }
 
 /**
@@ -33,7 +39,9 @@ export async function checkSame(name, uid) {
  */
 export async function grant(name, label, action) {
   const isShown = thisDialog();
+  const checkCancel = watchCancel();
   const meant = await lookUp(name);
+  checkCancel();
   if (!meant.warning) return action();
   if (!isShown()) throw new Error(`${meant.warning} Nothing was changed.`);
   return confirm(`Do you mean this ${name}?`, meant.warning, label, async () => {

@@ -2,11 +2,11 @@
 // An edit stands below the message that it changes.
 
 /** @import { Conversation, Message } from './conversations.js' */
-import { $, button, confirm, el, reconcile, theDialog } from '../lib/dom.js';
+import { $, button, confirm, el, reconcile, theDialog, toast } from '../lib/dom.js';
 import { on, state } from '../lib/state.js';
 import { isLoss, outage } from '../net/outage.js';
 import { explain } from '../net/refusals.js';
-import { isCorrectable, readBox, resend, withdraw } from '../net/sender.js';
+import { isCorrectable, outcomeOf, readBox, resend, withdraw } from '../net/sender.js';
 import { renderBrief, textOf } from './attachments.js';
 import { isWritable } from './conversations.js';
 import { asMessage } from './drafts.js';
@@ -20,6 +20,8 @@ import { renderText } from './text.js';
  * @property {{compose(kind: 'edit', m: Message): void, offerFocus(): unknown} | null} composer
  * @property {(seq: number) => Element | null} [nodeOf]
  */
+
+const SENT = 'It was sent meanwhile. You can delete it in the conversation.';
 
 /**
  * hasArrived says that the feed has brought a line's message before the outbox has its answer.
@@ -42,18 +44,21 @@ function statusOf(line) {
 
 /**
  * deletePending asks first. The text may leave while the question stands.
- * @param {string} id @param {() => unknown} agreed
+ * @param {string} id @param {() => unknown} agreed @param {() => boolean} isShown the conversation has its message
  */
-export const deletePending = (id, agreed) =>
+export const deletePending = (id, agreed, isShown = () => false) =>
   confirm(
     'Delete this text?',
     'This browser forgets it. That cannot be undone. If a server has it already, it stays in the conversation.',
     'Delete',
     async () => {
       agreed();
+      outcomeOf(id).then((code) => {
+        if (!code || (code === 'E_UNKNOWN' && isShown())) toast(SENT);
+        else if (code === 'E_UNKNOWN') toast('It may have been sent meanwhile. If so, it stands in the conversation.');
+      });
       await withdraw(id);
-      if ((await readBox()).receipts.some((r) => r.id === id))
-        throw new Error('It was sent meanwhile. You can delete it in the conversation.');
+      if ((await readBox()).receipts.some((r) => r.id === id)) throw new Error(SENT);
     },
   );
 
@@ -63,6 +68,8 @@ export class PendingRows {
   lines = [];
   /** @type {Element[]} the lists below messages */
   #below = [];
+  /** @type {Message[]} that the host shows */
+  #messages = [];
   #host;
 
   /** @param {Host} host */
@@ -107,14 +114,38 @@ export class PendingRows {
       if (rows.length === 0 && list !== this.element) list.remove();
     }
     this.lines = lines;
+    this.#messages = messages;
     this.#below = places.filter((list) => list !== this.element);
     if (hadFocus && document.activeElement === document.body) this.#host.composer?.offerFocus();
   }
 
-  // lastEditable is what the key Up edits.
-  lastEditable() {
-    const line = this.lines.at(-1);
-    return line && isCorrectable(line) ? asMessage(line) : undefined;
+  /**
+   * lastEditable is what the key Up edits: the user's last text, as it will be.
+   * @param {Message | undefined} sent the user's last message
+   */
+  lastEditable(sent) {
+    // later messages pass a text that has failed, or waits for its files
+    const isPassed = (/** @type {Line} */ { code, files, added }) =>
+      (code || files) && sent && added < Number(sent.date);
+    const texts = this.lines.filter((line) => !line.command?.edit && !isPassed(line)).sort((a, b) => a.added - b.added);
+    const edit = this.lines.findLast(({ command }) => sent && command?.edit?.seq === sent.seq);
+    const line = texts.at(-1) ?? edit;
+    return line && isCorrectable(line) ? asMessage(line) : sent;
+  }
+
+  /**
+   * jumpTarget leads to the first failed text, unless one is in sight. An edit stands at seq, and all else at the end.
+   * @param {Element} scroller
+   */
+  jumpTarget(scroller) {
+    const failed = this.lines.find((line) => line.code);
+    const isInSight = (/** @type {Element} */ row) => {
+      const [own, list] = [row, scroller].map((node) => node.getBoundingClientRect());
+      return own.bottom > list.top && own.top < list.bottom;
+    };
+    if (!failed || [...scroller.querySelectorAll('.pending > .failed')].some(isInSight))
+      return { label: 'Jump to latest', seq: 0 };
+    return { label: 'Jump to what was not sent', seq: Number(failed.command?.edit?.seq ?? 0) };
   }
 
   /** @param {Line} line */
@@ -129,6 +160,7 @@ export class PendingRows {
     const { name } = state.me;
     const host = this.#host;
     const refocus = () => theDialog().addEventListener('close', () => host.composer?.offerFocus(), { once: true });
+    const isShown = () => hasArrived(line, this.#messages);
     // It is no .body, so that nothing takes it for a message that has arrived.
     const text = Object.assign(renderText(textOf(asMessage(line))), { className: 'written' });
     if (line.files) uploading().then((loaded) => loaded.showFiles(text, line));
@@ -145,7 +177,7 @@ export class PendingRows {
           code && button('Send again', () => resend(id), '.again'),
           mayEdit && button('Edit', () => host.composer?.compose('edit', asMessage(line)), '.quiet'),
           (code || !line.givenUp) &&
-            button(line.command?.edit ? 'Discard' : 'Delete', () => deletePending(id, refocus), '.quiet'),
+            button(line.command?.edit ? 'Discard' : 'Delete', () => deletePending(id, refocus, isShown), '.quiet'),
         ),
       ),
     );

@@ -279,6 +279,8 @@ function renderLeads(sign) {
   const replies = (sign ? pendingIn(sign.c) : []).filter((line) => threadOf(line) && line.root !== state.thread);
   const reply = replies.find((line) => line.code) ?? replies.at(0);
   const failedIn = ordered.find((s) => s.c.id !== sign?.c.id && pendingIn(s.c).some((line) => line.code))?.c;
+  const failed = failedIn && pendingIn(failedIn).find((line) => line.code);
+  const edited = Number(failed?.command?.edit?.seq) || undefined; // a failed edit stands below that message
   /** @type {[number | undefined, string][]} */
   const leads = [
     [threads.at(0)?.root, `New replies in ${threads.length > 1 ? `${threads.length} threads` : 'a thread'}`],
@@ -289,7 +291,7 @@ function renderLeads(sign) {
     $('leads'),
     [
       ...leads.flatMap(([root, text]) => (sign && root ? [[linkToThread(sign.c.id, root), text]] : [])),
-      ...(failedIn ? [[linkTo(failedIn.id), `Not sent to ${titleOf(failedIn)}`]] : []),
+      ...(failedIn ? [[linkTo(failedIn.id, edited), `Not sent to ${titleOf(failedIn)}`]] : []),
     ],
     String,
     ([href, text]) => el('a', { href }, text),

@@ -45,7 +45,7 @@ export class Timeline {
   #list = el('ol.messages');
   #pending = new PendingRows(this);
   #scroller = new Scroller(this.#beginning, this.#list, this.#pending.element);
-  #latest = el('button.latest', { hidden: true, onclick: () => this.showLatest() }, 'Jump to latest');
+  #latest = el('button.latest', { hidden: true });
   #day = el('button.day-in-sight', { hidden: true, title: 'Jump to a date', ariaHasPopup: 'dialog' });
   element = el('div.timeline', this.#day, this.#scroller.element, this.#latest);
 
@@ -68,6 +68,7 @@ export class Timeline {
     this.#scroller.element.ariaLabel = `${label}. Up and Down select one, Tab then reaches its actions.`;
     if (this.#scroller.element.id) this.#pending.element.id = 'pending';
     on('pending', () => this.#scroller.keepStill(() => this.#showPending()));
+    on('pending', () => this.#offerLatest());
     on('push', (push, live) => this.#pushed(push, live));
     on('changed', (c) => isNewsOf(c, this.#conversation) && this.#changed(c));
     on('reconnected', () => this.#refresh());
@@ -234,7 +235,7 @@ export class Timeline {
 
   // lastEditable is the user's last message. A span far from the end does not have it.
   lastEditable() {
-    return this.#pending.lastEditable() ?? (this.#hasEnd() ? this.#view.span.messages.findLast(isEditable) : undefined);
+    return this.#pending.lastEditable(this.#hasEnd() ? this.#view.span.messages.findLast(isEditable) : undefined);
   }
 
   /** held gives a message that is in the list, or the root of its thread. @param {number} seq */
@@ -390,8 +391,6 @@ export class Timeline {
   #showPending() {
     const { opening, span } = this.#view;
     this.#pending.show(this.#conversation, this.#root, span.messages);
-    const label = this.#pending.lines.some((line) => line.code) ? 'Jump to what was not sent' : 'Jump to latest';
-    if (this.#latest.textContent !== label) fill(this.#latest, label);
     if (opening && this.#pending.lines.length > 0)
       this.#scroller.element.scrollTop = this.#scroller.element.scrollHeight;
   }
@@ -484,6 +483,9 @@ export class Timeline {
     const v = this.#view;
     const isNear = this.#hasEnd() && this.#scroller.below() < (this.#mark.unread ? 30 : 200);
     this.#latest.hidden = v.atEnd || v.span.messages.length === 0 || isNear;
+    const { label, seq } = this.#pending.jumpTarget(this.#scroller.element);
+    if (this.#latest.textContent !== label) fill(this.#latest, label);
+    this.#latest.onclick = () => (seq ? this.#open(this.#conversation, seq) : this.showLatest());
   }
 
   #scrolled() {

@@ -35,11 +35,12 @@ export function searchEnded(found) {
 export const outage = () =>
   state.online ? '' : verdict || (performance.now() - lostAt < LONGEST_MS ? '' : 'E_OFFLINE');
 
-// awaitFailover returns when the page is online. In an outage it throws a Refusal.
-export async function awaitFailover() {
+// awaitFailover returns when the page is online. In an outage it throws a Refusal. check may end the wait by throwing.
+export async function awaitFailover(check = () => {}) {
   while (!state.online) {
     if (outage()) throw new Refusal(outage());
     await sleep(100);
+    check();
   }
 }
 

@@ -42,8 +42,9 @@
  *   code?: string,
  *   untold?: string,
  *   comment?: string,
+ *   formerIDs?: string[],
  * }} NewLine untold: the writer has yet to hear whom it has not reached. For an edit, it has the mentions from before.
- *   comment: of a forward; only its mentions count
+ *   comment: of a forward; only its mentions count. formerIDs: under which it has failed; a draft may name one
  */
 /**
  * @typedef {NewLine & {added: number, dseq: number, tries: number, givenUp: string, after: number}} Line
@@ -411,6 +412,7 @@ const Outbox = (() => {
 
   /**
    * settle deletes the first line. An empty code says that it was applied, E_UNKNOWN that nobody can tell.
+   * A text that the user has deleted is not offered again, whatever has become of it.
    * A message whose file has expired, or was lost in a restore, is held again for another round of uploads.
    * @param {Box} box @param {string} code @param {Received.Reply} [reply] @returns {Settled}
    */
@@ -425,7 +427,7 @@ const Outbox = (() => {
     const givenUp = line.givenUp === code ? '' : line.givenUp;
     if (line.files && code.includes('FILE'))
       box.held.push({ ...line, dseq: 0, tries: 0, givenUp, round: (line.round ?? 0) + 1 });
-    else if (line.text && code && code !== 'E_CANCELLED') box.failed.push({ ...line, code });
+    else if (line.text && code && line.givenUp !== 'E_CANCELLED') box.failed.push({ ...line, code });
     return { id: line.id, code, reply };
   }
 
@@ -493,7 +495,8 @@ const Outbox = (() => {
   function resend(box, id, newID, now) {
     const line = box.failed.find((l) => l.id === id);
     discard(box, id);
-    return line ? add(box, { ...asResent(line), id: newID, code: '' }, now) : [];
+    if (!line) return [];
+    return add(box, { ...asResent(line), id: newID, formerIDs: [...(line.formerIDs ?? []), id], code: '' }, now);
   }
 
   /**

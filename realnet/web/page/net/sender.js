@@ -1,6 +1,6 @@
 // The I/O around outbox.js: IndexedDB, the clock, the connection, and the other tabs.
 
-import { $, button, el, toast } from '../lib/dom.js';
+import { $, button, el, thisDialog, toast } from '../lib/dom.js';
 import { accountKey, emit, on, position, sleep, state } from '../lib/state.js';
 import { call } from './connection.js';
 import { awaitFailover, isLoss, newPatience } from './outage.js';
@@ -188,11 +188,23 @@ export function run(command, passwords, about, dialog) {
 }
 
 /**
- * runNow is run for a dialog that waits for the reply. In an outage, it throws a Refusal and stores nothing.
+ * watchCancel gives a function that throws a Refusal once the user has left the dialog whose form is being submitted.
+ * A switch or a menu has no Cancel, so its change outlasts the dialog.
+ */
+export function watchCancel() {
+  const isShown = document.querySelector('dialog[open] form [aria-busy]') ? thisDialog() : () => true;
+  return () => {
+    if (!isShown()) throw new Refusal('E_CANCELLED');
+  };
+}
+
+/**
+ * runNow is run for a dialog that waits for the reply. In an outage, or if the user cancels during a failover, it throws
+ * a Refusal and stores nothing.
  * @param {Command} command @param {Passwords | null} [passwords] @param {About} [about]
  */
 export async function runNow(command, passwords, about) {
-  if (!state.online) await awaitFailover();
+  if (!state.online) await awaitFailover(watchCancel());
   return run(command, passwords, about, true);
 }
 
@@ -224,6 +236,15 @@ export async function correct(id, words) {
   });
   return isDone;
 }
+
+/**
+ * outcomeOf gives the code with which a waiting text is settled from now on. It is empty if the text was sent.
+ * @param {string} id @returns {Promise<string>}
+ */
+export const outcomeOf = (id) =>
+  new Promise((done) => {
+    waiting.set(id, { resolve: () => done(''), reject: (error) => done(/** @type {Refusal} */ (error).code) });
+  });
 
 /** withdraw deletes a text, whether it waits or has failed. @param {string} id */
 export const withdraw = (id) => update((box) => [...Outbox.discard(box, id), ...Outbox.cancel(box, id)]);

@@ -206,7 +206,11 @@ export async function deleteAccount(why, goOn, task = { name: 'delete' }) {
 
 // signOut does not depend on a majority: without its cookie, nobody can use the device.
 async function signOut() {
-  const go = () => leave(Promise.race([runNow({ logout: {} }).catch(() => {}), sleep(5000)]));
+  const logout = () =>
+    runNow({ logout: {} }).catch((error) => {
+      if (error.code === 'E_CANCELLED') throw error;
+    });
+  const go = () => leave(Promise.race([logout(), sleep(5000)]));
   const unsent = await unsentTexts().catch(() => null);
   if (!unsent)
     return confirm(

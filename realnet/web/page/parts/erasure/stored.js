@@ -11,7 +11,7 @@ import { Refusal } from '../../net/refusals.js';
 import { update } from '../../net/sender.js';
 import { textOf } from '../../chat/attachments.js';
 import { pushedMessage, threadMessages } from '../../chat/conversations.js';
-import { encodeTargets } from '../../chat/drafts.js';
+import { encodeTargets, fetchAgain, hasID } from '../../chat/drafts.js';
 import { panes } from '../../chat/routes.js';
 
 const PAGE = 20; // messages in an answer, which may cover several receipts
@@ -23,6 +23,9 @@ const UNNUMBERED_MS = 7 * 86400000; // a receipt of an earlier version cannot be
 let receipts = [];
 let checkedAt = -Infinity;
 
+/** @param {unknown} error */
+const isGone = (error) => error instanceof Refusal && /^E_(NO_SUCH_(ROOM|MESSAGE|USER)|NOT_MEMBER)$/.test(error.code);
+
 /**
  * read gives messages from seq on, and none if the account may not see the conversation.
  * @param {number} conversation
@@ -33,7 +36,7 @@ async function read(conversation, seq, limit) {
   try {
     return threadMessages((await ask({ history: { conversation, after: seq - 1, limit } })).thread);
   } catch (error) {
-    if (error instanceof Refusal && /^E_(NO_SUCH_(ROOM|MESSAGE|USER)|NOT_MEMBER)$/.test(error.code)) return [];
+    if (isGone(error)) return [];
     throw error;
   }
 }
@@ -92,7 +95,8 @@ function targets() {
 function revise(old, today) {
   const copy = today?.body ? today : { ...old, body: '', files: [], activity: undefined };
   for (const [name, { edit, ...rest }] of targets()) {
-    if (edit?.message.index !== old.index || edit.message.seq !== old.seq) continue;
+    if (edit?.message.index !== old.index || edit.message.seq !== old.seq || edit.message.pending !== old.pending)
+      continue;
     if (!edit.message.body || edit.message.body === copy.body) continue;
     const text = edit.text === textOf(edit.message) ? textOf(copy) : edit.text;
     store(name, encodeTargets({ ...rest, edit: { message: copy, text } }));
@@ -100,11 +104,21 @@ function revise(old, today) {
   }
 }
 
+const editedMessages = () => targets().flatMap(([, { edit }]) => edit?.message ?? []);
+
+/** present gives what has become of a draft's message, or of its text of the outbox. @param {Message} old */
+async function present(old) {
+  if (old.pending)
+    return fetchAgain(old.conversation, old).catch((error) => (isGone(error) ? undefined : Promise.reject(error)));
+  const [m] = await read(old.conversation, old.seq, 1);
+  return m?.index === old.index ? m : undefined;
+}
+
 async function checkTargets() {
-  for (const old of targets().flatMap(([, { edit }]) => edit?.message ?? [])) {
-    if (!old.body || old.pending) continue;
-    const [m] = await read(old.conversation, old.seq, 1);
-    revise(old, m?.index === old.index ? m : undefined);
+  for (const old of editedMessages()) {
+    if (!old.body) continue;
+    const today = await present(old);
+    if (!today?.pending) revise(old, today);
   }
 }
 
@@ -131,6 +145,8 @@ on('erased', (isErased) => {
 on('push', (push) => {
   const m = pushedMessage(push);
   if (m?.edited) {
+    for (const old of editedMessages())
+      if (receipts.some((r) => old.pending && hasID(r, old.pending) && isReplaced(r, m))) revise(old, m);
     dropReceipts((r) => isReplaced(r, m));
     revise(m, m);
   }

@@ -184,7 +184,7 @@ export class ThreadsView {
   composer = new Composer({
     composer: null,
     held: (seq) => [this.#active?.first, ...(this.#active?.replies ?? [])].find((m) => m?.seq === seq),
-    lastEditable: () => this.#active?.pending.lastEditable() ?? this.#active?.replies.findLast(isEditable),
+    lastEditable: () => this.#active?.pending.lastEditable(this.#active.replies.findLast(isEditable)),
     showLatest() {},
     selectLastInSight: () => false,
   });
