@@ -218,7 +218,7 @@ func (w *world) openTab(i int) {
 	if w.twoBoxes && i == 0 {
 		w.tabs[i].box = 1
 	}
-	w.call("connected", w.boxes[w.tabs[i].box], w.present, w.now)
+	w.tell(w.call("connected", w.boxes[w.tabs[i].box], w.present, w.now))
 }
 
 func (w *world) write(t *tab, text string, secret bool) {

@@ -109,10 +109,13 @@ const Outbox = (() => {
    * @param {Box} box
    * @param {Session} session
    * @param {number} now
+   * @returns {Settled[]} the commands of an earlier device
    */
   function connected(box, session, now) {
+    /** @type {Settled[]} */
+    let settled = [];
     if (box.device !== session.device) {
-      stop(box, 'E_NO_SESSION'); // what one device began, no other may finish unasked
+      settled = stop(box, 'E_NO_SESSION'); // what one device began, no other may finish unasked
       const { failed, receipts, anchor, notice } = box;
       Object.assign(box, empty(), { device: session.device, failed, receipts, anchor, notice });
     }
@@ -123,6 +126,7 @@ const Outbox = (() => {
       checkReceipts(box, session);
     }
     box.due = 0;
+    return settled;
   }
 
   /**
