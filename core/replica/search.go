@@ -37,7 +37,8 @@ type Search struct {
 	NotFrom, NotIn string
 
 	// Aliases names what else may stand for a part of Words. Each line has that word, a space, and the part: with "nq Nora", Nora
-	// also finds @nq, which clients show as Nora Quist. The first 32 lines count. Servers up to version 0.5 ignore them.
+	// also finds @nq, which clients show as Nora Quist. It has at most 1,024 bytes, and the first 32 lines count.
+	// Servers up to version 0.5 ignore it.
 	Aliases string
 }
 

@@ -60,10 +60,12 @@ func withoutLastComment(line string) string {
 var (
 	spacedPunctuation = regexp.MustCompile(` *([=,;:{}()\[\]?&|>]) *`)
 	simpleString      = regexp.MustCompile(`^'(?:[^'\\]|\\.)*'`)
+	lastComma         = regexp.MustCompile(`([^,\[\n]),(\n+[)\]}])`) // of a list. One that follows a hole stays
 	styleSpaces       = regexp.MustCompile(`(?m)^([\w-]+:) | ?([;{},])\n+`)
 )
 
-// withoutSpaces removes the spaces around punctuation from a script. Like withoutComments it parses nothing, and keeps the lines.
+// withoutSpaces removes the spaces around punctuation from a script, and the commas that end lists.
+// Like withoutComments it parses nothing, and keeps the lines.
 // It steps over strings in single quotes, and spares the rest of a line from any sign that may begin another literal.
 func withoutSpaces(script string) string {
 	var kept strings.Builder
@@ -82,7 +84,7 @@ func withoutSpaces(script string) string {
 			line = line[end+len(spared):]
 		}
 	}
-	return kept.String()
+	return lastComma.ReplaceAllString(kept.String(), "$1$2")
 }
 
 // withoutBreaks joins the lines of a style sheet, in which no stack trace needs them.

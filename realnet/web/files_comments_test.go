@@ -31,6 +31,7 @@ func TestWithoutSpaces(t *testing.T) {
 	for source, want := range map[string]string{
 		"const f = (a, b) => a ? { b: [1, 2] } : a && b;\n": "const f=(a,b)=>a?{b:[1,2]}:a&&b;\n",
 		"f(a, 'b, c', \"d: e\", g);\nh(i, j);\n":            "f(a,'b, c',\"d: e\", g);\nh(i,j);\n",
+		"f(\na,\n[\nb,\n,\n],\n);\n":                        "f(\na,\n[\nb,\n,\n]\n);\n",
 		"x = /a, b/ instanceof RegExp;\n":                   "x=/a, b/ instanceof RegExp;\n",
 		"return a - -b + +c < !--d;\n":                      "return a - -b + +c < !--d;\n",
 		"f(`a, ${g(\nb, c)}: d, ${h(\ne)}, i`);\n":          "f(`a, ${g(\nb,c)}: d, ${h(\ne)}, i`);\n",

@@ -246,7 +246,7 @@ var callRows = slices.Concat([]*callRow{
 		},
 		func(q replica.Search) error {
 			return errors.Join(text("words", q.Words), text("in", q.In), text("from", q.From),
-				text("not_from", q.NotFrom), text("not_in", q.NotIn), longText("aliases", q.Aliases))
+				text("not_from", q.NotFrom), text("not_in", q.NotIn), text("aliases", q.Aliases))
 		},
 	).sinceBy(searchLevel),
 

@@ -2,7 +2,6 @@ package describe
 
 import (
 	"bytes"
-	"encoding/hex"
 	"fmt"
 	"hash/crc32"
 	"reflect"
@@ -85,7 +84,7 @@ func bytesText(v reflect.Value) string {
 
 // Hex puts 0x before digits that would be taken for a client, such as c3, and be replaced by a first name.
 func Hex(b []byte) string {
-	text := hex.EncodeToString(b)
+	text := fmt.Sprintf("%x", b)
 	if len(b) <= 2 && strings.HasPrefix(text, "c") && strings.Trim(text[1:], "0123456789") == "" {
 		return "0x" + text
 	}

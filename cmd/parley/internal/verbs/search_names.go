@@ -13,8 +13,8 @@ import (
 	"parley/internal/markup"
 )
 
-// maxAliases is how many lines of replica.Search.Aliases count.
-const maxAliases = 32
+// maxAliasBytes is the limit of replica.Search.Aliases.
+const maxAliasBytes = 1024
 
 // authorFilter leaves out in:, behind which a name without a sign is a room's.
 var authorFilter = regexp.MustCompile(`(?i)(?:^|\s)[-−－]?from[:：]`)
@@ -45,14 +45,16 @@ func beginsWithFullName(people markup.Directory, text string) bool {
 
 // aliasesOf lets a display name find the mentions that show it. Their text has the account's name.
 func aliasesOf(people markup.Directory, words string) string {
-	var lines []string
+	lines := ""
 	for _, part := range append(quotedPart.FindAllString(words, -1), strings.Fields(quotedPart.ReplaceAllString(words, " "))...) {
 		name := strings.Trim(part, `"“”„«»＂@＠,.:!?`)
 		for _, p := range people.Called(name) {
-			lines = append(lines, p.Name+" "+name)
+			if line := p.Name + " " + name + "\n"; len(lines+line) <= maxAliasBytes {
+				lines += line
+			}
 		}
 	}
-	return strings.Join(lines[:min(len(lines), maxAliases)], "\n")
+	return strings.TrimSuffix(lines, "\n")
 }
 
 // withAccounts applies accountCalled to each line of some filters.

@@ -1,5 +1,6 @@
 // From what is typed into the search to a query that the server in use understands.
 
+import { utf8 } from '../../lib/bytes.js';
 import { knowsLevel7, state } from '../../lib/state.js';
 import { askNow, request } from '../../net/connection.js';
 import { explain } from '../../net/refusals.js';
@@ -13,7 +14,7 @@ const FILTER_OF_LEVEL_7 = /(from|in|before|after)[:：]/i;
 const FILTER_OF_LEVEL_9 = /(^|\s)[-−－]?(on|during|has|is|hasmy|to|with|creator|type)[:：]/i;
 
 const AUTHOR_WITHOUT_SIGN = /(?<=(?:^|\s)[-−－]?from[:：])(?=\p{L})/giu;
-const MAX_ALIASES = 32;
+const MAX_ALIAS_BYTES = 1024;
 
 const forgives = () => state.hello.level >= 9;
 const knowsLevel10 = () => state.hello.level >= 10;
@@ -41,9 +42,8 @@ function aliasesOf(words = '') {
     .split(/["“”„«»＂]/)
     .flatMap((part, i) => (i % 2 ? part : part.split(/\s/)))
     .map((part) => part.replace(/^[@＠]|[,.:!?]+$/g, ''))
-    .flatMap((name) => called(name).map((p) => `${p.name} ${name}`))
-    .slice(0, MAX_ALIASES)
-    .join('\n');
+    .flatMap((name) => called(name).map((p) => `${p.name} ${name}\n`))
+    .reduce((lines, line) => (utf8(lines + line).length > MAX_ALIAS_BYTES ? lines : lines + line), '');
 }
 
 /** @param {string} typed @returns {Promise<Sent.Search>} */
