@@ -100,6 +100,9 @@ func (m *Model) bearers(name string) []*Account {
 	return filter(m.accounts, func(a *Account) bool { return a.key == key && !a.neverLived() })
 }
 
+// Lower is strings.ToLower for ASCII, which needs no table of Unicode.
+func Lower(text string) string { return lower(text) }
+
 func lower(name string) string {
 	return strings.Map(func(r rune) rune {
 		if 'A' <= r && r <= 'Z' {

@@ -233,7 +233,7 @@ func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
 		}
 		news = news || (c == f.compared.newest && before != all.knownTo(s.ID, c))
 	}
-	if p, ok := in.(replica.Peer); ok && p.Message.Digests != nil {
+	if p, ok := in.(replica.Peer); ok && p.Message.Digests != nil && s.Status.Stalled == 0 { // a stalled server drops all messages
 		c := all.of(p.Message.Digests.Index)
 		members := s.Machine.Raft().MembersAt(p.Message.Digests.Index)
 		for _, v := range p.Message.Digests.Of {

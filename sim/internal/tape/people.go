@@ -48,7 +48,7 @@ func WithNames(text string) string {
 	name := func(id string) string {
 		n, _ := strconv.Atoi(id[1:]) // at most four digits
 		if id[0] == 'U' {            // names ignore case, and some clients try that
-			return strings.ToUpper(Person(n))
+			return strings.Map(upper, Person(n))
 		}
 		if name := Person(n); id[0] == 'c' || !strings.Contains(text, strconv.Quote(name)) { // a crowd has an account "bob" of its own
 			return name
@@ -129,4 +129,11 @@ func AllNamed(t *Tape, text string) (list []Who) {
 		list = append(list, FirstNamed(strings.Replace(id, "u", "c", 1)))
 	}
 	return list
+}
+
+func upper(r rune) rune {
+	if 'a' <= r && r <= 'z' {
+		return r - 'a' + 'A'
+	}
+	return r
 }

@@ -236,8 +236,8 @@ func (c *Client) note(n session.ClientNote) {
 	if n.Kind != session.NeedsSecret || slices.Contains(c.retried, n.DSeq) {
 		return
 	}
-	if !c.member && c.Account != c.Number && c.hasNoPassword() { // an import has made the account since the login began
-		c.Later(guessAgain, "give up", c.giveUpVisit)
+	if !c.member && c.hasNoPassword() { // an import has made the account since the login began
+		c.Later(guessAgain, "give up", c.giveUpLogin)
 		return
 	}
 	c.retried = append(c.retried, n.DSeq)
@@ -256,9 +256,13 @@ func (c *Client) hasNoPassword() bool {
 	return a != nil && !m.HasCredential(a)
 }
 
-// giveUpVisit has a person return to their own account, on a new device.
-func (c *Client) giveUpVisit() {
-	if !c.member && c.Account != c.Number {
+// giveUpLogin has a person begin anew, with their own account.
+func (c *Client) giveUpLogin() {
+	if !c.member && (c.Account != c.Number || c.hasNoPassword()) {
+		if c.Account == c.Number { // enter may wait for an invite, and the open login would hold up all else
+			c.newDevice()
+		}
+		c.entering = false
 		c.Account = c.Number
 		c.member = false
 		c.relogin = false

@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	lin "parley/linearizability"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/check"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
@@ -96,7 +97,7 @@ func (w *World) entriesSharingValues(text string) (list []tape.RelatedEntry) {
 	slices.SortStableFunc(values, func(a, b string) int { return len(holders[a]) - len(holders[b]) })
 	named := w.entriesNamed(text)
 	isNamed := func(index uint64) bool { return slices.Contains(named, index) }
-	text = strings.ToLower(text)
+	text = chatmodel.Lower(text)
 	for _, v := range values {
 		if len(holders[v]) > commonValue || !(strings.Contains(text, v) || slices.ContainsFunc(holders[v], isNamed)) {
 			continue
@@ -121,7 +122,7 @@ func (w *World) valuesOf(e raft.Entry) (values []string) {
 	describe.Walk([]any{req.Command, evidence.Invite, evidence.Proof}, func(field any) {
 		if text, ok := field.(string); ok {
 			if !chat.IsRoom(text) && w.model().Named(text, uint64(e.Index)) == nil {
-				values = append(values, fmt.Sprintf("%q", strings.ToLower(text)))
+				values = append(values, fmt.Sprintf("%q", chatmodel.Lower(text)))
 			}
 		} else if key, ok := describe.KeyBytes(field); ok {
 			values = append(values, describe.Hash(key))
