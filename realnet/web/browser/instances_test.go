@@ -83,13 +83,13 @@ func TestTwoTimelines(t *testing.T) {
 	ada.until("((s) => s.scrollHeight - s.scrollTop - s.clientHeight < 2)(all('#talk .scroller')[0])")
 	ada.until("all('aside .scroller')[0].scrollTop === 100 && all('#talk .latest').length === 0")
 
-	// Keys stay in their timeline. An edit redraws its row in both, and no other; the selection stays.
+	// Keys stay in their timeline. An edit changes its row in both, and replaces none; the selection stays.
 	second.focusOn("message 39")
 	ada.keys(kb.ArrowDown)
 	ada.sees("aside article:focus", "message 40")
 	ada.until("window.before = new Set(all('article'))")
 	bob.do(chat.Edit{In: chat.Where{ID: last.Conversation}, Seq: last.Seq, Body: "changed"})
-	ada.until("all('article').filter((e) => !before.has(e)).map((e) => e.querySelector('.body').textContent).join() === 'changed,changed'")
+	ada.until("all('article').every((e) => before.has(e)) && texts('.body').filter((text) => text === 'changed').length === 2")
 	ada.sees("aside article:focus", "changed")
 	ada.keys(kb.Escape)
 	ada.until("document.activeElement.matches('aside textarea')")

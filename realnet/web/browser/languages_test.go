@@ -71,7 +71,7 @@ func TestTimesFollowTheZone(t *testing.T) {
 		devtools(ada, emulation.SetTimezoneOverride, `{"timezoneId":%q}`, zone)
 		bob.say("#secret", zone)
 		ada.sees(".body", zone)
-		ada.until("texts('.messages h2').includes(new Date().toLocaleDateString([], {dateStyle: 'full'}))")
+		ada.until("texts('.messages h2').includes('Today')")
 	}
 	before := value[string](ada, shown)
 	ada.reloadAnew()
