@@ -88,4 +88,6 @@ func withoutSpaces(script string) string {
 }
 
 // withoutBreaks joins the lines of a style sheet, in which no stack trace needs them.
-func withoutBreaks(styles string) string { return styleSpaces.ReplaceAllString(styles, "$1$2") }
+func withoutBreaks(styles string) string {
+	return strings.ReplaceAll(styleSpaces.ReplaceAllString(styles, "$1$2"), ";}", "}")
+}

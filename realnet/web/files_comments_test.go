@@ -46,7 +46,7 @@ func TestWithoutSpaces(t *testing.T) {
 // A style sheet loses its line breaks, but no space that parts two selectors or two values.
 func TestWithoutBreaks(t *testing.T) {
 	got := withoutBreaks("a:hover,\np :is(b) {\ncontent: \"a: b\";\nfont:\n1rem\nserif;\n}\n\n")
-	if want := "a:hover,p :is(b){content:\"a: b\";font:\n1rem\nserif;}"; got != want {
+	if want := "a:hover,p :is(b){content:\"a: b\";font:\n1rem\nserif}"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

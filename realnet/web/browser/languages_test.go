@@ -69,9 +69,10 @@ func TestTimesFollowTheZone(t *testing.T) {
 	const shown = "texts('.messages :is(time, h2:not(.new))').join()"
 	for _, zone := range []string{"Pacific/Kiritimati", "Pacific/Pago_Pago"} { // never the same day
 		devtools(ada, emulation.SetTimezoneOverride, `{"timezoneId":%q}`, zone)
-		bob.say("#secret", zone)
+		m := bob.say("#secret", zone)
 		ada.sees(".body", zone)
-		ada.until("texts('.messages h2').includes('Today')")
+		ada.until("texts('.messages time').includes(new Date($[0]).toLocaleTimeString([], {timeStyle: 'short'}))", m.Date)
+		ada.sees(".messages h2", "Today")
 	}
 	before := value[string](ada, shown)
 	ada.reloadAnew()

@@ -114,7 +114,6 @@ export function adviceOn(query, hits) {
   const { words = '', ...filters } = query;
   if (excludes(query)) return ' A minus leaves a word out. To find such a word, put it in quotes.';
   if (/["“”„«»＂]/.test(words)) return ' Quotes keep words exact. Try without them.';
-  if (query.in && words) return ' Only one conversation was searched. Try all of them.';
   if (/\S\s+\S/.test(words) || Object.values(filters).some(Boolean))
     return ' A message must fit all words and filters. Try fewer.';
   return ' Check the spelling, or try only the beginning of the word.';
