@@ -35,7 +35,7 @@ func TestTUIKeysInTmux(t *testing.T) {
 	w.write("my notes.txt", "some notes")
 	w.tmux("set-buffer", "'"+filepath.Join(w.dir, "my notes.txt")+"'", ";", "paste-buffer", "-p")
 	w.see("offers to send the file: my notes.txt")
-	w.press("Enter", "Enter")
+	w.press("Enter", "Down", "Enter")
 	w.see("↓ my notes.txt")
 	w.press("Up", "C-o")
 	w.until("the viewer has it", func(string) bool { return w.read("shown") == "some notes" })
