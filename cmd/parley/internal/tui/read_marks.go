@@ -98,7 +98,8 @@ func (m *model) readOn(p *pane) {
 			m.marks.Show(*e)
 		}
 	}
-	if p.passing == passesUnread && p.in.Member && (leftOut || m.hasUnread(p.place)) {
+	hasMark := p.in.Member && p.in.ID != 0 // a conversation gets its id with its first message
+	if p.passing == passesUnread && hasMark && (leftOut || m.hasUnread(p.place)) {
 		m.marks.Skip(p.forMarks(), p.read)
 	}
 }
