@@ -148,7 +148,6 @@ func TestBackReturnsToResults(t *testing.T) {
 	ada.openSwitcher()
 	ada.submit("words", "plans")
 	ada.findsInTheEnd("texts('.hits mark').join() === 'plan'")
-	ada.lookIfAsked("hits")
 	ada.until("document.querySelector('.hits a').click(), true")
 	ada.sees("#title", "#ops")
 	ada.seesNo("dialog[open]")

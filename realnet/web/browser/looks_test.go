@@ -28,7 +28,7 @@ const flaws = `all('body *').flatMap((e) => {
 	const ratio = luminance(getComputedStyle(e).color) / luminance(getComputedStyle(behind).backgroundColor);
 	return [
 		[...e.childNodes].some((n) => n.data?.trim()) && Math.max(ratio, 1 / ratio) < 4.5 && 'contrast',
-		e.matches('a, button, input, textarea') && !/\w/.test(e.ariaLabel ?? (e.labels?.[0] ?? e).textContent) && 'no name',
+		e.matches('a, button, input, textarea') && !/[\p{L}\p{N}]/u.test(e.ariaLabel ?? (e.labels?.[0] ?? e).textContent) && 'no name',
 		!e.closest('.quote *, .table *, .unseen') && e.getBoundingClientRect().right > innerWidth && 'too wide',
 	].filter(Boolean).map((flaw) => flaw + ': ' + e.outerHTML.slice(0, 100));
 })`
