@@ -48,6 +48,8 @@ type Outside struct {
 	KeysInherited bool
 
 	ProviderInherited bool // it renews no company sign-ins: that would spend the ancestor's refresh tokens
+
+	ScheduledInherited bool // it holds the scheduled messages and reminders that the ancestor may send
 }
 
 // ReadOutside asks the server that runs in dir.
@@ -58,7 +60,10 @@ func ReadOutside(ctx context.Context, dir string) (Outside, error) {
 	}
 	r, err := askPage(ctx, dir, wire.AdminClient.Outside, &wire.OutsideRequest{})
 	b := chat.Bucket{URL: r.GetBucket(), Folder: r.GetBucketFolder(), Epoch: r.GetBucketEpoch()}
-	return Outside{b, r.GetDomain(), b.Folder != "" && b.Epoch != home.Epoch, r.GetDomainInherited(), r.GetPushInherited(), r.GetKeysInherited(), r.GetProviderInherited()}, err
+	return Outside{
+		b, r.GetDomain(), b.Folder != "" && b.Epoch != home.Epoch, r.GetDomainInherited(), r.GetPushInherited(), r.GetKeysInherited(),
+		r.GetProviderInherited(), r.GetScheduledInherited(),
+	}, err
 }
 
 // Outside implements the wire's Admin.
@@ -70,6 +75,7 @@ func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.Outs
 		r := &wire.OutsideReply{Bucket: b.URL, BucketFolder: b.Folder, BucketEpoch: b.Epoch}
 		r.PushInherited = a.server.machine.Status().WebPush.Unconfirmed
 		r.ProviderInherited = s.Provider().Issuer != "" && s.Provider().Epoch != a.server.home.Epoch
+		r.ScheduledInherited = s.Schedules().AwaitsConfirmation(a.server.home.fork())
 		if d := s.Domain(); d != nil {
 			r.Domain = d.Name
 			r.DomainInherited = d.Inherited(a.server.home.fork())

@@ -77,9 +77,9 @@
 //	file_jobs.go file_transfers.go file_service.go file_fetch.go file_disk.go file_owner.go bucket.go
 //	file_admin.go file_operator.go file_tools.go
 //
-// Notifications: hands them to push services, and reads local times for quiet hours.
+// Notifications: hands them to push services, reads clocks and time zones, and warns of scheduled messages that wait.
 //
-//	web_push.go time_zones.go
+//	web_push.go time_zones.go scheduled.go
 //
 // Operators: both ends of the socket in a server's directory, and what a server says of its state.
 //

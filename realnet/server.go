@@ -135,6 +135,7 @@ type Server struct {
 	posts    postCounts
 	guests   *guests
 	reach    reachCheck
+	zones    timeZones
 	started  time.Time // the origin of the monotonic time the machine is given
 
 	hasPasskeys atomic.Bool // some account has one
@@ -280,6 +281,7 @@ func (s *Server) recover() error {
 		s.recallContact(&cfg)
 		cfg.Share, cfg.Level = cmp.Or(cfg.Share, timeShare), min(s.home.Level, s.knows())
 		cfg.Epoch, cfg.Raft.ID, cfg.Raft.Voters = s.home.Epoch, s.home.ID, s.home.Voters()
+		cfg.Fork = s.home.fork()
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()
 		cfg.Raft.Joined, cfg.Raft.Prefer, cfg.Raft.SlowSave = s.home.joined != nil, true, cmp.Or(cfg.Raft.SlowSave, time.Second)
 		cfg.Raft.EagerReads, cfg.Raft.GiveWay = true, true

@@ -330,6 +330,7 @@ func (c *chatSession) calls(list []*wire.Call) error {
 		}
 		call.Conn, call.Origin, call.Command = c.conn, c.origin, withValidKey(call.Command)
 		call.Short = tooShort(call.Command, &secrets, c.server.minPassword())
+		call.UnknownZone = c.server.zones.lacks(chat.ZoneOf(call.Command))
 		if call.Way == chat.ByPasskey {
 			call.Passkey = passkey.Credential([]byte(secrets.Proof))
 		}

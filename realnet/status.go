@@ -47,6 +47,7 @@ func (l *loop) status() *wire.StatusReply {
 	reply.WarningTopics, reply.Warnings = l.warnings.list()
 	l.describeCopies(reply)
 	describeWebPush(reply, &st.WebPush)
+	describeScheduled(reply, &st.Scheduled)
 	if st.Mending == "" {
 		reply.ToldWarnings = l.machine.Chat().Warnings()
 		reply.NoAdministrator = l.machine.Chat().LacksAdministrator()

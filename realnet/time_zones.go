@@ -8,7 +8,7 @@ import (
 	"parley/core/replica"
 )
 
-// timeZones tells the replica the local times of people's quiet hours. The zero value is ready.
+// timeZones tells the replica about the zones of people's quiet hours and repeating reminders. The zero value is ready.
 type timeZones struct {
 	mu     sync.Mutex
 	byName map[string]*time.Location // nil: there is no such zone
@@ -17,8 +17,9 @@ type timeZones struct {
 // mostZones is more than there are. People choose the names, so the cache begins anew when it has so many.
 const mostZones = 1024
 
-// read gives the date, and the offsets that the known ones of these zones have then.
-func (z *timeZones) read(names []string, date func() int64) replica.ClockRead {
+// read answers a query of the replica.
+func (z *timeZones) read(q replica.ClockQuery, date func() int64) replica.ClockRead {
+	names := q.Zones
 	zones := make([]*time.Location, len(names))
 	for i, name := range names {
 		zones[i] = z.load(name)
@@ -27,11 +28,33 @@ func (z *timeZones) read(names []string, date func() int64) replica.ClockRead {
 	for i, zone := range zones {
 		if zone != nil {
 			_, seconds := time.UnixMilli(clock.Date).In(zone).Zone()
-			clock.Offsets = append(clock.Offsets, replica.ZoneOffset{Zone: names[i], Minutes: seconds / 60})
+			offset := replica.ZoneOffset{Zone: names[i], Minutes: seconds / 60, Spans: spansAround(q.Around, zone)}
+			clock.Offsets = append(clock.Offsets, offset)
 		}
 	}
 	return clock
 }
+
+// spansAround lists the offsets that a zone has around a date. It is nil for the date 0.
+func spansAround(date int64, zone *time.Location) (spans []replica.ZoneSpan) {
+	for from := date - replica.ZonesBeforeMs; date != 0 && from <= date+replica.ZonesAfterMs; {
+		local := time.UnixMilli(from).In(zone)
+		_, seconds := local.Zone()
+		spans = append(spans, replica.ZoneSpan{From: from, Seconds: seconds})
+		_, end := local.ZoneBounds()
+		if end.IsZero() {
+			break
+		}
+		if !end.After(local) { // ZoneBounds takes every year to have 365 days
+			end = local.Add(time.Hour)
+		}
+		from = end.UnixMilli()
+	}
+	return spans
+}
+
+// lacks says that a name is given, and is that of no zone.
+func (z *timeZones) lacks(name string) bool { return name != "" && z.load(name) == nil }
 
 func (z *timeZones) load(name string) *time.Location {
 	if name == "" || name == "Local" || name == "localtime" { // these would be UTC, and the server's own zone
@@ -44,7 +67,7 @@ func (z *timeZones) load(name string) *time.Location {
 		if z.byName == nil || len(z.byName) >= mostZones {
 			z.byName = map[string]*time.Location{}
 		}
-		zone, _ = time.LoadLocation(name) // the replica then uses the offset that the client has told
+		zone, _ = time.LoadLocation(name) // nil if there is none
 		z.byName[name] = zone
 	}
 	return zone

@@ -18,7 +18,6 @@ import (
 type notifier struct {
 	server *Server
 	sender *webpush.Sender
-	zones  timeZones
 
 	ctx     context.Context // ends with the loop
 	stop    context.CancelFunc
@@ -56,9 +55,9 @@ func (n *notifier) handOut(o *replica.Output) {
 		n.working.Go(func() { n.send(job) })
 	}
 	if o.Clock != nil {
-		names := o.Clock.Zones
+		q := *o.Clock
 		n.working.Go(func() { // loading a zone reads the disk
-			n.server.post(happening{input: n.zones.read(names, n.server.cfg.WallDate)})
+			n.server.post(happening{input: n.server.zones.read(q, n.server.cfg.WallDate)})
 		})
 	}
 }

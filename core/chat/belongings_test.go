@@ -51,6 +51,9 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 		w.fillGeneral()
 		w.send("bob", General, "@channel")
 	}
+	if level >= Everyday {
+		w.must(dev("lea"), Schedule{Kind: ScheduledMessage, Due: w.at.Date + dayMs, To: "bob", Body: "later"})
+	}
 	w.upload("lea", "unsent.png", 1)
 	w.must(dev("bob"), ReportMessage{In: w.board, Seq: hers})
 	w.must(dev("bob"), Send{To: "#board", Body: "@lea why?", ReplyTo: hers, Placement: InThread})
@@ -145,6 +148,7 @@ var fates = []struct {
 	{"++++ +++ ---- --", "notify_level", "account", nil},
 	{"++++ +++ ---- --", "quiet_days", "account", nil},
 	{"++++ +++ ---- --", "choice", "account", nil},
+	{"++++ +++ ---- --", "scheduled", "account", nil},
 	{"+++- --- ---- --", "subscription", "account", nil},
 	{"+++- --- ---- --", "alert", "account", nil},
 
@@ -166,7 +170,7 @@ var impersonalTables = strings.Fields(`
 	stretch limit_value team_setting contact team_name provider domain certificate bucket backup_recipient web_push erasure
 	old_room_name room_option shared_history retention erased_messages active_conversation imported_conversation
 	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention shared_alert reference imported_thread
-	message_layout
+	message_layout scheduled_restore
 	import_calendar import_continued import_update import_note imported_message restored_room`)
 
 func (w *leaver) stores(t *row.Table, column string, v row.Value) bool {

@@ -27,6 +27,10 @@ func mayCarry(cmd Command, level uint8) bool {
 	switch c := cmd.(type) {
 	case Send, Edit, Unsend, React:
 		return true
+	case Schedule:
+		return level >= Everyday && c.Kind == ScheduledMessage
+	case ChangeScheduled, ManageScheduled:
+		return level >= Everyday
 	case Pin:
 		return level >= Continuity
 	case ChangeRoom:

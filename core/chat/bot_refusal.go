@@ -71,7 +71,6 @@ func (s *State) botWithToken(hash InviteHash) (botRecord, bool) {
 
 // IsWorthNoting says whether a refusal should go into the log. A bot that keeps failing in one way costs an entry a minute.
 func (s *State) IsWorthNoting(c NoteRefusal) bool {
-	const minuteMs = 60_000
 	b, found := s.botWithToken(c.Hash)
 	last := b.refusal
 	if ageMs := c.Refusal.Date - last.Date; max(ageMs, -ageMs) < minuteMs {

@@ -39,6 +39,7 @@ var commands = []Command{
 	CreateHook{}, RevokeHook{}, CreateBot{}, SetBotToken{}, Post{}, SetBotOption{}, NoteRefusal{}, NoteDelivery{},
 	RecordImport{}, ImportAccount{}, BeginImport{}, ImportMessage{}, FinishImport{}, RecordExport{},
 	UpdateImport{}, NoteImport{}, AdjustImport{}, RematchImport{}, FinishRestore{},
+	Schedule{}, ChangeScheduled{}, ManageScheduled{}, Fire{}, TellWriter{},
 	Heard{}, Expire{}, CloseIdle{}, Raise{}, ByOperator{},
 }
 

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -62,6 +63,7 @@ func readList[T any](r *reader, size int, item func() T) []T {
 
 // DecodeEvidence reads evidence.
 func DecodeEvidence(b []byte) (Evidence, error) {
+	b, unknownZone := bytes.CutPrefix(b, []byte(unknownZoneMark))
 	r := reader{rest: b}
 	proof := r.proof()
 	if r.err != nil {
@@ -70,6 +72,7 @@ func DecodeEvidence(b []byte) (Evidence, error) {
 	ev, err := decodeAfterProof(r.rest)
 	if err == nil {
 		ev.Proof = proof
+		ev.UnknownZone = unknownZone
 	}
 	return ev, err
 }

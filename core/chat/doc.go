@@ -96,8 +96,12 @@
 //	import.go import_account.go import_message.go import_finish.go import_site.go
 //	import_update.go import_read.go import_note.go import_adjust.go import_restore.go
 //
+// Later: scheduled messages, reminders and the ends of statuses. They may use accounts, rooms, messages, files and programs.
+//
+//	scheduled.go scheduled_fire.go scheduled_rows.go repeat.go
+//
 // Domain and restore: the cluster's name and certificates. Only the confirmation of a restore may use other parts: buckets,
-// notifications and the provider.
+// notifications, the provider and what is scheduled.
 //
 //	domain.go certificate.go restore.go
 package chat

@@ -20,7 +20,7 @@ import (
 // bytes of its hash stand before that. With a message they do, too, and behind it come index, conversation, seq, author
 // numbers, time and date signed, reply to number, flags one byte (8: unsent), chain 16 bytes, then the texts activity and named
 // unless both are empty. An OwnCount stands in the place of a message: a zero, then its four numbers.
-// A proof stands before all that: proofMark, then its fields in order.
+// A proof stands before all that: proofMark, then its fields in order. unknownZoneMark stands before a proof.
 //
 // A result is a number whose bits say which fields are not zero, then those fields in the order of
 // their bits: code text, uid, recreated signed, epoch, cursor, queued numbers, label text, since
@@ -73,6 +73,10 @@ func Fingerprint(command []byte) uint64 {
 
 // AppendEvidence appends the bytes of ev.
 func AppendEvidence(b []byte, ev Evidence) []byte {
+	if ev.UnknownZone {
+		b = append(b, unknownZoneMark...)
+		ev.UnknownZone = false
+	}
 	if ev.Proof != nil {
 		b, ev.Proof = ev.Proof.appendTo(append(b, proofMark...)), nil
 	}

@@ -89,8 +89,9 @@ func (s *State) WithErasedAuthors(messages []row.Row, revisions []Revision) []Re
 	}
 	var list []Revision
 	for _, r := range messages {
-		if msg, err := MessageOf(r); err == nil && s.IsErased(msg.Author) {
-			list = append(list, Revision{Index: s.erasedAt(msg.Author), Message: msg.Index, Conversation: msg.Conversation, Seq: msg.Seq, AuthorErased: true})
+		if msg, err := MessageOf(r); err == nil && s.IsErased(s.ownerOf(&msg)) {
+			at := s.erasedAt(s.ownerOf(&msg))
+			list = append(list, Revision{Index: at, Message: msg.Index, Conversation: msg.Conversation, Seq: msg.Seq, AuthorErased: true})
 		}
 	}
 	list = append(list, revisions...)

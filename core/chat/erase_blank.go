@@ -147,7 +147,7 @@ func (s *State) blank(b *Blanked, out *Outcome) {
 	}
 	switch {
 	case !b.Text:
-	case s.IsErased(msg.Author):
+	case s.IsErased(s.ownerOf(&msg)):
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
 		s.removeFilesOf(msg.Index, out)
 		s.dropLayout(&msg, out)
@@ -178,7 +178,7 @@ func (s *State) Blanking(p Piece, messages []Message, rows []row.Row) (BlankEras
 			c.Done = Cursor{p.Conversation, msg.Seq - 1}
 			break
 		}
-		b := Blanked{Text: msg.Body != "" && (s.IsErased(msg.Author) || (edited[msg.Seq] && msg.Body != ReplacedBody))}
+		b := Blanked{Text: msg.Body != "" && (s.IsErased(s.ownerOf(&msg)) || (edited[msg.Seq] && msg.Body != ReplacedBody))}
 		if len(activities) > 0 && activities[0].Message == msg.Index {
 			if left := s.pruned(activities[0].activity, msg.Author); string(left.appendTo(nil)) != activities[0].Bytes {
 				b.Activity = activities[0].Bytes

@@ -154,7 +154,7 @@ type file struct {
 	place        uint64 // among the message's files
 }
 
-// fileUse says what keeps a file. It changes once, from waiting to another one.
+// fileUse says what keeps a file. It changes from waiting to another one, and from isScheduled to inMessage.
 type fileUse uint8
 
 const (
@@ -162,6 +162,9 @@ const (
 	inMessage
 	isPhoto
 )
+
+// isScheduled is the use of a file in a scheduled message. The file's message is then the ScheduledID.
+const isScheduled fileUse = 4
 
 // files has all files, and the ways to find them. Only index and unindex change these.
 type files struct {
@@ -246,6 +249,7 @@ func (fs *files) unindex(f *file) {
 		fs.waiting = without(fs.waiting, f, compareExpiry)
 	case f.use == isPhoto:
 		delete(fs.photos, f.owner)
+	case f.use == isScheduled:
 	case len(fs.byMessage[f.message]) == 1:
 		delete(fs.byMessage, f.message)
 	default:

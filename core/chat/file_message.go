@@ -113,21 +113,26 @@ func (s *State) attachFiles(list []*file, msg *Message, out *Outcome) {
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: list[0].listRow()})
 }
 
-func (s *State) filesOfSend(from *account, c *Send) (list []*file, code Code) {
-	ids := c.Files.List()
-	if len(ids) > MaxFiles || FileIDsOf(ids...) != c.Files {
+func (s *State) filesOfSend(from *account, c *Send) ([]*file, Code) {
+	return namedFiles(c.Body, c.Files, func(id FileID) *file { return s.ready(from, id) })
+}
+
+// namedFiles finds the files of a body that must name them. usable gives nil for one that the body may not have.
+func namedFiles(body string, files FileIDs, usable func(FileID) *file) (list []*file, code Code) {
+	ids := files.List()
+	if len(ids) > MaxFiles || FileIDsOf(ids...) != files {
 		return nil, BadFile
 	}
 	var names []string
 	for _, id := range ids {
-		f := s.ready(from, id)
+		f := usable(id)
 		if f == nil || slices.Contains(list, f) {
 			return nil, NoSuchFile
 		}
 		list = append(list, f)
 		names = append(names, f.Name)
 	}
-	if _, named := cutFileLines(c.Body, names); !named && len(names) > 0 {
+	if _, named := cutFileLines(body, names); !named && len(names) > 0 {
 		return nil, BadFile
 	}
 	return list, OK
@@ -199,7 +204,7 @@ func (s *State) MayReadFile(uid UID, id FileID) bool {
 	switch {
 	case a == nil || f == nil || s.isErasedFile(f):
 		return false
-	case f.use == waits:
+	case f.use == waits, f.use == isScheduled:
 		return f.owner == uid
 	case f.use == isPhoto:
 		return s.Sees(uid, f.owner)

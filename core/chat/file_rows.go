@@ -63,7 +63,7 @@ func fileOf(v []row.Value) (*file, error) {
 	f := new(file)
 	sumFits := readRow(v, f)
 	validState := FileReserved <= f.State && f.State <= FileLost
-	validUse := f.use <= isPhoto && (f.use == waits || f.State != FileReserved)
+	validUse := (f.use <= isPhoto || f.use == isScheduled) && (f.use == waits || f.State != FileReserved)
 	if !sumFits || !f.wellFormed() || !validState || !validUse {
 		return nil, fmt.Errorf("file %d has a bad size, name, sum or state", f.ID)
 	}

@@ -93,6 +93,8 @@ func (g *generator) step() {
 		g.give(from, g.nextOfImport())
 	case n < 76:
 		g.erase(from)
+	case n < 82:
+		g.later(from)
 	default:
 		if cmd := pick(g, commands...); cmd.info().From != FromLeader {
 			g.give(from, g.filled(cmd))
@@ -179,6 +181,31 @@ func (g *generator) erase(from DeviceID) {
 	}
 	if g.leader.isDue() {
 		g.leader.prepare(uint64(1 + g.draw(48)))
+	}
+}
+
+// later schedules something, or has its writer or the leader go on with an item.
+func (g *generator) later(from DeviceID) {
+	due := g.at.Date + 5000
+	items := g.s.Schedules().agenda(g.who.uid).items
+	if len(items) == 0 || g.draw(3) == 0 {
+		body := g.text("Body")
+		repeat := pick(g, Repeat{}, Repeat{"UTC", 0, EveryDay, 0})
+		g.give(from, pick(g,
+			Schedule{Kind: ScheduledMessage, Due: due, To: g.in.Name, Body: body},
+			Schedule{Kind: ScheduledMessage, Due: due, To: g.in.Name, Body: body, ReplyTo: g.seq, Placement: InThread},
+			Schedule{Kind: Reminder, Due: due, To: pick(g, "", g.in.Name), Body: body, Repeat: repeat},
+			Schedule{Kind: StatusEnd, Due: due, Body: "away"}))
+		return
+	}
+	switch it := pick(g, items...); g.draw(4) {
+	case 0:
+		g.give(from, pick[Command](g, ManageScheduled{it.ID, ScheduledOp(1 + g.draw(4)), due},
+			ChangeScheduled{ID: it.ID, Parts: ScheduledParts(1 + g.draw(3)), Body: g.text("Body"), Due: due}))
+	case 1:
+		g.give(from, TellWriter{g.who.uid})
+	default:
+		g.give(from, g.fireOf(g.who.uid, it.ID))
 	}
 }
 

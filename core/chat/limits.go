@@ -8,8 +8,8 @@ import (
 	"parley/core/row"
 )
 
-// The limits that keep one account from using up what others need. They are settings of level Teams: Set changes them, and
-// docs/operating/limits.md explains them. Their defaults are rules of that level.
+// The limits that keep one account from using up what others need. They are settings: Set changes them, and
+// docs/operating/limits.md explains them. Their defaults are rules of the level that has brought them.
 
 // A limit is the key of its row, so a new one comes last.
 type limit uint8
@@ -29,6 +29,8 @@ const (
 	limitLogins
 	limitDailyBytes
 	limitReactions
+	limitScheduled
+	limitClusterScheduled
 	limitCount
 )
 
@@ -53,6 +55,16 @@ var limitRules = [limitCount]struct {
 	limitLogins:             {"max-logins", 1000, 1_000_000, true, "new devices on which one account logs in per day"},
 	limitDailyBytes:         {"daily-bytes", 64 << 20, 1 << 40, true, "bytes that one account writes per day"},
 	limitReactions:          {"max-reactions", 50, 200, false, "different emoji on one message"},
+	limitScheduled:          {"max-scheduled", 1000, 1_000_000, false, "scheduled messages and reminders of one account"},
+	limitClusterScheduled:   {"cluster-scheduled", 200_000, 1_000_000, false, "scheduled messages and reminders in the whole cluster"},
+}
+
+// level is the feature level that has brought a limit.
+func (l limit) level() uint8 {
+	if l >= limitScheduled {
+		return Everyday
+	}
+	return Teams
 }
 
 // mostMembers bounds the events of one message, whatever the limit on members is set to.
@@ -158,7 +170,12 @@ var limitState = &table{
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return numberRow(limitTable, key[0], uint64(s.limits[key[0]])), true
 	},
-	loadRow: (*State).loadLimit, salvage: salvagedAtTeams((*State).loadLimit),
+	loadRow: (*State).loadLimit,
+	salvage: func(m *mender, rows []row.Row) {
+		for i, r := range rows {
+			salvagedAt(limit(r.Values[0].Int).level(), (*State).loadLimit)(m, rows[i:i+1])
+		}
+	},
 }
 
 func (s *State) loadLimit(v []row.Value) error {

@@ -55,7 +55,7 @@ func TestSetEveryLimit(t *testing.T) {
 	w := withLimits(t)
 	older := withRooms(t)
 	const first = 22 // as in 0.3: a script may find a setting by its place
-	for i, s := range w.s.DescribeSettings()[first:][:limitCount] {
+	for i, s := range w.s.DescribeSettings()[first:][:limitScheduled] {
 		least, most, _ := strings.Cut(s.Allowed, " to ")
 		for _, value := range []string{least, most, s.Value} {
 			equal(t, s.Name, w.operate(Set{s.Name, value}).Code, OK)

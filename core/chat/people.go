@@ -95,6 +95,9 @@ func (c SetProfile) apply(s *State, x execution) {
 	if x.out.Result = p.refusal(); x.out.Result.Code == OK {
 		s.putProfile(x.caller(), p)
 	}
+	if x.out.Result.Code == OK && c.Parts&ProfileStatus != 0 {
+		s.Schedules().dropStatusEnd(x.caller(), x.out)
+	}
 }
 
 // refusal names the first part that cannot stand, and its limit, in its Label: "title=80".

@@ -46,6 +46,8 @@ func (g *generator) answers() []any {
 		rooms, _ := s.ListRooms(a.uid, "", 999)
 		people, _ := s.People(a.uid, "", 999)
 		hooks, _ := s.Hooks(a.uid, Where{})
+		scheduled, _ := s.ScheduledOf(a.uid, 0, 999)
+		all = append(all, scheduled, s.Schedules().Totals(), s.Schedules().FirstDue(), s.Schedules().Untold())
 		all = append(all, own, rooms, people, hooks, s.Alerts(a.uid), s.Erasures(a.uid, 0), s.Badge(a.uid), s.rooms.tallies[a.uid])
 	}
 	return all
@@ -98,11 +100,16 @@ func FuzzGenerator(f *testing.F) {
 // textMark finds the word that makes each body of a generator one of its own.
 var textMark = regexp.MustCompile(`<\d+>`)
 
-// wantOnlyTextsOf demands that rows have no text but the present ones of these messages.
+// wantOnlyTextsOf demands that rows have no text but the present ones of these messages, and of what is scheduled.
 func (g *generator) wantOnlyTextsOf(messages []ExportedMessage) {
 	shown := map[string]bool{"": true}
 	for _, msg := range messages {
 		shown[textMark.FindString(msg.Body)] = true
+	}
+	for _, agenda := range g.s.agendas.all {
+		for _, it := range agenda.items {
+			shown[textMark.FindString(it.Body)] = true
+		}
 	}
 	for key, r := range g.store {
 		for i, v := range r.Values {

@@ -2,7 +2,7 @@ package chat
 
 // ConfirmRestore is an operator's word that a restored cluster replaces the one that it was made from. People practise restores beside
 // the live cluster. So until this command a restored cluster changes nothing outside its servers that it has inherited: it only reads
-// the bucket, orders no certificates, refreshes no sign-ins, and sends no notifications.
+// the bucket, orders no certificates, refreshes no sign-ins, and sends no notifications. It also holds the scheduled messages.
 // Whatever else reaches outside the cluster must wait for it, too.
 type ConfirmRestore struct {
 	Epoch uint64 // of the restored cluster
@@ -21,6 +21,7 @@ func (c ConfirmRestore) apply(s *State, x execution) {
 	SetBucket{URL: s.Bucket().URL, Epoch: c.Epoch}.apply(s, x)
 	s.confirmWebPush(c.Epoch, x.out)
 	s.confirmProvider(c.Epoch)
+	s.Schedules().confirmRestore(x.at, c.Epoch)
 	if s.domain != nil {
 		next := s.domain.clone()
 		next.Since = x.at.Index

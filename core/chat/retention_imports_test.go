@@ -4,7 +4,6 @@ import "testing"
 
 // Apply erases by date only what is imported and old enough, and only while an operator wants that, whatever the leader has found.
 func TestExpiryByDateIsCheckedAgain(t *testing.T) {
-	const dayMs = daySec * 1000
 	for _, c := range []struct {
 		name          string
 		today, date   int64

@@ -14,9 +14,9 @@ type Set struct{ Name, Value string }
 
 func (c Set) info() Info {
 	info := Info{Kind: 40, Name: "set", Level: Members, From: FromAdmins | FromOperators, Rate: Unlimited}
-	_, isLimit := limitNamed(c.Name)
+	l, isLimit := limitNamed(c.Name)
 	if _, forTeam := teamSettingNamed(c.Name); isLimit || forTeam || isPushSetting(c.Name) {
-		info.Level = max(Teams, teamSettingLevel(c.Name))
+		info.Level = max(l.level(), teamSettingLevel(c.Name))
 	}
 	if t := textSettingNamed(c.Name); t != nil {
 		info.Level = t.level
@@ -203,7 +203,7 @@ func (s *State) LongestBody() int { return max(s.longestBody, s.settings.MaxBody
 
 // set changes a setting, and whatever in the state the new value would not allow.
 func (s *State) set(at Stamp, c Set, out *Outcome) {
-	if l, ok := limitNamed(c.Name); ok && at.Level >= Teams {
+	if l, ok := limitNamed(c.Name); ok && at.Level >= l.level() {
 		out.Result.Code = s.setLimit(l, c.Value)
 		return
 	}

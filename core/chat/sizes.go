@@ -39,6 +39,9 @@ type Sizes struct {
 	Reports      int `json:"reports,omitempty"`
 	Warnings     int `json:"warnings,omitempty"`
 	WaitingFiles int `json:"waiting_files,omitempty"` // of one account
+
+	LateAfterMs int `json:"late_after_ms,omitempty"` // the writer of a scheduled message is told if it is sent so much too late
+	FiredAtOnce int `json:"fired_at_once,omitempty"` // scheduled items that the leader has taken up, and not applied yet
 }
 
 // sizeField ties a field of Sizes to its default.
@@ -79,6 +82,8 @@ func (z *Sizes) fields() []sizeField {
 		{"reports", &z.Reports, maxReports},
 		{"warnings", &z.Warnings, maxWarnings},
 		{"waiting_files", &z.WaitingFiles, maxWaitingFiles},
+		{"late_after_ms", &z.LateAfterMs, lateAfterMs},
+		{"fired_at_once", &z.FiredAtOnce, firedAtOnce},
 	}
 }
 

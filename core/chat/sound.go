@@ -129,7 +129,7 @@ func Reached(rows []row.Row) (at uint64) {
 	for _, r := range slices.Concat(by[accountTable], by[mailboxTable], by[editLogTable], by[bucketTable], by[reportTable], by[actionTable], by[importedAccountTable]) {
 		at = max(at, uint64(r.Values[0].Int))
 	}
-	for _, r := range slices.Concat(by[deviceTable], by[oldNameTable], by[erasureTable]) {
+	for _, r := range slices.Concat(by[deviceTable], by[oldNameTable], by[erasureTable], by[scheduledTable], by[confirmationTable]) {
 		at = max(at, uint64(r.Values[1].Int))
 	}
 	for _, r := range by[activityTable] {

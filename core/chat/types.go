@@ -48,6 +48,8 @@ type Evidence struct {
 	Unsent bool
 	// Proof is nil unless the call came with more than a password, or without one. From level Upkeep on.
 	Proof *Proof
+	// UnknownZone says that the leader does not know the command's time zone: see ZoneOf. From level Everyday on.
+	UnknownZone bool
 }
 
 // Code is why a command or a read was refused; empty means it was not.
@@ -140,6 +142,7 @@ const (
 	// Rejected: ask one. An operator makes the first with `parleyd user role NAME admin`.
 	NotAdmin Code = "E_NOT_ADMIN"
 	// Suspended means that the account is suspended, so it cannot log in, get a reset link, or post through its webhooks.
+	// What it has scheduled is not sent.
 	// Rejected: ask an administrator to run `parley user resume NAME`.
 	Suspended Code = "E_SUSPENDED"
 )

@@ -75,6 +75,9 @@ type Config struct {
 	// StallAfter is how long a Save may be out before the replica stops leading and serving: see stall.go. Servers use SaveLimit.
 	// 0: for ever, as in input logs before format 8.
 	StallAfter time.Duration
+
+	// Fork is the last entry that the cluster has from the one that it was restored from; 0: it was not restored. The same on all.
+	Fork uint64
 }
 
 func (c Config) withDefaults() Config {

@@ -67,6 +67,8 @@ func (m *Machine) roleChanged(now time.Duration, role raft.Role, out *Output) {
 func (m *Machine) deposed() {
 	m.courier.deposed()
 	m.operatorEntries = nil
+	m.scheduler.deposed()
+	m.wall.deposed()
 	m.relays.deposed()
 	m.files.deposed()
 	m.notifier.deposed()
@@ -76,7 +78,7 @@ func (m *Machine) deposed() {
 
 func (m *Machine) leads() bool { return m.role.Kind == raft.Leader }
 
-// decides says that this replica may propose entries about files, notifications, erasure, posts and imports.
+// decides says that this replica may propose entries about files, notifications, erasure, posts, imports and what is scheduled.
 func (m *Machine) decides() bool {
 	return m.leads() && m.ready && !m.resigning && !m.unfit() && !m.comparing.split && m.chat.Level() >= chat.Teams
 }
@@ -106,6 +108,8 @@ func (m *Machine) peer(now time.Duration, p *PeerMessage, out *Output) {
 		m.files.proposeReservation(m, p.Reserve, out)
 	case p.Relay != nil:
 		m.relays.propose(m, p.Relay, out)
+	case p.Clock != nil:
+		m.wall.hear(m, p.From, p.Clock)
 	case p.Operator != nil:
 		m.proposeOperation(now, *p.Operator, out)
 	case p.Change != nil:

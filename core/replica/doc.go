@@ -5,7 +5,7 @@
 // on a save only after its Stored.
 //
 // The rest of this comment is a map of the package. The first parts are methods of Machine, and may use each other's state. The last
-// five own theirs. The package storagetest has the tests that every store must pass.
+// seven own theirs. The package storagetest has the tests that every store must pass.
 //
 // # The machine
 //
@@ -34,7 +34,7 @@
 //   - turns.go, share.go, crowd.go: fair shares of the store, of the server's time and of its connections.
 //   - fetch.go, edits.go, activity.go: the steps that fetch messages with their edits and activities.
 //   - history.go, history_threads.go, message_lists.go, search.go, moderation.go: queries that read the store.
-//   - rooms.go, people.go, choices.go, invites.go, admin_lists.go, belongings.go: queries that are answered from memory.
+//   - rooms.go, people.go, choices.go, scheduled.go, invites.go, admin_lists.go, belongings.go: queries that are answered from memory.
 //
 // # Feeds
 //
@@ -111,7 +111,27 @@
 // Entry points: tend, deadline, applied, installed, deposed, status, clone, summary, reader, done, clockRead, keepSpare,
 // offerPushKey, leadConfirmed, leadUnconfirmed.
 //
-// Uses: door, feeds.
+// Uses: door, feeds, wall.
+//
+// # The wall clock
+//
+//   - clock.go: what a replica asks its shell about the date and time zones, and the date that a majority's clocks have reached.
+//
+// State: wall.
+//
+// Entry points: ask, read, hear, deposed, summary, localTime, endLocalTimes, zone, majorityDate, beginRound, nextRoundAt.
+//
+// Uses: date, notifier, raft, role, scheduler.
+//
+// # Scheduled messages and reminders
+//
+//   - scheduler.go: the leader proposes what is due.
+//
+// State: scheduler.
+//
+// Entry points: tend, deadline, applied, deposed, status, clone, summary, clockRead, entryOf.
+//
+// Uses: date, door, room, store, wall.
 //
 // # Erasure
 //

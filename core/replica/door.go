@@ -47,6 +47,7 @@ type waiting struct {
 	lookup   lookup    // what is still to be read for the evidence
 
 	post *chat.Post // that carries the command, if no device gives it: see bot_commands.go
+	own  ownEntry   // that goes into the log in its place, if no device gives it: see scheduler.go
 }
 
 func (w *waiting) ask() ask { return ask{w.call.Device, w.call.DSeq, w.finger} }
@@ -208,6 +209,7 @@ func (m *Machine) enqueue(w waiting, out *Output) {
 	m.door.waiting[a] = those.and(who)
 	if !those.some {
 		w.lookup = m.lookupFor(&w.call)
+		w.evidence.UnknownZone = w.call.UnknownZone && chat.ZoneOf(w.call.Command) != ""
 		m.door.batch = append(m.door.batch, w)
 	}
 }
@@ -253,6 +255,10 @@ func (m *Machine) entries(batch []waiting) [][]byte {
 	data, block := make([][]byte, len(batch)), make([]byte, 0, size)
 	for i := range batch {
 		w := &batch[i]
+		if w.own.Command != nil {
+			data[i] = m.scheduler.entryOf(m, w)
+			continue
+		}
 		if w.post != nil {
 			data[i] = m.relays.entryOf(m, w)
 			continue

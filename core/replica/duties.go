@@ -53,6 +53,10 @@ func (w *dutyWalk) duties() {
 		func(m *Machine, _ time.Duration, _ *Output) { m.resumeShares() },
 		func(m *Machine) time.Duration { return m.shares.deadline() },
 	)
+	w.duty( // before propose, which takes its entries along
+		func(m *Machine, _ time.Duration, out *Output) { m.scheduler.tend(m, out) },
+		func(m *Machine) time.Duration { return m.scheduler.deadline(m) },
+	)
 	w.duty((*Machine).propose, noDeadline)
 	w.duty((*Machine).takeTurns, (*Machine).turnDeadline) // before files, operations and relays, whose queries it hands to them
 	w.duty(
@@ -63,6 +67,7 @@ func (w *dutyWalk) duties() {
 		func(m *Machine, now time.Duration, out *Output) { m.notifier.tend(m, now, out) },
 		func(m *Machine) time.Duration { return m.notifier.deadline(m) },
 	)
+	w.duty(func(m *Machine, _ time.Duration, out *Output) { m.wall.ask(out) }, noDeadline) // after the scheduler and the notifier
 	w.duty(
 		func(m *Machine, _ time.Duration, out *Output) { m.erasure.expire(m, out) },
 		func(m *Machine) time.Duration { return m.erasure.expireDeadline(m) },

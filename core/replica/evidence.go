@@ -27,6 +27,7 @@ type lookup struct {
 	read         storeRead     // of the next step
 	activity     bool          // it is read too, once the message is there
 	replaced     *chat.Message // the message, while its present text is read
+	reply        bool          // the command replies in the message's thread
 
 	count counting // for a chat.MarkRead, in place of one message
 }
@@ -36,8 +37,9 @@ const maxLookups = 16
 
 // lookupFor says what is to be read for a command. Zero: nothing, as Apply will not ask or will refuse it.
 func (m *Machine) lookupFor(c *Call) lookup {
-	info := chat.InfoOf(c.Command)
-	if !info.NeedsMessage {
+	manage, _ := c.Command.(chat.ManageScheduled)
+	sendsNow := manage.Op == chat.SendScheduledNow
+	if !sendsNow && !chat.InfoOf(c.Command).NeedsMessage {
 		return lookup{count: m.countingFor(c)}
 	}
 	if _, send := c.Command.(chat.Send); send && m.chat.Level() < chat.Teams { // a quoted reply mentions nobody yet
@@ -47,11 +49,25 @@ func (m *Machine) lookupFor(c *Call) lookup {
 	if c.Bot {
 		uid, _ = m.access(c)
 	}
+	if sendsNow {
+		return m.lookupOfMessage(uid, m.chat.Schedules().SendOf(uid, manage.ID))
+	}
+	return m.lookupOfMessage(uid, c.Command)
+}
+
+// lookupOfMessage is lookupFor the message that an account's command needs, if it needs one.
+func (m *Machine) lookupOfMessage(uid chat.UID, cmd chat.Command) lookup {
+	info := chat.InfoOf(cmd)
+	if !info.NeedsMessage {
+		return lookup{}
+	}
 	id := m.chat.Locate(uid, info.In, info.Seq)
 	if id == 0 {
 		return lookup{}
 	}
+	send, _ := cmd.(chat.Send)
 	l := lookup{conversation: id, seq: info.Seq, activity: info.NeedsActivity && m.chat.Level() >= chat.Teams}
+	l.reply = send.Placement != chat.InConversation
 	if places := m.chat.Places(id, l.seq, l.seq); len(places) > 0 {
 		l.index = places[0]
 	}
@@ -267,10 +283,7 @@ func (w *waiting) takeRows(rows []row.Row, s *chat.State) error {
 	return err
 }
 
-func (w *waiting) isReply() bool {
-	send, ok := w.call.Command.(chat.Send)
-	return ok && send.Placement != chat.InConversation
-}
+func (w *waiting) isReply() bool { return w.lookup.reply }
 
 func (w *waiting) takeMessage(msg chat.Message, s *chat.State) {
 	if w.isReply() && !s.IsErased(msg.Author) {

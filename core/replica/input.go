@@ -194,6 +194,8 @@ type Call struct {
 
 	// Bot says that there is no device, and that Token is the hash of a bot's token. Only the shell sets it, for the queries of forBots.
 	Bot bool
+
+	UnknownZone bool // the shell does not know the command's time zone: see chat.ZoneOf
 }
 
 // Code is why a server did not admit a call. Packages session and chat have further codes.
@@ -289,6 +291,8 @@ type Reply struct {
 	Choices    *ChoiceList      // ListChoices
 	Belongings *chat.Belongings // ListBelongings
 	Factors    *chat.FactorList // ListFactors
+
+	Scheduled *ScheduledList // ListScheduled
 }
 
 // Page is a page of names in key order.
@@ -337,7 +341,7 @@ type Push struct {
 	// A Push with one of these is no event either. See Attach.Live.
 	Activity      *ActivityChange
 	Typist        *Typist
-	NotifyChanged bool // the answer to ShowNotify or ListChoices has changed
+	NotifyChanged bool // the answer to ShowNotify, ListChoices or ListScheduled has changed
 	Erased        bool // that to ListErased may have changed, or a retention has
 }
 
@@ -402,6 +406,8 @@ type PeerMessage struct {
 	Files   *FileReport       // to all: see files_reports.go
 	Reserve *chat.ReserveFile // to the leader: see files_calls.go
 	Relay   *Relay            // to the leader: see relay.go
+
+	Clock *ClockMessage // from the leader, and back: see clock.go
 }
 
 // Presence tells the leader which devices are attached here and how far they have acknowledged, or that a feature level
@@ -549,7 +555,7 @@ type Output struct {
 	FileJobs []FileJob // see files_input.go
 
 	Notifications []Notification // see notify_input.go
-	Clock         *ClockQuery
+	Clock         *ClockQuery    // see clock.go
 
 	Purge *Purge // see purge.go
 

@@ -70,6 +70,9 @@ func (m *Machine) knowsTeams() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.
 // knowsUpkeep is the same for level Upkeep.
 func (m *Machine) knowsUpkeep() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Upkeep }
 
+// knowsEveryday is the same for level Everyday.
+func (m *Machine) knowsEveryday() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Everyday }
+
 // mayOpen refuses data of a later version, before anything is done with it.
 func (m *Machine) mayOpen(rec *Recovered) error {
 	level := chat.StoredLevel(rec.Hot)

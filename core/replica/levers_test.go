@@ -288,6 +288,15 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			return a.ask(ada, uploadOf("b"))
 		}},
 		{"E_BAD_NOTIFY_SETTING", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.SetNotify{Parts: 255}) }},
+		{"E_BAD_SCHEDULE", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.Schedule{}) }},
+		{"E_BAD_TIME", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.Schedule{Kind: chat.Reminder, Due: 1}) }},
+		{"E_GONE", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.ManageScheduled{ID: 1}) }},
+		{"E_TOO_MANY_SCHEDULED", true, nil, func(a *alone) replica.Reply {
+			ada := administrator(a)
+			reminder := chat.Schedule{Kind: chat.Reminder, Due: chat.MaxAheadMs, Body: "x"}
+			a.apply(ada, chat.Set{Name: "max-scheduled", Value: "1"}, reminder)
+			return a.do(ada, reminder)
+		}},
 		{"E_BAD_CHOICE", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.SetChoice{}) }},
 		{"E_TOO_MANY_CHOICES", true, nil, func(a *alone) (r replica.Reply) {
 			ada := newest(a)

@@ -30,7 +30,7 @@ type Machine struct {
 	applied   raft.Index
 	clock     raft.ClusterTime // stamp of the last entry applied …
 	clockedAt time.Duration    // … and when that was, for guessing cluster time between entries
-	date      int64            // newest wall clock any call brought; the leader stamps entries with it
+	date      int64            // the wall clock at the last call or ClockRead; the leader stamps entries with it
 
 	store   storing
 	overlay overlay
@@ -65,6 +65,8 @@ type Machine struct {
 	erasure   erasure
 	relays    relays
 	refresher refresher
+	scheduler scheduler
+	wall      wallClock
 
 	losses     losses
 	draining   draining
@@ -232,7 +234,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	case NotificationDone:
 		m.notifier.done(m, in, out)
 	case ClockRead:
-		m.notifier.clockRead(m, in)
+		m.wall.read(m, in, out)
 	case Purged:
 		m.erasure.purged(m, in)
 	}

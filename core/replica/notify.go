@@ -29,7 +29,6 @@ type notifier struct {
 type leading struct {
 	targets    []target // by subscription
 	texts      messageTexts
-	clock      wallClock
 	confirming bool          // a read index is asked for
 	leadsUntil time.Duration // by the last one that was granted
 	lookAt     time.Duration
@@ -127,12 +126,12 @@ func (n *notifier) tend(m *Machine, now time.Duration, out *Output) {
 		if len(m.chat.Alerts(uid)) == 0 {
 			continue
 		}
-		silent := n.isSilent(m, uid)
+		silent := isSilent(m, uid)
 		for _, sub := range m.chat.Subscriptions(uid) {
 			n.serveSubscription(m, uid, &sub, silent, out)
 		}
 	}
-	n.readClock(out)
+	m.wall.endLocalTimes()
 	n.fetchTexts(m, out)
 	n.commitNotified(m, out)
 }
@@ -328,7 +327,6 @@ func (n *notifier) clone() notifier {
 	c.texts.list = slices.Clone(n.texts.list)
 	c.texts.asked = slices.Clone(n.texts.asked)
 	c.texts.wanted = slices.Clone(n.texts.wanted)
-	c.clock.zones = slices.Clone(n.clock.zones)
 	return c
 }
 

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/row"
 )
 
-// What a notification says, and what the leader must read for that: texts from the store, and the wall clock from the shell.
+// What a notification says, and what the leader must know for that: texts from the store, and the local time.
 
 const (
 	// A device gets one summary if more conversations than maxSingle are due, or several of which one has waited for lateAfter delays.
@@ -39,6 +38,9 @@ func (n *notifier) contentOf(m *Machine, uid chat.UID, due []*chat.Alert) (c Con
 	c = Content{
 		Kind: OfMessage, Conversation: alert.Conversation, Seq: alert.Seq, Index: alert.Message, Messages: len(due), Conversations: 1,
 		Room: m.chat.RoomName(alert.Conversation), Author: m.chat.AuthorLabel(alert.Author),
+	}
+	if alert.Author == 0 && c.Room == "" { // a reminder, or news of a scheduled message
+		c.Author = "Parley"
 	}
 	if alert.Reasons.InThread {
 		c.Root = alert.Root
@@ -144,54 +146,15 @@ func revisedMessage(m *Machine, rows []row.Row) (chat.Message, error) {
 	return m.chat.Revised(msg, revisions), cmp.Or(err, revisionErr)
 }
 
-// wallClock is the shell's last answer to a ClockQuery.
-type wallClock struct {
-	read     ClockRead
-	readAt   time.Duration
-	covered  []string // the zones that it was asked for; nil: there is no answer yet
-	asked    []string // by the query that is out; nil: none is
-	zones    []string // that this round has needed …
-	outdated bool     // … and whether the answer was too old, or lacked one of them
-}
-
-// clockGoodFor is how long an answer is counted on from. So late a change to summer time is noticed.
-const clockGoodFor = 10 * time.Second
-
 // isSilent says whether an account's alerts have to wait: for the end of a pause or of quiet hours, or for the clock.
-func (n *notifier) isSilent(m *Machine, uid chat.UID) bool {
+func isSilent(m *Machine, uid chat.UID) bool {
 	settings := m.chat.NotifySettings(uid)
-	c := &n.clock
 	if settings.PausedUntil == 0 && !settings.HasQuietHours() {
 		return false
 	}
-	if i, found := slices.BinarySearch(c.zones, settings.Zone); !found {
-		c.zones = slices.Insert(c.zones, i, settings.Zone)
-	}
-	if _, covered := slices.BinarySearch(c.covered, settings.Zone); !covered || m.now-c.readAt >= clockGoodFor {
-		c.outdated = true
-		return true
-	}
-	offset := settings.OffsetMin
-	if i := slices.IndexFunc(c.read.Offsets, func(o ZoneOffset) bool { return o.Zone == settings.Zone }); i >= 0 {
-		offset = c.read.Offsets[i].Minutes
-	}
-	return settings.Silent(c.read.Date+(m.now-c.readAt).Milliseconds(), offset)
+	date, offset, known := m.wall.localTime(m, settings.Zone, settings.OffsetMin)
+	return !known || settings.Silent(date, offset)
 }
 
-// readClock asks the shell for what this round has missed.
-func (n *notifier) readClock(out *Output) {
-	c := &n.clock
-	if c.outdated && c.asked == nil {
-		c.asked = c.zones
-		out.Clock = &ClockQuery{Zones: c.zones}
-	}
-	c.zones = nil
-	c.outdated = false
-}
-
-func (n *notifier) clockRead(m *Machine, in ClockRead) {
-	if c := &n.clock; c.asked != nil {
-		*c = wallClock{read: in, readAt: m.now, covered: c.asked}
-		n.lookAt = 0
-	}
-}
+// clockRead has the alerts looked at that wait for a local time.
+func (n *notifier) clockRead() { n.lookAt = 0 }

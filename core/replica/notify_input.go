@@ -6,7 +6,7 @@ import (
 	"parley/core/chat"
 )
 
-// What a replica and its shell say to each other about notifications. The shell encrypts, sends and reads clocks. It decides nothing.
+// What a replica and its shell say to each other about notifications. The shell encrypts and sends. It decides nothing.
 
 type (
 	// SpareKey is a random key, which the shell gives at the start of each life. It becomes the cluster's if that needs its first one.
@@ -19,26 +19,10 @@ type (
 		RetryAfter time.Duration // that the service has asked for; 0: none
 		Why        string        // for people. It never has the endpoint's path
 	}
-
-	// ClockRead answers a ClockQuery. Zones that the shell does not know are left out.
-	ClockRead struct {
-		Date    int64 // Unix milliseconds
-		Offsets []ZoneOffset
-	}
 )
 
 func (SpareKey) isInput()         {}
 func (NotificationDone) isInput() {}
-func (ClockRead) isInput()        {}
-
-// ClockQuery asks for the wall clock, and for the present offsets of some time zones. Pauses and quiet hours need them.
-type ClockQuery struct{ Zones []string }
-
-// ZoneOffset says how many minutes a time zone is east of UTC.
-type ZoneOffset struct {
-	Zone    string
-	Minutes int
-}
 
 // Notification asks the shell for one request to a push service. The shell begins it at once, because rights were checked just now. It
 // gives up after Timeout. Trying again is left to the replica.

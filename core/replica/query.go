@@ -24,6 +24,7 @@ var queries = []Query{
 	ListConversations{}, ListRooms{}, ListMembers{}, ListInvites{},
 	ListDevices{}, ListFactors{}, ListAccounts{}, ListAllRooms{}, ListSettings{}, ListBelongings{},
 	ListMessages{}, ListPeople{}, Typing{}, ShowNotify{}, TryNotify{}, ListChoices{},
+	ListScheduled{},
 	ListErased{}, PreviewErasure{}, PreviewForOperator{}, ListReports{}, ListActions{},
 	ListHooks{}, Post{}, ImportMessages{}, FindAttachments{},
 	Barrier{}, Require{}, Operate{}, Change{},
@@ -57,7 +58,7 @@ func forPerson(q Query) bool {
 // forBots says that a bot may ask a query with its token alone.
 func forBots(q Query) bool {
 	switch q := q.(type) {
-	case History, ListConversations, ListRooms, ListMembers, ListPeople:
+	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListScheduled:
 		return true
 	case ListMessages:
 		return q.Kind == Pins

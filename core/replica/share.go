@@ -33,6 +33,7 @@ const (
 	markingThreads
 	postingAnywhere // the commands of a bot in the log. This bucket goes by cluster time
 	broadcasting
+	sendingLater // the scheduled messages of an account, when they are due
 )
 
 type lastRequest struct {

@@ -35,6 +35,8 @@ type Status struct {
 	Erasure ErasureStatus
 
 	Stalled time.Duration // how long the replica has waited for its disk; 0: that is no stall, see stall.go
+
+	Scheduled ScheduledStatus
 }
 
 // Status tells what others may want to know.
@@ -52,6 +54,6 @@ func (m *Machine) Status() Status {
 		Free: m.room.free, Short: m.room.short, Full: m.room.full, Crowded: m.store.crowded(),
 		Quarantine: m.quarantined.text(), Diverged: m.comparing.split, Copy: m.comparing.copy,
 		Aside: m.aside.kept, Level: m.chat.Level(), Behind: behind, Files: m.files.status(m), WebPush: m.notifier.status(m),
-		Erasure: m.erasure.status(m), Stalled: m.stalledFor(),
+		Erasure: m.erasure.status(m), Stalled: m.stalledFor(), Scheduled: m.scheduler.status(m),
 	}
 }

@@ -36,6 +36,7 @@ type trio struct {
 	pushes [3][]replica.Push
 	files  folders
 	push   pushServices
+	clock  func(at int, q *replica.ClockQuery) replica.ClockRead // nil: that of push
 }
 
 type happening struct {
@@ -118,6 +119,10 @@ func (c *trio) step(at int, in replica.Input) {
 		}
 		if p := out.Purge; p != nil {
 			c.todo = append(c.todo, happening{at, replica.Purged{Through: p.Through}})
+		}
+		if out.Clock != nil && c.clock != nil {
+			c.todo = append(c.todo, happening{at, c.clock(at, out.Clock)})
+			out.Clock = nil
 		}
 		for _, in := range c.push.do(c.now, out) {
 			c.todo = append(c.todo, happening{at, in})

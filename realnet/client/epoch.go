@@ -40,7 +40,8 @@ func boundToHistory(cmd chat.Command) bool {
 	case chat.ConfigureRoom:
 		return c.Room.ID != 0
 	case chat.Edit, chat.Unsend, chat.RemoveMessage, chat.ReportMessage, chat.DismissReport,
-		chat.DeleteRoom, chat.ManageRoom, chat.SetRetention, chat.DeleteUser, chat.EraseUser, chat.RevokeHook, chat.TakeHook, chat.Offboard, chat.RemoveFactor:
+		chat.DeleteRoom, chat.ManageRoom, chat.SetRetention, chat.DeleteUser, chat.EraseUser, chat.RevokeHook, chat.TakeHook, chat.Offboard,
+		chat.RemoveFactor, chat.ChangeScheduled, chat.ManageScheduled:
 		return true
 	}
 	return false

@@ -64,6 +64,7 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	if p := r.GetWebPush(); p != nil {
 		collectPush(p, put)
 	}
+	collectScheduled(r.GetScheduled(), gauge)
 	if e := r.GetErasure(); e != nil {
 		collectErasure(e, gauge)
 	}
@@ -149,6 +150,15 @@ func collectErasure(e *wire.ErasureStatus, gauge func(name, help string, value f
 	gauge("erasure_files_left", "Erased or abandoned files whose bytes this server has yet to delete.", float64(e.GetFiles()))
 	gauge("retention_seconds", "The age at which the cluster erases messages; 0 if it keeps them.", float64(e.GetRetentionSec()))
 	gauge("reports_open", "Reports on messages that wait for an administrator.", float64(e.GetReports()))
+}
+
+func collectScheduled(s *wire.ScheduledStatus, gauge func(name, help string, value float64)) {
+	gauge("scheduled_waiting", "Scheduled messages, reminders and ends of statuses that wait.", float64(s.GetWaiting()))
+	gauge("scheduled_failed", "Scheduled messages and reminders that were refused when they were due.", float64(s.GetFailed()))
+	gauge("scheduled_held", "Scheduled messages and reminders that are held after a restore.", float64(s.GetHeld()))
+	gauge("scheduled_unconfirmed", "1 if a restored cluster holds what was scheduled until parleyd confirm-restore.", one(s.GetUnconfirmed()))
+	gauge("scheduled_overdue_seconds", "How long the first scheduled message has been due, by the leader's clock; 0 on the others.",
+		float64(s.GetOverdueMs())/1e3)
 }
 
 func collectPush(p *wire.WebPushStatus, put func(kind prometheus.ValueType, name, help string, value float64, labels prometheus.Labels)) {

@@ -191,6 +191,9 @@ func appendReplyJSON(b []byte, m *wire.Reply) []byte {
 	if v := m.GetBelongings(); v != nil {
 		b = append(appendBelongingsJSON(append(b, `"belongings":`...), v), ',')
 	}
+	if v := m.GetScheduled(); v != nil {
+		b = append(appendScheduledListJSON(append(b, `"scheduled":`...), v), ',')
+	}
 	return closeJSON(b, '}')
 }
 
@@ -683,6 +686,17 @@ func appendBelongingsJSON(b []byte, m *wire.Belongings) []byte {
 	return closeJSON(b, '}')
 }
 
+func appendScheduledListJSON(b []byte, m *wire.ScheduledList) []byte {
+	b = append(b, '{')
+	b = append(b, `"list":[`...)
+	for _, v := range m.GetList() {
+		b = append(appendScheduledJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(strconv.AppendBool(append(b, `"more":`...), m.GetMore()), ',')
+	return closeJSON(b, '}')
+}
+
 func appendActivityJSON(b []byte, m *wire.Activity) []byte {
 	b = append(b, '{')
 	b = append(strconv.AppendUint(append(b, `"changed":`...), m.GetChanged(), 10), ',')
@@ -930,6 +944,38 @@ func appendHookJSON(b []byte, m *wire.Hook) []byte {
 	return closeJSON(b, '}')
 }
 
+func appendScheduledJSON(b []byte, m *wire.Scheduled) []byte {
+	b = append(b, '{')
+	b = append(strconv.AppendUint(append(b, `"id":`...), m.GetId(), 10), ',')
+	b = append(appendEnum(append(b, `"kind":`...), m.GetKind()), ',')
+	b = append(appendEnum(append(b, `"state":`...), m.GetState()), ',')
+	b = append(strconv.AppendInt(append(b, `"due":`...), m.GetDue(), 10), ',')
+	if v := m.GetRepeat(); v != nil {
+		b = append(appendRepeatJSON(append(b, `"repeat":`...), v), ',')
+	}
+	b = append(strconv.AppendInt(append(b, `"created":`...), m.GetCreated(), 10), ',')
+	b = append(appendText(append(b, `"to":`...), m.GetTo()), ',')
+	b = append(strconv.AppendUint(append(b, `"toUid":`...), m.GetToUid(), 10), ',')
+	b = append(appendText(append(b, `"body":`...), m.GetBody()), ',')
+	b = append(strconv.AppendUint(append(b, `"replyTo":`...), m.GetReplyTo(), 10), ',')
+	b = append(appendEnum(append(b, `"placement":`...), m.GetPlacement()), ',')
+	b = append(b, `"files":[`...)
+	for _, v := range m.GetFiles() {
+		b = append(appendFileJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	if v := m.GetAbout(); v != nil {
+		b = append(appendWhereJSON(append(b, `"about":`...), v), ',')
+	}
+	b = append(strconv.AppendUint(append(b, `"aboutSeq":`...), m.GetAboutSeq(), 10), ',')
+	b = append(appendText(append(b, `"cause":`...), m.GetCause()), ',')
+	b = append(appendText(append(b, `"label":`...), m.GetLabel()), ',')
+	b = append(strconv.AppendInt(append(b, `"lastDue":`...), m.GetLastDue(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"sentIn":`...), m.GetSentIn(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"sentSeq":`...), m.GetSentSeq(), 10), ',')
+	return closeJSON(b, '}')
+}
+
 func appendReactionJSON(b []byte, m *wire.Reaction) []byte {
 	b = append(b, '{')
 	b = append(appendText(append(b, `"emoji":`...), m.GetEmoji()), ',')
@@ -959,5 +1005,21 @@ func appendGivenUpJSON(b []byte, m *wire.GivenUp) []byte {
 	b = append(appendText(append(b, `"channel":`...), m.GetChannel()), ',')
 	b = append(strconv.AppendUint(append(b, `"seq":`...), m.GetSeq(), 10), ',')
 	b = append(strconv.AppendInt(append(b, `"date":`...), m.GetDate(), 10), ',')
+	return closeJSON(b, '}')
+}
+
+func appendRepeatJSON(b []byte, m *wire.Repeat) []byte {
+	b = append(b, '{')
+	b = append(appendText(append(b, `"zone":`...), m.GetZone()), ',')
+	b = append(strconv.AppendUint(append(b, `"minute":`...), uint64(m.GetMinute()), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"days":`...), uint64(m.GetDays()), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"monthDay":`...), uint64(m.GetMonthDay()), 10), ',')
+	return closeJSON(b, '}')
+}
+
+func appendWhereJSON(b []byte, m *wire.Where) []byte {
+	b = append(b, '{')
+	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
+	b = append(strconv.AppendUint(append(b, `"id":`...), m.GetId(), 10), ',')
 	return closeJSON(b, '}')
 }

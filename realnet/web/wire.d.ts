@@ -131,6 +131,10 @@ declare namespace Sent {
     offboard: Offboard;
     takeHook: TakeHook;
     listBelongings: ListBelongings;
+    schedule: Schedule;
+    changeScheduled: ChangeScheduled;
+    manageScheduled: ManageScheduled;
+    listScheduled: ListScheduled;
   };
 
   type Way =
@@ -652,6 +656,60 @@ declare namespace Sent {
     to?: string;
   };
 
+  type Schedule = {
+    kind?: ScheduledKind;
+    due?: number | `${bigint}`;
+    repeat?: Repeat;
+    to?: string;
+    toUid?: number | `${bigint}`;
+    body?: string;
+    replyTo?: number | `${bigint}`;
+    placement?: Placement;
+    files?: Array<number | `${bigint}`>;
+    about?: Where;
+    aboutSeq?: number | `${bigint}`;
+  };
+
+  type ScheduledKind =
+    | 'SCHEDULED_KIND_UNSPECIFIED'
+    | 'SCHEDULED_KIND_MESSAGE'
+    | 'SCHEDULED_KIND_REMINDER'
+    | 'SCHEDULED_KIND_STATUS_END';
+
+  type Repeat = {
+    zone?: string;
+    minute?: number;
+    days?: number;
+    monthDay?: number;
+  };
+
+  type ChangeScheduled = {
+    id?: number | `${bigint}`;
+    parts?: number;
+    body?: string;
+    files?: Array<number | `${bigint}`>;
+    due?: number | `${bigint}`;
+    repeat?: Repeat;
+  };
+
+  type ManageScheduled = {
+    id?: number | `${bigint}`;
+    op?: ScheduledOp;
+    due?: number | `${bigint}`;
+  };
+
+  type ScheduledOp =
+    | 'SCHEDULED_OP_UNSPECIFIED'
+    | 'SCHEDULED_OP_CANCEL'
+    | 'SCHEDULED_OP_SEND_NOW'
+    | 'SCHEDULED_OP_PUT_OFF'
+    | 'SCHEDULED_OP_DONE';
+
+  type ListScheduled = {
+    after?: number | `${bigint}`;
+    limit?: number;
+  };
+
   type Attach = {
     sub?: number | `${bigint}`;
     device?: Base64;
@@ -937,6 +995,7 @@ declare namespace Received {
     actions?: ActionList;
     hooks?: HookList;
     belongings?: Belongings;
+    scheduled?: ScheduledList;
   };
 
   type Class =
@@ -1303,6 +1362,59 @@ declare namespace Received {
     reports: number;
     withTo: Array<string>;
     withoutTo: Array<string>;
+  };
+
+  type ScheduledList = {
+    list: Array<Scheduled>;
+    more: boolean;
+  };
+
+  type Scheduled = {
+    id: number;
+    kind: ScheduledKind;
+    state: ScheduledState;
+    due: number;
+    repeat?: Repeat;
+    created: number;
+    to: string;
+    toUid: number;
+    body: string;
+    replyTo: number;
+    placement: Placement;
+    files: Array<File>;
+    about?: Where;
+    aboutSeq: number;
+    cause: string;
+    label: string;
+    lastDue: number;
+    sentIn: number;
+    sentSeq: number;
+  };
+
+  type ScheduledKind =
+    | 'SCHEDULED_KIND_UNSPECIFIED'
+    | 'SCHEDULED_KIND_MESSAGE'
+    | 'SCHEDULED_KIND_REMINDER'
+    | 'SCHEDULED_KIND_STATUS_END' | number;
+
+  type ScheduledState =
+    | 'SCHEDULED_STATE_UNSPECIFIED'
+    | 'SCHEDULED_STATE_PENDING'
+    | 'SCHEDULED_STATE_FAILED'
+    | 'SCHEDULED_STATE_HELD'
+    | 'SCHEDULED_STATE_REMINDED'
+    | 'SCHEDULED_STATE_SENT_LATE' | number;
+
+  type Repeat = {
+    zone: string;
+    minute: number;
+    days: number;
+    monthDay: number;
+  };
+
+  type Where = {
+    name: string;
+    id: number;
   };
 
   type Closing = {

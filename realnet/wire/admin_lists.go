@@ -31,6 +31,8 @@ func decodeLists(w *Reply, r *replica.Reply) (err error) {
 		r.Reports, err = decodeReports(w.Reports)
 	case w.Actions != nil:
 		r.Actions, err = decodeActions(w.Actions)
+	case w.Scheduled != nil:
+		r.Scheduled, err = decodeScheduledList(w.Scheduled)
 	case w.Factors != nil:
 		r.Factors, err = decodeFactors(w.Factors)
 	case w.Choices != nil:

@@ -691,6 +691,172 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{10}
 }
 
+// Scheduled messages, reminders and the ends of statuses, field by field as in core/chat/scheduled.go. Dates are Unix milliseconds.
+type ScheduledKind int32
+
+const (
+	ScheduledKind_SCHEDULED_KIND_UNSPECIFIED ScheduledKind = 0
+	ScheduledKind_SCHEDULED_KIND_MESSAGE     ScheduledKind = 1
+	ScheduledKind_SCHEDULED_KIND_REMINDER    ScheduledKind = 2
+	ScheduledKind_SCHEDULED_KIND_STATUS_END  ScheduledKind = 3
+)
+
+// Enum value maps for ScheduledKind.
+var (
+	ScheduledKind_name = map[int32]string{
+		0: "SCHEDULED_KIND_UNSPECIFIED",
+		1: "SCHEDULED_KIND_MESSAGE",
+		2: "SCHEDULED_KIND_REMINDER",
+		3: "SCHEDULED_KIND_STATUS_END",
+	}
+	ScheduledKind_value = map[string]int32{
+		"SCHEDULED_KIND_UNSPECIFIED": 0,
+		"SCHEDULED_KIND_MESSAGE":     1,
+		"SCHEDULED_KIND_REMINDER":    2,
+		"SCHEDULED_KIND_STATUS_END":  3,
+	}
+)
+
+func (x ScheduledKind) Enum() *ScheduledKind {
+	p := new(ScheduledKind)
+	*p = x
+	return p
+}
+
+func (x ScheduledKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ScheduledKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[11].Descriptor()
+}
+
+func (ScheduledKind) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[11]
+}
+
+func (x ScheduledKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ScheduledKind.Descriptor instead.
+func (ScheduledKind) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{11}
+}
+
+type ScheduledState int32
+
+const (
+	ScheduledState_SCHEDULED_STATE_UNSPECIFIED ScheduledState = 0
+	ScheduledState_SCHEDULED_STATE_PENDING     ScheduledState = 1
+	ScheduledState_SCHEDULED_STATE_FAILED      ScheduledState = 2
+	ScheduledState_SCHEDULED_STATE_HELD        ScheduledState = 3
+	ScheduledState_SCHEDULED_STATE_REMINDED    ScheduledState = 4
+	ScheduledState_SCHEDULED_STATE_SENT_LATE   ScheduledState = 5
+)
+
+// Enum value maps for ScheduledState.
+var (
+	ScheduledState_name = map[int32]string{
+		0: "SCHEDULED_STATE_UNSPECIFIED",
+		1: "SCHEDULED_STATE_PENDING",
+		2: "SCHEDULED_STATE_FAILED",
+		3: "SCHEDULED_STATE_HELD",
+		4: "SCHEDULED_STATE_REMINDED",
+		5: "SCHEDULED_STATE_SENT_LATE",
+	}
+	ScheduledState_value = map[string]int32{
+		"SCHEDULED_STATE_UNSPECIFIED": 0,
+		"SCHEDULED_STATE_PENDING":     1,
+		"SCHEDULED_STATE_FAILED":      2,
+		"SCHEDULED_STATE_HELD":        3,
+		"SCHEDULED_STATE_REMINDED":    4,
+		"SCHEDULED_STATE_SENT_LATE":   5,
+	}
+)
+
+func (x ScheduledState) Enum() *ScheduledState {
+	p := new(ScheduledState)
+	*p = x
+	return p
+}
+
+func (x ScheduledState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ScheduledState) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[12].Descriptor()
+}
+
+func (ScheduledState) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[12]
+}
+
+func (x ScheduledState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ScheduledState.Descriptor instead.
+func (ScheduledState) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{12}
+}
+
+type ScheduledOp int32
+
+const (
+	ScheduledOp_SCHEDULED_OP_UNSPECIFIED ScheduledOp = 0
+	ScheduledOp_SCHEDULED_OP_CANCEL      ScheduledOp = 1
+	ScheduledOp_SCHEDULED_OP_SEND_NOW    ScheduledOp = 2
+	ScheduledOp_SCHEDULED_OP_PUT_OFF     ScheduledOp = 3
+	ScheduledOp_SCHEDULED_OP_DONE        ScheduledOp = 4
+)
+
+// Enum value maps for ScheduledOp.
+var (
+	ScheduledOp_name = map[int32]string{
+		0: "SCHEDULED_OP_UNSPECIFIED",
+		1: "SCHEDULED_OP_CANCEL",
+		2: "SCHEDULED_OP_SEND_NOW",
+		3: "SCHEDULED_OP_PUT_OFF",
+		4: "SCHEDULED_OP_DONE",
+	}
+	ScheduledOp_value = map[string]int32{
+		"SCHEDULED_OP_UNSPECIFIED": 0,
+		"SCHEDULED_OP_CANCEL":      1,
+		"SCHEDULED_OP_SEND_NOW":    2,
+		"SCHEDULED_OP_PUT_OFF":     3,
+		"SCHEDULED_OP_DONE":        4,
+	}
+)
+
+func (x ScheduledOp) Enum() *ScheduledOp {
+	p := new(ScheduledOp)
+	*p = x
+	return p
+}
+
+func (x ScheduledOp) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ScheduledOp) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[13].Descriptor()
+}
+
+func (ScheduledOp) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[13]
+}
+
+func (x ScheduledOp) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ScheduledOp.Descriptor instead.
+func (ScheduledOp) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{13}
+}
+
 type NotifyLevel int32
 
 const (
@@ -727,11 +893,11 @@ func (x NotifyLevel) String() string {
 }
 
 func (NotifyLevel) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[11].Descriptor()
+	return file_parley_proto_enumTypes[14].Descriptor()
 }
 
 func (NotifyLevel) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[11]
+	return &file_parley_proto_enumTypes[14]
 }
 
 func (x NotifyLevel) Number() protoreflect.EnumNumber {
@@ -740,7 +906,7 @@ func (x NotifyLevel) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotifyLevel.Descriptor instead.
 func (NotifyLevel) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{11}
+	return file_parley_proto_rawDescGZIP(), []int{14}
 }
 
 type PreviewKind int32
@@ -779,11 +945,11 @@ func (x PreviewKind) String() string {
 }
 
 func (PreviewKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[12].Descriptor()
+	return file_parley_proto_enumTypes[15].Descriptor()
 }
 
 func (PreviewKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[12]
+	return &file_parley_proto_enumTypes[15]
 }
 
 func (x PreviewKind) Number() protoreflect.EnumNumber {
@@ -792,7 +958,7 @@ func (x PreviewKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PreviewKind.Descriptor instead.
 func (PreviewKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{12}
+	return file_parley_proto_rawDescGZIP(), []int{15}
 }
 
 type MeetRequest struct {
@@ -1898,6 +2064,7 @@ type PeerMessage struct {
 	//	*PeerMessage_Files
 	//	*PeerMessage_Reserve
 	//	*PeerMessage_Relay
+	//	*PeerMessage_Clock
 	Part          isPeerMessage_Part `protobuf_oneof:"part"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2089,6 +2256,15 @@ func (x *PeerMessage) GetRelay() *Relay {
 	return nil
 }
 
+func (x *PeerMessage) GetClock() *ClockMessage {
+	if x != nil {
+		if x, ok := x.Part.(*PeerMessage_Clock); ok {
+			return x.Clock
+		}
+	}
+	return nil
+}
+
 type isPeerMessage_Part interface {
 	isPeerMessage_Part()
 }
@@ -2153,6 +2329,10 @@ type PeerMessage_Relay struct {
 	Relay *Relay `protobuf:"bytes,290,opt,name=relay,proto3,oneof"` // to the leader, at feature level 7
 }
 
+type PeerMessage_Clock struct {
+	Clock *ClockMessage `protobuf:"bytes,910,opt,name=clock,proto3,oneof"` // from the leader and back, at feature level 10
+}
+
 func (*PeerMessage_Raft) isPeerMessage_Part() {}
 
 func (*PeerMessage_Presence) isPeerMessage_Part() {}
@@ -2182,6 +2362,8 @@ func (*PeerMessage_Files) isPeerMessage_Part() {}
 func (*PeerMessage_Reserve) isPeerMessage_Part() {}
 
 func (*PeerMessage_Relay) isPeerMessage_Part() {}
+
+func (*PeerMessage_Clock) isPeerMessage_Part() {}
 
 // OperatorCommand is a command of whoever runs a server.
 type OperatorCommand struct {
@@ -4042,6 +4224,10 @@ type Call struct {
 	//	*Call_Offboard
 	//	*Call_TakeHook
 	//	*Call_ListBelongings
+	//	*Call_Schedule
+	//	*Call_ChangeScheduled
+	//	*Call_ManageScheduled
+	//	*Call_ListScheduled
 	What          isCall_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4983,6 +5169,42 @@ func (x *Call) GetListBelongings() *ListBelongings {
 	return nil
 }
 
+func (x *Call) GetSchedule() *Schedule {
+	if x != nil {
+		if x, ok := x.What.(*Call_Schedule); ok {
+			return x.Schedule
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetChangeScheduled() *ChangeScheduled {
+	if x != nil {
+		if x, ok := x.What.(*Call_ChangeScheduled); ok {
+			return x.ChangeScheduled
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetManageScheduled() *ManageScheduled {
+	if x != nil {
+		if x, ok := x.What.(*Call_ManageScheduled); ok {
+			return x.ManageScheduled
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListScheduled() *ListScheduled {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListScheduled); ok {
+			return x.ListScheduled
+		}
+	}
+	return nil
+}
+
 type isCall_What interface {
 	isCall_What()
 }
@@ -5343,6 +5565,22 @@ type Call_ListBelongings struct {
 	ListBelongings *ListBelongings `protobuf:"bytes,302,opt,name=list_belongings,json=listBelongings,proto3,oneof"`
 }
 
+type Call_Schedule struct {
+	Schedule *Schedule `protobuf:"bytes,910,opt,name=schedule,proto3,oneof"`
+}
+
+type Call_ChangeScheduled struct {
+	ChangeScheduled *ChangeScheduled `protobuf:"bytes,911,opt,name=change_scheduled,json=changeScheduled,proto3,oneof"`
+}
+
+type Call_ManageScheduled struct {
+	ManageScheduled *ManageScheduled `protobuf:"bytes,912,opt,name=manage_scheduled,json=manageScheduled,proto3,oneof"`
+}
+
+type Call_ListScheduled struct {
+	ListScheduled *ListScheduled `protobuf:"bytes,913,opt,name=list_scheduled,json=listScheduled,proto3,oneof"`
+}
+
 func (*Call_Signup) isCall_What() {}
 
 func (*Call_Login) isCall_What() {}
@@ -5520,6 +5758,14 @@ func (*Call_Offboard) isCall_What() {}
 func (*Call_TakeHook) isCall_What() {}
 
 func (*Call_ListBelongings) isCall_What() {}
+
+func (*Call_Schedule) isCall_What() {}
+
+func (*Call_ChangeScheduled) isCall_What() {}
+
+func (*Call_ManageScheduled) isCall_What() {}
+
+func (*Call_ListScheduled) isCall_What() {}
 
 // SignIn is a login without a password. The result's label is the account's name, and sent says that the account is new.
 type SignIn struct {
@@ -11226,6 +11472,7 @@ type Reply struct {
 	Actions       *ActionList            `protobuf:"bytes,273,opt,name=actions,proto3" json:"actions,omitempty"`               // ListActions
 	Hooks         *HookList              `protobuf:"bytes,290,opt,name=hooks,proto3" json:"hooks,omitempty"`                   // ListHooks
 	Belongings    *Belongings            `protobuf:"bytes,300,opt,name=belongings,proto3" json:"belongings,omitempty"`         // ListBelongings
+	Scheduled     *ScheduledList         `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`           // ListScheduled
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11494,6 +11741,13 @@ func (x *Reply) GetHooks() *HookList {
 func (x *Reply) GetBelongings() *Belongings {
 	if x != nil {
 		return x.Belongings
+	}
+	return nil
+}
+
+func (x *Reply) GetScheduled() *ScheduledList {
+	if x != nil {
+		return x.Scheduled
 	}
 	return nil
 }
@@ -12741,6 +12995,7 @@ type StatusReply struct {
 	RefusedGuesses   uint64                 `protobuf:"varint,111,opt,name=refused_guesses,json=refusedGuesses,proto3" json:"refused_guesses,omitempty"`
 	Files            *FileStatus            `protobuf:"bytes,230,opt,name=files,proto3" json:"files,omitempty"`
 	WebPush          *WebPushStatus         `protobuf:"bytes,250,opt,name=web_push,json=webPush,proto3" json:"web_push,omitempty"`
+	Scheduled        *ScheduledStatus       `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
 	Erasure          *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
 	Posts            *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
 	NewestLevel      uint32                 `protobuf:"varint,104,opt,name=newest_level,json=newestLevel,proto3" json:"newest_level,omitempty"`            // the newest feature level that it knows; 0: one below 9, or details are hidden
@@ -13170,6 +13425,13 @@ func (x *StatusReply) GetFiles() *FileStatus {
 func (x *StatusReply) GetWebPush() *WebPushStatus {
 	if x != nil {
 		return x.WebPush
+	}
+	return nil
+}
+
+func (x *StatusReply) GetScheduled() *ScheduledStatus {
+	if x != nil {
+		return x.Scheduled
 	}
 	return nil
 }
@@ -14243,6 +14505,773 @@ func (x *File) GetLost() bool {
 	return false
 }
 
+type Repeat struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Zone          string                 `protobuf:"bytes,1,opt,name=zone,proto3" json:"zone,omitempty"`
+	Minute        uint32                 `protobuf:"varint,2,opt,name=minute,proto3" json:"minute,omitempty"`                     // of the local day
+	Days          uint32                 `protobuf:"varint,3,opt,name=days,proto3" json:"days,omitempty"`                         // bit 0: Sunday
+	MonthDay      uint32                 `protobuf:"varint,4,opt,name=month_day,json=monthDay,proto3" json:"month_day,omitempty"` // instead of days
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Repeat) Reset() {
+	*x = Repeat{}
+	mi := &file_parley_proto_msgTypes[155]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Repeat) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Repeat) ProtoMessage() {}
+
+func (x *Repeat) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[155]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Repeat.ProtoReflect.Descriptor instead.
+func (*Repeat) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{155}
+}
+
+func (x *Repeat) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
+}
+
+func (x *Repeat) GetMinute() uint32 {
+	if x != nil {
+		return x.Minute
+	}
+	return 0
+}
+
+func (x *Repeat) GetDays() uint32 {
+	if x != nil {
+		return x.Days
+	}
+	return 0
+}
+
+func (x *Repeat) GetMonthDay() uint32 {
+	if x != nil {
+		return x.MonthDay
+	}
+	return 0
+}
+
+// Schedule makes an item. The result's seq is its id.
+type Schedule struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          ScheduledKind          `protobuf:"varint,1,opt,name=kind,proto3,enum=parley.v1.ScheduledKind" json:"kind,omitempty"`
+	Due           int64                  `protobuf:"varint,2,opt,name=due,proto3" json:"due,omitempty"`
+	Repeat        *Repeat                `protobuf:"bytes,3,opt,name=repeat,proto3" json:"repeat,omitempty"` // none: once
+	To            string                 `protobuf:"bytes,4,opt,name=to,proto3" json:"to,omitempty"`         // this and the next five are as in Send
+	ToUid         uint64                 `protobuf:"varint,5,opt,name=to_uid,json=toUid,proto3" json:"to_uid,omitempty"`
+	Body          []byte                 `protobuf:"bytes,6,opt,name=body,proto3" json:"body,omitempty"`
+	ReplyTo       uint64                 `protobuf:"varint,7,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
+	Placement     Placement              `protobuf:"varint,8,opt,name=placement,proto3,enum=parley.v1.Placement" json:"placement,omitempty"`
+	Files         []uint64               `protobuf:"varint,9,rep,packed,name=files,proto3" json:"files,omitempty"`
+	About         *Where                 `protobuf:"bytes,10,opt,name=about,proto3" json:"about,omitempty"`
+	AboutSeq      uint64                 `protobuf:"varint,11,opt,name=about_seq,json=aboutSeq,proto3" json:"about_seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Schedule) Reset() {
+	*x = Schedule{}
+	mi := &file_parley_proto_msgTypes[156]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Schedule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Schedule) ProtoMessage() {}
+
+func (x *Schedule) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[156]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
+func (*Schedule) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{156}
+}
+
+func (x *Schedule) GetKind() ScheduledKind {
+	if x != nil {
+		return x.Kind
+	}
+	return ScheduledKind_SCHEDULED_KIND_UNSPECIFIED
+}
+
+func (x *Schedule) GetDue() int64 {
+	if x != nil {
+		return x.Due
+	}
+	return 0
+}
+
+func (x *Schedule) GetRepeat() *Repeat {
+	if x != nil {
+		return x.Repeat
+	}
+	return nil
+}
+
+func (x *Schedule) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *Schedule) GetToUid() uint64 {
+	if x != nil {
+		return x.ToUid
+	}
+	return 0
+}
+
+func (x *Schedule) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *Schedule) GetReplyTo() uint64 {
+	if x != nil {
+		return x.ReplyTo
+	}
+	return 0
+}
+
+func (x *Schedule) GetPlacement() Placement {
+	if x != nil {
+		return x.Placement
+	}
+	return Placement_PLACEMENT_CONVERSATION
+}
+
+func (x *Schedule) GetFiles() []uint64 {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+func (x *Schedule) GetAbout() *Where {
+	if x != nil {
+		return x.About
+	}
+	return nil
+}
+
+func (x *Schedule) GetAboutSeq() uint64 {
+	if x != nil {
+		return x.AboutSeq
+	}
+	return 0
+}
+
+type ChangeScheduled struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Parts         uint32                 `protobuf:"varint,2,opt,name=parts,proto3" json:"parts,omitempty"` // to change. 1: body and files, 2: due and repeat
+	Body          []byte                 `protobuf:"bytes,3,opt,name=body,proto3" json:"body,omitempty"`
+	Files         []uint64               `protobuf:"varint,4,rep,packed,name=files,proto3" json:"files,omitempty"`
+	Due           int64                  `protobuf:"varint,5,opt,name=due,proto3" json:"due,omitempty"`
+	Repeat        *Repeat                `protobuf:"bytes,6,opt,name=repeat,proto3" json:"repeat,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeScheduled) Reset() {
+	*x = ChangeScheduled{}
+	mi := &file_parley_proto_msgTypes[157]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeScheduled) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeScheduled) ProtoMessage() {}
+
+func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[157]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeScheduled.ProtoReflect.Descriptor instead.
+func (*ChangeScheduled) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{157}
+}
+
+func (x *ChangeScheduled) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *ChangeScheduled) GetParts() uint32 {
+	if x != nil {
+		return x.Parts
+	}
+	return 0
+}
+
+func (x *ChangeScheduled) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *ChangeScheduled) GetFiles() []uint64 {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+func (x *ChangeScheduled) GetDue() int64 {
+	if x != nil {
+		return x.Due
+	}
+	return 0
+}
+
+func (x *ChangeScheduled) GetRepeat() *Repeat {
+	if x != nil {
+		return x.Repeat
+	}
+	return nil
+}
+
+type ManageScheduled struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Op            ScheduledOp            `protobuf:"varint,2,opt,name=op,proto3,enum=parley.v1.ScheduledOp" json:"op,omitempty"`
+	Due           int64                  `protobuf:"varint,3,opt,name=due,proto3" json:"due,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ManageScheduled) Reset() {
+	*x = ManageScheduled{}
+	mi := &file_parley_proto_msgTypes[158]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ManageScheduled) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ManageScheduled) ProtoMessage() {}
+
+func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[158]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ManageScheduled.ProtoReflect.Descriptor instead.
+func (*ManageScheduled) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{158}
+}
+
+func (x *ManageScheduled) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *ManageScheduled) GetOp() ScheduledOp {
+	if x != nil {
+		return x.Op
+	}
+	return ScheduledOp_SCHEDULED_OP_UNSPECIFIED
+}
+
+func (x *ManageScheduled) GetDue() int64 {
+	if x != nil {
+		return x.Due
+	}
+	return 0
+}
+
+type ListScheduled struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         uint64                 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListScheduled) Reset() {
+	*x = ListScheduled{}
+	mi := &file_parley_proto_msgTypes[159]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListScheduled) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListScheduled) ProtoMessage() {}
+
+func (x *ListScheduled) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[159]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListScheduled.ProtoReflect.Descriptor instead.
+func (*ListScheduled) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{159}
+}
+
+func (x *ListScheduled) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *ListScheduled) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type ScheduledList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	List          []*Scheduled           `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`
+	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScheduledList) Reset() {
+	*x = ScheduledList{}
+	mi := &file_parley_proto_msgTypes[160]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScheduledList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScheduledList) ProtoMessage() {}
+
+func (x *ScheduledList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[160]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScheduledList.ProtoReflect.Descriptor instead.
+func (*ScheduledList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{160}
+}
+
+func (x *ScheduledList) GetList() []*Scheduled {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
+func (x *ScheduledList) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+type Scheduled struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Kind          ScheduledKind          `protobuf:"varint,2,opt,name=kind,proto3,enum=parley.v1.ScheduledKind" json:"kind,omitempty"`
+	State         ScheduledState         `protobuf:"varint,3,opt,name=state,proto3,enum=parley.v1.ScheduledState" json:"state,omitempty"`
+	Due           int64                  `protobuf:"varint,4,opt,name=due,proto3" json:"due,omitempty"` // 0: never again, unless its writer acts
+	Repeat        *Repeat                `protobuf:"bytes,5,opt,name=repeat,proto3" json:"repeat,omitempty"`
+	Created       int64                  `protobuf:"varint,6,opt,name=created,proto3" json:"created,omitempty"`
+	To            string                 `protobuf:"bytes,7,opt,name=to,proto3" json:"to,omitempty"`
+	ToUid         uint64                 `protobuf:"varint,8,opt,name=to_uid,json=toUid,proto3" json:"to_uid,omitempty"`
+	Body          []byte                 `protobuf:"bytes,9,opt,name=body,proto3" json:"body,omitempty"`
+	ReplyTo       uint64                 `protobuf:"varint,10,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
+	Placement     Placement              `protobuf:"varint,11,opt,name=placement,proto3,enum=parley.v1.Placement" json:"placement,omitempty"`
+	Files         []*File                `protobuf:"bytes,12,rep,name=files,proto3" json:"files,omitempty"`
+	About         *Where                 `protobuf:"bytes,13,opt,name=about,proto3" json:"about,omitempty"` // without a name if the writer may not read the message
+	AboutSeq      uint64                 `protobuf:"varint,14,opt,name=about_seq,json=aboutSeq,proto3" json:"about_seq,omitempty"`
+	Cause         string                 `protobuf:"bytes,15,opt,name=cause,proto3" json:"cause,omitempty"` // with label: the refusal of one that has failed
+	Label         string                 `protobuf:"bytes,16,opt,name=label,proto3" json:"label,omitempty"`
+	LastDue       int64                  `protobuf:"varint,17,opt,name=last_due,json=lastDue,proto3" json:"last_due,omitempty"`
+	SentIn        uint64                 `protobuf:"varint,18,opt,name=sent_in,json=sentIn,proto3" json:"sent_in,omitempty"`
+	SentSeq       uint64                 `protobuf:"varint,19,opt,name=sent_seq,json=sentSeq,proto3" json:"sent_seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Scheduled) Reset() {
+	*x = Scheduled{}
+	mi := &file_parley_proto_msgTypes[161]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Scheduled) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Scheduled) ProtoMessage() {}
+
+func (x *Scheduled) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[161]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Scheduled.ProtoReflect.Descriptor instead.
+func (*Scheduled) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{161}
+}
+
+func (x *Scheduled) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Scheduled) GetKind() ScheduledKind {
+	if x != nil {
+		return x.Kind
+	}
+	return ScheduledKind_SCHEDULED_KIND_UNSPECIFIED
+}
+
+func (x *Scheduled) GetState() ScheduledState {
+	if x != nil {
+		return x.State
+	}
+	return ScheduledState_SCHEDULED_STATE_UNSPECIFIED
+}
+
+func (x *Scheduled) GetDue() int64 {
+	if x != nil {
+		return x.Due
+	}
+	return 0
+}
+
+func (x *Scheduled) GetRepeat() *Repeat {
+	if x != nil {
+		return x.Repeat
+	}
+	return nil
+}
+
+func (x *Scheduled) GetCreated() int64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+func (x *Scheduled) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *Scheduled) GetToUid() uint64 {
+	if x != nil {
+		return x.ToUid
+	}
+	return 0
+}
+
+func (x *Scheduled) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *Scheduled) GetReplyTo() uint64 {
+	if x != nil {
+		return x.ReplyTo
+	}
+	return 0
+}
+
+func (x *Scheduled) GetPlacement() Placement {
+	if x != nil {
+		return x.Placement
+	}
+	return Placement_PLACEMENT_CONVERSATION
+}
+
+func (x *Scheduled) GetFiles() []*File {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+func (x *Scheduled) GetAbout() *Where {
+	if x != nil {
+		return x.About
+	}
+	return nil
+}
+
+func (x *Scheduled) GetAboutSeq() uint64 {
+	if x != nil {
+		return x.AboutSeq
+	}
+	return 0
+}
+
+func (x *Scheduled) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *Scheduled) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *Scheduled) GetLastDue() int64 {
+	if x != nil {
+		return x.LastDue
+	}
+	return 0
+}
+
+func (x *Scheduled) GetSentIn() uint64 {
+	if x != nil {
+		return x.SentIn
+	}
+	return 0
+}
+
+func (x *Scheduled) GetSentSeq() uint64 {
+	if x != nil {
+		return x.SentSeq
+	}
+	return 0
+}
+
+// ScheduledStatus is replica.ScheduledStatus.
+type ScheduledStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Waiting       int64                  `protobuf:"varint,1,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	Failed        int64                  `protobuf:"varint,2,opt,name=failed,proto3" json:"failed,omitempty"`
+	Held          int64                  `protobuf:"varint,3,opt,name=held,proto3" json:"held,omitempty"`
+	Unconfirmed   bool                   `protobuf:"varint,4,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`
+	OverdueMs     int64                  `protobuf:"varint,5,opt,name=overdue_ms,json=overdueMs,proto3" json:"overdue_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScheduledStatus) Reset() {
+	*x = ScheduledStatus{}
+	mi := &file_parley_proto_msgTypes[162]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScheduledStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScheduledStatus) ProtoMessage() {}
+
+func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[162]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScheduledStatus.ProtoReflect.Descriptor instead.
+func (*ScheduledStatus) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{162}
+}
+
+func (x *ScheduledStatus) GetWaiting() int64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *ScheduledStatus) GetFailed() int64 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *ScheduledStatus) GetHeld() int64 {
+	if x != nil {
+		return x.Held
+	}
+	return 0
+}
+
+func (x *ScheduledStatus) GetUnconfirmed() bool {
+	if x != nil {
+		return x.Unconfirmed
+	}
+	return false
+}
+
+func (x *ScheduledStatus) GetOverdueMs() int64 {
+	if x != nil {
+		return x.OverdueMs
+	}
+	return 0
+}
+
+// ClockMessage asks a voter for its wall clock, or answers that.
+type ClockMessage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Round         uint64                 `protobuf:"varint,1,opt,name=round,proto3" json:"round,omitempty"`
+	Date          int64                  `protobuf:"varint,2,opt,name=date,proto3" json:"date,omitempty"`
+	Answer        bool                   `protobuf:"varint,3,opt,name=answer,proto3" json:"answer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClockMessage) Reset() {
+	*x = ClockMessage{}
+	mi := &file_parley_proto_msgTypes[163]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClockMessage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClockMessage) ProtoMessage() {}
+
+func (x *ClockMessage) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[163]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClockMessage.ProtoReflect.Descriptor instead.
+func (*ClockMessage) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{163}
+}
+
+func (x *ClockMessage) GetRound() uint64 {
+	if x != nil {
+		return x.Round
+	}
+	return 0
+}
+
+func (x *ClockMessage) GetDate() int64 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+func (x *ClockMessage) GetAnswer() bool {
+	if x != nil {
+		return x.Answer
+	}
+	return false
+}
+
 type DropFile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	File          uint64                 `protobuf:"varint,1,opt,name=file,proto3" json:"file,omitempty"`
@@ -14252,7 +15281,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14264,7 +15293,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14277,7 +15306,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -14296,7 +15325,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14308,7 +15337,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14321,7 +15350,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -14344,7 +15373,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14356,7 +15385,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14369,7 +15398,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -14418,7 +15447,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14430,7 +15459,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14443,7 +15472,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -14478,7 +15507,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14490,7 +15519,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14503,7 +15532,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -14532,7 +15561,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14544,7 +15573,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14557,7 +15586,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -14600,7 +15629,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14612,7 +15641,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14625,7 +15654,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -14659,7 +15688,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14671,7 +15700,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14684,7 +15713,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -14710,7 +15739,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14722,7 +15751,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14735,7 +15764,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -14763,7 +15792,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14775,7 +15804,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14788,7 +15817,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -14864,7 +15893,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14876,7 +15905,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14889,7 +15918,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -14937,7 +15966,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14949,7 +15978,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14962,7 +15991,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -15123,7 +16152,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15135,7 +16164,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15148,7 +16177,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -15176,7 +16205,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15188,7 +16217,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15201,7 +16230,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -15234,7 +16263,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15246,7 +16275,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15259,7 +16288,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -15278,7 +16307,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15290,7 +16319,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15303,7 +16332,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -15324,7 +16353,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15336,7 +16365,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15349,7 +16378,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -15383,7 +16412,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15395,7 +16424,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15408,7 +16437,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -15434,7 +16463,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15446,7 +16475,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15459,7 +16488,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -15477,7 +16506,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15489,7 +16518,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15502,26 +16531,27 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 type OutsideReply struct {
-	state             protoimpl.MessageState `protogen:"open.v1"`
-	Bucket            string                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`                                 // its URL; empty: there is none
-	BucketFolder      string                 `protobuf:"bytes,2,opt,name=bucket_folder,json=bucketFolder,proto3" json:"bucket_folder,omitempty"` // empty: there never was a bucket
-	BucketEpoch       uint64                 `protobuf:"varint,3,opt,name=bucket_epoch,json=bucketEpoch,proto3" json:"bucket_epoch,omitempty"`   // of the cluster that may write there
-	Domain            string                 `protobuf:"bytes,4,opt,name=domain,proto3" json:"domain,omitempty"`
-	DomainInherited   bool                   `protobuf:"varint,5,opt,name=domain_inherited,json=domainInherited,proto3" json:"domain_inherited,omitempty"`
-	KeysInherited     bool                   `protobuf:"varint,130,opt,name=keys_inherited,json=keysInherited,proto3" json:"keys_inherited,omitempty"`             // the domain's keys may be the ancestor's, even under another name
-	PushInherited     bool                   `protobuf:"varint,250,opt,name=push_inherited,json=pushInherited,proto3" json:"push_inherited,omitempty"`             // it sends no notifications until the restore is confirmed
-	ProviderInherited bool                   `protobuf:"varint,180,opt,name=provider_inherited,json=providerInherited,proto3" json:"provider_inherited,omitempty"` // nor does it renew company sign-ins
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Bucket             string                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`                                 // its URL; empty: there is none
+	BucketFolder       string                 `protobuf:"bytes,2,opt,name=bucket_folder,json=bucketFolder,proto3" json:"bucket_folder,omitempty"` // empty: there never was a bucket
+	BucketEpoch        uint64                 `protobuf:"varint,3,opt,name=bucket_epoch,json=bucketEpoch,proto3" json:"bucket_epoch,omitempty"`   // of the cluster that may write there
+	Domain             string                 `protobuf:"bytes,4,opt,name=domain,proto3" json:"domain,omitempty"`
+	DomainInherited    bool                   `protobuf:"varint,5,opt,name=domain_inherited,json=domainInherited,proto3" json:"domain_inherited,omitempty"`
+	KeysInherited      bool                   `protobuf:"varint,130,opt,name=keys_inherited,json=keysInherited,proto3" json:"keys_inherited,omitempty"`                // the domain's keys may be the ancestor's, even under another name
+	PushInherited      bool                   `protobuf:"varint,250,opt,name=push_inherited,json=pushInherited,proto3" json:"push_inherited,omitempty"`                // it sends no notifications until the restore is confirmed
+	ProviderInherited  bool                   `protobuf:"varint,180,opt,name=provider_inherited,json=providerInherited,proto3" json:"provider_inherited,omitempty"`    // nor does it renew company sign-ins
+	ScheduledInherited bool                   `protobuf:"varint,910,opt,name=scheduled_inherited,json=scheduledInherited,proto3" json:"scheduled_inherited,omitempty"` // and it holds the scheduled messages that it has inherited
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15533,7 +16563,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15546,7 +16576,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -15605,6 +16635,13 @@ func (x *OutsideReply) GetProviderInherited() bool {
 	return false
 }
 
+func (x *OutsideReply) GetScheduledInherited() bool {
+	if x != nil {
+		return x.ScheduledInherited
+	}
+	return false
+}
+
 // ProviderRequest has at most one of check, challenge and proof.
 type ProviderRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -15621,7 +16658,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15633,7 +16670,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15646,7 +16683,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -15715,7 +16752,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15727,7 +16764,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15740,7 +16777,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -15823,7 +16860,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15835,7 +16872,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15848,7 +16885,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -15922,7 +16959,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15934,7 +16971,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15947,7 +16984,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -16009,7 +17046,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16021,7 +17058,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16034,7 +17071,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -16061,7 +17098,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16073,7 +17110,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16086,7 +17123,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -16112,7 +17149,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16124,7 +17161,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16137,7 +17174,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -16154,7 +17191,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16166,7 +17203,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16179,7 +17216,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -16225,7 +17262,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16237,7 +17274,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16250,7 +17287,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 type ShowNotify struct {
@@ -16261,7 +17298,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16273,7 +17310,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16286,7 +17323,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -16298,7 +17335,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16310,7 +17347,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16323,7 +17360,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 type NotifyState struct {
@@ -16341,7 +17378,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16353,7 +17390,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16366,7 +17403,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -16428,7 +17465,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16440,7 +17477,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16453,7 +17490,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -16482,7 +17519,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16494,7 +17531,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16507,7 +17544,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -16554,7 +17591,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16566,7 +17603,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16579,7 +17616,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -16641,7 +17678,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16653,7 +17690,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16666,7 +17703,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -16694,7 +17731,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16706,7 +17743,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16719,7 +17756,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -16753,7 +17790,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16765,7 +17802,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16778,7 +17815,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -16805,7 +17842,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16817,7 +17854,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16830,7 +17867,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -16857,7 +17894,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16869,7 +17906,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16882,7 +17919,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 type EraseUser struct {
@@ -16895,7 +17932,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16907,7 +17944,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16920,7 +17957,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *EraseUser) GetName() string {
@@ -16948,7 +17985,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16960,7 +17997,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16973,7 +18010,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -17006,7 +18043,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17018,7 +18055,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17031,7 +18068,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -17054,7 +18091,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17066,7 +18103,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17079,7 +18116,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -17127,7 +18164,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17139,7 +18176,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17152,7 +18189,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -17183,7 +18220,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17195,7 +18232,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17208,7 +18245,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -17272,7 +18309,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17284,7 +18321,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17297,7 +18334,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -17386,7 +18423,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17398,7 +18435,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17411,7 +18448,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -17432,7 +18469,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17444,7 +18481,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17457,7 +18494,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -17494,7 +18531,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17506,7 +18543,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17519,7 +18556,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -17567,7 +18604,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17579,7 +18616,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17592,7 +18629,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -17619,7 +18656,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17631,7 +18668,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17644,7 +18681,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -17674,7 +18711,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17686,7 +18723,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17699,7 +18736,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -17759,7 +18796,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17771,7 +18808,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17784,7 +18821,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -17883,7 +18920,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17895,7 +18932,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17908,7 +18945,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -17941,7 +18978,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17953,7 +18990,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17966,7 +19003,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -17985,7 +19022,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17997,7 +19034,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18010,7 +19047,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -18029,7 +19066,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18041,7 +19078,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18054,7 +19091,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -18081,7 +19118,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18093,7 +19130,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18106,7 +19143,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -18183,7 +19220,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18195,7 +19232,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18208,7 +19245,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -18241,7 +19278,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18253,7 +19290,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18266,7 +19303,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *Offboard) GetName() string {
@@ -18328,7 +19365,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18340,7 +19377,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18353,7 +19390,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -18397,7 +19434,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18409,7 +19446,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18422,7 +19459,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -18562,7 +19599,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18574,7 +19611,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18587,7 +19624,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *CreateBot) GetName() string {
@@ -18614,7 +19651,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18626,7 +19663,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18639,7 +19676,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -18667,7 +19704,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18679,7 +19716,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18692,7 +19729,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -18728,7 +19765,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18740,7 +19777,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18753,7 +19790,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -18798,7 +19835,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18810,7 +19847,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18823,7 +19860,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -18872,7 +19909,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18884,7 +19921,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18897,7 +19934,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -18922,7 +19959,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18934,7 +19971,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18947,7 +19984,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 type ImportSiteReply struct {
@@ -18959,7 +19996,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18971,7 +20008,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18984,7 +20021,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -19004,7 +20041,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19016,7 +20053,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19029,7 +20066,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -19055,7 +20092,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19067,7 +20104,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19080,7 +20117,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -19099,7 +20136,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19111,7 +20148,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19124,7 +20161,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -19147,7 +20184,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19159,7 +20196,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19172,7 +20209,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -19296,7 +20333,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04seen\x18\x04 \x01(\v2\x13.parley.v1.PeerSeenR\x04seen\x12\x14\n" +
 	"\x05level\x18\x05 \x01(\rR\x05level\x12$\n" +
 	"\x03key\x18\x06 \x01(\v2\x12.parley.v1.PeerKeyR\x03key\x12)\n" +
-	"\x06roster\x18P \x01(\v2\x11.parley.v1.RosterR\x06roster\"\xfe\x05\n" +
+	"\x06roster\x18P \x01(\v2\x11.parley.v1.RosterR\x06roster\"\xb0\x06\n" +
 	"\vPeerMessage\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\x04R\x02to\x12,\n" +
@@ -19315,7 +20352,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x06typist\x18\xd2\x01 \x01(\v2\x11.parley.v1.TypistH\x00R\x06typist\x12.\n" +
 	"\x05files\x18\xe6\x01 \x01(\v2\x15.parley.v1.FileReportH\x00R\x05files\x12\x1b\n" +
 	"\areserve\x18\xe7\x01 \x01(\fH\x00R\areserve\x12)\n" +
-	"\x05relay\x18\xa2\x02 \x01(\v2\x10.parley.v1.RelayH\x00R\x05relayB\x06\n" +
+	"\x05relay\x18\xa2\x02 \x01(\v2\x10.parley.v1.RelayH\x00R\x05relay\x120\n" +
+	"\x05clock\x18\x8e\a \x01(\v2\x17.parley.v1.ClockMessageH\x00R\x05clockB\x06\n" +
 	"\x04part\"N\n" +
 	"\x0fOperatorCommand\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\fR\acommand\x12!\n" +
@@ -19454,7 +20492,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xb4*\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xc0,\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -19580,7 +20618,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x0eset_bot_option\x18\xf0\x06 \x01(\v2\x17.parley.v1.SetBotOptionH\x00R\fsetBotOption\x122\n" +
 	"\boffboard\x18\xac\x02 \x01(\v2\x13.parley.v1.OffboardH\x00R\boffboard\x123\n" +
 	"\ttake_hook\x18\xad\x02 \x01(\v2\x13.parley.v1.TakeHookH\x00R\btakeHook\x12E\n" +
-	"\x0flist_belongings\x18\xae\x02 \x01(\v2\x19.parley.v1.ListBelongingsH\x00R\x0elistBelongingsB\x06\n" +
+	"\x0flist_belongings\x18\xae\x02 \x01(\v2\x19.parley.v1.ListBelongingsH\x00R\x0elistBelongings\x122\n" +
+	"\bschedule\x18\x8e\a \x01(\v2\x13.parley.v1.ScheduleH\x00R\bschedule\x12H\n" +
+	"\x10change_scheduled\x18\x8f\a \x01(\v2\x1a.parley.v1.ChangeScheduledH\x00R\x0fchangeScheduled\x12H\n" +
+	"\x10manage_scheduled\x18\x90\a \x01(\v2\x1a.parley.v1.ManageScheduledH\x00R\x0fmanageScheduled\x12B\n" +
+	"\x0elist_scheduled\x18\x91\a \x01(\v2\x18.parley.v1.ListScheduledH\x00R\rlistScheduledB\x06\n" +
 	"\x04what\"b\n" +
 	"\x06SignIn\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -20005,7 +21047,7 @@ const file_parley_proto_rawDesc = "" +
 	"\rprovider_page\x18\xbe\x01 \x01(\tR\fproviderPage\x12$\n" +
 	"\rprovider_name\x18\xbf\x01 \x01(\tR\fproviderName\x12,\n" +
 	"\x11provider_required\x18\xc0\x01 \x01(\bR\x10providerRequired\x12\x1c\n" +
-	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\"\xbb\n" +
+	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\"\xf4\n" +
 	"\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
@@ -20044,7 +21086,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05hooks\x18\xa2\x02 \x01(\v2\x13.parley.v1.HookListR\x05hooks\x126\n" +
 	"\n" +
 	"belongings\x18\xac\x02 \x01(\v2\x15.parley.v1.BelongingsR\n" +
-	"belongings\"\x86\x03\n" +
+	"belongings\x127\n" +
+	"\tscheduled\x18\x8e\a \x01(\v2\x18.parley.v1.ScheduledListR\tscheduled\"\x86\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1c\n" +
@@ -20163,7 +21206,7 @@ const file_parley_proto_rawDesc = "" +
 	"\twent_back\x18\x06 \x01(\bR\bwentBack\x12\x14\n" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xc5\x10\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\"\x80\x11\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -20225,7 +21268,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x0fwrong_passwords\x18n \x01(\x04R\x0ewrongPasswords\x12'\n" +
 	"\x0frefused_guesses\x18o \x01(\x04R\x0erefusedGuesses\x12,\n" +
 	"\x05files\x18\xe6\x01 \x01(\v2\x15.parley.v1.FileStatusR\x05files\x124\n" +
-	"\bweb_push\x18\xfa\x01 \x01(\v2\x18.parley.v1.WebPushStatusR\awebPush\x123\n" +
+	"\bweb_push\x18\xfa\x01 \x01(\v2\x18.parley.v1.WebPushStatusR\awebPush\x129\n" +
+	"\tscheduled\x18\x8e\a \x01(\v2\x1a.parley.v1.ScheduledStatusR\tscheduled\x123\n" +
 	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\x12,\n" +
 	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\x12!\n" +
 	"\fnewest_level\x18h \x01(\rR\vnewestLevel\x12(\n" +
@@ -20315,7 +21359,74 @@ const file_parley_proto_rawDesc = "" +
 	"\x04type\x18\x04 \x01(\tR\x04type\x12\x14\n" +
 	"\x05width\x18\x05 \x01(\rR\x05width\x12\x16\n" +
 	"\x06height\x18\x06 \x01(\rR\x06height\x12\x12\n" +
-	"\x04lost\x18\a \x01(\bR\x04lost\"\x1e\n" +
+	"\x04lost\x18\a \x01(\bR\x04lost\"e\n" +
+	"\x06Repeat\x12\x12\n" +
+	"\x04zone\x18\x01 \x01(\tR\x04zone\x12\x16\n" +
+	"\x06minute\x18\x02 \x01(\rR\x06minute\x12\x12\n" +
+	"\x04days\x18\x03 \x01(\rR\x04days\x12\x1b\n" +
+	"\tmonth_day\x18\x04 \x01(\rR\bmonthDay\"\xda\x02\n" +
+	"\bSchedule\x12,\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x18.parley.v1.ScheduledKindR\x04kind\x12\x10\n" +
+	"\x03due\x18\x02 \x01(\x03R\x03due\x12)\n" +
+	"\x06repeat\x18\x03 \x01(\v2\x11.parley.v1.RepeatR\x06repeat\x12\x0e\n" +
+	"\x02to\x18\x04 \x01(\tR\x02to\x12\x15\n" +
+	"\x06to_uid\x18\x05 \x01(\x04R\x05toUid\x12\x12\n" +
+	"\x04body\x18\x06 \x01(\fR\x04body\x12\x19\n" +
+	"\breply_to\x18\a \x01(\x04R\areplyTo\x122\n" +
+	"\tplacement\x18\b \x01(\x0e2\x14.parley.v1.PlacementR\tplacement\x12\x14\n" +
+	"\x05files\x18\t \x03(\x04R\x05files\x12&\n" +
+	"\x05about\x18\n" +
+	" \x01(\v2\x10.parley.v1.WhereR\x05about\x12\x1b\n" +
+	"\tabout_seq\x18\v \x01(\x04R\baboutSeq\"\x9e\x01\n" +
+	"\x0fChangeScheduled\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
+	"\x05parts\x18\x02 \x01(\rR\x05parts\x12\x12\n" +
+	"\x04body\x18\x03 \x01(\fR\x04body\x12\x14\n" +
+	"\x05files\x18\x04 \x03(\x04R\x05files\x12\x10\n" +
+	"\x03due\x18\x05 \x01(\x03R\x03due\x12)\n" +
+	"\x06repeat\x18\x06 \x01(\v2\x11.parley.v1.RepeatR\x06repeat\"[\n" +
+	"\x0fManageScheduled\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
+	"\x02op\x18\x02 \x01(\x0e2\x16.parley.v1.ScheduledOpR\x02op\x12\x10\n" +
+	"\x03due\x18\x03 \x01(\x03R\x03due\";\n" +
+	"\rListScheduled\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"M\n" +
+	"\rScheduledList\x12(\n" +
+	"\x04list\x18\x01 \x03(\v2\x14.parley.v1.ScheduledR\x04list\x12\x12\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xc2\x04\n" +
+	"\tScheduled\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
+	"\x04kind\x18\x02 \x01(\x0e2\x18.parley.v1.ScheduledKindR\x04kind\x12/\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x19.parley.v1.ScheduledStateR\x05state\x12\x10\n" +
+	"\x03due\x18\x04 \x01(\x03R\x03due\x12)\n" +
+	"\x06repeat\x18\x05 \x01(\v2\x11.parley.v1.RepeatR\x06repeat\x12\x18\n" +
+	"\acreated\x18\x06 \x01(\x03R\acreated\x12\x0e\n" +
+	"\x02to\x18\a \x01(\tR\x02to\x12\x15\n" +
+	"\x06to_uid\x18\b \x01(\x04R\x05toUid\x12\x12\n" +
+	"\x04body\x18\t \x01(\fR\x04body\x12\x19\n" +
+	"\breply_to\x18\n" +
+	" \x01(\x04R\areplyTo\x122\n" +
+	"\tplacement\x18\v \x01(\x0e2\x14.parley.v1.PlacementR\tplacement\x12%\n" +
+	"\x05files\x18\f \x03(\v2\x0f.parley.v1.FileR\x05files\x12&\n" +
+	"\x05about\x18\r \x01(\v2\x10.parley.v1.WhereR\x05about\x12\x1b\n" +
+	"\tabout_seq\x18\x0e \x01(\x04R\baboutSeq\x12\x14\n" +
+	"\x05cause\x18\x0f \x01(\tR\x05cause\x12\x14\n" +
+	"\x05label\x18\x10 \x01(\tR\x05label\x12\x19\n" +
+	"\blast_due\x18\x11 \x01(\x03R\alastDue\x12\x17\n" +
+	"\asent_in\x18\x12 \x01(\x04R\x06sentIn\x12\x19\n" +
+	"\bsent_seq\x18\x13 \x01(\x04R\asentSeq\"\x98\x01\n" +
+	"\x0fScheduledStatus\x12\x18\n" +
+	"\awaiting\x18\x01 \x01(\x03R\awaiting\x12\x16\n" +
+	"\x06failed\x18\x02 \x01(\x03R\x06failed\x12\x12\n" +
+	"\x04held\x18\x03 \x01(\x03R\x04held\x12 \n" +
+	"\vunconfirmed\x18\x04 \x01(\bR\vunconfirmed\x12\x1d\n" +
+	"\n" +
+	"overdue_ms\x18\x05 \x01(\x03R\toverdueMs\"P\n" +
+	"\fClockMessage\x12\x14\n" +
+	"\x05round\x18\x01 \x01(\x04R\x05round\x12\x12\n" +
+	"\x04date\x18\x02 \x01(\x03R\x04date\x12\x16\n" +
+	"\x06answer\x18\x03 \x01(\bR\x06answer\"\x1e\n" +
 	"\bDropFile\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\x04R\x04file\"\x1e\n" +
 	"\bSetPhoto\x12\x12\n" +
@@ -20408,7 +21519,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05write\x18\x02 \x01(\bR\x05write\"*\n" +
 	"\x0eTryBucketReply\x12\x18\n" +
 	"\aproblem\x18\x01 \x01(\tR\aproblem\"\x10\n" +
-	"\x0eOutsideRequest\"\xb1\x02\n" +
+	"\x0eOutsideRequest\"\xe3\x02\n" +
 	"\fOutsideReply\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12#\n" +
 	"\rbucket_folder\x18\x02 \x01(\tR\fbucketFolder\x12!\n" +
@@ -20417,7 +21528,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x10domain_inherited\x18\x05 \x01(\bR\x0fdomainInherited\x12&\n" +
 	"\x0ekeys_inherited\x18\x82\x01 \x01(\bR\rkeysInherited\x12&\n" +
 	"\x0epush_inherited\x18\xfa\x01 \x01(\bR\rpushInherited\x12.\n" +
-	"\x12provider_inherited\x18\xb4\x01 \x01(\bR\x11providerInherited\"\xb5\x01\n" +
+	"\x12provider_inherited\x18\xb4\x01 \x01(\bR\x11providerInherited\x120\n" +
+	"\x13scheduled_inherited\x18\x8e\a \x01(\bR\x12scheduledInherited\"\xb5\x01\n" +
 	"\x0fProviderRequest\x12\x14\n" +
 	"\x05check\x18\x01 \x01(\fR\x05check\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\tR\x06secret\x12\x1c\n" +
@@ -20793,7 +21905,25 @@ const file_parley_proto_rawDesc = "" +
 	"\rROLE_FOLLOWER\x10\x00\x12\x16\n" +
 	"\x12ROLE_PRE_CANDIDATE\x10\x01\x12\x12\n" +
 	"\x0eROLE_CANDIDATE\x10\x02\x12\x0f\n" +
-	"\vROLE_LEADER\x10\x03*}\n" +
+	"\vROLE_LEADER\x10\x03*\x87\x01\n" +
+	"\rScheduledKind\x12\x1e\n" +
+	"\x1aSCHEDULED_KIND_UNSPECIFIED\x10\x00\x12\x1a\n" +
+	"\x16SCHEDULED_KIND_MESSAGE\x10\x01\x12\x1b\n" +
+	"\x17SCHEDULED_KIND_REMINDER\x10\x02\x12\x1d\n" +
+	"\x19SCHEDULED_KIND_STATUS_END\x10\x03*\xc1\x01\n" +
+	"\x0eScheduledState\x12\x1f\n" +
+	"\x1bSCHEDULED_STATE_UNSPECIFIED\x10\x00\x12\x1b\n" +
+	"\x17SCHEDULED_STATE_PENDING\x10\x01\x12\x1a\n" +
+	"\x16SCHEDULED_STATE_FAILED\x10\x02\x12\x18\n" +
+	"\x14SCHEDULED_STATE_HELD\x10\x03\x12\x1c\n" +
+	"\x18SCHEDULED_STATE_REMINDED\x10\x04\x12\x1d\n" +
+	"\x19SCHEDULED_STATE_SENT_LATE\x10\x05*\x90\x01\n" +
+	"\vScheduledOp\x12\x1c\n" +
+	"\x18SCHEDULED_OP_UNSPECIFIED\x10\x00\x12\x17\n" +
+	"\x13SCHEDULED_OP_CANCEL\x10\x01\x12\x19\n" +
+	"\x15SCHEDULED_OP_SEND_NOW\x10\x02\x12\x18\n" +
+	"\x14SCHEDULED_OP_PUT_OFF\x10\x03\x12\x15\n" +
+	"\x11SCHEDULED_OP_DONE\x10\x04*}\n" +
 	"\vNotifyLevel\x12\x1c\n" +
 	"\x18NOTIFY_LEVEL_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17NOTIFY_LEVEL_EVERYTHING\x10\x01\x12\x19\n" +
@@ -20857,8 +21987,8 @@ func file_parley_proto_rawDescGZIP() []byte {
 	return file_parley_proto_rawDescData
 }
 
-var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 231)
+var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 16)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 240)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -20871,568 +22001,600 @@ var file_parley_proto_goTypes = []any{
 	(EventKind)(0),               // 8: parley.v1.EventKind
 	(Why)(0),                     // 9: parley.v1.Why
 	(Role)(0),                    // 10: parley.v1.Role
-	(NotifyLevel)(0),             // 11: parley.v1.NotifyLevel
-	(PreviewKind)(0),             // 12: parley.v1.PreviewKind
-	(*MeetRequest)(nil),          // 13: parley.v1.MeetRequest
-	(*MeetReply)(nil),            // 14: parley.v1.MeetReply
-	(*PeerFrame)(nil),            // 15: parley.v1.PeerFrame
-	(*PageNote)(nil),             // 16: parley.v1.PageNote
-	(*PeerChallenge)(nil),        // 17: parley.v1.PeerChallenge
-	(*PeerHello)(nil),            // 18: parley.v1.PeerHello
-	(*Roster)(nil),               // 19: parley.v1.Roster
-	(*JoinRequest)(nil),          // 20: parley.v1.JoinRequest
-	(*JoinReply)(nil),            // 21: parley.v1.JoinReply
-	(*ChangeRequest)(nil),        // 22: parley.v1.ChangeRequest
-	(*ChangeAnswer)(nil),         // 23: parley.v1.ChangeAnswer
-	(*PeerKey)(nil),              // 24: parley.v1.PeerKey
-	(*PeerSeen)(nil),             // 25: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),          // 26: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),          // 27: parley.v1.PeerMessage
-	(*OperatorCommand)(nil),      // 28: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil),      // 29: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),        // 30: parley.v1.SettingsReply
-	(*Setting)(nil),              // 31: parley.v1.Setting
-	(*AccountsRequest)(nil),      // 32: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),        // 33: parley.v1.AccountsReply
-	(*Account)(nil),              // 34: parley.v1.Account
-	(*Missing)(nil),              // 35: parley.v1.Missing
-	(*Entries)(nil),              // 36: parley.v1.Entries
-	(*Digests)(nil),              // 37: parley.v1.Digests
-	(*VoterDigest)(nil),          // 38: parley.v1.VoterDigest
-	(*Refill)(nil),               // 39: parley.v1.Refill
-	(*RaftMessage)(nil),          // 40: parley.v1.RaftMessage
-	(*RaftMark)(nil),             // 41: parley.v1.RaftMark
-	(*Presence)(nil),             // 42: parley.v1.Presence
-	(*HeardItem)(nil),            // 43: parley.v1.HeardItem
-	(*Mark)(nil),                 // 44: parley.v1.Mark
-	(*Chunk)(nil),                // 45: parley.v1.Chunk
-	(*ChunkAck)(nil),             // 46: parley.v1.ChunkAck
-	(*ClientFrame)(nil),          // 47: parley.v1.ClientFrame
-	(*Beats)(nil),                // 48: parley.v1.Beats
-	(*Beat)(nil),                 // 49: parley.v1.Beat
-	(*Screen)(nil),               // 50: parley.v1.Screen
-	(*ClientHello)(nil),          // 51: parley.v1.ClientHello
-	(*Call)(nil),                 // 52: parley.v1.Call
-	(*SignIn)(nil),               // 53: parley.v1.SignIn
-	(*FreshProof)(nil),           // 54: parley.v1.FreshProof
-	(*LinkProvider)(nil),         // 55: parley.v1.LinkProvider
-	(*Unlink)(nil),               // 56: parley.v1.Unlink
-	(*ApproveDevice)(nil),        // 57: parley.v1.ApproveDevice
-	(*CreateSinglePassword)(nil), // 58: parley.v1.CreateSinglePassword
-	(*AddFactor)(nil),            // 59: parley.v1.AddFactor
-	(*RemoveFactor)(nil),         // 60: parley.v1.RemoveFactor
-	(*ResetFactors)(nil),         // 61: parley.v1.ResetFactors
-	(*ListFactors)(nil),          // 62: parley.v1.ListFactors
-	(*FactorList)(nil),           // 63: parley.v1.FactorList
-	(*Factor)(nil),               // 64: parley.v1.Factor
-	(*Signup)(nil),               // 65: parley.v1.Signup
-	(*Login)(nil),                // 66: parley.v1.Login
-	(*Logout)(nil),               // 67: parley.v1.Logout
-	(*Passwd)(nil),               // 68: parley.v1.Passwd
-	(*DeleteAccount)(nil),        // 69: parley.v1.DeleteAccount
-	(*Send)(nil),                 // 70: parley.v1.Send
-	(*Void)(nil),                 // 71: parley.v1.Void
-	(*List)(nil),                 // 72: parley.v1.List
-	(*History)(nil),              // 73: parley.v1.History
-	(*Whoami)(nil),               // 74: parley.v1.Whoami
-	(*Set)(nil),                  // 75: parley.v1.Set
-	(*Search)(nil),               // 76: parley.v1.Search
-	(*Found)(nil),                // 77: parley.v1.Found
-	(*Hit)(nil),                  // 78: parley.v1.Hit
-	(*Block)(nil),                // 79: parley.v1.Block
-	(*Unblock)(nil),              // 80: parley.v1.Unblock
-	(*ListBlocked)(nil),          // 81: parley.v1.ListBlocked
-	(*CreateInvite)(nil),         // 82: parley.v1.CreateInvite
-	(*SetRole)(nil),              // 83: parley.v1.SetRole
-	(*Suspend)(nil),              // 84: parley.v1.Suspend
-	(*Resume)(nil),               // 85: parley.v1.Resume
-	(*ResetPassword)(nil),        // 86: parley.v1.ResetPassword
-	(*CleanRooms)(nil),           // 87: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),           // 88: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),         // 89: parley.v1.RevokeInvite
-	(*ListInvites)(nil),          // 90: parley.v1.ListInvites
-	(*InviteList)(nil),           // 91: parley.v1.InviteList
-	(*OpenInvite)(nil),           // 92: parley.v1.OpenInvite
-	(*ListDevices)(nil),          // 93: parley.v1.ListDevices
-	(*DeviceList)(nil),           // 94: parley.v1.DeviceList
-	(*Device)(nil),               // 95: parley.v1.Device
-	(*EndDevices)(nil),           // 96: parley.v1.EndDevices
-	(*CreateReset)(nil),          // 97: parley.v1.CreateReset
-	(*UseReset)(nil),             // 98: parley.v1.UseReset
-	(*ListAllRooms)(nil),         // 99: parley.v1.ListAllRooms
-	(*RoomList)(nil),             // 100: parley.v1.RoomList
-	(*RoomOverview)(nil),         // 101: parley.v1.RoomOverview
-	(*Where)(nil),                // 102: parley.v1.Where
-	(*ChangeRoom)(nil),           // 103: parley.v1.ChangeRoom
-	(*Edit)(nil),                 // 104: parley.v1.Edit
-	(*Unsend)(nil),               // 105: parley.v1.Unsend
-	(*MarkRead)(nil),             // 106: parley.v1.MarkRead
-	(*ListConversations)(nil),    // 107: parley.v1.ListConversations
-	(*ListRooms)(nil),            // 108: parley.v1.ListRooms
-	(*ListMembers)(nil),          // 109: parley.v1.ListMembers
-	(*Summary)(nil),              // 110: parley.v1.Summary
-	(*RoomMember)(nil),           // 111: parley.v1.RoomMember
-	(*Listing)(nil),              // 112: parley.v1.Listing
-	(*React)(nil),                // 113: parley.v1.React
-	(*Pin)(nil),                  // 114: parley.v1.Pin
-	(*Follow)(nil),               // 115: parley.v1.Follow
-	(*MarkThread)(nil),           // 116: parley.v1.MarkThread
-	(*SetProfile)(nil),           // 117: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),        // 118: parley.v1.ConfigureRoom
-	(*SetRoomOption)(nil),        // 119: parley.v1.SetRoomOption
-	(*SetChoice)(nil),            // 120: parley.v1.SetChoice
-	(*ListChoices)(nil),          // 121: parley.v1.ListChoices
-	(*ChoiceList)(nil),           // 122: parley.v1.ChoiceList
-	(*Choice)(nil),               // 123: parley.v1.Choice
-	(*ListMessages)(nil),         // 124: parley.v1.ListMessages
-	(*ListPeople)(nil),           // 125: parley.v1.ListPeople
-	(*People)(nil),               // 126: parley.v1.People
-	(*Person)(nil),               // 127: parley.v1.Person
-	(*Typing)(nil),               // 128: parley.v1.Typing
-	(*Typist)(nil),               // 129: parley.v1.Typist
-	(*Activity)(nil),             // 130: parley.v1.Activity
-	(*Reaction)(nil),             // 131: parley.v1.Reaction
-	(*ActivityChange)(nil),       // 132: parley.v1.ActivityChange
-	(*Attach)(nil),               // 133: parley.v1.Attach
-	(*Ack)(nil),                  // 134: parley.v1.Ack
-	(*Detach)(nil),               // 135: parley.v1.Detach
-	(*ServerFrame)(nil),          // 136: parley.v1.ServerFrame
-	(*ServerHello)(nil),          // 137: parley.v1.ServerHello
-	(*Ancestor)(nil),             // 138: parley.v1.Ancestor
-	(*Member)(nil),               // 139: parley.v1.Member
-	(*Policy)(nil),               // 140: parley.v1.Policy
-	(*Reply)(nil),                // 141: parley.v1.Reply
-	(*Result)(nil),               // 142: parley.v1.Result
-	(*Page)(nil),                 // 143: parley.v1.Page
-	(*Thread)(nil),               // 144: parley.v1.Thread
-	(*Identity)(nil),             // 145: parley.v1.Identity
-	(*Message)(nil),              // 146: parley.v1.Message
-	(*Event)(nil),                // 147: parley.v1.Event
-	(*Attached)(nil),             // 148: parley.v1.Attached
-	(*Push)(nil),                 // 149: parley.v1.Push
-	(*Closing)(nil),              // 150: parley.v1.Closing
-	(*StatusRequest)(nil),        // 151: parley.v1.StatusRequest
-	(*StatusReply)(nil),          // 152: parley.v1.StatusReply
-	(*DomainStatus)(nil),         // 153: parley.v1.DomainStatus
-	(*OldName)(nil),              // 154: parley.v1.OldName
-	(*RevokeDomainRequest)(nil),  // 155: parley.v1.RevokeDomainRequest
-	(*RevokeDomainReply)(nil),    // 156: parley.v1.RevokeDomainReply
-	(*DNSRecord)(nil),            // 157: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),    // 158: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),       // 159: parley.v1.RollbackReport
-	(*MemberStatus)(nil),         // 160: parley.v1.MemberStatus
-	(*BackupStatus)(nil),         // 161: parley.v1.BackupStatus
-	(*BackupRequest)(nil),        // 162: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),       // 163: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),         // 164: parley.v1.UpgradeReply
-	(*BackupPart)(nil),           // 165: parley.v1.BackupPart
-	(*BackupHead)(nil),           // 166: parley.v1.BackupHead
-	(*File)(nil),                 // 167: parley.v1.File
-	(*DropFile)(nil),             // 168: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 169: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 170: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 171: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 172: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 173: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 174: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 175: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 176: parley.v1.FilePart
-	(*FileReport)(nil),           // 177: parley.v1.FileReport
-	(*FileCount)(nil),            // 178: parley.v1.FileCount
-	(*FileStatus)(nil),           // 179: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 180: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 181: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 182: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 183: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 184: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 185: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 186: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 187: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 188: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 189: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 190: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 191: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 192: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 193: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 194: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 195: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 196: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 197: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 198: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 199: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 200: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 201: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 202: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 203: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 204: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 205: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 206: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 207: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 208: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 209: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 210: parley.v1.SetRetention
-	(*ListErased)(nil),           // 211: parley.v1.ListErased
-	(*ErasedList)(nil),           // 212: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 213: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 214: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 215: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 216: parley.v1.ListReports
-	(*ReportList)(nil),           // 217: parley.v1.ReportList
-	(*Report)(nil),               // 218: parley.v1.Report
-	(*ListActions)(nil),          // 219: parley.v1.ListActions
-	(*ActionList)(nil),           // 220: parley.v1.ActionList
-	(*Action)(nil),               // 221: parley.v1.Action
-	(*ErasureStatus)(nil),        // 222: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 223: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 224: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 225: parley.v1.ListHooks
-	(*HookList)(nil),             // 226: parley.v1.HookList
-	(*Hook)(nil),                 // 227: parley.v1.Hook
-	(*TakeHook)(nil),             // 228: parley.v1.TakeHook
-	(*Offboard)(nil),             // 229: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 230: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 231: parley.v1.Belongings
-	(*CreateBot)(nil),            // 232: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 233: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 234: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 235: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 236: parley.v1.GivenUp
-	(*Relay)(nil),                // 237: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 238: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 239: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 240: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 241: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 242: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 243: parley.v1.PostCounts
+	(ScheduledKind)(0),           // 11: parley.v1.ScheduledKind
+	(ScheduledState)(0),          // 12: parley.v1.ScheduledState
+	(ScheduledOp)(0),             // 13: parley.v1.ScheduledOp
+	(NotifyLevel)(0),             // 14: parley.v1.NotifyLevel
+	(PreviewKind)(0),             // 15: parley.v1.PreviewKind
+	(*MeetRequest)(nil),          // 16: parley.v1.MeetRequest
+	(*MeetReply)(nil),            // 17: parley.v1.MeetReply
+	(*PeerFrame)(nil),            // 18: parley.v1.PeerFrame
+	(*PageNote)(nil),             // 19: parley.v1.PageNote
+	(*PeerChallenge)(nil),        // 20: parley.v1.PeerChallenge
+	(*PeerHello)(nil),            // 21: parley.v1.PeerHello
+	(*Roster)(nil),               // 22: parley.v1.Roster
+	(*JoinRequest)(nil),          // 23: parley.v1.JoinRequest
+	(*JoinReply)(nil),            // 24: parley.v1.JoinReply
+	(*ChangeRequest)(nil),        // 25: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),         // 26: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),              // 27: parley.v1.PeerKey
+	(*PeerSeen)(nil),             // 28: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),          // 29: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),          // 30: parley.v1.PeerMessage
+	(*OperatorCommand)(nil),      // 31: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),      // 32: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),        // 33: parley.v1.SettingsReply
+	(*Setting)(nil),              // 34: parley.v1.Setting
+	(*AccountsRequest)(nil),      // 35: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),        // 36: parley.v1.AccountsReply
+	(*Account)(nil),              // 37: parley.v1.Account
+	(*Missing)(nil),              // 38: parley.v1.Missing
+	(*Entries)(nil),              // 39: parley.v1.Entries
+	(*Digests)(nil),              // 40: parley.v1.Digests
+	(*VoterDigest)(nil),          // 41: parley.v1.VoterDigest
+	(*Refill)(nil),               // 42: parley.v1.Refill
+	(*RaftMessage)(nil),          // 43: parley.v1.RaftMessage
+	(*RaftMark)(nil),             // 44: parley.v1.RaftMark
+	(*Presence)(nil),             // 45: parley.v1.Presence
+	(*HeardItem)(nil),            // 46: parley.v1.HeardItem
+	(*Mark)(nil),                 // 47: parley.v1.Mark
+	(*Chunk)(nil),                // 48: parley.v1.Chunk
+	(*ChunkAck)(nil),             // 49: parley.v1.ChunkAck
+	(*ClientFrame)(nil),          // 50: parley.v1.ClientFrame
+	(*Beats)(nil),                // 51: parley.v1.Beats
+	(*Beat)(nil),                 // 52: parley.v1.Beat
+	(*Screen)(nil),               // 53: parley.v1.Screen
+	(*ClientHello)(nil),          // 54: parley.v1.ClientHello
+	(*Call)(nil),                 // 55: parley.v1.Call
+	(*SignIn)(nil),               // 56: parley.v1.SignIn
+	(*FreshProof)(nil),           // 57: parley.v1.FreshProof
+	(*LinkProvider)(nil),         // 58: parley.v1.LinkProvider
+	(*Unlink)(nil),               // 59: parley.v1.Unlink
+	(*ApproveDevice)(nil),        // 60: parley.v1.ApproveDevice
+	(*CreateSinglePassword)(nil), // 61: parley.v1.CreateSinglePassword
+	(*AddFactor)(nil),            // 62: parley.v1.AddFactor
+	(*RemoveFactor)(nil),         // 63: parley.v1.RemoveFactor
+	(*ResetFactors)(nil),         // 64: parley.v1.ResetFactors
+	(*ListFactors)(nil),          // 65: parley.v1.ListFactors
+	(*FactorList)(nil),           // 66: parley.v1.FactorList
+	(*Factor)(nil),               // 67: parley.v1.Factor
+	(*Signup)(nil),               // 68: parley.v1.Signup
+	(*Login)(nil),                // 69: parley.v1.Login
+	(*Logout)(nil),               // 70: parley.v1.Logout
+	(*Passwd)(nil),               // 71: parley.v1.Passwd
+	(*DeleteAccount)(nil),        // 72: parley.v1.DeleteAccount
+	(*Send)(nil),                 // 73: parley.v1.Send
+	(*Void)(nil),                 // 74: parley.v1.Void
+	(*List)(nil),                 // 75: parley.v1.List
+	(*History)(nil),              // 76: parley.v1.History
+	(*Whoami)(nil),               // 77: parley.v1.Whoami
+	(*Set)(nil),                  // 78: parley.v1.Set
+	(*Search)(nil),               // 79: parley.v1.Search
+	(*Found)(nil),                // 80: parley.v1.Found
+	(*Hit)(nil),                  // 81: parley.v1.Hit
+	(*Block)(nil),                // 82: parley.v1.Block
+	(*Unblock)(nil),              // 83: parley.v1.Unblock
+	(*ListBlocked)(nil),          // 84: parley.v1.ListBlocked
+	(*CreateInvite)(nil),         // 85: parley.v1.CreateInvite
+	(*SetRole)(nil),              // 86: parley.v1.SetRole
+	(*Suspend)(nil),              // 87: parley.v1.Suspend
+	(*Resume)(nil),               // 88: parley.v1.Resume
+	(*ResetPassword)(nil),        // 89: parley.v1.ResetPassword
+	(*CleanRooms)(nil),           // 90: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),           // 91: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),         // 92: parley.v1.RevokeInvite
+	(*ListInvites)(nil),          // 93: parley.v1.ListInvites
+	(*InviteList)(nil),           // 94: parley.v1.InviteList
+	(*OpenInvite)(nil),           // 95: parley.v1.OpenInvite
+	(*ListDevices)(nil),          // 96: parley.v1.ListDevices
+	(*DeviceList)(nil),           // 97: parley.v1.DeviceList
+	(*Device)(nil),               // 98: parley.v1.Device
+	(*EndDevices)(nil),           // 99: parley.v1.EndDevices
+	(*CreateReset)(nil),          // 100: parley.v1.CreateReset
+	(*UseReset)(nil),             // 101: parley.v1.UseReset
+	(*ListAllRooms)(nil),         // 102: parley.v1.ListAllRooms
+	(*RoomList)(nil),             // 103: parley.v1.RoomList
+	(*RoomOverview)(nil),         // 104: parley.v1.RoomOverview
+	(*Where)(nil),                // 105: parley.v1.Where
+	(*ChangeRoom)(nil),           // 106: parley.v1.ChangeRoom
+	(*Edit)(nil),                 // 107: parley.v1.Edit
+	(*Unsend)(nil),               // 108: parley.v1.Unsend
+	(*MarkRead)(nil),             // 109: parley.v1.MarkRead
+	(*ListConversations)(nil),    // 110: parley.v1.ListConversations
+	(*ListRooms)(nil),            // 111: parley.v1.ListRooms
+	(*ListMembers)(nil),          // 112: parley.v1.ListMembers
+	(*Summary)(nil),              // 113: parley.v1.Summary
+	(*RoomMember)(nil),           // 114: parley.v1.RoomMember
+	(*Listing)(nil),              // 115: parley.v1.Listing
+	(*React)(nil),                // 116: parley.v1.React
+	(*Pin)(nil),                  // 117: parley.v1.Pin
+	(*Follow)(nil),               // 118: parley.v1.Follow
+	(*MarkThread)(nil),           // 119: parley.v1.MarkThread
+	(*SetProfile)(nil),           // 120: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),        // 121: parley.v1.ConfigureRoom
+	(*SetRoomOption)(nil),        // 122: parley.v1.SetRoomOption
+	(*SetChoice)(nil),            // 123: parley.v1.SetChoice
+	(*ListChoices)(nil),          // 124: parley.v1.ListChoices
+	(*ChoiceList)(nil),           // 125: parley.v1.ChoiceList
+	(*Choice)(nil),               // 126: parley.v1.Choice
+	(*ListMessages)(nil),         // 127: parley.v1.ListMessages
+	(*ListPeople)(nil),           // 128: parley.v1.ListPeople
+	(*People)(nil),               // 129: parley.v1.People
+	(*Person)(nil),               // 130: parley.v1.Person
+	(*Typing)(nil),               // 131: parley.v1.Typing
+	(*Typist)(nil),               // 132: parley.v1.Typist
+	(*Activity)(nil),             // 133: parley.v1.Activity
+	(*Reaction)(nil),             // 134: parley.v1.Reaction
+	(*ActivityChange)(nil),       // 135: parley.v1.ActivityChange
+	(*Attach)(nil),               // 136: parley.v1.Attach
+	(*Ack)(nil),                  // 137: parley.v1.Ack
+	(*Detach)(nil),               // 138: parley.v1.Detach
+	(*ServerFrame)(nil),          // 139: parley.v1.ServerFrame
+	(*ServerHello)(nil),          // 140: parley.v1.ServerHello
+	(*Ancestor)(nil),             // 141: parley.v1.Ancestor
+	(*Member)(nil),               // 142: parley.v1.Member
+	(*Policy)(nil),               // 143: parley.v1.Policy
+	(*Reply)(nil),                // 144: parley.v1.Reply
+	(*Result)(nil),               // 145: parley.v1.Result
+	(*Page)(nil),                 // 146: parley.v1.Page
+	(*Thread)(nil),               // 147: parley.v1.Thread
+	(*Identity)(nil),             // 148: parley.v1.Identity
+	(*Message)(nil),              // 149: parley.v1.Message
+	(*Event)(nil),                // 150: parley.v1.Event
+	(*Attached)(nil),             // 151: parley.v1.Attached
+	(*Push)(nil),                 // 152: parley.v1.Push
+	(*Closing)(nil),              // 153: parley.v1.Closing
+	(*StatusRequest)(nil),        // 154: parley.v1.StatusRequest
+	(*StatusReply)(nil),          // 155: parley.v1.StatusReply
+	(*DomainStatus)(nil),         // 156: parley.v1.DomainStatus
+	(*OldName)(nil),              // 157: parley.v1.OldName
+	(*RevokeDomainRequest)(nil),  // 158: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),    // 159: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),            // 160: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),    // 161: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),       // 162: parley.v1.RollbackReport
+	(*MemberStatus)(nil),         // 163: parley.v1.MemberStatus
+	(*BackupStatus)(nil),         // 164: parley.v1.BackupStatus
+	(*BackupRequest)(nil),        // 165: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),       // 166: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),         // 167: parley.v1.UpgradeReply
+	(*BackupPart)(nil),           // 168: parley.v1.BackupPart
+	(*BackupHead)(nil),           // 169: parley.v1.BackupHead
+	(*File)(nil),                 // 170: parley.v1.File
+	(*Repeat)(nil),               // 171: parley.v1.Repeat
+	(*Schedule)(nil),             // 172: parley.v1.Schedule
+	(*ChangeScheduled)(nil),      // 173: parley.v1.ChangeScheduled
+	(*ManageScheduled)(nil),      // 174: parley.v1.ManageScheduled
+	(*ListScheduled)(nil),        // 175: parley.v1.ListScheduled
+	(*ScheduledList)(nil),        // 176: parley.v1.ScheduledList
+	(*Scheduled)(nil),            // 177: parley.v1.Scheduled
+	(*ScheduledStatus)(nil),      // 178: parley.v1.ScheduledStatus
+	(*ClockMessage)(nil),         // 179: parley.v1.ClockMessage
+	(*DropFile)(nil),             // 180: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 181: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 182: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 183: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 184: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 185: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 186: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 187: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 188: parley.v1.FilePart
+	(*FileReport)(nil),           // 189: parley.v1.FileReport
+	(*FileCount)(nil),            // 190: parley.v1.FileCount
+	(*FileStatus)(nil),           // 191: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 192: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 193: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 194: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 195: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 196: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 197: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 198: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 199: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 200: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 201: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 202: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 203: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 204: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 205: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 206: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 207: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 208: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 209: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 210: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 211: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 212: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 213: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 214: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 215: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 216: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 217: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 218: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 219: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 220: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 221: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 222: parley.v1.SetRetention
+	(*ListErased)(nil),           // 223: parley.v1.ListErased
+	(*ErasedList)(nil),           // 224: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 225: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 226: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 227: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 228: parley.v1.ListReports
+	(*ReportList)(nil),           // 229: parley.v1.ReportList
+	(*Report)(nil),               // 230: parley.v1.Report
+	(*ListActions)(nil),          // 231: parley.v1.ListActions
+	(*ActionList)(nil),           // 232: parley.v1.ActionList
+	(*Action)(nil),               // 233: parley.v1.Action
+	(*ErasureStatus)(nil),        // 234: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 235: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 236: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 237: parley.v1.ListHooks
+	(*HookList)(nil),             // 238: parley.v1.HookList
+	(*Hook)(nil),                 // 239: parley.v1.Hook
+	(*TakeHook)(nil),             // 240: parley.v1.TakeHook
+	(*Offboard)(nil),             // 241: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 242: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 243: parley.v1.Belongings
+	(*CreateBot)(nil),            // 244: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 245: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 246: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 247: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 248: parley.v1.GivenUp
+	(*Relay)(nil),                // 249: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 250: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 251: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 252: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 253: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 254: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 255: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
-	17,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
-	18,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
-	26,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
-	27,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
-	16,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
-	25,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
-	24,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
-	19,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
-	19,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
+	20,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
+	21,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
+	29,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
+	30,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
+	19,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
+	28,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
+	27,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
+	22,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
+	22,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
 	7,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
-	25,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	24,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
-	19,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	40,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	42,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	45,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	46,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	37,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	39,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	35,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	36,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	28,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
-	22,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
-	23,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	129, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	177, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	237, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	31,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	34,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	235, // 29: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	236, // 30: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
-	38,  // 31: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
-	0,   // 32: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	43,  // 33: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	44,  // 34: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	41,  // 35: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	41,  // 36: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	51,  // 37: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	52,  // 38: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	133, // 39: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	134, // 40: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	135, // 41: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	50,  // 42: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
-	48,  // 43: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
-	1,   // 44: parley.v1.Call.way:type_name -> parley.v1.Way
-	65,  // 45: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	66,  // 46: parley.v1.Call.login:type_name -> parley.v1.Login
-	67,  // 47: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	68,  // 48: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	69,  // 49: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	70,  // 50: parley.v1.Call.send:type_name -> parley.v1.Send
-	71,  // 51: parley.v1.Call.void:type_name -> parley.v1.Void
-	79,  // 52: parley.v1.Call.block:type_name -> parley.v1.Block
-	80,  // 53: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	82,  // 54: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	83,  // 55: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	84,  // 56: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	85,  // 57: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	86,  // 58: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	103, // 59: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	104, // 60: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	105, // 61: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	106, // 62: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	107, // 63: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	108, // 64: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	109, // 65: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	87,  // 66: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	88,  // 67: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	72,  // 68: parley.v1.Call.list:type_name -> parley.v1.List
-	73,  // 69: parley.v1.Call.history:type_name -> parley.v1.History
-	74,  // 70: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	81,  // 71: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	75,  // 72: parley.v1.Call.set:type_name -> parley.v1.Set
-	76,  // 73: parley.v1.Call.search:type_name -> parley.v1.Search
-	89,  // 74: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	90,  // 75: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	93,  // 76: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	96,  // 77: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	97,  // 78: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	98,  // 79: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	53,  // 80: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
-	54,  // 81: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
-	55,  // 82: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
-	56,  // 83: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
-	57,  // 84: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
-	58,  // 85: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
-	59,  // 86: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
-	60,  // 87: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
-	61,  // 88: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
-	62,  // 89: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
-	32,  // 90: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	99,  // 91: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	29,  // 92: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	113, // 93: parley.v1.Call.react:type_name -> parley.v1.React
-	114, // 94: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	115, // 95: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	116, // 96: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	117, // 97: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	118, // 98: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	124, // 99: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	125, // 100: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	128, // 101: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	119, // 102: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	120, // 103: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	121, // 104: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	168, // 105: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	169, // 106: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	193, // 107: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	194, // 108: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	195, // 109: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	196, // 110: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	197, // 111: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	198, // 112: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	199, // 113: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	204, // 114: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	205, // 115: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	206, // 116: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	207, // 117: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	209, // 118: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	210, // 119: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	211, // 120: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	214, // 121: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	216, // 122: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	219, // 123: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	208, // 124: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	223, // 125: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	224, // 126: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	225, // 127: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	232, // 128: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	233, // 129: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	234, // 130: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	229, // 131: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	228, // 132: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	230, // 133: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	64,  // 134: parley.v1.FactorList.list:type_name -> parley.v1.Factor
-	2,   // 135: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	78,  // 136: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	146, // 137: parley.v1.Hit.message:type_name -> parley.v1.Message
-	92,  // 138: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	95,  // 139: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	101, // 140: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 141: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	102, // 142: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	102, // 143: parley.v1.Edit.in:type_name -> parley.v1.Where
-	102, // 144: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	102, // 145: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	102, // 146: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	102, // 147: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	110, // 148: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	111, // 149: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	102, // 150: parley.v1.React.in:type_name -> parley.v1.Where
-	102, // 151: parley.v1.Pin.in:type_name -> parley.v1.Where
-	102, // 152: parley.v1.Follow.in:type_name -> parley.v1.Where
-	102, // 153: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 154: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	102, // 155: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	102, // 156: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 157: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	123, // 158: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	6,   // 159: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	102, // 160: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	127, // 161: parley.v1.People.list:type_name -> parley.v1.Person
-	102, // 162: parley.v1.Typing.in:type_name -> parley.v1.Where
-	131, // 163: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	130, // 164: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	44,  // 165: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	137, // 166: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	148, // 167: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	149, // 168: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	141, // 169: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	150, // 170: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	49,  // 171: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	139, // 172: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	140, // 173: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	138, // 174: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	7,   // 175: parley.v1.Reply.class:type_name -> parley.v1.Class
-	142, // 176: parley.v1.Reply.result:type_name -> parley.v1.Result
-	143, // 177: parley.v1.Reply.page:type_name -> parley.v1.Page
-	144, // 178: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	145, // 179: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	77,  // 180: parley.v1.Reply.found:type_name -> parley.v1.Found
-	112, // 181: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	91,  // 182: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	94,  // 183: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	33,  // 184: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	100, // 185: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	30,  // 186: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	122, // 187: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	63,  // 188: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	126, // 189: parley.v1.Reply.people:type_name -> parley.v1.People
-	200, // 190: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	212, // 191: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	215, // 192: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	217, // 193: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	220, // 194: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	226, // 195: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	231, // 196: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	146, // 197: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 198: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	130, // 199: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	167, // 200: parley.v1.Message.files:type_name -> parley.v1.File
-	8,   // 201: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	147, // 202: parley.v1.Push.event:type_name -> parley.v1.Event
-	146, // 203: parley.v1.Push.message:type_name -> parley.v1.Message
-	110, // 204: parley.v1.Push.read:type_name -> parley.v1.Summary
-	132, // 205: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	129, // 206: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	9,   // 207: parley.v1.Closing.why:type_name -> parley.v1.Why
-	10,  // 208: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	160, // 209: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	140, // 210: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	161, // 211: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	159, // 212: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	153, // 213: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	158, // 214: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	179, // 215: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	202, // 216: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	222, // 217: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	243, // 218: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	157, // 219: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	154, // 220: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	166, // 221: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	41,  // 222: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	170, // 223: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	141, // 224: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	167, // 225: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	141, // 226: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	167, // 227: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	178, // 228: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	178, // 229: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	178, // 230: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	178, // 231: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	178, // 232: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	178, // 233: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	178, // 234: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	181, // 235: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	167, // 236: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	191, // 237: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	191, // 238: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	192, // 239: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	102, // 240: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	11,  // 241: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	192, // 242: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	201, // 243: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	11,  // 244: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	203, // 245: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	102, // 246: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	102, // 247: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	102, // 248: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	213, // 249: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	12,  // 250: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	178, // 251: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	218, // 252: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	78,  // 253: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	221, // 254: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	102, // 255: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	102, // 256: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	227, // 257: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	101, // 258: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	227, // 259: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	92,  // 260: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	95,  // 261: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	15,  // 262: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	20,  // 263: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	175, // 264: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	13,  // 265: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	47,  // 266: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	151, // 267: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	171, // 268: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	173, // 269: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	162, // 270: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	29,  // 271: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	32,  // 272: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	90,  // 273: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	93,  // 274: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	230, // 275: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	99,  // 276: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	163, // 277: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	28,  // 278: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	22,  // 279: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	182, // 280: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	183, // 281: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	185, // 282: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	187, // 283: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	155, // 284: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	189, // 285: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	214, // 286: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	238, // 287: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	242, // 288: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	240, // 289: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	171, // 290: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	173, // 291: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	15,  // 292: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	21,  // 293: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	176, // 294: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	14,  // 295: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	136, // 296: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	152, // 297: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	172, // 298: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	174, // 299: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	165, // 300: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	30,  // 301: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	33,  // 302: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	91,  // 303: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	141, // 304: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	141, // 305: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	100, // 306: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	164, // 307: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	141, // 308: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	19,  // 309: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	180, // 310: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	184, // 311: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	186, // 312: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	188, // 313: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	156, // 314: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	190, // 315: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	141, // 316: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	239, // 317: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	141, // 318: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	241, // 319: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	172, // 320: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	174, // 321: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	292, // [292:322] is the sub-list for method output_type
-	262, // [262:292] is the sub-list for method input_type
-	262, // [262:262] is the sub-list for extension type_name
-	262, // [262:262] is the sub-list for extension extendee
-	0,   // [0:262] is the sub-list for field type_name
+	28,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
+	27,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
+	22,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
+	43,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	45,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	48,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	49,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	40,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	42,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	38,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	39,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	31,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	25,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
+	26,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
+	132, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	189, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	249, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	179, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	34,  // 28: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	37,  // 29: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	247, // 30: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	248, // 31: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	41,  // 32: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	0,   // 33: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
+	46,  // 34: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	47,  // 35: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	44,  // 36: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	44,  // 37: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	54,  // 38: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	55,  // 39: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	136, // 40: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	137, // 41: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	138, // 42: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	53,  // 43: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
+	51,  // 44: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
+	1,   // 45: parley.v1.Call.way:type_name -> parley.v1.Way
+	68,  // 46: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	69,  // 47: parley.v1.Call.login:type_name -> parley.v1.Login
+	70,  // 48: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	71,  // 49: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	72,  // 50: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	73,  // 51: parley.v1.Call.send:type_name -> parley.v1.Send
+	74,  // 52: parley.v1.Call.void:type_name -> parley.v1.Void
+	82,  // 53: parley.v1.Call.block:type_name -> parley.v1.Block
+	83,  // 54: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	85,  // 55: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	86,  // 56: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	87,  // 57: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	88,  // 58: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	89,  // 59: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	106, // 60: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	107, // 61: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	108, // 62: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	109, // 63: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	110, // 64: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	111, // 65: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	112, // 66: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	90,  // 67: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	91,  // 68: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	75,  // 69: parley.v1.Call.list:type_name -> parley.v1.List
+	76,  // 70: parley.v1.Call.history:type_name -> parley.v1.History
+	77,  // 71: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	84,  // 72: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	78,  // 73: parley.v1.Call.set:type_name -> parley.v1.Set
+	79,  // 74: parley.v1.Call.search:type_name -> parley.v1.Search
+	92,  // 75: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	93,  // 76: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	96,  // 77: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	99,  // 78: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	100, // 79: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	101, // 80: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	56,  // 81: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
+	57,  // 82: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
+	58,  // 83: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
+	59,  // 84: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
+	60,  // 85: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
+	61,  // 86: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
+	62,  // 87: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
+	63,  // 88: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
+	64,  // 89: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
+	65,  // 90: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
+	35,  // 91: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	102, // 92: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	32,  // 93: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	116, // 94: parley.v1.Call.react:type_name -> parley.v1.React
+	117, // 95: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	118, // 96: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	119, // 97: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	120, // 98: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	121, // 99: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	127, // 100: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	128, // 101: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	131, // 102: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	122, // 103: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	123, // 104: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	124, // 105: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	180, // 106: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	181, // 107: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	205, // 108: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	206, // 109: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	207, // 110: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	208, // 111: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	209, // 112: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	210, // 113: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	211, // 114: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	216, // 115: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	217, // 116: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	218, // 117: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	219, // 118: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	221, // 119: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	222, // 120: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	223, // 121: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	226, // 122: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	228, // 123: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	231, // 124: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	220, // 125: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	235, // 126: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	236, // 127: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	237, // 128: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	244, // 129: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	245, // 130: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	246, // 131: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	241, // 132: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	240, // 133: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	242, // 134: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	172, // 135: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	173, // 136: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	174, // 137: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	175, // 138: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	67,  // 139: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 140: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	81,  // 141: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	149, // 142: parley.v1.Hit.message:type_name -> parley.v1.Message
+	95,  // 143: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	98,  // 144: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	104, // 145: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 146: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	105, // 147: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	105, // 148: parley.v1.Edit.in:type_name -> parley.v1.Where
+	105, // 149: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	105, // 150: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	105, // 151: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	105, // 152: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	113, // 153: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	114, // 154: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	105, // 155: parley.v1.React.in:type_name -> parley.v1.Where
+	105, // 156: parley.v1.Pin.in:type_name -> parley.v1.Where
+	105, // 157: parley.v1.Follow.in:type_name -> parley.v1.Where
+	105, // 158: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 159: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	105, // 160: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	105, // 161: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 162: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	126, // 163: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	6,   // 164: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	105, // 165: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	130, // 166: parley.v1.People.list:type_name -> parley.v1.Person
+	105, // 167: parley.v1.Typing.in:type_name -> parley.v1.Where
+	134, // 168: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	133, // 169: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	47,  // 170: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	140, // 171: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	151, // 172: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	152, // 173: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	144, // 174: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	153, // 175: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	52,  // 176: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	142, // 177: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	143, // 178: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	141, // 179: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	7,   // 180: parley.v1.Reply.class:type_name -> parley.v1.Class
+	145, // 181: parley.v1.Reply.result:type_name -> parley.v1.Result
+	146, // 182: parley.v1.Reply.page:type_name -> parley.v1.Page
+	147, // 183: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	148, // 184: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	80,  // 185: parley.v1.Reply.found:type_name -> parley.v1.Found
+	115, // 186: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	94,  // 187: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	97,  // 188: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	36,  // 189: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	103, // 190: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	33,  // 191: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	125, // 192: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	66,  // 193: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	129, // 194: parley.v1.Reply.people:type_name -> parley.v1.People
+	212, // 195: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	224, // 196: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	227, // 197: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	229, // 198: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	232, // 199: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	238, // 200: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	243, // 201: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	176, // 202: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	149, // 203: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 204: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	133, // 205: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	170, // 206: parley.v1.Message.files:type_name -> parley.v1.File
+	8,   // 207: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	150, // 208: parley.v1.Push.event:type_name -> parley.v1.Event
+	149, // 209: parley.v1.Push.message:type_name -> parley.v1.Message
+	113, // 210: parley.v1.Push.read:type_name -> parley.v1.Summary
+	135, // 211: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	132, // 212: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	9,   // 213: parley.v1.Closing.why:type_name -> parley.v1.Why
+	10,  // 214: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	163, // 215: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	143, // 216: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	164, // 217: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	162, // 218: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	156, // 219: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	161, // 220: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	191, // 221: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	214, // 222: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	178, // 223: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	234, // 224: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	255, // 225: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	160, // 226: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	157, // 227: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	169, // 228: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	44,  // 229: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	11,  // 230: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	171, // 231: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 232: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	105, // 233: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	171, // 234: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	13,  // 235: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	177, // 236: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	11,  // 237: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	12,  // 238: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	171, // 239: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 240: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	170, // 241: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	105, // 242: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	182, // 243: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	144, // 244: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	170, // 245: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	144, // 246: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	170, // 247: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	190, // 248: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	190, // 249: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	190, // 250: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	190, // 251: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	190, // 252: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	190, // 253: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	190, // 254: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	193, // 255: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	170, // 256: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	203, // 257: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	203, // 258: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	204, // 259: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	105, // 260: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	14,  // 261: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	204, // 262: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	213, // 263: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	14,  // 264: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	215, // 265: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	105, // 266: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	105, // 267: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	105, // 268: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	225, // 269: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	15,  // 270: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	190, // 271: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	230, // 272: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	81,  // 273: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	233, // 274: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	105, // 275: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	105, // 276: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	239, // 277: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	104, // 278: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	239, // 279: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	95,  // 280: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	98,  // 281: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	18,  // 282: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	23,  // 283: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	187, // 284: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	16,  // 285: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	50,  // 286: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	154, // 287: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	183, // 288: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	185, // 289: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	165, // 290: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	32,  // 291: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	35,  // 292: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	93,  // 293: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	96,  // 294: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	242, // 295: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	102, // 296: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	166, // 297: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	31,  // 298: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	25,  // 299: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	194, // 300: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	195, // 301: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	197, // 302: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	199, // 303: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	158, // 304: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	201, // 305: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	226, // 306: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	250, // 307: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	254, // 308: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	252, // 309: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	183, // 310: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	185, // 311: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	18,  // 312: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	24,  // 313: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	188, // 314: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	17,  // 315: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	139, // 316: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	155, // 317: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	184, // 318: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	186, // 319: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	168, // 320: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	33,  // 321: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	36,  // 322: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	94,  // 323: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	144, // 324: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	144, // 325: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	103, // 326: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	167, // 327: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	144, // 328: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	22,  // 329: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	192, // 330: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	196, // 331: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	198, // 332: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	200, // 333: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	159, // 334: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	202, // 335: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	144, // 336: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	251, // 337: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	144, // 338: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	253, // 339: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	184, // 340: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	186, // 341: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	312, // [312:342] is the sub-list for method output_type
+	282, // [282:312] is the sub-list for method input_type
+	282, // [282:282] is the sub-list for extension type_name
+	282, // [282:282] is the sub-list for extension extendee
+	0,   // [0:282] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -21456,6 +22618,7 @@ func file_parley_proto_init() {
 		(*PeerMessage_Files)(nil),
 		(*PeerMessage_Reserve)(nil),
 		(*PeerMessage_Relay)(nil),
+		(*PeerMessage_Clock)(nil),
 	}
 	file_parley_proto_msgTypes[39].OneofWrappers = []any{
 		(*Call_Signup)(nil),
@@ -21547,14 +22710,18 @@ func file_parley_proto_init() {
 		(*Call_Offboard)(nil),
 		(*Call_TakeHook)(nil),
 		(*Call_ListBelongings)(nil),
+		(*Call_Schedule)(nil),
+		(*Call_ChangeScheduled)(nil),
+		(*Call_ManageScheduled)(nil),
+		(*Call_ListScheduled)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
-			NumEnums:      13,
-			NumMessages:   231,
+			NumEnums:      16,
+			NumMessages:   240,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

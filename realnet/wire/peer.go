@@ -104,6 +104,8 @@ func EncodePeerIn(buffer []byte, m *replica.PeerMessage) *PeerMessage {
 		w.Part = &PeerMessage_Reserve{chat.EncodeCommand(*m.Reserve)}
 	case m.Relay != nil:
 		w.Part = &PeerMessage_Relay{encodeRelay(m.Relay)}
+	case m.Clock != nil:
+		w.Part = &PeerMessage_Clock{&ClockMessage{Round: m.Clock.Round, Date: m.Clock.Date, Answer: m.Clock.Answer}}
 	case m.Missing != nil:
 		w.Part = &PeerMessage_Missing{&Missing{From: uint64(m.Missing.From)}}
 	case m.Entries != nil:
@@ -137,6 +139,8 @@ func DecodePeer(w *PeerMessage) (*replica.PeerMessage, error) {
 		m.Reserve, err = decodeReservation(part.Reserve)
 	case *PeerMessage_Relay:
 		m.Relay, err = decodeRelay(part.Relay)
+	case *PeerMessage_Clock:
+		m.Clock = &replica.ClockMessage{Round: part.Clock.GetRound(), Date: part.Clock.GetDate(), Answer: part.Clock.GetAnswer()}
 	case *PeerMessage_Operator:
 		m.Operator, err = decodeOperator(part.Operator)
 	case *PeerMessage_Change:

@@ -41,6 +41,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	w.Reports, w.Actions = encodeReports(r.Reports), encodeActions(r.Actions)
 	w.Hooks = encodeHooks(r.Hooks)
 	w.Belongings = encodeBelongings(r.Belongings)
+	w.Scheduled = encodeScheduledList(r.Scheduled)
 	if r.Thread != nil {
 		w.Thread = encodeThread(r.Thread)
 	}

@@ -61,6 +61,7 @@ var peerMessages = []replica.PeerMessage{
 		{Voter: 1, Copy: true, Digest: row.Digest{1, 1 << 63}}, {Voter: 2},
 	}}},
 	{From: 3, To: 1, Refill: &replica.Refill{At: 7, Done: true}},
+	{From: 3, To: 1, Clock: &replica.ClockMessage{Round: 4, Date: 5, Answer: true}},
 	{From: 3, To: 1, Typist: &replica.Typist{Conversation: 4, Root: 5, UID: 6, Name: "ada"}},
 	{From: 3, To: 1, Relay: &replica.Relay{Post: &chat.Post{Hash: hash, Key: chat.PostKey{1}, To: "#ops", Body: "down", Date: 2, Since: 3}}},
 	{From: 3, To: 1, Relay: &replica.Relay{Messages: []chat.ImportMessage{
@@ -328,6 +329,12 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 30, Belongings: &chat.Belongings{UID: 1, Name: "lea", Admin: true, LastAdmin: true, Suspended: true, Deleted: true, More: true,
 			Rooms: []chat.RoomOverview{{ID: 2}}, Hooks: []chat.Hook{{MakerSuspended: true}, {RoomArchived: true}}, Bots: []string{"a"}, OtherBots: []string{"b"},
 			Invites: []chat.OpenInvite{{Uses: 3}}, Devices: []chat.Device{{Label: "c"}}, ResetLinks: 4, Groups: 5, Reports: 6}},
+		{ID: 30, Scheduled: &replica.ScheduledList{More: true, List: []chat.Scheduled{{}, {
+			ID: 1, Kind: chat.Reminder, State: chat.Failed, Due: 2, Repeat: chat.Repeat{Zone: "UTC", Minute: 3, Days: 4, MonthDay: 5},
+			Created: 6, To: "#ops", ToUID: 7, Body: "hi", ReplyTo: 8, Placement: chat.InBoth,
+			About: chat.Where{Name: "bob", ID: 9}, AboutSeq: 10,
+			Files: &chat.Attachments{List: []chat.File{{ID: 11, Name: "a", State: chat.FileStored}}},
+			Cause: chat.Suspended, Label: "token", LastDue: 12, SentIn: 13, SentSeq: 14}}}},
 		{ID: 31, Hooks: &replica.HookList{Hooks: make([]chat.Hook, 2)}},
 		{ID: 32, Hooks: &replica.HookList{}},
 		{ID: 33, Thread: &replica.Thread{Messages: []chat.Message{{Body: "x", Program: true}}}, Identity: &chat.Identity{Bot: true}},

@@ -27,6 +27,8 @@ type ServerView struct {
 
 	Erasure *erasureView `json:"erasure,omitempty"` // as far as this server has heard
 
+	Scheduled *scheduledView `json:"scheduled,omitempty"`
+
 	siteView
 
 	ifDown   string // what to do if it does not answer; empty: nothing is known
@@ -53,6 +55,7 @@ func AskOne(ctx context.Context, address string, keys realnet.ClusterKeys) *Serv
 	v := &ServerView{Version: 1, Cluster: r.GetClusterName(), Server: describe(self, r)}
 	v.addSite(v.Server.ID, r)
 	v.WebPush = v.Server.push
+	v.Scheduled = v.Server.scheduled
 	v.Erasure = erasureOf(v.Server)
 	v.Server.ClockAheadMs = replies[0].clock.aheadOf(ownClock)
 	v.Wrong = []string{}
@@ -84,6 +87,7 @@ func (v *ServerView) print(w io.Writer, asJSON bool) error {
 	}
 	m.printFiles(w)
 	v.WebPush.print(w)
+	v.Scheduled.print(w)
 	v.Erasure.print(w, m.ID)
 	m.printBackup(w)
 	m.printClock(w)

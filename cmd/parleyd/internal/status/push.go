@@ -51,11 +51,13 @@ func pushViewOf(server string, r *wire.StatusReply) *pushView {
 }
 
 // findPush takes the leader's view, or else that of the server that has applied most. It follows findLeader.
+// It does the same for what is scheduled, which the leader sends too.
 func (v *View) findPush() {
 	var applied uint64
 	for _, m := range v.Members {
 		if m.ID == v.Leader || (v.Leader == "" && m.Applied > applied) {
 			v.WebPush = m.push
+			v.Scheduled = m.scheduled
 			applied = m.Applied
 		}
 	}

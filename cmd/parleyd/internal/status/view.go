@@ -47,6 +47,8 @@ type View struct {
 
 	Erasure *erasureView `json:"erasure,omitempty"`
 
+	Scheduled *scheduledView `json:"scheduled,omitempty"`
+
 	Pages []pageView `json:"pages,omitempty"`
 
 	NoAdministrator bool `json:"no_administrator,omitempty"` // not among the problems: a cluster may be meant to have none
@@ -123,6 +125,8 @@ type MemberView struct {
 
 	push   *pushView
 	copies []copyView
+
+	scheduled *scheduledView
 
 	unlinked bool // the leader has no link to it
 	leader   uint64
@@ -212,6 +216,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d.LeftoverBackups = r.GetLeftoverBackups()
 	d.Files = memberFilesOf(r)
 	d.push = pushViewOf(d.ID, r)
+	d.scheduled = scheduledViewOf(r)
 	d.Erasure = memberErasureOf(r)
 	d.Aside = r.GetAside()
 	d.Warnings = r.GetWarnings()
@@ -485,6 +490,7 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	}
 	v.printFiles(w)
 	v.WebPush.print(w)
+	v.Scheduled.print(w)
 	v.Erasure.print(w, "all servers")
 	v.printBackups(w)
 	v.printClocks(w)

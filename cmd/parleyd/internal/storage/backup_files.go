@@ -371,6 +371,9 @@ func confirmAdvice(dir string, b *backup.Backup) string {
 	if hasRows(b, "provider") {
 		waits = append(waits, "renews no company sign-ins")
 	}
+	if hasRows(b, "scheduled") {
+		waits = append(waits, "holds scheduled messages")
+	}
 	if len(waits) == 0 {
 		return ""
 	}

@@ -21,7 +21,8 @@ func ConfirmRestoreCommand(io cli.Stdio) *cobra.Command {
 		Use:   "confirm-restore --data DIR",
 		Short: "Say that this restored cluster replaces the old one",
 		Long: "A cluster that was restored or recovered may be a drill beside the live one. So it only reads the old cluster's bucket,\n" +
-			"orders no certificates for its domain, sends no notifications, and renews no company sign-ins. confirm-restore ends that.\n" +
+			"orders no certificates for its domain, sends no notifications, renews no company sign-ins, and holds the scheduled messages\n" +
+			"of its backup when they are due. confirm-restore ends that.\n" +
 			"Give it once, on any server that runs, when the old cluster has stopped for good. Never give it in a drill.",
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return confirmRestore(cmd.Context(), io, data, yes) },
@@ -39,7 +40,9 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 	if err != nil {
 		return err
 	}
-	if o.BucketInherited = o.BucketInherited && o.Bucket.URL != ""; !o.BucketInherited && !o.DomainInherited && !o.PushInherited && !o.ProviderInherited {
+	o.BucketInherited = o.BucketInherited && o.Bucket.URL != ""
+	holdsBack := o.PushInherited || o.ProviderInherited || o.ScheduledInherited
+	if !o.BucketInherited && !o.DomainInherited && !holdsBack {
 		if !o.KeysInherited {
 			fmt.Fprintln(io.Out, "nothing waits for a confirmation")
 			return nil
@@ -85,6 +88,9 @@ func askWhetherReplaces(ctx context.Context, io cli.Stdio, o realnet.Outside, gi
 	}
 	if o.ProviderInherited {
 		fmt.Fprintln(io.Err, "  - renews company sign-ins, which can sign people out of the old cluster. Those with an outdated token sign in again")
+	}
+	if o.ScheduledInherited {
+		fmt.Fprintln(io.Err, "  - sends the backup's scheduled messages and reminders that become due from now on. Earlier ones stay held")
 	}
 	if given {
 		return nil

@@ -1,0 +1,101 @@
+package chat
+
+import "time"
+
+// Repeat is a time of day in a named zone, on some days of the week or on one day of the month. The zero value means "once".
+type Repeat struct {
+	Zone     string // an IANA name, such as Europe/Berlin
+	Minute   int    // of the local day
+	Days     Weekdays
+	MonthDay int // instead of Days. A month that is too short takes its last day
+}
+
+// Weekdays is a set of days. Bit 0 is Sunday, as time.Weekday counts.
+type Weekdays uint8
+
+// The usual sets of days.
+const (
+	EveryDay Weekdays = allDays
+	WorkDays Weekdays = 0b0111110
+)
+
+const (
+	minuteMs = 60_000
+	dayMs    = dayMin * minuteMs
+)
+
+// Valid says whether r repeats, and has a zone, a time and days. Only a server's shell can tell whether the zone exists.
+func (r Repeat) Valid() bool {
+	validZone := r.Zone != "" && len(r.Zone) <= maxZone && printableASCII(r.Zone)
+	weekly := r.MonthDay == 0 && 0 < r.Days && r.Days <= EveryDay
+	monthly := r.Days == 0 && 1 <= r.MonthDay && r.MonthDay <= 31
+	validTime := 0 <= r.Minute && r.Minute < dayMin
+	return validZone && validTime && (weekly || monthly)
+}
+
+// Next returns the first occurrence after a date, or 0 if r is not valid. Dates are Unix milliseconds, and offsetSec says how many
+// seconds the zone is east of UTC at one. A time that the zone skips means the first moment after the gap, and one that it has
+// twice means the first of the two.
+func (r Repeat) Next(after int64, offsetSec func(date int64) int) int64 {
+	offsetMs := func(date int64) int64 { return int64(offsetSec(date)) * 1000 }
+	today := (after + offsetMs(after)) / dayMs
+	for day := today - 1; r.Valid() && day <= today+32; day++ {
+		if !r.fallsOn(time.UnixMilli(day * dayMs).UTC()) {
+			continue
+		}
+		if date := firstDateAt(day*dayMs+int64(r.Minute)*minuteMs, offsetMs); date > after {
+			return date
+		}
+	}
+	return 0
+}
+
+func (r Repeat) fallsOn(day time.Time) bool {
+	if r.MonthDay == 0 {
+		return r.Days>>day.Weekday()&1 != 0
+	}
+	isLast := day.AddDate(0, 0, 1).Day() == 1
+	return day.Day() == r.MonthDay || (isLast && day.Day() < r.MonthDay)
+}
+
+// firstDateAt returns the first date at which a zone's clocks show a local time, or a later one. It relies on zones changing at
+// most once within two days.
+func firstDateAt(local int64, offsetMs func(date int64) int64) int64 {
+	early := local - dayMs // no zone is a day ahead of UTC
+	before := offsetMs(early)
+	late := local - before
+	if offsetMs(late) == before {
+		return late
+	}
+	for late-early > 1 { // the change lies between them
+		if middle := early + (late-early)/2; offsetMs(middle) == before {
+			early = middle
+		} else {
+			late = middle
+		}
+	}
+	return max(late, local-offsetMs(late))
+}
+
+func (r Repeat) appendTo(b []byte) []byte {
+	b = appendNumber(appendText(b, r.Zone), zigzag(int64(r.Minute)))
+	return appendNumber(append(b, byte(r.Days)), zigzag(int64(r.MonthDay)))
+}
+
+func (r *reader) repeat() Repeat {
+	return Repeat{r.text(), int(unzigzag(r.number())), Weekdays(r.byte()), int(unzigzag(r.number()))}
+}
+
+// ZoneOf returns the time zone in which a command asks for repetitions, or "". The leader's shell checks it: see Evidence.UnknownZone.
+func ZoneOf(cmd Command) string {
+	switch c := cmd.(type) {
+	case Schedule:
+		return c.Repeat.Zone
+	case ChangeScheduled:
+		return c.Repeat.Zone
+	}
+	return ""
+}
+
+// unknownZoneMark begins evidence with UnknownZone. Like proofMark, it is no number in its shortest form.
+const unknownZoneMark = "\x81\x00"

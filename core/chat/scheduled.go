@@ -1,0 +1,589 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// An item is a message, a reminder or the end of a status that waits for its time (rules/later.md). Only its writer sees it.
+// This file has the writer's commands. scheduled_fire.go has the leader's, and scheduled_rows.go keeps the items.
+
+// ScheduledID is the log index of the entry that made an item.
+type ScheduledID uint64
+
+// ScheduledKind says what an item does at its time.
+type ScheduledKind uint8
+
+// The kinds of items.
+const (
+	ScheduledMessage ScheduledKind = iota + 1 // is sent as its writer's Send
+	Reminder                                  // without To it is the writer's own, and the servers write it. Else the writer does
+	StatusEnd                                 // clears the writer's status
+)
+
+// ScheduledState says how the last occurrence of an item has ended. Scheduled.Due says whether another one comes.
+type ScheduledState uint8
+
+// The states of an item.
+const (
+	Pending  ScheduledState = iota + 1
+	Failed                  // it was refused when it was due. It does not repeat until it gets a new time
+	Held                    // it was due in a restored cluster, and the old one may have sent it
+	Reminded                // it is the writer's own reminder, and is not marked as done
+	SentLate                // it has gone, and stays only until its writer is told
+)
+
+// Scheduled is an item as its writer sees it. Dates are Unix milliseconds.
+type Scheduled struct {
+	ID      ScheduledID
+	Kind    ScheduledKind
+	State   ScheduledState
+	Due     int64 // 0: never again, unless its writer acts
+	Repeat  Repeat
+	Created int64
+
+	// To is the present name of the conversation, or the last one that the writer may know. It is empty for the writer's own
+	// reminder, and for a status.
+	To        string
+	ToUID     UID // the partner, or the id of the room or group. 0: there is none, or the group had no message yet
+	Body      string
+	ReplyTo   uint64
+	Placement Placement
+	Files     *Attachments
+
+	// A reminder about a message holds only its place. About.Name is empty if the writer may not read the message.
+	About    Where
+	AboutSeq uint64
+
+	Cause Code // with Failed: the Code and the Label of the refusal
+	Label string
+
+	LastDue int64          // of the last occurrence that was sent, has failed or was held
+	SentIn  ConversationID // the last message that it has made
+	SentSeq uint64
+}
+
+// The limits of items, beside the settings max-scheduled and cluster-scheduled.
+const (
+	MaxAheadMs  int64 = 366 * dayMs
+	MaxReminder       = 4000 // bytes of the text of the writer's own reminder
+
+	// bytesPerItem bounds an account's texts on average, because every server keeps them in memory.
+	bytesPerItem = 4096
+)
+
+// The refusals about items.
+const (
+	// BadTime means that a time cannot be scheduled. `Result.Label` says why: it is `past`, it is beyond `max-ahead=366d`, its `repeat`
+	// is not valid, or the servers do not know its `zone`.
+	// Rejected: choose another time. If the time is right, compare your clock with the server's in `Result.Date`.
+	BadTime Code = "E_BAD_TIME"
+	// TooManyScheduled means that too many scheduled messages and reminders wait, or that their texts are too long together.
+	// `Result.Label` names the limit: `max-scheduled`, `cluster-scheduled` or `scheduled-bytes`.
+	// Rejected: cancel some, or mark them as done; `parley later` lists them. Or have the limit raised.
+	TooManyScheduled Code = "E_TOO_MANY_SCHEDULED"
+	// Gone means that the caller has no scheduled message or reminder with that id. It was sent, cancelled or marked as done.
+	// Rejected: `parley later` lists what still waits. A message that was sent can be edited or taken back.
+	Gone Code = "E_GONE"
+	// BadSchedule means that a field or an operation does not fit the kind of what is scheduled. For example, reminders have no files,
+	// and only one's own reminder can be put off.
+	// Rejected: leave that out, or schedule something of another kind.
+	BadSchedule Code = "E_BAD_SCHEDULE"
+)
+
+// Schedule makes an item. Result.Seq is its id, and Result.Date its time. A StatusEnd also sets the status to Body, and replaces
+// the earlier one.
+type Schedule struct {
+	Kind   ScheduledKind
+	Due    int64  // the first time, also of one that repeats: see Repeat.Next
+	Repeat Repeat // only of a Reminder
+
+	// These are as in Send. A Reminder has only the first three.
+	To        string
+	ToUID     UID
+	Body      string
+	ReplyTo   uint64
+	Placement Placement
+	Files     FileIDs
+
+	// The caller's own reminder can be about a message.
+	About    Where
+	AboutSeq uint64
+}
+
+func (c Schedule) info() Info {
+	info := Info{Kind: 226, Name: "schedule", Level: Everyday, From: FromAccounts, Rate: Writing, Bytes: len(c.Body), Account: c.To}
+	info.In = c.About
+	info.Quiet = true
+	if c.Placement != InConversation && c.About == (Where{}) { // only the root itself says whether it is a reply
+		info.In = Where{Name: c.To}
+		info.Seq = c.ReplyTo
+		info.NeedsMessage = true
+	}
+	return info
+}
+
+func (c Schedule) appendTo(b []byte) []byte {
+	b = c.Repeat.appendTo(appendNumber(append(b, byte(c.Kind)), zigzag(c.Due)))
+	b = appendNumber(appendText(appendNumber(appendText(b, c.To), uint64(c.ToUID)), c.Body), c.ReplyTo)
+	return appendNumber(appendWhere(appendText(append(b, byte(c.Placement)), string(c.Files)), c.About), c.AboutSeq)
+}
+
+func (Schedule) decode(r *reader) Command {
+	return Schedule{
+		Kind: ScheduledKind(r.byte()), Due: unzigzag(r.number()), Repeat: r.repeat(),
+		To: r.text(), ToUID: UID(r.number()), Body: r.text(), ReplyTo: r.number(),
+		Placement: Placement(r.byte()), Files: FileIDs(r.text()), About: r.where(), AboutSeq: r.number(),
+	}
+}
+
+// fitsKind says that c has only the fields of its kind.
+func (c Schedule) fitsKind() bool {
+	isAbout := c.About != Where{}
+	hasTarget := c.To != "" || c.ToUID != 0
+	isPlain := c.ReplyTo == 0 && c.Placement == InConversation && c.Files == ""
+	switch {
+	case isAbout != (c.AboutSeq != 0):
+		return false
+	case c.Kind == ScheduledMessage:
+		return !isAbout && c.Placement.Known()
+	case c.Kind == Reminder:
+		return isPlain && (!hasTarget || (c.To != "" && !isAbout))
+	}
+	return c.Kind == StatusEnd && isPlain && !hasTarget && !isAbout
+}
+
+func (c Schedule) apply(s *State, x execution) {
+	l := s.Schedules()
+	a := x.caller()
+	it := item{account: a.uid, version: x.at.Index, files: FileIDs(strings.Clone(string(c.Files)))}
+	it.Scheduled = Scheduled{
+		ID: ScheduledID(x.at.Index), Kind: c.Kind, Created: x.at.Date, To: c.To, ToUID: c.ToUID, Body: strings.Clone(c.Body),
+		ReplyTo: c.ReplyTo, Placement: c.Placement, About: c.About, AboutSeq: c.AboutSeq,
+	}
+	if !c.fitsKind() {
+		x.out.Result.Code = BadSchedule
+		return
+	}
+	refusal := it.setTime(x, c.Due, c.Repeat)
+	if refusal.Code == OK {
+		refusal = l.bind(x, &it)
+	}
+	if refusal.Code == OK && (c.Kind != StatusEnd || l.statusEnd(a) == nil) {
+		refusal = cmp.Or(l.refuseAnother(a), l.refuseBytes(a, len(c.Body)))
+	}
+	x.out.Result = refusal
+	if refusal.Code != OK {
+		return
+	}
+	if c.Kind == StatusEnd {
+		l.dropStatusEnd(a, x.out)
+		l.setStatus(a, it.Body)
+	}
+	l.keepFiles(&it, "", x.out)
+	l.put(it, x.out)
+	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
+}
+
+// setTime gives an item a new time, unless it refuses that.
+func (it *item) setTime(x execution, due int64, repeat Repeat) Result {
+	why := ""
+	switch repeats := repeat != (Repeat{}); {
+	case repeats && (it.Kind != Reminder || !repeat.Valid()):
+		why = "repeat"
+	case repeats && x.evidence.UnknownZone:
+		why = "zone"
+	case due <= max(x.at.Date, 0):
+		why = "past"
+	case due-MaxAheadMs > x.at.Date:
+		why = fmt.Sprintf("max-ahead=%dd", MaxAheadMs/dayMs)
+	}
+	if why != "" {
+		return Result{Code: BadTime, Label: why, Date: x.at.Date}
+	}
+	it.Due = due
+	it.Repeat = repeat
+	it.Repeat.Zone = strings.Clone(repeat.Zone)
+	it.setState(Pending)
+	return Result{}
+}
+
+// bind checks the target and the text of a new item. It replaces names by ids, so that a namesake gets nothing.
+func (l Schedules) bind(x execution, it *item) Result {
+	if it.Kind == ScheduledMessage || it.To != "" {
+		return l.bindTarget(x, it)
+	}
+	if it.AboutSeq != 0 {
+		v, code := l.s.view(x.caller(), it.About)
+		if code != OK || !v.has(it.AboutSeq) {
+			return Result{Code: cmp.Or(code, NoSuchMessage)}
+		}
+		it.About = Where{ID: v.thread.id}
+	}
+	return l.refuseText(it)
+}
+
+// bindTarget refuses what a Send would be refused for now, except a full queue, which may be empty by then.
+func (l Schedules) bindTarget(x execution, it *item) Result {
+	s := l.s
+	from := x.caller()
+	c := it.send()
+	c.Files = it.files
+	if _, code := s.filesOfSend(from, &c); code != OK {
+		return Result{Code: code}
+	}
+	if c.Placement != InConversation {
+		if _, refusal := s.root(x, Where{Name: c.To}, c.ReplyTo); refusal.Code != OK {
+			return refusal
+		}
+	}
+	switch {
+	case IsRoom(c.To):
+		return l.bindRoom(from, s.room(Where{Name: c.To}), &c, it)
+	case IsGroup(c.To):
+		return l.bindGroup(x.at, from, &c, it)
+	}
+	to := s.seen(from, c.To)
+	if refusal := s.refuseSend(x.at, from, to, &c); refusal.Code != OK && refusal.Code != QueueFull {
+		return refusal
+	}
+	it.To = to.name
+	it.ToUID = to.uid
+	return Result{}
+}
+
+func (l Schedules) bindRoom(from *account, r *room, c *Send, it *item) Result {
+	if code := l.s.refuseRoomSend(r, from, c); code != OK {
+		return Result{Code: code}
+	}
+	if c.Placement != InThread && l.s.repliesOnly(from, r) {
+		return Result{Code: NotAllowed, Label: OwnersOnlyLabel}
+	}
+	it.To = r.name
+	it.ToUID = UID(r.thread.id)
+	return Result{}
+}
+
+func (l Schedules) bindGroup(at Stamp, from *account, c *Send, it *item) Result {
+	people, r, code := l.s.groupOf(from, c.To)
+	switch {
+	case code != OK:
+		return Result{Code: code}
+	case r != nil:
+		return l.bindRoom(from, r, c, it)
+	}
+	var uids []uint64
+	for _, a := range people {
+		uids = append(uids, uint64(a.uid))
+	}
+	slices.Sort(uids)
+	it.To = groupName(people)
+	it.people = setOf(uids, len(uids))
+	return l.s.refuseGroup(at, from, people, c)
+}
+
+func (l Schedules) refuseText(it *item) Result {
+	switch {
+	case it.Kind == StatusEnd && it.Body != "":
+		return profile{status: it.Body}.refusal()
+	case !it.isOwnReminder():
+		return Result{Code: l.s.refuseBody(it.send().Body)}
+	case it.Body == "" && it.AboutSeq != 0:
+		return Result{}
+	}
+	if code := l.s.refuseBody(it.Body); code != OK || len(it.Body) <= MaxReminder {
+		return Result{Code: code}
+	}
+	return Result{Code: TooLarge, Label: fmt.Sprint("reminder=", MaxReminder)}
+}
+
+func (l Schedules) refuseAnother(a *account) Result {
+	switch {
+	case l.s.reached(limitScheduled, len(l.agenda(a.uid).items)):
+		return l.s.refusedBy(limitScheduled, TooManyScheduled)
+	case l.s.reached(limitClusterScheduled, l.s.agendas.totals.All):
+		return l.s.refusedBy(limitClusterScheduled, TooManyScheduled)
+	}
+	return Result{}
+}
+
+func (l Schedules) refuseBytes(a *account, more int) Result {
+	if most := bytesPerItem * l.s.limit(limitScheduled); more > 0 && l.agenda(a.uid).bytes+int64(more) > most {
+		return Result{Code: TooManyScheduled, Label: fmt.Sprint("scheduled-bytes=", most)}
+	}
+	return Result{}
+}
+
+// keepFiles makes an item the owner of its files, so that they do not expire. It removes those that the item has had and dropped.
+func (l Schedules) keepFiles(it *item, had FileIDs, out *Outcome) {
+	ids := it.files.List()
+	for _, id := range had.List() {
+		if f := l.fileOf(it, id); f != nil && !slices.Contains(ids, id) {
+			l.s.removeFile(f, out)
+		}
+	}
+	for _, id := range ids {
+		if f := l.s.files.byID(id); f.use == waits {
+			l.s.changeFile(f, out, func() {
+				f.use = isScheduled
+				f.upload = 0
+				f.until = 0
+				f.message = uint64(it.ID)
+			})
+		}
+	}
+}
+
+// fileOf returns a file that an item owns. It is nil only if the item does not own it, or a damaged store has lost its row.
+func (l Schedules) fileOf(it *item, id FileID) *file {
+	if f := l.s.files.byID(id); f != nil && f.use == isScheduled && f.message == uint64(it.ID) {
+		return f
+	}
+	return nil
+}
+
+func (l Schedules) statusEnd(a *account) *item {
+	due := l.agenda(a.uid).due
+	if i := slices.IndexFunc(due, func(it *item) bool { return it.Kind == StatusEnd }); i >= 0 {
+		return due[i]
+	}
+	return nil
+}
+
+// dropStatusEnd is for an account that sets its status. The new one must not end at the old one's time.
+func (l Schedules) dropStatusEnd(a *account, out *Outcome) {
+	if it := l.statusEnd(a); it != nil {
+		l.remove(it, out)
+	}
+}
+
+func (l Schedules) setStatus(a *account, status string) {
+	p := a.profile()
+	p.status = status
+	l.s.putProfile(a, p)
+}
+
+// ChangeScheduled replaces those parts of an item that Parts names. The result is that of a Schedule.
+type ChangeScheduled struct {
+	ID    ScheduledID
+	Parts ScheduledParts
+
+	Body  string
+	Files FileIDs // all of them: those that stay, and new uploads
+
+	Due    int64
+	Repeat Repeat
+}
+
+// ScheduledParts is a set of the parts of an item.
+type ScheduledParts uint8
+
+// The parts of an item. Its kind and its target never change.
+const (
+	ScheduledText ScheduledParts = 1 << iota // Body and Files
+	ScheduledTime                            // Due and Repeat. An item that has failed or is held waits again
+)
+
+func (c ChangeScheduled) info() Info {
+	return Info{Kind: 227, Name: "changescheduled", Level: Everyday, From: FromAccounts, Rate: Writing, Bytes: len(c.Body)}
+}
+
+func (c ChangeScheduled) appendTo(b []byte) []byte {
+	b = appendText(appendText(append(appendNumber(b, uint64(c.ID)), byte(c.Parts)), c.Body), string(c.Files))
+	return c.Repeat.appendTo(appendNumber(b, zigzag(c.Due)))
+}
+
+func (ChangeScheduled) decode(r *reader) Command {
+	return ChangeScheduled{ScheduledID(r.number()), ScheduledParts(r.byte()), r.text(), FileIDs(r.text()), unzigzag(r.number()), r.repeat()}
+}
+
+func (c ChangeScheduled) apply(s *State, x execution) {
+	l := s.Schedules()
+	old := l.find(x.caller().uid, c.ID)
+	if old == nil || old.hasGone() {
+		x.out.Result.Code = Gone
+		return
+	}
+	it := *old
+	x.out.Result = c.change(l, x, &it)
+	if x.out.Result.Code != OK {
+		return
+	}
+	if it.Body != old.Body {
+		s.noteErasure(x.at)
+	}
+	if c.Parts&ScheduledText != 0 {
+		l.keepFiles(&it, old.files, x.out)
+	}
+	l.reschedule(x, it)
+}
+
+func (c ChangeScheduled) change(l Schedules, x execution, it *item) Result {
+	changesText := c.Parts&ScheduledText != 0
+	fitsKind := !(changesText && it.Kind == StatusEnd) && (c.Files == "" || it.Kind == ScheduledMessage)
+	if c.Parts == 0 || c.Parts > ScheduledText|ScheduledTime || !fitsKind {
+		return Result{Code: BadSchedule}
+	}
+	if c.Parts&ScheduledTime != 0 {
+		if refusal := it.setTime(x, c.Due, c.Repeat); refusal.Code != OK {
+			return refusal
+		}
+	}
+	if !changesText {
+		return Result{}
+	}
+	usable := func(id FileID) *file { return cmp.Or(l.fileOf(it, id), l.s.ready(x.caller(), id)) }
+	_, code := namedFiles(c.Body, c.Files, usable)
+	grown := len(c.Body) - len(it.Body)
+	it.Body = strings.Clone(c.Body)
+	it.files = FileIDs(strings.Clone(string(c.Files)))
+	return cmp.Or(Result{Code: code}, l.refuseText(it), l.refuseBytes(x.caller(), grown))
+}
+
+// reschedule stores an item that its writer has changed. Its new version makes the leader's entries stale that are on their way.
+func (l Schedules) reschedule(x execution, it item) {
+	it.version = x.at.Index
+	it.untold = 0
+	l.put(it, x.out)
+	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
+}
+
+// ManageScheduled does one thing to an item. The result of SendScheduledNow is that of a Send. Otherwise Result.Seq is the id.
+type ManageScheduled struct {
+	ID  ScheduledID
+	Op  ScheduledOp
+	Due int64 // for PutOffReminder
+}
+
+// ScheduledOp is what a ManageScheduled does.
+type ScheduledOp uint8
+
+// The operations.
+const (
+	CancelScheduled  ScheduledOp = iota + 1 // the item goes, with its files and its repetitions
+	SendScheduledNow                        // one that repeats keeps its next time
+	PutOffReminder                          // the caller's own reminder comes at Due, and repeats from there on
+	ReminderDone                            // it goes, unless it repeats
+)
+
+func (c ManageScheduled) info() Info {
+	return Info{
+		Kind: 228, Name: "managescheduled", Level: Everyday, From: FromAccounts, Rate: Writing,
+		WhenDiskIsShort: c.Op == CancelScheduled,
+	}
+}
+
+func (c ManageScheduled) appendTo(b []byte) []byte {
+	return appendNumber(append(appendNumber(b, uint64(c.ID)), byte(c.Op)), zigzag(c.Due))
+}
+
+func (ManageScheduled) decode(r *reader) Command {
+	return ManageScheduled{ScheduledID(r.number()), ScheduledOp(r.byte()), unzigzag(r.number())}
+}
+
+func (c ManageScheduled) apply(s *State, x execution) {
+	l := s.Schedules()
+	found := l.find(x.caller().uid, c.ID)
+	x.out.Result.Code = c.refusal(found)
+	if x.out.Result.Code != OK {
+		return
+	}
+	it := *found
+	it.untold = 0
+	switch {
+	case c.Op == SendScheduledNow:
+		l.deliver(x, &it)
+		if x.out.Result.Code == OK {
+			l.keepSent(it, x.out)
+		}
+	case c.Op == PutOffReminder:
+		x.out.Result = it.setTime(x, c.Due, it.Repeat)
+		if x.out.Result.Code == OK {
+			l.reschedule(x, it)
+		}
+	case c.Op == ReminderDone && it.repeats() && it.Due != 0:
+		it.setState(Pending)
+		l.put(it, x.out)
+		x.out.Result.Seq = uint64(c.ID)
+	default:
+		l.erase(x.at, found, x.out)
+		x.out.Result.Seq = uint64(c.ID)
+	}
+}
+
+func (c ManageScheduled) refusal(it *item) Code {
+	if it == nil || it.State == SentLate {
+		return Gone
+	}
+	fits := false
+	switch c.Op {
+	case CancelScheduled, SendScheduledNow:
+		if it.hasGone() {
+			return Gone
+		}
+		fits = c.Op == CancelScheduled || it.Kind != StatusEnd
+	case PutOffReminder:
+		fits = it.isOwnReminder()
+	case ReminderDone:
+		fits = it.isOwnReminder() || it.repeats()
+	}
+	if !fits {
+		return BadSchedule
+	}
+	return OK
+}
+
+// erase removes an item with its files, and has the servers purge its text.
+func (l Schedules) erase(at Stamp, it *item, out *Outcome) {
+	for _, id := range it.files.List() {
+		if f := l.fileOf(it, id); f != nil {
+			l.s.removeFile(f, out)
+		}
+	}
+	if it.Kind != StatusEnd {
+		l.s.noteErasure(at)
+	}
+	l.remove(it, out)
+}
+
+// MaxScheduledPage is about how many bytes of texts a page of items has.
+const MaxScheduledPage = 256 << 10
+
+// ScheduledOf gives a page of an account's items, by id.
+func (s *State) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Scheduled, more bool) {
+	l := s.Schedules()
+	bytes := 0
+	for _, it := range following(l.agenda(uid).items, after, compareItem) {
+		if len(list) == limit || bytes >= MaxScheduledPage {
+			return list, true
+		}
+		list = append(list, l.show(it))
+		bytes += len(it.Body)
+	}
+	return list, false
+}
+
+func (l Schedules) show(it *item) Scheduled {
+	shown := it.Scheduled
+	a := l.s.byUID(it.account)
+	if r := l.roomOf(it); r != nil && r.readableBy(a) {
+		shown.To = r.name
+	}
+	if it.AboutSeq != 0 {
+		if v, code := l.s.view(a, it.About); code == OK && v.has(it.AboutSeq) {
+			shown.About.Name = l.s.summary(v).Name
+		}
+	}
+	var files []File
+	for _, id := range it.files.List() {
+		if f := l.fileOf(it, id); f != nil {
+			files = append(files, f.File)
+		}
+	}
+	if files != nil {
+		shown.Files = &Attachments{files}
+	}
+	return shown
+}

@@ -1,0 +1,451 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// What happens to an item when it is due. The leader decides when that is (core/replica/scheduler.go), and Apply decides the rest.
+// One entry sends the message and moves the item on, so a second entry for the same occurrence finds nothing to do (G23).
+
+// The defaults of Sizes.LateAfterMs and Sizes.FiredAtOnce.
+const (
+	lateAfterMs = 60_000
+	firedAtOnce = 256
+)
+
+// Fire is the leader's: an item is due. The date of its entry is one that a majority's clocks have reached. It does nothing unless
+// the item still has that Version and that time.
+type Fire struct {
+	Account UID
+	ID      ScheduledID
+	Version uint64 // the entry with which its writer has last made or changed it
+	Due     int64
+
+	Next     int64  // if it repeats: its first occurrence after the entry's date. 0: the leader does not know the zone
+	Fork     uint64 // the last entry that the cluster has from the one that it was restored from; 0: there is none
+	Evidence string // the bytes of the leader's Evidence for its Send
+}
+
+func (Fire) info() Info {
+	return Info{Kind: 110, Name: "fire", Level: Everyday, From: FromLeader, Rate: Unlimited}
+}
+
+func (c Fire) appendTo(b []byte) []byte {
+	for _, n := range [...]uint64{uint64(c.Account), uint64(c.ID), c.Version, zigzag(c.Due), zigzag(c.Next), c.Fork} {
+		b = appendNumber(b, n)
+	}
+	return appendText(b, c.Evidence)
+}
+
+func (Fire) decode(r *reader) Command {
+	return Fire{UID(r.number()), ScheduledID(r.number()), r.number(), unzigzag(r.number()), unzigzag(r.number()), r.number(), r.text()}
+}
+
+func (c Fire) apply(s *State, x execution) {
+	l := s.Schedules()
+	found := l.find(c.Account, c.ID)
+	isStale := found == nil || found.version != c.Version || found.Due != c.Due
+	if isStale || c.Due == 0 || x.at.Date < c.Due {
+		return
+	}
+	a := s.byUID(c.Account)
+	if found.Kind == StatusEnd {
+		l.setStatus(a, "")
+		l.remove(found, x.out)
+		return
+	}
+	it := *found
+	it.LastDue = c.Due
+	it.Due = 0
+	if it.repeats() {
+		it.Due = c.Next
+	}
+	switch {
+	case it.repeats() && c.Next <= x.at.Date:
+		x.out.Result = Result{Code: BadTime, Label: "zone"}
+	case l.isHeld(found, c.Fork):
+		it.setState(Held)
+		it.noteUntold(a, Held)
+		l.put(it, x.out)
+		return
+	default:
+		c.deliver(l, x, &it)
+	}
+	switch result := x.out.Result; result.Code {
+	case Retry: // the leader has looked for the thread's root before the writer could read it, and tries again
+	case OK:
+		if x.at.Date-c.Due > int64(s.sizes.LateAfterMs) {
+			it.noteUntold(a, SentLate)
+		}
+		l.keepSent(it, x.out)
+		noteReferences(x.at, x.out)
+	default:
+		it.Due = 0
+		it.State = Failed
+		it.Cause = result.Code
+		it.Label = result.Label
+		it.noteUntold(a, Failed)
+		l.put(it, x.out)
+	}
+}
+
+// deliver sends an item as if one of its writer's devices had asked for it, but takes no lease.
+func (c Fire) deliver(l Schedules, x execution, it *item) {
+	a := l.s.byUID(it.account)
+	link, _ := l.s.linkOf(a)
+	evidence, err := DecodeEvidence([]byte(c.Evidence))
+	switch {
+	case a.suspended:
+		x.out.Result = Result{Code: Suspended}
+	case link.removed:
+		x.out.Result = Result{Code: Suspended, Label: "provider"}
+	case a.program && !l.s.HasToken(a.uid): // whoever had the token may have left
+		x.out.Result = Result{Code: Suspended, Label: "token"}
+	case err != nil: // see EvidenceTooLarge
+		x.out.Result = Result{Code: TooLarge}
+	default:
+		x.device = &device{owner: a}
+		x.evidence = evidence
+		l.deliver(x, it)
+	}
+}
+
+// EvidenceTooLarge stands in Fire.Evidence for evidence that fits into no entry. The item then fails.
+const EvidenceTooLarge = "\xff"
+
+// isHeld says that the cluster which this one was restored from may have sent the item's present occurrence, or may still do so.
+func (l Schedules) isHeld(it *item, fork uint64) bool {
+	confirmed := l.s.agendas.confirmed
+	return it.version <= fork && (confirmed.index <= fork || it.Due <= confirmed.date)
+}
+
+// deliver writes the message of an item for the caller. The result is that of a Send.
+func (l Schedules) deliver(x execution, it *item) {
+	s := l.s
+	if it.isOwnReminder() {
+		if x.caller().queued() >= s.queueLimit() {
+			x.out.Result = Result{Code: QueueFull}
+			return
+		}
+		l.writeToSelf(x.at, x.caller(), l.reminderText(it), x.out)
+		return
+	}
+	c, code := l.sendOf(it)
+	var files []*file
+	if code == OK {
+		files, code = l.filesOf(it)
+	}
+	x.out.Result = Result{Code: code}
+	if code != OK {
+		return
+	}
+	if cost := s.dailyCost(x.at, x.device, c, new(c.info())); cost > 0 {
+		s.applyWithinDay(c, x, cost)
+	} else {
+		c.apply(s, x)
+	}
+	if x.out.Result.Code == OK {
+		s.attachFiles(files, x.out.Message, x.out)
+	}
+}
+
+func (l Schedules) filesOf(it *item) (list []*file, code Code) {
+	for _, id := range it.files.List() {
+		switch f := l.fileOf(it, id); {
+		case f == nil:
+			return nil, NoSuchFile
+		case f.State == FileLost:
+			return nil, LostFile
+		default:
+			list = append(list, f)
+		}
+	}
+	return list, OK
+}
+
+// send is the Send of an item under the names that it was scheduled with, and without its files.
+func (it *item) send() Send {
+	c := Send{To: it.To, ToUID: it.ToUID, Body: it.Body, ReplyTo: it.ReplyTo, Placement: it.Placement}
+	if it.Kind == Reminder && it.Body != "" {
+		c.Body = "Reminder: " + it.Body
+	}
+	return c
+}
+
+// sendOf is send under the present name of the target, unless that has gone.
+func (l Schedules) sendOf(it *item) (Send, Code) {
+	c := it.send()
+	people := it.people.list()
+	if it.namesRoom() {
+		r := l.roomOf(it)
+		if r == nil || r.archived {
+			return Send{}, NoSuchRoom
+		}
+		c.To = r.name
+	} else if it.ToUID != 0 {
+		people = append(people, uint64(it.ToUID))
+	}
+	if slices.ContainsFunc(people, func(uid uint64) bool { return !l.s.byUID(UID(uid)).isLiving() }) {
+		return Send{}, NoSuchUser
+	}
+	return c, OK
+}
+
+// SendOf returns the Send that an item would make now, without its files. The leader reads the evidence for that. It is nil if
+// the item makes none.
+func (l Schedules) SendOf(uid UID, id ScheduledID) Command {
+	if it := l.find(uid, id); it != nil && it.To != "" {
+		if c, code := l.sendOf(it); code == OK {
+			return c
+		}
+	}
+	return nil
+}
+
+// roomOf returns the room or group that an item goes to. It is nil if there is none, or it is deleted.
+func (l Schedules) roomOf(it *item) *room {
+	if !it.namesRoom() {
+		return nil
+	}
+	return l.s.room(Where{ID: ConversationID(it.ToUID)})
+}
+
+// keepSent stores what is left of an item whose message the entry has just written.
+func (l Schedules) keepSent(it item, out *Outcome) {
+	it.SentIn = out.Message.Conversation
+	it.SentSeq = out.Message.Seq
+	if !it.repeats() {
+		it.Due = 0
+	}
+	switch {
+	case it.isOwnReminder():
+		it.setState(Reminded)
+	case it.Due != 0:
+		it.setState(Pending)
+	case it.repeats(): // it has failed before, and stays so until it gets a new time
+	case it.untold == SentLate:
+		it.setState(SentLate)
+		it.Body = ""
+		it.files = ""
+	default:
+		l.remove(l.find(it.account, it.ID), out)
+		return
+	}
+	l.put(it, out)
+}
+
+// reminderText is the message of the writer's own reminder. It never quotes the message that it is about, which may be taken back.
+func (l Schedules) reminderText(it *item) string {
+	text := "Reminder"
+	switch name := l.show(it).About.Name; {
+	case it.AboutSeq == 0:
+	case name == "":
+		text += " about a message that you cannot read any more"
+	case IsRoom(name):
+		text += fmt.Sprintf(" about message %d in %s", it.AboutSeq, name)
+	default:
+		text += fmt.Sprintf(" about message %d with %s", it.AboutSeq, name)
+	}
+	if it.Body != "" {
+		text += ": " + it.Body
+	}
+	return text
+}
+
+// writeToSelf has the servers write into an account's conversation with itself. Their uid is 0, so every client takes the message
+// for somebody else's: it is unread, and notifies.
+func (l Schedules) writeToSelf(at Stamp, a *account, text string, out *Outcome) {
+	s := l.s
+	servers := &account{}
+	c := s.conversation(at, a, a)
+	s.write(at, c, servers, Message{Body: text}, out)
+	s.noteAuthor(c, servers)
+	s.touchConversation(c)
+	s.tell(a, Event{Kind: MessageEvent, Index: at.Index, Conversation: c.id, From: c.last, To: c.last}, out)
+	out.Result = Result{Conversation: c.id, Members: c.uids(), Seq: c.last, Date: at.Date, Chain: c.chain}
+}
+
+// ownerOf is the account whose erasure takes a message's text: its author, or the one whom the servers have reminded with it.
+func (s *State) ownerOf(msg *Message) UID {
+	if c := s.byID[msg.Conversation]; msg.Author == 0 && c != nil && c.members[0] == c.members[1] {
+		return c.members[0].uid
+	}
+	return msg.Author
+}
+
+// noteUntold notes what the writer has to be told. A bot reads its list instead.
+func (it *item) noteUntold(writer *account, news ScheduledState) {
+	if !writer.program {
+		it.untold = news
+	}
+}
+
+// TellWriter is the leader's: the servers tell an account, in one message, of all its items that have failed, are held, or were
+// sent late. It is an entry of its own, because an entry writes only one message.
+type TellWriter struct{ Account UID }
+
+// maxToldItems is how many items that message names.
+const maxToldItems = 5
+
+func (TellWriter) info() Info {
+	return Info{Kind: 111, Name: "tellwriter", Level: Everyday, From: FromLeader, Rate: Unlimited}
+}
+func (c TellWriter) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.Account)) }
+func (TellWriter) decode(r *reader) Command   { return TellWriter{UID(r.number())} }
+
+func (c TellWriter) apply(s *State, x execution) {
+	l := s.Schedules()
+	untold := slices.Clone(l.agenda(c.Account).untold)
+	if len(untold) == 0 {
+		return
+	}
+	l.writeToSelf(x.at, s.byUID(c.Account), l.notice(untold), x.out)
+	x.out.Result = Result{}
+	for _, it := range untold {
+		if it.State == SentLate {
+			l.remove(it, x.out)
+		} else {
+			told := *it
+			told.untold = 0
+			l.put(told, x.out)
+		}
+	}
+}
+
+func (l Schedules) notice(untold []*item) string {
+	var lines []string
+	for _, it := range untold[:min(len(untold), maxToldItems)] {
+		lines = append(lines, l.describe(it))
+	}
+	if more := len(untold) - len(lines); more > 0 {
+		lines = append(lines, fmt.Sprintf("And %d more.", more))
+	}
+	if slices.ContainsFunc(untold, func(it *item) bool { return it.untold != SentLate }) {
+		lines = append(lines, "What was not sent keeps its text. Find it under Later in the page, or with `parley later`.")
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (l Schedules) describe(it *item) string {
+	text := fmt.Sprint("Scheduled message ", it.ID)
+	if it.Kind == Reminder {
+		text = fmt.Sprint("Scheduled reminder ", it.ID)
+	}
+	if it.To != "" {
+		text += " to " + l.show(it).To
+	}
+	text += time.UnixMilli(it.LastDue).UTC().Format(", due 2006-01-02 15:04 UTC, ")
+	switch it.untold {
+	case SentLate:
+		return text + "was sent late."
+	case Held:
+		return text + "is held: the servers were restored from a backup, so it may have been sent or cancelled already."
+	}
+	return fmt.Sprintf("%swas not sent: %s (%s).", text, causeInWords(it.Cause), it.Cause)
+}
+
+func causeInWords(cause Code) string {
+	switch cause {
+	case Suspended:
+		return "your account was suspended, or signed out by your company"
+	case NoSuchRoom:
+		return "the conversation is archived or deleted, or you are not in it"
+	case NotMember:
+		return "you have left the room"
+	case NoSuchUser:
+		return "a recipient is gone"
+	case Blocked:
+		return "you have blocked a recipient"
+	case NotAllowed:
+		return "you may not write there"
+	case NoSuchMessage:
+		return "the message that it answers is gone"
+	case NoSuchFile, LostFile:
+		return "one of its files is lost"
+	case QueueFull:
+		return "too many messages wait for its recipient"
+	case DailyLimit, TooLarge, TooManyRooms:
+		return "it exceeds a limit"
+	case BadTime:
+		return "the servers do not know its time zone"
+	}
+	return "it was refused"
+}
+
+// Due is an item whose time has come.
+type Due struct {
+	Fire   Fire // without the leader's three fields
+	Repeat Repeat
+}
+
+// DueWriters yields the accounts that have an item which is due at a date, the one with the oldest first.
+func (l Schedules) DueWriters(date int64) func(yield func(UID) bool) {
+	return func(yield func(UID) bool) {
+		for _, g := range l.s.agendas.byDue {
+			if g.due[0].Due > date || !yield(g.account) {
+				return
+			}
+		}
+	}
+}
+
+// DueOf yields the first items of an account that are due at a date, by their times and ids.
+func (l Schedules) DueOf(uid UID, date int64, most int) func(yield func(Due) bool) {
+	return func(yield func(Due) bool) {
+		for i, it := range l.agenda(uid).due {
+			if i == most || it.Due > date || !yield(Due{Fire{Account: uid, ID: it.ID, Version: it.version, Due: it.Due}, it.Repeat}) {
+				return
+			}
+		}
+	}
+}
+
+// HasDue says whether an account has an item that is due at a date.
+func (l Schedules) HasDue(uid UID, date int64) bool {
+	due := l.agenda(uid).due
+	return len(due) > 0 && due[0].Due <= date
+}
+
+// FiredAtOnce is Sizes.FiredAtOnce, or its default.
+func (l Schedules) FiredAtOnce() int { return l.s.sizes.FiredAtOnce }
+
+// FirstDue is the earliest time of all items; 0: none has a time.
+func (l Schedules) FirstDue() int64 { return l.NextWriterDue(0) }
+
+// NextWriterDue is the first date after this one at which DueWriters yields a further account; 0: there is none.
+func (l Schedules) NextWriterDue(date int64) int64 {
+	if later := following(l.s.agendas.byDue, dueKey{date, maxKey}, compareFirstDue); len(later) > 0 {
+		return later[0].due[0].Due
+	}
+	return 0
+}
+
+// Untold returns the accounts for which a TellWriter has something to say. The list is lent until the next entry.
+func (l Schedules) Untold() []UID { return l.s.agendas.untold }
+
+// AwaitsConfirmation says that a cluster which was restored at the entry fork holds items until a ConfirmRestore.
+func (l Schedules) AwaitsConfirmation(fork uint64) bool {
+	if fork == 0 || l.s.agendas.confirmed.index > fork {
+		return false
+	}
+	for _, g := range l.s.agendas.byDue {
+		for i := 0; i < len(g.items) && uint64(g.items[i].ID) <= fork; i++ {
+			if it := g.items[i]; it.Due != 0 && it.version <= fork && it.Kind != StatusEnd {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// confirmRestore lets a restored cluster send the items that become due from now on.
+func (l Schedules) confirmRestore(at Stamp, epoch uint64) {
+	all := &l.s.agendas
+	if all.totals.All > 0 && (all.confirmed.index == 0 || all.confirmed.epoch != epoch) {
+		all.confirmed = confirmation{index: at.Index, epoch: epoch, date: at.Date}
+		l.s.touchRow(confirmationTable, rowKey{})
+	}
+}

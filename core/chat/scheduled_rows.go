@@ -1,0 +1,340 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// Schedules are the items of a state. All are in memory, sorted so that nothing has to search for what is due.
+type Schedules struct{ s *State }
+
+// Schedules returns the scheduled messages, reminders and ends of statuses.
+func (s *State) Schedules() Schedules { return Schedules{s} }
+
+// item is all that a row holds. It never changes: a command makes a new one. Its Files and About.Name are empty.
+type item struct {
+	Scheduled
+	account UID
+	version uint64    // see Fire.Version
+	people  numberSet // of a group that had no message yet
+	files   FileIDs
+	untold  ScheduledState // Failed, Held or SentLate, until its writer is told
+}
+
+func (it *item) isOwnReminder() bool { return it.Kind == Reminder && it.To == "" }
+func (it *item) repeats() bool       { return it.Repeat != Repeat{} }
+func (it *item) namesRoom() bool     { return it.ToUID != 0 && (IsRoom(it.To) || IsGroup(it.To)) }
+
+// hasGone says that an item has sent its last message, so it is too late to change or cancel it.
+func (it *item) hasGone() bool { return it.State == SentLate || (it.State == Reminded && it.Due == 0) }
+
+func (it *item) setState(state ScheduledState) {
+	it.State = state
+	it.Cause = OK
+	it.Label = ""
+}
+
+// agenda has the items of one account.
+type agenda struct {
+	account UID
+	items   []*item // by id
+	due     []*item // those with a time, by that and their id
+	untold  []*item // by id
+	bytes   int64   // of their texts
+}
+
+// agendas are those of all accounts that have items. Only index and unindex change them.
+type agendas struct {
+	all    []*agenda // by account
+	byDue  []*agenda // those with a time, by their first one and their account
+	untold []UID     // sorted
+	totals ScheduledTotals
+
+	confirmed confirmation
+}
+
+// ScheduledTotals counts the items of all accounts.
+type ScheduledTotals struct {
+	All          int
+	Waiting      int // that have a time
+	Failed, Held int
+}
+
+// Totals counts the items.
+func (l Schedules) Totals() ScheduledTotals { return l.s.agendas.totals }
+
+func (t *ScheduledTotals) count(it *item, sign int) {
+	t.All += sign
+	t.Waiting += sign * int(bit(it.Due != 0))
+	t.Failed += sign * int(bit(it.State == Failed))
+	t.Held += sign * int(bit(it.State == Held))
+}
+
+// dueKey orders items, or agendas, by time. id is that of the item, or of the account.
+type dueKey struct {
+	due int64
+	id  uint64
+}
+
+func (k dueKey) compare(other dueKey) int {
+	return cmp.Or(cmp.Compare(k.due, other.due), cmp.Compare(k.id, other.id))
+}
+
+func (it *item) dueKey() dueKey  { return dueKey{it.Due, uint64(it.ID)} }
+func (g *agenda) dueKey() dueKey { return dueKey{g.due[0].Due, uint64(g.account)} }
+
+func compareItem(it *item, id ScheduledID) int { return cmp.Compare(it.ID, id) }
+func compareDue(it *item, key dueKey) int      { return it.dueKey().compare(key) }
+func compareAgenda(g *agenda, uid UID) int     { return cmp.Compare(g.account, uid) }
+func compareFirstDue(g *agenda, k dueKey) int  { return g.dueKey().compare(k) }
+
+// agenda returns that of an account, which may be empty.
+func (l Schedules) agenda(uid UID) *agenda {
+	if g := lookup(l.s.agendas.all, uid, compareAgenda); g != nil {
+		return g
+	}
+	return &agenda{account: uid}
+}
+
+func (l Schedules) find(uid UID, id ScheduledID) *item {
+	return lookup(l.agenda(uid).items, id, compareItem)
+}
+
+// put stores a new item, or a new value of one.
+func (l Schedules) put(it item, out *Outcome) {
+	if old := l.find(it.account, it.ID); old != nil {
+		l.unindex(old)
+	}
+	l.index(&it)
+	l.touch(&it, out)
+}
+
+func (l Schedules) remove(it *item, out *Outcome) {
+	l.unindex(it)
+	l.touch(it, out)
+}
+
+func (l Schedules) touch(it *item, out *Outcome) {
+	l.s.touchRow(scheduledTable, rowKey{uint64(it.account), uint64(it.ID)})
+	if !slices.Contains(out.NotifyChanged, it.account) {
+		out.NotifyChanged = append(out.NotifyChanged, it.account)
+	}
+}
+
+func (l Schedules) index(it *item) {
+	l.changeAgenda(it, 1, func(g *agenda) {
+		g.items = insert(g.items, it, it.ID, compareItem)
+		if it.Due != 0 {
+			g.due = insert(g.due, it, it.dueKey(), compareDue)
+		}
+		if it.untold != 0 {
+			g.untold = insert(g.untold, it, it.ID, compareItem)
+		}
+	})
+}
+
+func (l Schedules) unindex(it *item) {
+	l.changeAgenda(it, -1, func(g *agenda) {
+		g.items = without(g.items, it.ID, compareItem)
+		if it.Due != 0 {
+			g.due = without(g.due, it.dueKey(), compareDue)
+		}
+		if it.untold != 0 {
+			g.untold = without(g.untold, it.ID, compareItem)
+		}
+	})
+}
+
+// changeAgenda lets change add an item to its account's agenda, or take it out, and keeps the other lists and the counts right.
+func (l Schedules) changeAgenda(it *item, sign int, change func(*agenda)) {
+	all := &l.s.agendas
+	g := l.agenda(it.account)
+	if len(g.items) == 0 {
+		all.all = insert(all.all, g, g.account, compareAgenda)
+	}
+	if len(g.due) > 0 {
+		all.byDue = without(all.byDue, g.dueKey(), compareFirstDue)
+	}
+	if len(g.untold) > 0 {
+		all.untold = without(all.untold, g.account, cmp.Compare[UID])
+	}
+	change(g)
+	g.bytes += int64(sign * len(it.Body))
+	all.totals.count(it, sign)
+	if len(g.items) == 0 {
+		all.all = without(all.all, g.account, compareAgenda)
+	}
+	if len(g.due) > 0 {
+		all.byDue = insert(all.byDue, g, g.dueKey(), compareFirstDue)
+	}
+	if len(g.untold) > 0 {
+		all.untold = insert(all.untold, g.account, g.account, cmp.Compare[UID])
+	}
+}
+
+var scheduledTable = &row.Table{Name: "scheduled", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(item))}
+
+var scheduledState = &table{
+	Table:   scheduledTable,
+	check:   func(s *State) error { return s.Schedules().check() },
+	forget:  func(s *State, d deletion) { s.Schedules().forget(d) },
+	loadRow: loadItem, salvage: salvageItems,
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if it := s.Schedules().find(UID(key[0]), ScheduledID(key[1])); it != nil {
+			return rowOf(scheduledTable, it), true
+		}
+		return row.Row{}, false
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, g := range s.agendas.all {
+			for _, it := range g.items {
+				each(rowOf(scheduledTable, it))
+			}
+		}
+	},
+}
+
+func (it *item) columns(c *columns) {
+	numberColumn(c, "account", &it.account)
+	numberColumn(c, "id", &it.ID)
+	numberColumn(c, "version", &it.version)
+	numberColumn(c, "kind", &it.Kind)
+	numberColumn(c, "state", &it.State)
+	numberColumn(c, "untold", &it.untold)
+	numberColumn(c, "created", &it.Created)
+	numberColumn(c, "due", &it.Due)
+	numberColumn(c, "minute", &it.Repeat.Minute)
+	numberColumn(c, "days", &it.Repeat.Days)
+	numberColumn(c, "month_day", &it.Repeat.MonthDay)
+	numberColumn(c, "target", &it.ToUID)
+	numberColumn(c, "reply_to", &it.ReplyTo)
+	numberColumn(c, "placement", &it.Placement)
+	numberColumn(c, "about", &it.About.ID)
+	numberColumn(c, "about_seq", &it.AboutSeq)
+	numberColumn(c, "last_due", &it.LastDue)
+	numberColumn(c, "sent_in", &it.SentIn)
+	numberColumn(c, "sent_seq", &it.SentSeq)
+	c.blob("zone", &it.Repeat.Zone)
+	c.blob("target_name", &it.To)
+	c.blob("people", (*string)(&it.people))
+	c.blob("files", (*string)(&it.files))
+	c.blob("cause", (*string)(&it.Cause))
+	c.blob("label", &it.Label)
+	c.text("body", &it.Body)
+}
+
+func loadItem(s *State, v []row.Value) error {
+	it := new(item)
+	readRow(v, it)
+	l := s.Schedules()
+	if !s.byUID(it.account).isLiving() || l.find(it.account, it.ID) != nil || !it.wellFormed() {
+		return fmt.Errorf("account %d cannot have the scheduled item %d", it.account, it.ID)
+	}
+	l.index(it)
+	return nil
+}
+
+func (it *item) wellFormed() bool {
+	made := Schedule{
+		Kind: it.Kind, To: it.To, ToUID: it.ToUID, ReplyTo: it.ReplyTo, Placement: it.Placement, Files: it.files,
+		About: it.About, AboutSeq: it.AboutSeq,
+	}
+	validState := Pending <= it.State && it.State <= SentLate && it.untold <= SentLate && it.version >= uint64(it.ID)
+	validTime := it.Due >= 0 && (!it.repeats() || (it.Kind == Reminder && it.Repeat.Valid()))
+	validTexts := validText(it.Body) && validText(it.To) && validText(it.Label) && FileIDsOf(it.files.List()...) == it.files
+	return made.fitsKind() && validState && validTime && validTexts
+}
+
+// salvageItems also removes the files whose item is lost. An item that has lost a file stays, and fails when it is due.
+func salvageItems(m *mender, rows []row.Row) {
+	salvagedAt(Everyday, loadItem)(m, rows)
+	for _, f := range slices.Clone(m.s.files.all) {
+		if m.s.Schedules().isOrphan(f) {
+			m.s.removeFile(f, new(Outcome))
+		}
+	}
+}
+
+func (l Schedules) isOrphan(f *file) bool {
+	if f.use != isScheduled {
+		return false
+	}
+	it := l.find(f.owner, ScheduledID(f.message))
+	return it == nil || !slices.Contains(it.files.List(), f.ID)
+}
+
+func (l Schedules) check() error {
+	var totals ScheduledTotals
+	waiting := 0
+	for _, g := range l.s.agendas.all {
+		for _, it := range g.items {
+			if !l.s.byUID(it.account).isLiving() || !it.wellFormed() {
+				return fmt.Errorf("scheduled item %d of account %d is not valid", it.ID, it.account)
+			}
+			totals.count(it, 1)
+		}
+	}
+	for _, g := range l.s.agendas.byDue {
+		waiting += len(g.due)
+	}
+	if totals != l.Totals() || waiting != totals.Waiting {
+		return fmt.Errorf("scheduled items come to %+v, counted were %+v, and %d are listed by time", totals, l.Totals(), waiting)
+	}
+	if i := slices.IndexFunc(l.s.files.all, l.isOrphan); i >= 0 {
+		return fmt.Errorf("file %d belongs to no scheduled message", l.s.files.all[i].ID)
+	}
+	return nil
+}
+
+// forget erases the items of an account that ends.
+func (l Schedules) forget(d deletion) {
+	items := slices.Clone(l.agenda(d.account.uid).items)
+	if len(items) == 0 {
+		return
+	}
+	told := len(d.out.NotifyChanged)
+	for _, it := range slices.Backward(items) {
+		l.erase(d.at, it, d.out)
+	}
+	d.out.NotifyChanged = d.out.NotifyChanged[:told] // its feeds end
+	l.s.noteErasure(d.at)
+}
+
+// confirmation is the last ConfirmRestore that has found items. Its table has one row, unless index is 0.
+type confirmation struct {
+	id           int64 // always 0
+	index, epoch uint64
+	date         int64
+}
+
+func (v *confirmation) columns(c *columns) {
+	numberColumn(c, "id", &v.id)
+	numberColumn(c, "entry", &v.index)
+	numberColumn(c, "epoch", &v.epoch)
+	numberColumn(c, "date", &v.date)
+}
+
+var confirmationTable = &row.Table{Name: "scheduled_restore", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(confirmation))}
+
+var confirmationState = &table{
+	Table: confirmationTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is loaded
+	rowAt: confirmationRow, rows: singleRow(confirmationRow),
+	loadRow: loadConfirmation, salvage: salvagedAt(Everyday, loadConfirmation),
+}
+
+func confirmationRow(s *State, _ rowKey) (row.Row, bool) {
+	return rowOf(confirmationTable, &s.agendas.confirmed), s.agendas.confirmed.index != 0
+}
+
+func loadConfirmation(s *State, v []row.Value) error {
+	var c confirmation
+	readRow(v, &c)
+	if c.id != 0 || c.index == 0 {
+		return fmt.Errorf("row %d has no confirmation of a restore", c.id)
+	}
+	s.agendas.confirmed = c
+	return nil
+}

@@ -1,0 +1,256 @@
+package replica
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/session"
+)
+
+// The leader proposes a chat.Fire for each item that is due by the majority's date (clock.go), and a chat.TellWriter for each account
+// that has to hear of one. It remembers nothing that the next leader would need: what is still in the state is still to be done, and
+// Apply ignores an entry that comes twice or too late (G23).
+//
+// These entries stand in line with the commands of devices, so a reply gets its evidence as theirs do. Only so many are under way at a
+// time, and of one account only the next few, so a large number that are due together keeps nobody waiting.
+
+// scheduler is the leader's. None of it is stored.
+type scheduler struct {
+	flights []flight // under way; some may have ended
+	lookAt  time.Duration
+	tellAt  time.Duration // from then on, writers are told even while more of their items are due
+}
+
+// flight is an entry that is in line, or in the log and not applied.
+type flight struct {
+	ask     ask
+	account chat.UID
+	weight  int // about the rows that it makes
+}
+
+// ownEntry is a command of the leader that stands in line, and the date for its entry.
+type ownEntry struct {
+	chat.Command
+	date int64
+}
+
+const (
+	firedOfOne  = 64   // items of one account that are under way
+	firedWeight = 4096 // of all flights. The last one may exceed it
+	bytesPerRow = 256
+	tellAtLeast = 10 * time.Second
+	diskPause   = 20 * time.Millisecond // while the store is far behind
+)
+
+func (s *scheduler) deadline(m *Machine) time.Duration {
+	if l := m.chat.Schedules(); (l.Totals().Waiting == 0 && len(l.Untold()) == 0) || !m.decides() || m.room.short {
+		return never
+	}
+	return max(s.lookAt, m.now)
+}
+
+func (s *scheduler) soon(at time.Duration) { s.lookAt = min(s.lookAt, at) }
+
+// tend takes up what is due, and has the clocks asked when more may be.
+func (s *scheduler) tend(m *Machine, out *Output) {
+	if m.now < s.deadline(m) {
+		return
+	}
+	s.lookAt = never
+	s.flights = slices.DeleteFunc(s.flights, func(f flight) bool {
+		_, underWay := m.door.waiting[f.ask]
+		return !underWay
+	})
+	date, usableIn := m.wall.majorityDate(m)
+	if usableIn == 0 {
+		s.takeUp(m, date)
+	} else if usableIn != never {
+		s.soon(m.now + usableIn)
+	}
+	if m.now >= s.nextRoundAt(m, date) {
+		m.wall.beginRound(m, out)
+	}
+	s.soon(s.nextRoundAt(m, date))
+}
+
+func (s *scheduler) nextRoundAt(m *Machine, date int64) time.Duration {
+	l := m.chat.Schedules()
+	at := m.wall.nextRoundAt(m, l.NextWriterDue(date))
+	if l.FirstDue() <= date || len(l.Untold()) > 0 { // there is work for which the date must stay usable
+		at = min(at, m.wall.nextRoundAt(m, 0))
+	}
+	return at
+}
+
+// takeUp puts as many entries in line as there is room for.
+func (s *scheduler) takeUp(m *Machine, date int64) {
+	if m.applied > m.store.durable+maxBehind/2 { // the other half is for the people who chat
+		s.soon(m.now + diskPause)
+		return
+	}
+	busy := map[chat.UID]bool{}
+	room := flightRoom{m.chat.Schedules().FiredAtOnce(), firedWeight}
+	for _, f := range s.flights {
+		busy[f.account] = true
+		room.take(f)
+	}
+	s.tellWriters(m, date, busy, &room)
+	for uid := range m.chat.Schedules().DueWriters(date) {
+		if room.isFull() {
+			return
+		}
+		if !busy[uid] {
+			s.fire(m, uid, date, &room)
+		}
+	}
+}
+
+// flightRoom is what may still be under way.
+type flightRoom struct{ flights, weight int }
+
+func (r *flightRoom) isFull() bool { return r.flights <= 0 || r.weight <= 0 }
+
+func (r *flightRoom) take(f flight) {
+	r.flights--
+	r.weight -= f.weight
+}
+
+// tellWriters waits until an account has no more items that are due, so that one message tells it of all.
+func (s *scheduler) tellWriters(m *Machine, date int64, busy map[chat.UID]bool, room *flightRoom) {
+	l := m.chat.Schedules()
+	if len(l.Untold()) == 0 {
+		s.tellAt = 0
+	} else if s.tellAt == 0 {
+		s.tellAt = m.now + tellAtLeast
+	}
+	for _, uid := range l.Untold() {
+		if room.isFull() {
+			return
+		}
+		if !busy[uid] && (m.now >= s.tellAt || !l.HasDue(uid, date)) {
+			room.take(s.putInLine(m, uid, waiting{own: ownEntry{chat.TellWriter{Account: uid}, date}}, 1))
+			busy[uid] = true
+		}
+	}
+	if m.now >= s.tellAt {
+		s.tellAt = 0
+	}
+}
+
+// fire takes up the next items of an account, in order, as far as its rate allows.
+func (s *scheduler) fire(m *Machine, uid chat.UID, date int64, room *flightRoom) {
+	l := m.chat.Schedules()
+	for due := range l.DueOf(uid, date, firedOfOne) {
+		c := due.Fire
+		c.Fork = m.cfg.Fork
+		if due.Repeat != (chat.Repeat{}) {
+			zone, known := m.wall.zone(due.Repeat.Zone, date)
+			if !known {
+				return
+			}
+			if len(zone.Spans) > 0 {
+				c.Next = due.Repeat.Next(date, zone.offsetSec)
+			}
+		}
+		send := l.SendOf(uid, c.ID)
+		info := chat.InfoOf(send)
+		members := m.fanOut(uid, &info) / perEvent
+		if room.isFull() || (send != nil && !s.pace(m, uid, m.pauseAfter(members, info.Bytes))) {
+			return
+		}
+		w := waiting{own: ownEntry{c, date}, lookup: m.lookupOfMessage(uid, send)}
+		w.call.DSeq = uint64(c.ID)
+		room.take(s.putInLine(m, uid, w, 1+members+info.Bytes/bytesPerRow))
+	}
+}
+
+// pace says whether an account may send its next scheduled message now. Those go at send-rate, so scheduling makes no flood
+// possible. They have a bucket of their own, so they and what the account writes meanwhile do not keep each other waiting.
+func (s *scheduler) pace(m *Machine, uid chat.UID, pause time.Duration) bool {
+	set := m.chat.Settings()
+	if set.SendPerSec == 0 {
+		return true
+	}
+	after := m.admitBroadcast(uid, pause, func() time.Duration {
+		return m.door.spend(m.now, usage{uid, sendingLater}, time.Second/time.Duration(set.SendPerSec), set.SendBurst)
+	})
+	if after > 0 {
+		s.soon(m.now + max(after, roundsAtMost))
+	}
+	return after == 0
+}
+
+// putInLine gives the entries of an account a device of their own, because the line keeps those of one device in order.
+func (s *scheduler) putInLine(m *Machine, uid chat.UID, w waiting, weight int) flight {
+	w.call.Device = session.DeviceID{'l', 'a', 't', 'e', 'r'}
+	binary.BigEndian.PutUint64(w.call.Device[8:], uint64(uid))
+	if m.door.waiting == nil {
+		m.door.waiting = map[ask]callers{}
+	}
+	m.door.waiting[w.ask()] = callers{} // nobody. It is forgotten when the entry's place is decided, or raft refuses it
+	m.door.batch = append(m.door.batch, w)
+	f := flight{w.ask(), uid, weight}
+	s.flights = append(s.flights, f)
+	return f
+}
+
+// entryOf returns the entry for a command of putInLine that has its evidence.
+func (*scheduler) entryOf(m *Machine, w *waiting) []byte {
+	e := entry{level: m.chat.Level(), date: w.own.date, command: chat.EncodeCommand(w.own.Command)}
+	if c, fires := w.own.Command.(chat.Fire); fires && w.evidence != (chat.Evidence{}) {
+		c.Evidence = string(chat.AppendEvidence(nil, w.evidence))
+		if len(chat.EncodeCommand(c)) > chat.MaxCommand {
+			c.Evidence = chat.EvidenceTooLarge
+		}
+		e.command = chat.EncodeCommand(c)
+	}
+	return e.encode()
+}
+
+// applied has the items looked at again if the entry may have changed one, or ended a flight.
+func (s *scheduler) applied(m *Machine) {
+	if len(m.outcome.NotifyChanged) > 0 || len(s.flights) > 0 {
+		s.lookAt = 0
+	}
+}
+
+// clockRead has the items looked at again, because more is known of the date or of a zone.
+func (s *scheduler) clockRead() { s.lookAt = 0 }
+
+func (s *scheduler) deposed() { *s = scheduler{} }
+
+func (s *scheduler) clone() scheduler {
+	c := *s
+	c.flights = slices.Clone(s.flights)
+	return c
+}
+
+// summary is for Machine.Hash. It is empty as long as nothing was scheduled.
+func (s *scheduler) summary() string {
+	if s.lookAt == 0 && s.tellAt == 0 && len(s.flights) == 0 {
+		return ""
+	}
+	return fmt.Sprint(*s)
+}
+
+// ScheduledStatus is what a replica knows of scheduled messages, reminders and the ends of statuses.
+type ScheduledStatus struct {
+	Waiting      int // that have a time
+	Failed, Held int
+
+	Unconfirmed bool  // the cluster was restored, and holds what it has inherited until chat.ConfirmRestore
+	OverdueMs   int64 // how long the first one has been due, by this server's clock. Only the leader knows
+}
+
+func (s *scheduler) status(m *Machine) ScheduledStatus {
+	l := m.chat.Schedules()
+	t := l.Totals()
+	status := ScheduledStatus{Waiting: t.Waiting, Failed: t.Failed, Held: t.Held, Unconfirmed: l.AwaitsConfirmation(m.cfg.Fork)}
+	if t.Waiting > 0 && m.leads() {
+		status.OverdueMs = max(m.date-l.FirstDue(), 0)
+	}
+	return status
+}

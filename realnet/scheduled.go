@@ -1,0 +1,37 @@
+package realnet
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/replica"
+	"parley/realnet/wire"
+)
+
+// warnOfOverdueAfter is longer than an account needs for max-scheduled messages at the default send-rate.
+const warnOfOverdueAfter = 10 * time.Minute
+
+// describeScheduled puts scheduled messages into a status. Only the leader warns, under topics of the cluster, as for Web Push.
+func describeScheduled(reply *wire.StatusReply, st *replica.ScheduledStatus) {
+	if *st == (replica.ScheduledStatus{}) {
+		return
+	}
+	reply.Scheduled = &wire.ScheduledStatus{
+		Waiting: int64(st.Waiting), Failed: int64(st.Failed), Held: int64(st.Held), Unconfirmed: st.Unconfirmed, OverdueMs: st.OverdueMs,
+	}
+	warn := func(topic, text string) {
+		if reply.Role == wire.Role_ROLE_LEADER {
+			reply.WarningTopics = append(reply.WarningTopics, "cluster "+topic)
+			reply.Warnings = append(reply.Warnings, text)
+		}
+	}
+	if st.Unconfirmed {
+		warn("scheduled messages unconfirmed", "this cluster was restored, and holds the scheduled messages and reminders of its backup "+
+			"when they are due. If the old cluster never runs again, run parleyd confirm-restore")
+	}
+	if st.OverdueMs >= warnOfOverdueAfter.Milliseconds() {
+		warn("scheduled messages overdue", fmt.Sprintf("by the leader's clock, a scheduled message has been due for %d minutes. "+
+			"It waits for the clocks of most servers, for disk space and for its writer's send-rate. parleyd status compares the clocks",
+			st.OverdueMs/time.Minute.Milliseconds()))
+	}
+}
