@@ -108,6 +108,9 @@ var everyCall = map[string]struct {
 	"list_reports":    {query: replica.ListReports{}, admin: true},
 	"list_actions":    {query: replica.ListActions{}, admin: true},
 
+	"change_user_group": {command: chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall"}, admin: true},
+	"list_user_groups":  {query: replica.ListUserGroups{}},
+
 	"offboard":        {command: chat.Offboard{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
 	"take_hook":       {command: chat.TakeHook{ID: 1}},
 	"list_belongings": {query: replica.ListBelongings{Name: "root"}, admin: true},

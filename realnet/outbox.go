@@ -258,6 +258,9 @@ func replySize(w *wire.Reply) int {
 	for _, a := range w.GetActions().GetActions() {
 		n += partOverhead + len(a.GetText())
 	}
+	for _, g := range w.GetUserGroups().GetList() {
+		n += partOverhead + len(g.GetDescription()) + 64*(len(g.GetMembers())+len(g.GetManagers()))
+	}
 	n += partOverhead * len(w.GetHooks().GetHooks())
 	erased := w.GetErased()
 	n += 64*len(erased.GetConversations()) + 8*(len(erased.GetRooms())+len(erased.GetAccounts()))

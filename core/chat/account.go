@@ -145,7 +145,7 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 	case !validName(c.Name):
 		out.Result.Code = BadName
 		return
-	case s.names[key] != nil:
+	case s.isTaken(key):
 		out.Result.Code = NameTaken
 		return
 	}

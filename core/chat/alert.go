@@ -57,7 +57,7 @@ func (s *State) updateAlerts(out *Outcome) {
 		s.dropReadAlerts(msg.Author, msg.Conversation) // writing much moves the mark
 	}
 	if out.Edited != nil {
-		s.reviseAlerts(out.Edited)
+		s.reviseAlerts(out.Edited, out.Mentions)
 	}
 	s.dropReadAlerts(out.Reader, out.Result.Conversation)
 }
@@ -106,7 +106,7 @@ func (s *State) raiseAlerts(msg *Message, out *Outcome) {
 	for _, v := range s.subscribersIn(msg.Conversation) {
 		f := thread.follower(v.viewer.uid)
 		alert.Reasons = Reasons{
-			InRoom: v.inRoom(), Mentioned: v.isMentioned(msg, s.level),
+			InRoom: v.inRoom(), Mentioned: v.isMentioned(msg, s.level, out.Mentions),
 			Followed: f != nil && !f.stopped, InThread: msg.Placement == InThread,
 		}
 		if v.viewer.uid != msg.Author && !msg.Notice && s.wants(v.viewer, &alert) {
@@ -124,9 +124,9 @@ func (s *State) raiseAlerts(msg *Message, out *Outcome) {
 }
 
 // isMentioned says whether a message, as it is now, mentions the viewer. Only the servers write as account 0.
-func (v view) isMentioned(msg *Message, level uint8) bool {
+func (v view) isMentioned(msg *Message, level uint8, mentions *StoredMentions) bool {
 	if v.room == nil {
-		return mentionsAt(level, msg.Body, v.viewer.name)
+		return mentionsAt(level, msg.Body, v.viewer.name) || mentions.has(v.viewer.uid)
 	}
 	return msg.Author == 0 || v.member.mentions.has(msg.Seq)
 }
@@ -169,13 +169,13 @@ func (n *notifying) leastNeeded(alerts []Alert) uint64 {
 }
 
 // reviseAlerts follows an Edit or an Unsend. An edit can end a mention, but it notifies nobody anew.
-func (s *State) reviseAlerts(msg *Message) {
+func (s *State) reviseAlerts(msg *Message, mentions *StoredMentions) {
 	for _, v := range s.subscribersIn(msg.Conversation) {
 		switch alert := v.viewer.alert(msg.Index); {
 		case alert == nil:
 		case msg.Unsent():
 			s.dropAlert(v.viewer, msg.Index)
-		case alert.Reasons.Mentioned && !v.isMentioned(msg, s.level):
+		case alert.Reasons.Mentioned && !v.isMentioned(msg, s.level, mentions):
 			alert.Reasons.Mentioned = false
 			s.touchAlert(v.viewer, msg.Index)
 		}

@@ -26,6 +26,8 @@ type Belongings struct {
 
 	// WithTo names those Rooms that have the next owner as a member, and WithoutTo those that do not: see CheckHandover.
 	WithTo, WithoutTo []string
+
+	UserGroups []string // of which it is a member or a manager
 }
 
 // maxBelongings bounds each list of Belongings.
@@ -66,6 +68,11 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 			b.Hooks = appendBelonging(b, b.Hooks, s.describeHook(p))
 		case p.hasToken() && p.maker == 0 && seesAll:
 			b.OtherBots = appendBelonging(b, b.OtherBots, p.account.name)
+		}
+	}
+	for _, g := range s.userGroups.of(a) {
+		if _, sees := newUserGroupViewer(s, asker).show(g); sees {
+			b.UserGroups = appendBelonging(b, b.UserGroups, g.name)
 		}
 	}
 	return b, OK

@@ -51,6 +51,10 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 		w.fillGeneral()
 		w.send("bob", General, "@channel")
 	}
+	if level >= Everyday {
+		w.must(dev("lea"), ChangeUserGroup{Op: CreateUserGroup, Name: "finance", People: "lea,bob"})
+		w.must(dev("lea"), ChangeUserGroup{Op: SetUserGroupManagers, Name: "finance", People: "lea"})
+	}
 	w.upload("lea", "unsent.png", 1)
 	w.must(dev("bob"), ReportMessage{In: w.board, Seq: hers})
 	w.must(dev("bob"), Send{To: "#board", Body: "@lea why?", ReplyTo: hers, Placement: InThread})
@@ -135,6 +139,14 @@ var fates = []struct {
 	{"++++ +++ ++++ ++", "followed", "account", nil},
 	{"++++ +++ ++++ ++", "mention", "account", nil},
 	{"++++ +++ ---- --", "mention_source", "account", nil},
+	{"++++ ++- ---- --", "user_group", "she is a member or a manager", func(w *leaver) bool {
+		g, _ := w.s.FindUserGroup(0, 0, "finance")
+		return len(g.Members)+len(g.Managers) > 1
+	}},
+	{"++++ ++- ---- --", "user_group", "it is among her belongings", func(w *leaver) bool {
+		b, _ := w.s.Belongings(w.uid("cy"), "lea", w.at.Time)
+		return slices.Equal(b.UserGroups, []string{"finance"})
+	}},
 	{"++++ +++ ++++ --", "file", "owner", nil},
 	{"++++ +++ ---- --", "file", "her upload waits", func(w *leaver) bool { return w.stores(fileTable, "name", row.S("unsent.png")) }},
 	{"++++ +++ ++++ ++", "removal", "account", nil},
@@ -166,10 +178,10 @@ var impersonalTables = strings.Fields(`
 	stretch limit_value team_setting contact team_name provider domain certificate bucket backup_recipient web_push erasure
 	old_room_name room_option shared_history retention erased_messages active_conversation imported_conversation
 	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention shared_alert reference imported_thread
-	message_layout
+	message_layout mentioned
 	import_calendar import_continued import_update import_note imported_message restored_room`)
 
-func (w *leaver) stores(t *row.Table, column string, v row.Value) bool {
+func (w *world) stores(t *row.Table, column string, v row.Value) bool {
 	i := slices.IndexFunc(t.Columns, func(c row.Column) bool { return c.Name == column })
 	return slices.ContainsFunc(w.store.rows(t), func(r row.Row) bool { return r.Values[i] == v })
 }

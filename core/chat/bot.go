@@ -55,7 +55,7 @@ func (c CreateBot) apply(s *State, x execution) {
 		x.out.Result.Code = BadName
 	case holder != nil && holder.account == bearer:
 		x.out.Result.UID = bearer.uid
-	case bearer != nil:
+	case s.isTaken(c.Name):
 		x.out.Result.Code = NameTaken
 	case !s.isFreeToken(c.Hash):
 		x.out.Result.Code = BadToken

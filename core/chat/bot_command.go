@@ -29,6 +29,8 @@ func mayCarry(cmd Command, level uint8) bool {
 		return true
 	case Pin:
 		return level >= Continuity
+	case ChangeUserGroup:
+		return level >= Everyday
 	case ChangeRoom:
 		return c.Op == JoinRoom || (level >= Continuity && c.Op != RemoveMember && c.Op != SetMemberRole)
 	}

@@ -87,9 +87,7 @@ func decodeAfterProof(b []byte) (Evidence, error) {
 			ev.Own = r.ownCount()
 		} else if len(r.rest) > 0 {
 			if ev.Message, ev.Unsent = r.message(); len(r.rest) > 0 {
-				if ev.Activity, ev.Named = r.text(), r.text(); ev.Activity+ev.Named == "" {
-					r.fail(errCanonical)
-				}
+				r.textsOfMessage(&ev)
 			}
 		} else if ev.Invite == (InviteHash{}) {
 			r.fail(errCanonical)
@@ -102,6 +100,20 @@ func decodeAfterProof(b []byte) (Evidence, error) {
 		return Evidence{}, fmt.Errorf("evidence: %w", err)
 	}
 	return ev, nil
+}
+
+// textsOfMessage reads the texts behind the message of some evidence. They are there only if one is not empty.
+func (r *reader) textsOfMessage(ev *Evidence) {
+	ev.Activity = r.text()
+	ev.Named = r.text()
+	last := ev.Activity + ev.Named
+	if len(r.rest) > 0 {
+		ev.UserGroups = r.text()
+		last = ev.UserGroups
+	}
+	if last == "" {
+		r.fail(errCanonical)
+	}
 }
 
 func (r *reader) message() (m *Message, marked bool) {
@@ -157,6 +169,10 @@ func (r *reader) result(m uint64) (res Result) {
 	}
 	res.Sent = m&hasSent != 0
 	res.Discarded = r.some(m & hasDiscarded)
+	if m&hasUnreached != 0 {
+		res.Unreached = r.text()
+	}
+	res.UnreachedCount = r.some(m & hasUnreachedCount)
 	return res
 }
 

@@ -54,7 +54,11 @@
 // notifications and erasure up to date.
 //
 //	send.go edit.go thread.go feed.go block.go unread.go own_count.go mention.go mention_list.go mention_shared.go
-//	mention_disarm.go
+//	mention_disarm.go mention_told.go
+//
+// User groups: names for several accounts, and whom their mentions reach. They may use accounts and rooms.
+//
+//	user_group.go user_group_rows.go user_group_mention.go
 //
 // Rooms: rooms, groups and their members. They may use accounts, messages and feeds, and tell notifications of messages and of
 // members who go.

@@ -107,8 +107,11 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 	out.Edited.Files = s.Attachments(msg.Index)
 	v.thread.edited = true
 	if v.room != nil && (msg.Unsent() || at.Level >= Teams) {
-		s.reviseMentions(at, v.room, v.viewer, &msg, out)
+		s.reviseMentions(at, v.room, v.viewer, &msg, x.evidence.userGroups(), out)
+	} else if v.room == nil {
+		mentionPartner(s, at, v, &msg, x.evidence.userGroups(), out)
 	}
+	dropMentions(s, &msg, out)
 	s.tellEdit(v, &msg, out)
 }
 

@@ -19,13 +19,14 @@ import (
 // Evidence is nothing at all when empty, else hash text, version number. With an invite, two zeros and the 32
 // bytes of its hash stand before that. With a message they do, too, and behind it come index, conversation, seq, author
 // numbers, time and date signed, reply to number, flags one byte (8: unsent), chain 16 bytes, then the texts activity and named
-// unless both are empty. An OwnCount stands in the place of a message: a zero, then its four numbers.
+// unless both are empty and nothing follows, then the text user groups unless it is empty. An OwnCount stands in the place of a
+// message: a zero, then its four numbers.
 // A proof stands before all that: proofMark, then its fields in order.
 //
 // A result is a number whose bits say which fields are not zero, then those fields in the order of
 // their bits: code text, uid, recreated signed, epoch, cursor, queued numbers, label text, since
 // signed, conversation, members two numbers, seq number, date signed, chain 16 bytes, sent (the bit
-// says it all), discarded number.
+// says it all), discarded number, unreached text, unreached count number.
 
 // Bounds of what is encoded. They keep a decoder from believing what hostile bytes claim.
 const (
@@ -90,10 +91,14 @@ func AppendEvidence(b []byte, ev Evidence) []byte {
 	if m == nil {
 		return b
 	}
-	if b = appendMessage(b, m, ev.Unsent); ev.Activity+ev.Named == "" {
+	if b = appendMessage(b, m, ev.Unsent); ev.Activity+ev.Named+ev.UserGroups == "" {
 		return b
 	}
-	return appendText(appendText(b, ev.Activity), ev.Named)
+	b = appendText(appendText(b, ev.Activity), ev.Named)
+	if ev.UserGroups == "" {
+		return b
+	}
+	return appendText(b, ev.UserGroups)
 }
 
 // markedFlag is the bit among a message's flags that its container may use.
@@ -124,6 +129,8 @@ const (
 	hasChain
 	hasSent
 	hasDiscarded
+	hasUnreached
+	hasUnreachedCount
 
 	hasAll = 1<<iota - 1
 )
@@ -132,7 +139,7 @@ func mask(r *Result) (m uint64) {
 	for i, has := range [...]bool{
 		r.Code != "", r.UID != 0, r.Recreated != 0, r.Epoch != 0, r.Cursor != 0, r.Queued != 0,
 		r.Label != "", r.Since != 0, r.Conversation != 0, r.Members != [2]UID{}, r.Seq != 0,
-		r.Date != 0, r.Chain != Chain{}, r.Sent, r.Discarded != 0,
+		r.Date != 0, r.Chain != Chain{}, r.Sent, r.Discarded != 0, r.Unreached != "", r.UnreachedCount != 0,
 	} {
 		if has {
 			m |= 1 << i
@@ -165,7 +172,11 @@ func AppendResult(b []byte, r Result) []byte {
 	if m&hasChain != 0 {
 		b = append(b, r.Chain[:]...)
 	}
-	return appendSome(b, m&hasDiscarded, r.Discarded)
+	b = appendSome(b, m&hasDiscarded, r.Discarded)
+	if m&hasUnreached != 0 {
+		b = appendText(b, r.Unreached)
+	}
+	return appendSome(b, m&hasUnreachedCount, r.UnreachedCount)
 }
 
 func appendSome(b []byte, has, n uint64) []byte {

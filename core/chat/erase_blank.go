@@ -151,6 +151,7 @@ func (s *State) blank(b *Blanked, out *Outcome) {
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
 		s.removeFilesOf(msg.Index, out)
 		s.dropLayout(&msg, out)
+		dropMentions(s, &msg, out)
 		if c.edited {
 			for _, t := range [...]*row.Table{editTable, editedTable, removalTable} {
 				s.deleteRow(t, rowKey{uint64(c.id), msg.Seq}, out)

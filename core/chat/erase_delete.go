@@ -62,6 +62,9 @@ func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
 	if p.Walk == 0 && s.level >= Continuity {
 		ranges = append(ranges, LayoutRange(c.id, p.From, p.To))
 	}
+	if p.Walk == 0 && s.level >= Everyday {
+		ranges = append(ranges, MentionRange(c.id, p.From, p.To))
+	}
 	if p.Walk == 0 {
 		ranges = append(ranges,
 			row.Range{Table: runTable, Eq: int64(c.id), To: int64(p.To)},
@@ -88,7 +91,7 @@ type RowKey struct {
 var sweptTables = []*row.Table{
 	messageTable, editTable, editedTable, editLogTable, removalTable, referenceTable,
 	activityTable, activityKeyTable, pinTable, followedTable, replyTable, runTable, mentionTable,
-	messageNoteTable, sharedMentionTable, layoutTable,
+	messageNoteTable, sharedMentionTable, layoutTable, mentionedTable,
 }
 
 // stepRows is about how many rows one step deletes. All replicas write them at once, and others' messages wait meanwhile.
@@ -283,7 +286,7 @@ func (d *doomed) addOthers(r row.Row) error {
 		for _, listed := range append(a.activity.listRows(&d.messages[a.Seq-first]), r, a.keyRow()) {
 			d.addRow(a.Message, listed)
 		}
-	case messageNoteTable, layoutTable:
+	case messageNoteTable, layoutTable, mentionedTable:
 		d.addRow(uint64(r.Values[2].Int), r)
 	case runTable:
 		if last := max(uint64(r.Values[2].Int), first) - first; last < uint64(len(d.messages)) {

@@ -93,6 +93,8 @@ func (g *generator) step() {
 		g.give(from, g.nextOfImport())
 	case n < 76:
 		g.erase(from)
+	case n < 78:
+		g.give(from, ChangeUserGroup{Op: pick(g, CreateUserGroup, SetUserGroupMembers), Name: "oncall", People: g.text("ChangeUserGroup.People")})
 	default:
 		if cmd := pick(g, commands...); cmd.info().From != FromLeader {
 			g.give(from, g.filled(cmd))
@@ -264,6 +266,8 @@ func (g *generator) value(name string, field reflect.Value) any {
 		return pick(g, Where{Name: g.in.Name}, Where{ID: g.in.ID})
 	case ConversationID:
 		return g.in.ID
+	case UserGroupID:
+		return nil
 	case UID:
 		return g.anyUID() * UID(bit(name != "Send.ToUID"))
 	case InviteHash:
@@ -294,7 +298,11 @@ func (g *generator) value(name string, field reflect.Value) any {
 func (g *generator) text(field string) string {
 	switch name := pick(g, teamNames...); {
 	case strings.HasSuffix(field, "Body"):
-		return fmt.Sprintf("%s <%d>", pick(g, "hi", "@"+name, "@"+name, "@channel"), g.at.Index+1)
+		return fmt.Sprintf("%s <%d>", pick(g, "hi", "@"+name, "@oncall", "@channel"), g.at.Index+1)
+	case field == "ChangeUserGroup.Name", field == "ChangeUserGroup.NewName":
+		return pick(g, "oncall", "oncall", "dev")
+	case field == "ChangeUserGroup.People":
+		return name + "," + g.who.name
 	case field == "Post.Command" && g.s.level >= Upkeep && g.draw(2) == 0:
 		return string(EncodeCommand(g.filled(pick[Command](g, Send{}, Send{}, ChangeRoom{}, Edit{}))))
 	case field == "Post.Command", field == "Post.Evidence":

@@ -93,7 +93,7 @@ func (s *State) refuseAccount(c ImportAccount, p profile) Result {
 		return Result{Code: BadImport}
 	case !validName(c.Name):
 		return Result{Code: BadName}
-	case bearer != nil && c.Role.Lives():
+	case s.isTaken(c.Name) && c.Role.Lives():
 		return Result{Code: NameTaken}
 	}
 	return p.refusal()

@@ -28,6 +28,8 @@ type ImportSite struct {
 	States  []ImportedState // one for each of Conversations
 	Notes   []NoteImport
 	Deleted []string // the sources of imported rooms that were deleted at level Upkeep
+
+	UserGroups []UserGroup // whose names are taken too
 }
 
 // ImportedAccount is the account that a source stands for, as it is now.
@@ -113,6 +115,7 @@ func (s *State) ImportSite() ImportSite {
 	for _, c := range s.conversations {
 		site.Pairs = append(site.Pairs, c.uids())
 	}
+	site.UserGroups = s.UserGroups(0)
 	return site
 }
 

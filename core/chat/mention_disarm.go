@@ -75,6 +75,9 @@ func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
 			keys[fold(name)] = true
 		}
 	}
+	for _, g := range s.userGroups {
+		keys[g.key] = true
+	}
 	hasMembers := r != nil || IsGroup(to)
 	return func(name string) bool { return keys[fold(name)] || (hasMembers && ReachOf("@"+name) != ReachesNamed) }
 }

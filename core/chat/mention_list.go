@@ -37,9 +37,9 @@ func reachOf(body string, level uint8) (reach Reach) {
 	return reach
 }
 
-// addressed gives the other members that a body names or reaches, by uid.
-func (s *State) addressed(at Stamp, r *room, from *account, body string) []*membership {
-	named := s.named(at, r, from, body)
+// addressed gives the other members that a body names or reaches, by uid. groups are the user groups in it.
+func (s *State) addressed(at Stamp, r *room, from *account, body string, groups groupMentions) []*membership {
+	named := groups.addTo(s.named(at, r, from, body), r)
 	reach := reachOf(body, at.Level)
 	if reach == ReachesNamed {
 		return named
@@ -50,10 +50,13 @@ func (s *State) addressed(at Stamp, r *room, from *account, body string) []*memb
 	})
 }
 
-// reachedMembers is the size of the room in which an entry has written @here or @channel, or 0.
+// reachedMembers is the size of the room in which an entry has written @here, @channel or the name of a user group, or 0.
 func (s *State) reachedMembers(out *Outcome) int {
 	msg := cmp.Or(out.Message, out.Edited)
-	if msg == nil || msg.Notice || reachOf(msg.Body, max(s.level, Teams)) == ReachesNamed || s.roomByID(msg.Conversation) == nil {
+	if msg == nil || msg.Notice || s.roomByID(msg.Conversation) == nil {
+		return 0
+	}
+	if reachOf(msg.Body, max(s.level, Teams)) == ReachesNamed && len(out.Mentions.userGroups()) == 0 {
 		return 0
 	}
 	return len(s.roomByID(msg.Conversation).members)
@@ -73,6 +76,7 @@ func (s *State) mentionQuoted(x execution) {
 	m := s.membership(rowKey{uint64(msg.Conversation), uint64(quoted.Author)})
 	if m != nil && m.account != x.caller() && !m.account.blocks(x.caller()) && s.setMention(x.at, m, msg.Seq, true) {
 		writeMention(x.at, m, msg, true, x.out)
+		x.out.Mentions.add(m.account.uid, x.out)
 	}
 }
 

@@ -4,6 +4,7 @@ import "strings"
 
 // Offboard is a person's departure, in one entry. It suspends the account, and takes the role of an administrator from it. So its
 // devices, invites and reset links end. Its rooms and hooks go to somebody else, and the bots' tokens that it got are revoked.
+// It leaves its user groups.
 //
 // It adds nobody to a room and makes no token, so it opens no private room. It writes no notice. A repeat changes nothing, and one
 // with another To hands over what is left. State.Belongings shows what it is about.
@@ -90,6 +91,7 @@ func (c Offboard) apply(s *State, x execution) {
 		}
 	}
 	s.dismissFromWarningRooms(x)
+	s.userGroups.dismiss(s, x.at, a, x.out)
 }
 
 func (s *State) refuseOffboard(by UID, a, to *account, c Offboard) Code {

@@ -33,6 +33,9 @@ type Outcome struct {
 	// conversation, or a guest has come or gone.
 	Joined []UID
 
+	Mentions          *StoredMentions // whom Message or Edited mentions; nil: its readers are not told
+	UserGroupsChanged bool
+
 	said Message // what Message or Edited points at
 }
 

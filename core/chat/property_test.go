@@ -126,7 +126,7 @@ func (g *generator) subjectOf(r row.Row, messages []ExportedMessage) *ExportedMe
 		index = n(2)
 	case replyTable:
 		index = n(3)
-	case editTable, editedTable, removalTable, activityTable, activityKeyTable, pinTable, messageNoteTable, layoutTable:
+	case editTable, editedTable, removalTable, activityTable, activityKeyTable, pinTable, messageNoteTable, layoutTable, mentionedTable:
 		seq = n(1)
 	case runTable:
 		seq = n(2)
@@ -166,8 +166,9 @@ func (g *generator) sweep(deleted map[*row.Table]bool) {
 		if msg == nil && g.isUntracedEdit(r) {
 			continue
 		}
-		blanked := msg != nil && msg.AuthorErased && slices.Contains([]*row.Table{editTable, editedTable, pinTable, layoutTable}, r.Table)
-		if !blanked || r.Table == pinTable || r.Table == layoutTable {
+		goesWithText := slices.Contains([]*row.Table{pinTable, layoutTable, mentionedTable}, r.Table)
+		blanked := msg != nil && msg.AuthorErased && (goesWithText || r.Table == editTable || r.Table == editedTable)
+		if !blanked || goesWithText {
 			g.want(key+" stays", stays, msg != nil && !blanked)
 		}
 		if deleted[r.Table] = deleted[r.Table] || !stays; now.Table == activityTable {

@@ -140,7 +140,7 @@ func (s *State) updateFollowers(x execution, root *subject, msg *Message) {
 	}
 	root.follow(msg.Author, msg.Seq)
 	if root.room != nil {
-		for _, m := range s.named(x.at, root.room, x.caller(), msg.Body) {
+		for _, m := range x.out.Mentions.userGroups().addTo(s.named(x.at, root.room, x.caller(), msg.Body), root.room) {
 			if !m.account.blocks(x.caller()) {
 				root.follow(m.account.uid, msg.Seq-1)
 			}
@@ -156,7 +156,8 @@ func (s *State) updateFollowers(x execution, root *subject, msg *Message) {
 	})
 }
 
-// firstFollowers are both partners of a direct conversation, or else the root's author and those whom the root names.
+// firstFollowers are both partners of a direct conversation, or else the root's author and those whom the root names,
+// also through a user group.
 func (s *State) firstFollowers(x execution, root *subject) []UID {
 	if root.room == nil {
 		return []UID{root.thread.members[0].uid, root.thread.members[1].uid}
@@ -165,7 +166,7 @@ func (s *State) firstFollowers(x execution, root *subject) []UID {
 	if s.IsErased(root.message.Author) { // its row may still have the text
 		return list
 	}
-	for _, m := range s.named(x.at, root.room, nil, x.evidence.Named) {
+	for _, m := range x.evidence.userGroups().addTo(s.named(x.at, root.room, nil, x.evidence.Named), root.room) {
 		if !s.Blocks(m.account.uid, root.message.Author) {
 			list = append(list, m.account.uid)
 		}

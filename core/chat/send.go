@@ -168,6 +168,7 @@ func (s *State) send(at Stamp, d *device, c *Send, out *Outcome) {
 		Sent: to.holder() != nil, Recreated: conv.recreated(from, m.Seq),
 	}
 	noteSuspended(at, to, &out.Result)
+	mentionPartner(s, at, view{viewer: from, thread: conv}, m, nil, out)
 }
 
 // noteSuspended tells the sender of a message that one of its recipients cannot read it.

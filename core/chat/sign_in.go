@@ -192,7 +192,7 @@ func (s *State) admit(x execution, c SignIn, who admission) *account {
 func (s *State) nameFor(wish string, c Claims) string {
 	base := cmp.Or(nameIn(wish), nameIn(c.Username), nameIn(c.Address), "user")
 	name := base
-	for n := 2; s.names[fold(name)] != nil || !validName(name); n++ {
+	for n := 2; s.isTaken(name) || !validName(name); n++ {
 		number := strconv.Itoa(n)
 		name = base[:min(len(base), maxName-len(number))] + number
 	}

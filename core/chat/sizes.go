@@ -39,6 +39,9 @@ type Sizes struct {
 	Reports      int `json:"reports,omitempty"`
 	Warnings     int `json:"warnings,omitempty"`
 	WaitingFiles int `json:"waiting_files,omitempty"` // of one account
+
+	UserGroups       int `json:"user_groups,omitempty"`
+	UserGroupMembers int `json:"user_group_members,omitempty"`
 }
 
 // sizeField ties a field of Sizes to its default.
@@ -79,6 +82,8 @@ func (z *Sizes) fields() []sizeField {
 		{"reports", &z.Reports, maxReports},
 		{"warnings", &z.Warnings, maxWarnings},
 		{"waiting_files", &z.WaitingFiles, maxWaitingFiles},
+		{"user_groups", &z.UserGroups, MaxUserGroups},
+		{"user_group_members", &z.UserGroupMembers, MaxUserGroupMembers},
 	}
 }
 

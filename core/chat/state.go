@@ -55,6 +55,8 @@ type State struct {
 	erasure erasure
 	reports []*report // the open ones, by position
 
+	userGroups userGroups
+
 	programs programs
 	bots     rowSet[botRecord]
 

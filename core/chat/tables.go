@@ -37,6 +37,7 @@ var tables = []*table{
 	botState, restoredRoomState, restoredMemberState,
 	botOptionState, deliveryState,
 	standingState,
+	userGroupState, mentionedState,
 }
 
 // Tables lists the row kinds of the chat.

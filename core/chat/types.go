@@ -48,6 +48,8 @@ type Evidence struct {
 	Unsent bool
 	// Proof is nil unless the call came with more than a password, or without one. From level Upkeep on.
 	Proof *Proof
+	// UserGroups is those that Message mentions, for an edit and for a reply in its thread: see StoredMentions.UserGroups.
+	UserGroups string
 }
 
 // Code is why a command or a read was refused; empty means it was not.
@@ -67,7 +69,7 @@ const (
 	// underscores, and begins with a letter or digit. Rooms may also use other scripts.
 	// Rejected: choose another name.
 	BadName Code = "E_BAD_NAME"
-	// NameTaken means that another account or room has that name.
+	// NameTaken means that another account, user group or room has that name.
 	// Rejected: choose another name. If it is your account, log in instead.
 	NameTaken Code = "E_NAME_TAKEN"
 	// NoSuchUser means that no account has that name, or the caller is a guest who may not see it.
@@ -168,6 +170,11 @@ type Result struct {
 	Sent         bool           // Send: the recipient held a lease; else it is queued. Both are stored
 
 	Discarded uint64 // DeleteAccount
+
+	// After a Send or an Edit that mentions user groups, these are their members who are not in the conversation, or are suspended.
+	// A guest is told only of those whom she sees.
+	Unreached      string // the first MaxUnreached names, with commas between them
+	UnreachedCount uint64
 }
 
 // EventKind says what a feed event tells.
@@ -230,6 +237,10 @@ type Message struct {
 	AuthorErased bool
 
 	Program bool // its author is a bot, a hook, or an imported integration
+
+	// These are for the account that reads the message. See MentionsReader.
+	Mention     Mention
+	MentionedAs string // the user groups in the text through which it is Mentioned: in lower case, with commas between them
 }
 
 // Unsent says that the message has lost its text: it was taken back or removed, or its author was erased.

@@ -178,18 +178,25 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 
 // mention counts the room's last message for the members that it addresses.
 func (s *State) mention(at Stamp, r *room, from *account, out *Outcome) {
+	if !out.Message.quotes() && strings.IndexByte(out.Message.Body, '@') < 0 { // most end here
+		return
+	}
+	groups := s.userGroups.mentionedIn(s, at, r.view(from), out.Message.Body, nil, &out.Result)
 	var changes []mentionChange
-	for _, m := range s.addressed(at, r, from, out.Message.Body) {
+	for _, m := range s.addressed(at, r, from, out.Message.Body, groups) {
 		if !m.account.blocks(from) {
 			changes = append(changes, mentionChange{m, true, s.setMention(at, m, out.Message.Seq, true)})
 		}
 	}
 	s.listMentions(at, out.Message, changes, out)
+	keepRoomMentions(at, out.Message, changes, groups, out)
 }
 
-// reviseMentions counts a message whose text has changed for the members that it addresses, and for no others.
-func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, out *Outcome) {
-	named := s.addressed(at, r, from, msg.Body)
+// reviseMentions counts a message whose text has changed for the members that it addresses, and for no others. earlier are the
+// user groups of the text before.
+func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, earlier groupMentions, out *Outcome) {
+	groups := s.userGroups.mentionedIn(s, at, r.view(from), msg.Body, earlier, &out.Result)
+	named := s.addressed(at, r, from, msg.Body, groups)
 	keeps := keepsMentions(msg, at.Level)
 	var changes []mentionChange
 	for _, m := range r.members {
@@ -201,6 +208,7 @@ func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, o
 		}
 	}
 	s.listMentions(at, msg, changes, out)
+	keepRoomMentions(at, msg, changes, groups, out)
 }
 
 // named gives the other members that a body mentions, by uid.

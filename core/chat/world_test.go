@@ -125,6 +125,9 @@ func (w *world) lookUp(dev DeviceID, cmd Command, info Info) (ev Evidence) {
 		}
 		ev.Named = w.s.NamedIn(body)
 	}
+	if _, edits := cmd.(Edit); edits || ev.Named != "" {
+		ev.UserGroups = w.mentionsOf(msg.Conversation, msg.Seq).UserGroups()
+	}
 	ev.Unsent = w.s.Level() >= Teams && msg.Unsent()
 	ev, err := DecodeEvidence(AppendEvidence(nil, ev))
 	if err != nil {

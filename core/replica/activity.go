@@ -72,7 +72,7 @@ func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 
 // present gives a fetched message as an account sees it now. One without a text keeps only its thread.
 func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message {
-	msg = m.chat.Revised(msg, f.edits)
+	msg = f.mentions.told(uid, m.chat.Revised(msg, f.edits))
 	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int { return cmp.Compare(a.Message, index) }); found {
 		msg.Activity = m.chat.Activity(uid, &f.activities[i])
 		if msg.Unsent() {
@@ -85,7 +85,7 @@ func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message
 
 // size is about how many bytes a message takes in an answer.
 func size(msg *chat.Message) int {
-	n := perMessage + len(msg.Body)
+	n := perMessage + len(msg.Body) + len(msg.MentionedAs)
 	for _, name := range msg.Files.Names() {
 		n += perMessage + len(name)
 	}

@@ -36,6 +36,7 @@ func (m *Machine) apply(now time.Duration, e *raft.Entry, out *Output) {
 	m.pushReads(out)
 	m.door.activityChanged(m.outcome.Activity)
 	m.pushActivity(out)
+	pushUserGroups(m, out)
 	m.files.applied(m)
 	m.notifier.applied(m, out)
 	m.erasure.applied(m, out)

@@ -30,6 +30,8 @@ func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	switch {
 	case m.chat.Level() < chat.Upkeep:
 		m.refuseBelow(chat.Upkeep, a.call, a.out)
+	case m.chat.Level() < chat.LevelOf(q.Command):
+		m.refuseBelow(chat.LevelOf(q.Command), a.call, a.out)
 	case len(post.Command) > maxCarried:
 		m.refuse(a.call, string(chat.TooLarge), a.out)
 	case m.overShare(caller, writing):

@@ -7,9 +7,9 @@ import (
 	"parley/core/row"
 )
 
-// Whoever reads messages also reads their edits and their activities, in one step.
+// Whoever reads messages also reads their edits, their activities and whom they mention, in one step.
 
-// fetchEdits is the third step of a fetch, for the messages in f.got. It says false if none of them can have an edit or an activity.
+// fetchEdits is the third step of a fetch, for the messages in f.got. It says false if none of them can have such a row.
 func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 	if m.chat.Level() < chat.Rooms {
 		return false
@@ -40,6 +40,7 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 		ranges = append(ranges, activities...)
 		f.withActivities = len(activities) > 0
 	}
+	ranges = append(ranges, f.mentionRanges(m.chat)...)
 	if f.editing = len(ranges) > 0; f.editing {
 		m.fetch(f, ranges, out)
 	}
@@ -58,8 +59,16 @@ func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
 		m.stop("read activities: %v; verify the store", err)
 		return
 	}
+	if f.mentions, rows, err = chat.MentionsOf(rows); err != nil {
+		m.stop("read mentions: %v; verify the store", err)
+		return
+	}
 	if f.edits, err = chat.RevisionsOf(rows); err != nil {
 		m.stop("read edits: %v; verify the store", err)
+		return
+	}
+	if f.missesMentions(m.chat) {
+		m.fetchEdits(f, out)
 		return
 	}
 	m.found(f, f.got, out)
@@ -113,10 +122,11 @@ func (m *Machine) leadsTo(uid chat.UID, name string, id chat.ConversationID) boo
 
 // shown is the message of an event as its account gets it. Where the account may not get a text that is newer than the event, it
 // gets chat.ReplacedBody, or below level Teams the first one: those between are not stored.
-func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits) *chat.Message {
+func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits, mentions mentions) *chat.Message {
 	msg := m.chat.Revised(first, edits)
 	switch {
 	case msg.Edited <= e.Index || msg.Unsent() || m.chat.FollowsEdits(e.Account, &msg):
+		msg = mentions.told(e.Account, msg)
 	case m.chat.Level() >= chat.Teams:
 		msg = msg.Replaced()
 	default:

@@ -27,6 +27,7 @@ type lookup struct {
 	read         storeRead     // of the next step
 	activity     bool          // it is read too, once the message is there
 	replaced     *chat.Message // the message, while its present text is read
+	mentioning   *chat.Message // the message, while its user groups are read
 
 	count counting // for a chat.MarkRead, in place of one message
 }
@@ -195,6 +196,10 @@ func (w *waiting) takeActivity(bytes string) {
 // lookUp goes on until the evidence is there or the store is asked.
 func (m *Machine) lookUp(w *waiting, out *Output) {
 	for l := &w.lookup; l.seq != 0 && l.read.id == 0 && m.fatal == ""; {
+		if l.mentioning != nil { // an edit may have deleted the row, so the store's answer is brought up to the present
+			l.read = m.startRead([]row.Range{chat.MentionRange(l.conversation, l.seq, l.seq)}, out)
+			return
+		}
 		ranges := []row.Range{chat.ThreadRange(l.conversation, l.seq, l.seq)}
 		if w.evidence.Message != nil {
 			ranges = chat.ActivityRanges(l.conversation, l.seq, l.seq)
@@ -230,9 +235,17 @@ func (w *waiting) needs() need {
 func (w *waiting) overtaken(*Machine, raft.Index) { w.lookup = lookup{} }
 
 func (w *waiting) take(m *Machine, v view, _ *Output) {
-	if l := w.lookup; l.count.open() {
+	l := w.lookup
+	var err error
+	switch {
+	case l.count.open():
 		m.counted(w, v.allStored())
-	} else if err := w.takeRows(v.allStored(), m.chat); err != nil {
+	case l.mentioning != nil:
+		err = w.takeUserGroups(v.current(), m.chat)
+	default:
+		err = w.takeRows(v.allStored(), m.chat)
+	}
+	if err != nil {
 		m.stop("read message %d of conversation %d: %v; verify the store", l.seq, l.conversation, err)
 	}
 }
@@ -255,14 +268,14 @@ func (w *waiting) takeRows(rows []row.Row, s *chat.State) error {
 		msg := *l.replaced
 		revisions, err := chat.RevisionsOf(rows)
 		msg.Body = append(revisions, chat.Revision{})[0].Body
-		w.takeMessage(msg, s)
+		w.takeText(msg, s)
 		return err
 	}
 	msg, err := messageIn(rows, l.conversation, l.seq)
 	if w.isReply() && msg.Body == chat.ReplacedBody {
 		l.replaced = &msg
 	} else {
-		w.takeMessage(msg, s)
+		w.takeText(msg, s)
 	}
 	return err
 }
@@ -270,6 +283,15 @@ func (w *waiting) takeRows(rows []row.Row, s *chat.State) error {
 func (w *waiting) isReply() bool {
 	send, ok := w.call.Command.(chat.Send)
 	return ok && send.Placement != chat.InConversation
+}
+
+// takeText goes on with the message, whose body is all that the command needs of its text.
+func (w *waiting) takeText(msg chat.Message, s *chat.State) {
+	if w.needsUserGroups(&msg, s) {
+		w.lookup.mentioning = &msg
+	} else {
+		w.takeMessage(msg, s)
+	}
 }
 
 func (w *waiting) takeMessage(msg chat.Message, s *chat.State) {

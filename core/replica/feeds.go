@@ -187,6 +187,7 @@ func (m *Machine) stepHub(in feed.Input, atHand []Push, out *Output) {
 // grow hands the hub the events of the entry just applied.
 func (f *feeds) grow(m *Machine, out *Output) {
 	var shared *chat.Message // by all pushes; the outcome's own is used again
+	var copies mentionCopies
 	for _, e := range m.outcome.Events {
 		if f.hub.Readers(uint64(e.Account)) == 0 {
 			continue
@@ -194,7 +195,8 @@ func (f *feeds) grow(m *Machine, out *Output) {
 		if msg := cmp.Or(m.outcome.Message, m.outcome.Edited); shared == nil && msg != nil {
 			shared = new(*msg)
 		}
-		m.stepHub(feed.Grown{Account: uint64(e.Account), N: e.N}, []Push{m.whole(e, shared)}, out)
+		own := copies.copyFor(e.Account, shared, m.outcome.Mentions)
+		m.stepHub(feed.Grown{Account: uint64(e.Account), N: e.N}, []Push{m.whole(e, own)}, out)
 	}
 }
 

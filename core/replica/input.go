@@ -94,7 +94,7 @@ type (
 
 		Anchor session.Anchor // of the history in which After counts: rollback.go
 
-		Live bool // it wants Push.Activity, Push.Typist, Push.NotifyChanged and Push.Erased
+		Live bool // it wants Push.Activity, Push.Typist, Push.NotifyChanged, Push.Erased and Push.UserGroupsChanged
 	}
 
 	// Ack says that a device has stored its feed up to N, and the messages named by Marks.
@@ -289,6 +289,8 @@ type Reply struct {
 	Choices    *ChoiceList      // ListChoices
 	Belongings *chat.Belongings // ListBelongings
 	Factors    *chat.FactorList // ListFactors
+
+	UserGroups *UserGroupList // ListUserGroups
 }
 
 // Page is a page of names in key order.
@@ -339,11 +341,13 @@ type Push struct {
 	Typist        *Typist
 	NotifyChanged bool // the answer to ShowNotify or ListChoices has changed
 	Erased        bool // that to ListErased may have changed, or a retention has
+
+	UserGroupsChanged bool // the answer to ListUserGroups may have changed. Only for an Attach.Level that knows user groups
 }
 
 // IsEvent says whether p has a number in its feed.
 func (p *Push) IsEvent() bool {
-	return p.Read == nil && p.Activity == nil && p.Typist == nil && !p.NotifyChanged && !p.Erased
+	return p.Read == nil && p.Activity == nil && p.Typist == nil && !p.NotifyChanged && !p.Erased && !p.UserGroupsChanged
 }
 
 // Attached answers an Attach that was granted: events follow from After+1.

@@ -288,6 +288,9 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			return a.ask(ada, uploadOf("b"))
 		}},
 		{"E_BAD_NOTIFY_SETTING", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.SetNotify{Parts: 255}) }},
+		{"E_NO_SUCH_USER_GROUP", true, nil, func(a *alone) replica.Reply {
+			return a.do(newest(a), chat.ChangeUserGroup{Op: chat.AddToUserGroup, Name: "oncall"})
+		}},
 		{"E_BAD_CHOICE", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.SetChoice{}) }},
 		{"E_TOO_MANY_CHOICES", true, nil, func(a *alone) (r replica.Reply) {
 			ada := newest(a)
@@ -358,6 +361,7 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 	met := []string{"E_ROOM_FULL", "E_TOO_MANY_ROOMS", "E_TOO_LATE"}                     // in core/chat: they need a thousand members or rooms, or a day
 	met = append(met, "E_TOO_MANY_OWN_INVITES")                                          // and 200 invites
 	met = append(met, "E_BAD_DOMAIN", "E_NO_DOMAIN", "E_ORDER_ENDED", "E_ORDER_NOT_DUE") // and no client can give the commands of a domain
+	met = append(met, "E_USER_GROUP_FULL", "E_TOO_MANY_USER_GROUPS")                     // and these need many accounts or groups
 	for _, c := range cases {
 		a := start(t, c.set)
 		r := c.do(a)

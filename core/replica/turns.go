@@ -408,6 +408,9 @@ func (r *Reply) size() int {
 	if r.Reports != nil {
 		n = r.Reports.size()
 	}
+	if r.UserGroups != nil {
+		n = r.UserGroups.size()
+	}
 	if r.People != nil {
 		n = r.People.size()
 	}

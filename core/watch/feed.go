@@ -108,7 +108,7 @@ func (f *watched) resumed(a *replica.Attached, out *Output) {
 		f.note(Note{Kind: Delivered, Push: replica.Push{Pos: a.Pos, Read: &chat.Summary{}}}, out)
 	}
 	if f.from.Live {
-		f.note(Note{Kind: Delivered, Push: replica.Push{Pos: a.Pos, NotifyChanged: true, Erased: true}}, out)
+		f.note(Note{Kind: Delivered, Push: replica.Push{Pos: a.Pos, NotifyChanged: true, Erased: true, UserGroupsChanged: true}}, out)
 	}
 }
 

@@ -19,6 +19,18 @@ import (
 	"parley/realnet/trust"
 )
 
+// A message is for a bot if it names one of the bot's user groups, but not if it only calls the whole room.
+func TestToMeThroughUserGroup(t *testing.T) {
+	for want, m := range map[bool]chat.Message{
+		true:  {Body: "@oncall", Mention: chat.Mentioned, MentionedAs: "oncall"},
+		false: {Body: "@channel", Mention: chat.Mentioned},
+	} {
+		if got := newMessage(&m, "#ops", "ada", "echo").ToMe; got != want {
+			t.Errorf("%s: ToMe is %t", m.Body, got)
+		}
+	}
+}
+
 // A bot answers in direct conversations, rooms, threads and groups, reacts, and sends and reads files. It hears no program.
 func TestAnswersGoWhereTheMessageIs(t *testing.T) {
 	w := newTeam(t, 1)

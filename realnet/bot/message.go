@@ -18,7 +18,7 @@ type Message struct {
 	Text         string // as it was typed, without the lines that name its files
 	Files        []File
 	Date         time.Time
-	ToMe         bool // it is a direct message, or mentions the bot by name
+	ToMe         bool // it is a direct message, or mentions the bot by name or through a user group
 	Program      bool // a bot or a webhook wrote it: see Config.HearPrograms
 
 	back   chat.Send // to its conversation, and to no namesake
@@ -33,7 +33,7 @@ type Message struct {
 func newMessage(m *chat.Message, room, author, me string) *Message {
 	message := &Message{
 		ID: fmt.Sprintf("%d-%d-%x", m.Conversation, m.Seq, m.Chain[:8]), From: author, Conversation: room, Text: m.Text(),
-		Date: time.UnixMilli(m.Date), ToMe: room == "" || chat.Mentions(m.Body, me), Program: m.Program,
+		Date: time.UnixMilli(m.Date), ToMe: room == "" || m.MentionedAs != "" || chat.Mentions(m.Body, me), Program: m.Program,
 		back: chat.Send{To: room, ToUID: chat.UID(m.Conversation)}, seq: m.Seq,
 	}
 	if room == "" {

@@ -37,6 +37,8 @@ func boundToHistory(cmd chat.Command) bool {
 	switch c := cmd.(type) {
 	case chat.SetRoomOption:
 		return c.Room.ID != 0
+	case chat.ChangeUserGroup:
+		return c.ID != 0
 	case chat.ConfigureRoom:
 		return c.Room.ID != 0
 	case chat.Edit, chat.Unsend, chat.RemoveMessage, chat.ReportMessage, chat.DismissReport,

@@ -38,9 +38,9 @@ type WatchFrom struct {
 	// Anchor is what Feed.Anchor gave when event After was stored. Without it, that of this client's last feed is taken.
 	Anchor session.Anchor
 
-	// Live asks for pushes with Activity, Typist, NotifyChanged or Erased, which are no events. They are not repeated: after a change of
-	// server, the history has the present activities. One with both NotifyChanged and Erased follows each change of server, since
-	// either may have been missed.
+	// Live asks for pushes with Activity, Typist, NotifyChanged, Erased or UserGroupsChanged, which are no events. They are not repeated:
+	// after a change of server, the history has the present activities. One with all of the last three follows each change of server,
+	// since any may have been missed.
 	Live bool
 }
 

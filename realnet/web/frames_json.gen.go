@@ -110,6 +110,7 @@ func appendPushJSON(b []byte, m *wire.Push) []byte {
 	}
 	b = append(strconv.AppendBool(append(b, `"notifyChanged":`...), m.GetNotifyChanged()), ',')
 	b = append(strconv.AppendBool(append(b, `"erased":`...), m.GetErased()), ',')
+	b = append(strconv.AppendBool(append(b, `"userGroupsChanged":`...), m.GetUserGroupsChanged()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -190,6 +191,9 @@ func appendReplyJSON(b []byte, m *wire.Reply) []byte {
 	}
 	if v := m.GetBelongings(); v != nil {
 		b = append(appendBelongingsJSON(append(b, `"belongings":`...), v), ',')
+	}
+	if v := m.GetUserGroups(); v != nil {
+		b = append(appendUserGroupListJSON(append(b, `"userGroups":`...), v), ',')
 	}
 	return closeJSON(b, '}')
 }
@@ -292,6 +296,8 @@ func appendMessageJSON(b []byte, m *wire.Message) []byte {
 	b = append(appendText(append(b, `"removedBy":`...), m.GetRemovedBy()), ',')
 	b = append(strconv.AppendBool(append(b, `"authorErased":`...), m.GetAuthorErased()), ',')
 	b = append(strconv.AppendBool(append(b, `"program":`...), m.GetProgram()), ',')
+	b = append(appendEnum(append(b, `"mention":`...), m.GetMention()), ',')
+	b = append(appendText(append(b, `"mentionedAs":`...), m.GetMentionedAs()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -362,6 +368,8 @@ func appendResultJSON(b []byte, m *wire.Result) []byte {
 	b = append(appendBase64(append(b, `"chain":`...), m.GetChain()), ',')
 	b = append(strconv.AppendBool(append(b, `"sent":`...), m.GetSent()), ',')
 	b = append(strconv.AppendUint(append(b, `"discarded":`...), m.GetDiscarded(), 10), ',')
+	b = append(appendText(append(b, `"unreached":`...), m.GetUnreached()), ',')
+	b = append(strconv.AppendUint(append(b, `"unreachedCount":`...), m.GetUnreachedCount(), 10), ',')
 	return closeJSON(b, '}')
 }
 
@@ -680,6 +688,22 @@ func appendBelongingsJSON(b []byte, m *wire.Belongings) []byte {
 		b = append(appendText(b, v), ',')
 	}
 	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"userGroups":[`...)
+	for _, v := range m.GetUserGroups() {
+		b = append(appendText(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	return closeJSON(b, '}')
+}
+
+func appendUserGroupListJSON(b []byte, m *wire.UserGroupList) []byte {
+	b = append(b, '{')
+	b = append(b, `"list":[`...)
+	for _, v := range m.GetList() {
+		b = append(appendUserGroupJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(strconv.AppendBool(append(b, `"more":`...), m.GetMore()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -930,6 +954,29 @@ func appendHookJSON(b []byte, m *wire.Hook) []byte {
 	return closeJSON(b, '}')
 }
 
+func appendUserGroupJSON(b []byte, m *wire.UserGroup) []byte {
+	b = append(b, '{')
+	b = append(strconv.AppendUint(append(b, `"id":`...), m.GetId(), 10), ',')
+	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
+	b = append(appendText(append(b, `"description":`...), m.GetDescription()), ',')
+	b = append(b, `"members":[`...)
+	for _, v := range m.GetMembers() {
+		b = append(appendUserGroupMemberJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"managers":[`...)
+	for _, v := range m.GetManagers() {
+		b = append(appendUserGroupMemberJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(strconv.AppendBool(append(b, `"membersManage":`...), m.GetMembersManage()), ',')
+	b = append(strconv.AppendBool(append(b, `"mayChange":`...), m.GetMayChange()), ',')
+	b = append(strconv.AppendUint(append(b, `"changed":`...), m.GetChanged(), 10), ',')
+	b = append(strconv.AppendInt(append(b, `"created":`...), m.GetCreated(), 10), ',')
+	b = append(strconv.AppendInt(append(b, `"updated":`...), m.GetUpdated(), 10), ',')
+	return closeJSON(b, '}')
+}
+
 func appendReactionJSON(b []byte, m *wire.Reaction) []byte {
 	b = append(b, '{')
 	b = append(appendText(append(b, `"emoji":`...), m.GetEmoji()), ',')
@@ -959,5 +1006,13 @@ func appendGivenUpJSON(b []byte, m *wire.GivenUp) []byte {
 	b = append(appendText(append(b, `"channel":`...), m.GetChannel()), ',')
 	b = append(strconv.AppendUint(append(b, `"seq":`...), m.GetSeq(), 10), ',')
 	b = append(strconv.AppendInt(append(b, `"date":`...), m.GetDate(), 10), ',')
+	return closeJSON(b, '}')
+}
+
+func appendUserGroupMemberJSON(b []byte, m *wire.UserGroupMember) []byte {
+	b = append(b, '{')
+	b = append(strconv.AppendUint(append(b, `"uid":`...), m.GetUid(), 10), ',')
+	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
+	b = append(strconv.AppendBool(append(b, `"suspended":`...), m.GetSuspended()), ',')
 	return closeJSON(b, '}')
 }

@@ -131,6 +131,8 @@ declare namespace Sent {
     offboard: Offboard;
     takeHook: TakeHook;
     listBelongings: ListBelongings;
+    changeUserGroup: ChangeUserGroup;
+    listUserGroups: ListUserGroups;
   };
 
   type Way =
@@ -652,6 +654,32 @@ declare namespace Sent {
     to?: string;
   };
 
+  type ChangeUserGroup = {
+    op?: UserGroupOp;
+    name?: string;
+    id?: number | `${bigint}`;
+    newName?: string;
+    description?: string;
+    people?: string;
+    membersManage?: boolean;
+  };
+
+  type UserGroupOp =
+    | 'USER_GROUP_OP_UNSPECIFIED'
+    | 'USER_GROUP_OP_CREATE'
+    | 'USER_GROUP_OP_RENAME'
+    | 'USER_GROUP_OP_DESCRIBE'
+    | 'USER_GROUP_OP_DELETE'
+    | 'USER_GROUP_OP_MANAGERS'
+    | 'USER_GROUP_OP_ADD'
+    | 'USER_GROUP_OP_REMOVE'
+    | 'USER_GROUP_OP_MEMBERS';
+
+  type ListUserGroups = {
+    after?: string;
+    only?: string;
+  };
+
   type Attach = {
     sub?: number | `${bigint}`;
     device?: Base64;
@@ -779,6 +807,7 @@ declare namespace Received {
     typist?: Typist;
     notifyChanged: boolean;
     erased: boolean;
+    userGroupsChanged: boolean;
   };
 
   type Event = {
@@ -824,6 +853,8 @@ declare namespace Received {
     removedBy: string;
     authorErased: boolean;
     program: boolean;
+    mention: Mention;
+    mentionedAs: string;
   };
 
   type Placement =
@@ -860,6 +891,11 @@ declare namespace Received {
     height: number;
     lost: boolean;
   };
+
+  type Mention =
+    | 'MENTION_UNTOLD'
+    | 'MENTION_NO'
+    | 'MENTION_YES' | number;
 
   type Summary = {
     id: number;
@@ -937,6 +973,7 @@ declare namespace Received {
     actions?: ActionList;
     hooks?: HookList;
     belongings?: Belongings;
+    userGroups?: UserGroupList;
   };
 
   type Class =
@@ -962,6 +999,8 @@ declare namespace Received {
     chain: Base64 | null;
     sent: boolean;
     discarded: number;
+    unreached: string;
+    unreachedCount: number;
   };
 
   type Page = {
@@ -1303,6 +1342,31 @@ declare namespace Received {
     reports: number;
     withTo: Array<string>;
     withoutTo: Array<string>;
+    userGroups: Array<string>;
+  };
+
+  type UserGroupList = {
+    list: Array<UserGroup>;
+    more: boolean;
+  };
+
+  type UserGroup = {
+    id: number;
+    name: string;
+    description: string;
+    members: Array<UserGroupMember>;
+    managers: Array<UserGroupMember>;
+    membersManage: boolean;
+    mayChange: boolean;
+    changed: number;
+    created: number;
+    updated: number;
+  };
+
+  type UserGroupMember = {
+    uid: number;
+    name: string;
+    suspended: boolean;
   };
 
   type Closing = {

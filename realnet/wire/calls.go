@@ -425,7 +425,8 @@ var callRows = slices.Concat([]*callRow{
 		},
 		func(c chat.Set) error { return errors.Join(text("name", c.Name), text("value", c.Value)) },
 	),
-}, conversationRows, choiceRows, fileRows, notifyRows, erasureRows, programRows, departureRows, signInRows, factorRows)
+}, conversationRows, choiceRows, fileRows, notifyRows, erasureRows, programRows, departureRows, signInRows, factorRows,
+	userGroupRows)
 
 // rowsByType finds a row by any of its types.
 var rowsByType = func() map[reflect.Type]*callRow {

@@ -198,6 +198,7 @@ func decodeTypist(w *Typist) (*replica.Typist, error) {
 // encodeLivePush encodes a push that is no event.
 func encodeLivePush(p *replica.Push) *Push {
 	w := &Push{Sub: p.Sub, Epoch: p.Pos.Epoch, Index: uint64(p.Pos.Index), NotifyChanged: p.NotifyChanged, Erased: p.Erased}
+	w.UserGroupsChanged = p.UserGroupsChanged
 	switch change := p.Activity; {
 	case p.Read != nil:
 		w.Read = encodeSummary(p.Read)
@@ -211,6 +212,7 @@ func encodeLivePush(p *replica.Push) *Push {
 
 func decodeLivePush(w *Push) (p replica.Push, err error) {
 	p = replica.Push{Sub: w.GetSub(), Pos: pos(w.GetEpoch(), w.GetIndex()), NotifyChanged: w.GetNotifyChanged(), Erased: w.GetErased()}
+	p.UserGroupsChanged = w.GetUserGroupsChanged()
 	switch change := w.Activity; {
 	case w.Read != nil:
 		p.Read = new(chat.Summary)

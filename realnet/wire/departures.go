@@ -59,7 +59,7 @@ func encodeBelongings(b *chat.Belongings) *Belongings {
 		Devices: encodeDevices(&replica.DeviceList{Devices: b.Devices}).Devices,
 		Bots:    clone(b.Bots), OtherBots: clone(b.OtherBots), More: b.More,
 		ResetLinks: uint32(b.ResetLinks), Groups: uint32(b.Groups), Reports: uint32(b.Reports),
-		WithTo: clone(b.WithTo), WithoutTo: clone(b.WithoutTo),
+		WithTo: clone(b.WithTo), WithoutTo: clone(b.WithoutTo), UserGroups: clone(b.UserGroups),
 	}
 }
 
@@ -68,12 +68,12 @@ func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
 	hooks, badHooks := decodeHooks(&HookList{Hooks: w.GetHooks()})
 	invites, badInvites := DecodeInvites(&InviteList{Open: w.GetInvites()})
 	devices, badDevices := decodeDevices(&DeviceList{Name: w.GetName(), Devices: w.GetDevices()})
-	badNames := errors.Join(texts("rooms", w.GetWithTo()), texts("rooms", w.GetWithoutTo()))
+	badNames := errors.Join(texts("rooms", w.GetWithTo()), texts("rooms", w.GetWithoutTo()), texts("user groups", w.GetUserGroups()))
 	return &chat.Belongings{
 		UID: chat.UID(w.GetUid()), Name: w.GetName(), Admin: w.GetAdmin(), LastAdmin: w.GetLastAdmin(), Suspended: w.GetSuspended(), Deleted: w.GetDeleted(),
 		Rooms: rooms.Rooms, Hooks: hooks.Hooks, Invites: invites, Devices: devices.Devices,
 		Bots: clone(w.GetBots()), OtherBots: clone(w.GetOtherBots()), More: w.GetMore(),
 		ResetLinks: limit(w.GetResetLinks()), Groups: limit(w.GetGroups()), Reports: limit(w.GetReports()),
-		WithTo: clone(w.GetWithTo()), WithoutTo: clone(w.GetWithoutTo()),
+		WithTo: clone(w.GetWithTo()), WithoutTo: clone(w.GetWithoutTo()), UserGroups: clone(w.GetUserGroups()),
 	}, errors.Join(badRooms, badHooks, badInvites, badDevices, badNames, texts("bots", w.GetBots()), texts("bots", w.GetOtherBots()))
 }

@@ -392,6 +392,73 @@ func (RoomOption) EnumDescriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{5}
 }
 
+type UserGroupOp int32
+
+const (
+	UserGroupOp_USER_GROUP_OP_UNSPECIFIED UserGroupOp = 0
+	UserGroupOp_USER_GROUP_OP_CREATE      UserGroupOp = 1
+	UserGroupOp_USER_GROUP_OP_RENAME      UserGroupOp = 2
+	UserGroupOp_USER_GROUP_OP_DESCRIBE    UserGroupOp = 3
+	UserGroupOp_USER_GROUP_OP_DELETE      UserGroupOp = 4
+	UserGroupOp_USER_GROUP_OP_MANAGERS    UserGroupOp = 5
+	UserGroupOp_USER_GROUP_OP_ADD         UserGroupOp = 6
+	UserGroupOp_USER_GROUP_OP_REMOVE      UserGroupOp = 7
+	UserGroupOp_USER_GROUP_OP_MEMBERS     UserGroupOp = 8
+)
+
+// Enum value maps for UserGroupOp.
+var (
+	UserGroupOp_name = map[int32]string{
+		0: "USER_GROUP_OP_UNSPECIFIED",
+		1: "USER_GROUP_OP_CREATE",
+		2: "USER_GROUP_OP_RENAME",
+		3: "USER_GROUP_OP_DESCRIBE",
+		4: "USER_GROUP_OP_DELETE",
+		5: "USER_GROUP_OP_MANAGERS",
+		6: "USER_GROUP_OP_ADD",
+		7: "USER_GROUP_OP_REMOVE",
+		8: "USER_GROUP_OP_MEMBERS",
+	}
+	UserGroupOp_value = map[string]int32{
+		"USER_GROUP_OP_UNSPECIFIED": 0,
+		"USER_GROUP_OP_CREATE":      1,
+		"USER_GROUP_OP_RENAME":      2,
+		"USER_GROUP_OP_DESCRIBE":    3,
+		"USER_GROUP_OP_DELETE":      4,
+		"USER_GROUP_OP_MANAGERS":    5,
+		"USER_GROUP_OP_ADD":         6,
+		"USER_GROUP_OP_REMOVE":      7,
+		"USER_GROUP_OP_MEMBERS":     8,
+	}
+)
+
+func (x UserGroupOp) Enum() *UserGroupOp {
+	p := new(UserGroupOp)
+	*p = x
+	return p
+}
+
+func (x UserGroupOp) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (UserGroupOp) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[6].Descriptor()
+}
+
+func (UserGroupOp) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[6]
+}
+
+func (x UserGroupOp) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use UserGroupOp.Descriptor instead.
+func (UserGroupOp) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{6}
+}
+
 type ListKind int32
 
 const (
@@ -431,11 +498,11 @@ func (x ListKind) String() string {
 }
 
 func (ListKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[6].Descriptor()
+	return file_parley_proto_enumTypes[7].Descriptor()
 }
 
 func (ListKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[6]
+	return &file_parley_proto_enumTypes[7]
 }
 
 func (x ListKind) Number() protoreflect.EnumNumber {
@@ -444,7 +511,7 @@ func (x ListKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ListKind.Descriptor instead.
 func (ListKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{6}
+	return file_parley_proto_rawDescGZIP(), []int{7}
 }
 
 type Class int32
@@ -483,11 +550,11 @@ func (x Class) String() string {
 }
 
 func (Class) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[7].Descriptor()
+	return file_parley_proto_enumTypes[8].Descriptor()
 }
 
 func (Class) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[7]
+	return &file_parley_proto_enumTypes[8]
 }
 
 func (x Class) Number() protoreflect.EnumNumber {
@@ -496,7 +563,57 @@ func (x Class) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Class.Descriptor instead.
 func (Class) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{7}
+	return file_parley_proto_rawDescGZIP(), []int{8}
+}
+
+// Mention says whether a message mentions its reader. It came with feature level 10.
+type Mention int32
+
+const (
+	Mention_MENTION_UNTOLD Mention = 0 // go by the text
+	Mention_MENTION_NO     Mention = 1
+	Mention_MENTION_YES    Mention = 2
+)
+
+// Enum value maps for Mention.
+var (
+	Mention_name = map[int32]string{
+		0: "MENTION_UNTOLD",
+		1: "MENTION_NO",
+		2: "MENTION_YES",
+	}
+	Mention_value = map[string]int32{
+		"MENTION_UNTOLD": 0,
+		"MENTION_NO":     1,
+		"MENTION_YES":    2,
+	}
+)
+
+func (x Mention) Enum() *Mention {
+	p := new(Mention)
+	*p = x
+	return p
+}
+
+func (x Mention) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Mention) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[9].Descriptor()
+}
+
+func (Mention) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[9]
+}
+
+func (x Mention) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Mention.Descriptor instead.
+func (Mention) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{9}
 }
 
 type EventKind int32
@@ -556,11 +673,11 @@ func (x EventKind) String() string {
 }
 
 func (EventKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[8].Descriptor()
+	return file_parley_proto_enumTypes[10].Descriptor()
 }
 
 func (EventKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[8]
+	return &file_parley_proto_enumTypes[10]
 }
 
 func (x EventKind) Number() protoreflect.EnumNumber {
@@ -569,7 +686,7 @@ func (x EventKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EventKind.Descriptor instead.
 func (EventKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{8}
+	return file_parley_proto_rawDescGZIP(), []int{10}
 }
 
 type Why int32
@@ -623,11 +740,11 @@ func (x Why) String() string {
 }
 
 func (Why) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[9].Descriptor()
+	return file_parley_proto_enumTypes[11].Descriptor()
 }
 
 func (Why) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[9]
+	return &file_parley_proto_enumTypes[11]
 }
 
 func (x Why) Number() protoreflect.EnumNumber {
@@ -636,7 +753,7 @@ func (x Why) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Why.Descriptor instead.
 func (Why) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{9}
+	return file_parley_proto_rawDescGZIP(), []int{11}
 }
 
 type Role int32
@@ -675,11 +792,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[10].Descriptor()
+	return file_parley_proto_enumTypes[12].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[10]
+	return &file_parley_proto_enumTypes[12]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -688,7 +805,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{10}
+	return file_parley_proto_rawDescGZIP(), []int{12}
 }
 
 type NotifyLevel int32
@@ -727,11 +844,11 @@ func (x NotifyLevel) String() string {
 }
 
 func (NotifyLevel) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[11].Descriptor()
+	return file_parley_proto_enumTypes[13].Descriptor()
 }
 
 func (NotifyLevel) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[11]
+	return &file_parley_proto_enumTypes[13]
 }
 
 func (x NotifyLevel) Number() protoreflect.EnumNumber {
@@ -740,7 +857,7 @@ func (x NotifyLevel) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotifyLevel.Descriptor instead.
 func (NotifyLevel) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{11}
+	return file_parley_proto_rawDescGZIP(), []int{13}
 }
 
 type PreviewKind int32
@@ -779,11 +896,11 @@ func (x PreviewKind) String() string {
 }
 
 func (PreviewKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[12].Descriptor()
+	return file_parley_proto_enumTypes[14].Descriptor()
 }
 
 func (PreviewKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[12]
+	return &file_parley_proto_enumTypes[14]
 }
 
 func (x PreviewKind) Number() protoreflect.EnumNumber {
@@ -792,7 +909,7 @@ func (x PreviewKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PreviewKind.Descriptor instead.
 func (PreviewKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{12}
+	return file_parley_proto_rawDescGZIP(), []int{14}
 }
 
 type MeetRequest struct {
@@ -4042,6 +4159,8 @@ type Call struct {
 	//	*Call_Offboard
 	//	*Call_TakeHook
 	//	*Call_ListBelongings
+	//	*Call_ChangeUserGroup
+	//	*Call_ListUserGroups
 	What          isCall_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4983,6 +5102,24 @@ func (x *Call) GetListBelongings() *ListBelongings {
 	return nil
 }
 
+func (x *Call) GetChangeUserGroup() *ChangeUserGroup {
+	if x != nil {
+		if x, ok := x.What.(*Call_ChangeUserGroup); ok {
+			return x.ChangeUserGroup
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListUserGroups() *ListUserGroups {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListUserGroups); ok {
+			return x.ListUserGroups
+		}
+	}
+	return nil
+}
+
 type isCall_What interface {
 	isCall_What()
 }
@@ -5343,6 +5480,14 @@ type Call_ListBelongings struct {
 	ListBelongings *ListBelongings `protobuf:"bytes,302,opt,name=list_belongings,json=listBelongings,proto3,oneof"`
 }
 
+type Call_ChangeUserGroup struct {
+	ChangeUserGroup *ChangeUserGroup `protobuf:"bytes,930,opt,name=change_user_group,json=changeUserGroup,proto3,oneof"`
+}
+
+type Call_ListUserGroups struct {
+	ListUserGroups *ListUserGroups `protobuf:"bytes,931,opt,name=list_user_groups,json=listUserGroups,proto3,oneof"`
+}
+
 func (*Call_Signup) isCall_What() {}
 
 func (*Call_Login) isCall_What() {}
@@ -5520,6 +5665,10 @@ func (*Call_Offboard) isCall_What() {}
 func (*Call_TakeHook) isCall_What() {}
 
 func (*Call_ListBelongings) isCall_What() {}
+
+func (*Call_ChangeUserGroup) isCall_What() {}
+
+func (*Call_ListUserGroups) isCall_What() {}
 
 // SignIn is a login without a password. The result's label is the account's name, and sent says that the account is new.
 type SignIn struct {
@@ -9506,6 +9655,379 @@ func (x *ConfigureRoom) GetName() string {
 	return ""
 }
 
+// ChangeUserGroup and ListUserGroups need feature level 10. Package chat says what the fields mean.
+type ChangeUserGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Op            UserGroupOp            `protobuf:"varint,1,opt,name=op,proto3,enum=parley.v1.UserGroupOp" json:"op,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Id            uint64                 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"` // instead of name
+	NewName       string                 `protobuf:"bytes,4,opt,name=new_name,json=newName,proto3" json:"new_name,omitempty"`
+	Description   string                 `protobuf:"bytes,5,opt,name=description,proto3" json:"description,omitempty"`
+	People        string                 `protobuf:"bytes,6,opt,name=people,proto3" json:"people,omitempty"` // names, with commas between them
+	MembersManage bool                   `protobuf:"varint,7,opt,name=members_manage,json=membersManage,proto3" json:"members_manage,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeUserGroup) Reset() {
+	*x = ChangeUserGroup{}
+	mi := &file_parley_proto_msgTypes[106]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeUserGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeUserGroup) ProtoMessage() {}
+
+func (x *ChangeUserGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[106]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeUserGroup.ProtoReflect.Descriptor instead.
+func (*ChangeUserGroup) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{106}
+}
+
+func (x *ChangeUserGroup) GetOp() UserGroupOp {
+	if x != nil {
+		return x.Op
+	}
+	return UserGroupOp_USER_GROUP_OP_UNSPECIFIED
+}
+
+func (x *ChangeUserGroup) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ChangeUserGroup) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *ChangeUserGroup) GetNewName() string {
+	if x != nil {
+		return x.NewName
+	}
+	return ""
+}
+
+func (x *ChangeUserGroup) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *ChangeUserGroup) GetPeople() string {
+	if x != nil {
+		return x.People
+	}
+	return ""
+}
+
+func (x *ChangeUserGroup) GetMembersManage() bool {
+	if x != nil {
+		return x.MembersManage
+	}
+	return false
+}
+
+type ListUserGroups struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"` // the last name of the page before
+	Only          string                 `protobuf:"bytes,2,opt,name=only,proto3" json:"only,omitempty"`   // instead: the group of this name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListUserGroups) Reset() {
+	*x = ListUserGroups{}
+	mi := &file_parley_proto_msgTypes[107]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListUserGroups) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListUserGroups) ProtoMessage() {}
+
+func (x *ListUserGroups) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[107]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListUserGroups.ProtoReflect.Descriptor instead.
+func (*ListUserGroups) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{107}
+}
+
+func (x *ListUserGroups) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListUserGroups) GetOnly() string {
+	if x != nil {
+		return x.Only
+	}
+	return ""
+}
+
+type UserGroupList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	List          []*UserGroup           `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"` // by name
+	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UserGroupList) Reset() {
+	*x = UserGroupList{}
+	mi := &file_parley_proto_msgTypes[108]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UserGroupList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UserGroupList) ProtoMessage() {}
+
+func (x *UserGroupList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[108]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UserGroupList.ProtoReflect.Descriptor instead.
+func (*UserGroupList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{108}
+}
+
+func (x *UserGroupList) GetList() []*UserGroup {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
+func (x *UserGroupList) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+type UserGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Description   string                 `protobuf:"bytes,3,opt,name=description,proto3" json:"description,omitempty"`
+	Members       []*UserGroupMember     `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
+	Managers      []*UserGroupMember     `protobuf:"bytes,5,rep,name=managers,proto3" json:"managers,omitempty"`
+	MembersManage bool                   `protobuf:"varint,6,opt,name=members_manage,json=membersManage,proto3" json:"members_manage,omitempty"`
+	MayChange     bool                   `protobuf:"varint,7,opt,name=may_change,json=mayChange,proto3" json:"may_change,omitempty"` // the reader may change the members
+	Changed       uint64                 `protobuf:"varint,8,opt,name=changed,proto3" json:"changed,omitempty"`                      // position of the last change
+	Created       int64                  `protobuf:"varint,9,opt,name=created,proto3" json:"created,omitempty"`                      // Unix milliseconds
+	Updated       int64                  `protobuf:"varint,10,opt,name=updated,proto3" json:"updated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UserGroup) Reset() {
+	*x = UserGroup{}
+	mi := &file_parley_proto_msgTypes[109]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UserGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UserGroup) ProtoMessage() {}
+
+func (x *UserGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[109]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UserGroup.ProtoReflect.Descriptor instead.
+func (*UserGroup) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{109}
+}
+
+func (x *UserGroup) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *UserGroup) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *UserGroup) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *UserGroup) GetMembers() []*UserGroupMember {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *UserGroup) GetManagers() []*UserGroupMember {
+	if x != nil {
+		return x.Managers
+	}
+	return nil
+}
+
+func (x *UserGroup) GetMembersManage() bool {
+	if x != nil {
+		return x.MembersManage
+	}
+	return false
+}
+
+func (x *UserGroup) GetMayChange() bool {
+	if x != nil {
+		return x.MayChange
+	}
+	return false
+}
+
+func (x *UserGroup) GetChanged() uint64 {
+	if x != nil {
+		return x.Changed
+	}
+	return 0
+}
+
+func (x *UserGroup) GetCreated() int64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+func (x *UserGroup) GetUpdated() int64 {
+	if x != nil {
+		return x.Updated
+	}
+	return 0
+}
+
+type UserGroupMember struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Suspended     bool                   `protobuf:"varint,3,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UserGroupMember) Reset() {
+	*x = UserGroupMember{}
+	mi := &file_parley_proto_msgTypes[110]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UserGroupMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UserGroupMember) ProtoMessage() {}
+
+func (x *UserGroupMember) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[110]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UserGroupMember.ProtoReflect.Descriptor instead.
+func (*UserGroupMember) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{110}
+}
+
+func (x *UserGroupMember) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
+func (x *UserGroupMember) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *UserGroupMember) GetSuspended() bool {
+	if x != nil {
+		return x.Suspended
+	}
+	return false
+}
+
 // SetRoomOption, SetChoice and ListChoices need feature level 8.
 type SetRoomOption struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9518,7 +10040,7 @@ type SetRoomOption struct {
 
 func (x *SetRoomOption) Reset() {
 	*x = SetRoomOption{}
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9530,7 +10052,7 @@ func (x *SetRoomOption) String() string {
 func (*SetRoomOption) ProtoMessage() {}
 
 func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9543,7 +10065,7 @@ func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoomOption.ProtoReflect.Descriptor instead.
 func (*SetRoomOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{106}
+	return file_parley_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SetRoomOption) GetRoom() *Where {
@@ -9577,7 +10099,7 @@ type SetChoice struct {
 
 func (x *SetChoice) Reset() {
 	*x = SetChoice{}
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9589,7 +10111,7 @@ func (x *SetChoice) String() string {
 func (*SetChoice) ProtoMessage() {}
 
 func (x *SetChoice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9602,7 +10124,7 @@ func (x *SetChoice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetChoice.ProtoReflect.Descriptor instead.
 func (*SetChoice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{107}
+	return file_parley_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *SetChoice) GetKey() string {
@@ -9627,7 +10149,7 @@ type ListChoices struct {
 
 func (x *ListChoices) Reset() {
 	*x = ListChoices{}
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9639,7 +10161,7 @@ func (x *ListChoices) String() string {
 func (*ListChoices) ProtoMessage() {}
 
 func (x *ListChoices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9652,7 +10174,7 @@ func (x *ListChoices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChoices.ProtoReflect.Descriptor instead.
 func (*ListChoices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{108}
+	return file_parley_proto_rawDescGZIP(), []int{113}
 }
 
 type ChoiceList struct {
@@ -9664,7 +10186,7 @@ type ChoiceList struct {
 
 func (x *ChoiceList) Reset() {
 	*x = ChoiceList{}
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9676,7 +10198,7 @@ func (x *ChoiceList) String() string {
 func (*ChoiceList) ProtoMessage() {}
 
 func (x *ChoiceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9689,7 +10211,7 @@ func (x *ChoiceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChoiceList.ProtoReflect.Descriptor instead.
 func (*ChoiceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{109}
+	return file_parley_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ChoiceList) GetList() []*Choice {
@@ -9709,7 +10231,7 @@ type Choice struct {
 
 func (x *Choice) Reset() {
 	*x = Choice{}
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9721,7 +10243,7 @@ func (x *Choice) String() string {
 func (*Choice) ProtoMessage() {}
 
 func (x *Choice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9734,7 +10256,7 @@ func (x *Choice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Choice.ProtoReflect.Descriptor instead.
 func (*Choice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{110}
+	return file_parley_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Choice) GetKey() string {
@@ -9764,7 +10286,7 @@ type ListMessages struct {
 
 func (x *ListMessages) Reset() {
 	*x = ListMessages{}
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9776,7 +10298,7 @@ func (x *ListMessages) String() string {
 func (*ListMessages) ProtoMessage() {}
 
 func (x *ListMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9789,7 +10311,7 @@ func (x *ListMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessages.ProtoReflect.Descriptor instead.
 func (*ListMessages) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{111}
+	return file_parley_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ListMessages) GetKind() ListKind {
@@ -9831,7 +10353,7 @@ type ListPeople struct {
 
 func (x *ListPeople) Reset() {
 	*x = ListPeople{}
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9843,7 +10365,7 @@ func (x *ListPeople) String() string {
 func (*ListPeople) ProtoMessage() {}
 
 func (x *ListPeople) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9856,7 +10378,7 @@ func (x *ListPeople) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeople.ProtoReflect.Descriptor instead.
 func (*ListPeople) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{112}
+	return file_parley_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ListPeople) GetAfter() string {
@@ -9890,7 +10412,7 @@ type People struct {
 
 func (x *People) Reset() {
 	*x = People{}
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9902,7 +10424,7 @@ func (x *People) String() string {
 func (*People) ProtoMessage() {}
 
 func (x *People) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9915,7 +10437,7 @@ func (x *People) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use People.ProtoReflect.Descriptor instead.
 func (*People) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{113}
+	return file_parley_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *People) GetList() []*Person {
@@ -9952,7 +10474,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9964,7 +10486,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9977,7 +10499,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{114}
+	return file_parley_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Person) GetUid() uint64 {
@@ -10074,7 +10596,7 @@ type Typing struct {
 
 func (x *Typing) Reset() {
 	*x = Typing{}
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10086,7 +10608,7 @@ func (x *Typing) String() string {
 func (*Typing) ProtoMessage() {}
 
 func (x *Typing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10099,7 +10621,7 @@ func (x *Typing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typing.ProtoReflect.Descriptor instead.
 func (*Typing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{115}
+	return file_parley_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Typing) GetIn() *Where {
@@ -10128,7 +10650,7 @@ type Typist struct {
 
 func (x *Typist) Reset() {
 	*x = Typist{}
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10140,7 +10662,7 @@ func (x *Typist) String() string {
 func (*Typist) ProtoMessage() {}
 
 func (x *Typist) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10153,7 +10675,7 @@ func (x *Typist) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typist.ProtoReflect.Descriptor instead.
 func (*Typist) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{116}
+	return file_parley_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Typist) GetConversation() uint64 {
@@ -10203,7 +10725,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10215,7 +10737,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10228,7 +10750,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{117}
+	return file_parley_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Activity) GetChanged() uint64 {
@@ -10313,7 +10835,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10325,7 +10847,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10338,7 +10860,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{118}
+	return file_parley_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Reaction) GetEmoji() string {
@@ -10380,7 +10902,7 @@ type ActivityChange struct {
 
 func (x *ActivityChange) Reset() {
 	*x = ActivityChange{}
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10392,7 +10914,7 @@ func (x *ActivityChange) String() string {
 func (*ActivityChange) ProtoMessage() {}
 
 func (x *ActivityChange) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10405,7 +10927,7 @@ func (x *ActivityChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityChange.ProtoReflect.Descriptor instead.
 func (*ActivityChange) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{119}
+	return file_parley_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ActivityChange) GetConversation() uint64 {
@@ -10444,14 +10966,14 @@ type Attach struct {
 	Level         uint32                 `protobuf:"varint,10,opt,name=level,proto3" json:"level,omitempty"`   // the newest feature level whose events the client knows; later ones come as messages
 	Anchor        uint64                 `protobuf:"varint,11,opt,name=anchor,proto3" json:"anchor,omitempty"` // anchor and check: as in Call, of the history in which after counts
 	Check         uint64                 `protobuf:"varint,12,opt,name=check,proto3" json:"check,omitempty"`
-	Live          bool                   `protobuf:"varint,210,opt,name=live,proto3" json:"live,omitempty"` // it wants pushes with activity, typist, notify_changed or erased
+	Live          bool                   `protobuf:"varint,210,opt,name=live,proto3" json:"live,omitempty"` // it wants pushes with activity, typist, notify_changed, erased or user_groups_changed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10463,7 +10985,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10476,7 +10998,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{120}
+	return file_parley_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -10583,7 +11105,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10595,7 +11117,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10608,7 +11130,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{121}
+	return file_parley_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -10648,7 +11170,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10660,7 +11182,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10673,7 +11195,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{122}
+	return file_parley_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -10698,7 +11220,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10710,7 +11232,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10723,7 +11245,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{123}
+	return file_parley_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -10792,7 +11314,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10804,7 +11326,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10817,7 +11339,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{124}
+	return file_parley_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -10929,7 +11451,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10941,7 +11463,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10954,7 +11476,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{125}
+	return file_parley_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -10983,7 +11505,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10995,7 +11517,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11008,7 +11530,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{126}
+	return file_parley_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Member) GetId() uint64 {
@@ -11056,7 +11578,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11068,7 +11590,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11081,7 +11603,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{127}
+	return file_parley_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -11199,40 +11721,41 @@ type Reply struct {
 	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
 	Leader        uint64                 `protobuf:"varint,6,opt,name=leader,proto3" json:"leader,omitempty"` // E_NOT_LEADER: who leads, 0 if nobody known
 	LeaderAddress string                 `protobuf:"bytes,7,opt,name=leader_address,json=leaderAddress,proto3" json:"leader_address,omitempty"`
-	AfterMs       int64                  `protobuf:"varint,8,opt,name=after_ms,json=afterMs,proto3" json:"after_ms,omitempty"` // E_RATE, E_BUSY: worth asking again then
-	Expected      uint64                 `protobuf:"varint,9,opt,name=expected,proto3" json:"expected,omitempty"`              // E_SEQ_GAP
-	Replayed      bool                   `protobuf:"varint,10,opt,name=replayed,proto3" json:"replayed,omitempty"`             // the recorded answer of an earlier attempt
-	Result        *Result                `protobuf:"bytes,11,opt,name=result,proto3" json:"result,omitempty"`                  // commands
-	Page          *Page                  `protobuf:"bytes,12,opt,name=page,proto3" json:"page,omitempty"`                      // List
-	Thread        *Thread                `protobuf:"bytes,13,opt,name=thread,proto3" json:"thread,omitempty"`                  // History
-	Identity      *Identity              `protobuf:"bytes,14,opt,name=identity,proto3" json:"identity,omitempty"`              // Whoami
-	Found         *Found                 `protobuf:"bytes,60,opt,name=found,proto3" json:"found,omitempty"`                    // Search, ListMessages
-	Why           string                 `protobuf:"bytes,15,opt,name=why,proto3" json:"why,omitempty"`                        // for people. E_OLDER_SERVER: who is behind. E_NO_SESSION: as Closing.by
-	Name          string                 `protobuf:"bytes,16,opt,name=name,proto3" json:"name,omitempty"`                      // the account that a Send or Login named, if it is spelled otherwise
-	Listing       *Listing               `protobuf:"bytes,17,opt,name=listing,proto3" json:"listing,omitempty"`                // ListConversations, ListRooms, ListMembers
-	Check         uint64                 `protobuf:"varint,18,opt,name=check,proto3" json:"check,omitempty"`                   // of the log up to index: see Call.anchor. 0: none
-	Invites       *InviteList            `protobuf:"bytes,70,opt,name=invites,proto3" json:"invites,omitempty"`                // ListInvites
-	Devices       *DeviceList            `protobuf:"bytes,140,opt,name=devices,proto3" json:"devices,omitempty"`               // ListDevices
-	Accounts      *AccountsReply         `protobuf:"bytes,141,opt,name=accounts,proto3" json:"accounts,omitempty"`             // list_accounts
-	Rooms         *RoomList              `protobuf:"bytes,142,opt,name=rooms,proto3" json:"rooms,omitempty"`                   // ListAllRooms
-	Settings      *SettingsReply         `protobuf:"bytes,143,opt,name=settings,proto3" json:"settings,omitempty"`             // list_settings
-	Choices       *ChoiceList            `protobuf:"bytes,144,opt,name=choices,proto3" json:"choices,omitempty"`               // ListChoices
-	Factors       *FactorList            `protobuf:"bytes,170,opt,name=factors,proto3" json:"factors,omitempty"`               // ListFactors
-	People        *People                `protobuf:"bytes,210,opt,name=people,proto3" json:"people,omitempty"`                 // ListPeople
-	Notify        *NotifyState           `protobuf:"bytes,250,opt,name=notify,proto3" json:"notify,omitempty"`                 // ShowNotify
-	Erased        *ErasedList            `protobuf:"bytes,270,opt,name=erased,proto3" json:"erased,omitempty"`                 // ListErased
-	Preview       *ErasurePreview        `protobuf:"bytes,271,opt,name=preview,proto3" json:"preview,omitempty"`               // PreviewErasure
-	Reports       *ReportList            `protobuf:"bytes,272,opt,name=reports,proto3" json:"reports,omitempty"`               // ListReports
-	Actions       *ActionList            `protobuf:"bytes,273,opt,name=actions,proto3" json:"actions,omitempty"`               // ListActions
-	Hooks         *HookList              `protobuf:"bytes,290,opt,name=hooks,proto3" json:"hooks,omitempty"`                   // ListHooks
-	Belongings    *Belongings            `protobuf:"bytes,300,opt,name=belongings,proto3" json:"belongings,omitempty"`         // ListBelongings
+	AfterMs       int64                  `protobuf:"varint,8,opt,name=after_ms,json=afterMs,proto3" json:"after_ms,omitempty"`           // E_RATE, E_BUSY: worth asking again then
+	Expected      uint64                 `protobuf:"varint,9,opt,name=expected,proto3" json:"expected,omitempty"`                        // E_SEQ_GAP
+	Replayed      bool                   `protobuf:"varint,10,opt,name=replayed,proto3" json:"replayed,omitempty"`                       // the recorded answer of an earlier attempt
+	Result        *Result                `protobuf:"bytes,11,opt,name=result,proto3" json:"result,omitempty"`                            // commands
+	Page          *Page                  `protobuf:"bytes,12,opt,name=page,proto3" json:"page,omitempty"`                                // List
+	Thread        *Thread                `protobuf:"bytes,13,opt,name=thread,proto3" json:"thread,omitempty"`                            // History
+	Identity      *Identity              `protobuf:"bytes,14,opt,name=identity,proto3" json:"identity,omitempty"`                        // Whoami
+	Found         *Found                 `protobuf:"bytes,60,opt,name=found,proto3" json:"found,omitempty"`                              // Search, ListMessages
+	Why           string                 `protobuf:"bytes,15,opt,name=why,proto3" json:"why,omitempty"`                                  // for people. E_OLDER_SERVER: who is behind. E_NO_SESSION: as Closing.by
+	Name          string                 `protobuf:"bytes,16,opt,name=name,proto3" json:"name,omitempty"`                                // the account that a Send or Login named, if it is spelled otherwise
+	Listing       *Listing               `protobuf:"bytes,17,opt,name=listing,proto3" json:"listing,omitempty"`                          // ListConversations, ListRooms, ListMembers
+	Check         uint64                 `protobuf:"varint,18,opt,name=check,proto3" json:"check,omitempty"`                             // of the log up to index: see Call.anchor. 0: none
+	Invites       *InviteList            `protobuf:"bytes,70,opt,name=invites,proto3" json:"invites,omitempty"`                          // ListInvites
+	Devices       *DeviceList            `protobuf:"bytes,140,opt,name=devices,proto3" json:"devices,omitempty"`                         // ListDevices
+	Accounts      *AccountsReply         `protobuf:"bytes,141,opt,name=accounts,proto3" json:"accounts,omitempty"`                       // list_accounts
+	Rooms         *RoomList              `protobuf:"bytes,142,opt,name=rooms,proto3" json:"rooms,omitempty"`                             // ListAllRooms
+	Settings      *SettingsReply         `protobuf:"bytes,143,opt,name=settings,proto3" json:"settings,omitempty"`                       // list_settings
+	Choices       *ChoiceList            `protobuf:"bytes,144,opt,name=choices,proto3" json:"choices,omitempty"`                         // ListChoices
+	Factors       *FactorList            `protobuf:"bytes,170,opt,name=factors,proto3" json:"factors,omitempty"`                         // ListFactors
+	People        *People                `protobuf:"bytes,210,opt,name=people,proto3" json:"people,omitempty"`                           // ListPeople
+	Notify        *NotifyState           `protobuf:"bytes,250,opt,name=notify,proto3" json:"notify,omitempty"`                           // ShowNotify
+	Erased        *ErasedList            `protobuf:"bytes,270,opt,name=erased,proto3" json:"erased,omitempty"`                           // ListErased
+	Preview       *ErasurePreview        `protobuf:"bytes,271,opt,name=preview,proto3" json:"preview,omitempty"`                         // PreviewErasure
+	Reports       *ReportList            `protobuf:"bytes,272,opt,name=reports,proto3" json:"reports,omitempty"`                         // ListReports
+	Actions       *ActionList            `protobuf:"bytes,273,opt,name=actions,proto3" json:"actions,omitempty"`                         // ListActions
+	Hooks         *HookList              `protobuf:"bytes,290,opt,name=hooks,proto3" json:"hooks,omitempty"`                             // ListHooks
+	Belongings    *Belongings            `protobuf:"bytes,300,opt,name=belongings,proto3" json:"belongings,omitempty"`                   // ListBelongings
+	UserGroups    *UserGroupList         `protobuf:"bytes,930,opt,name=user_groups,json=userGroups,proto3" json:"user_groups,omitempty"` // ListUserGroups
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11244,7 +11767,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11257,7 +11780,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{128}
+	return file_parley_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -11498,32 +12021,41 @@ func (x *Reply) GetBelongings() *Belongings {
 	return nil
 }
 
+func (x *Reply) GetUserGroups() *UserGroupList {
+	if x != nil {
+		return x.UserGroups
+	}
+	return nil
+}
+
 // Result is the answer to a command; which fields count depends on it.
 type Result struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
-	Uid           uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`
-	Recreated     int64                  `protobuf:"varint,3,opt,name=recreated,proto3" json:"recreated,omitempty"`
-	Epoch         uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Cursor        uint64                 `protobuf:"varint,5,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	Queued        uint64                 `protobuf:"varint,6,opt,name=queued,proto3" json:"queued,omitempty"`
-	Label         string                 `protobuf:"bytes,7,opt,name=label,proto3" json:"label,omitempty"` // the device in use, or the limit that was reached: "max-rooms=1000"
-	Since         int64                  `protobuf:"varint,8,opt,name=since,proto3" json:"since,omitempty"`
-	Conversation  uint64                 `protobuf:"varint,9,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	MemberA       uint64                 `protobuf:"varint,10,opt,name=member_a,json=memberA,proto3" json:"member_a,omitempty"`
-	MemberB       uint64                 `protobuf:"varint,11,opt,name=member_b,json=memberB,proto3" json:"member_b,omitempty"`
-	Seq           uint64                 `protobuf:"varint,12,opt,name=seq,proto3" json:"seq,omitempty"`
-	Date          int64                  `protobuf:"varint,13,opt,name=date,proto3" json:"date,omitempty"`
-	Chain         []byte                 `protobuf:"bytes,14,opt,name=chain,proto3" json:"chain,omitempty"` // 16 bytes, or none for zero
-	Sent          bool                   `protobuf:"varint,15,opt,name=sent,proto3" json:"sent,omitempty"`
-	Discarded     uint64                 `protobuf:"varint,16,opt,name=discarded,proto3" json:"discarded,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Code           string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	Uid            uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`
+	Recreated      int64                  `protobuf:"varint,3,opt,name=recreated,proto3" json:"recreated,omitempty"`
+	Epoch          uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Cursor         uint64                 `protobuf:"varint,5,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Queued         uint64                 `protobuf:"varint,6,opt,name=queued,proto3" json:"queued,omitempty"`
+	Label          string                 `protobuf:"bytes,7,opt,name=label,proto3" json:"label,omitempty"` // the device in use, or the limit that was reached: "max-rooms=1000"
+	Since          int64                  `protobuf:"varint,8,opt,name=since,proto3" json:"since,omitempty"`
+	Conversation   uint64                 `protobuf:"varint,9,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	MemberA        uint64                 `protobuf:"varint,10,opt,name=member_a,json=memberA,proto3" json:"member_a,omitempty"`
+	MemberB        uint64                 `protobuf:"varint,11,opt,name=member_b,json=memberB,proto3" json:"member_b,omitempty"`
+	Seq            uint64                 `protobuf:"varint,12,opt,name=seq,proto3" json:"seq,omitempty"`
+	Date           int64                  `protobuf:"varint,13,opt,name=date,proto3" json:"date,omitempty"`
+	Chain          []byte                 `protobuf:"bytes,14,opt,name=chain,proto3" json:"chain,omitempty"` // 16 bytes, or none for zero
+	Sent           bool                   `protobuf:"varint,15,opt,name=sent,proto3" json:"sent,omitempty"`
+	Discarded      uint64                 `protobuf:"varint,16,opt,name=discarded,proto3" json:"discarded,omitempty"`
+	Unreached      string                 `protobuf:"bytes,930,opt,name=unreached,proto3" json:"unreached,omitempty"`                                  // the first members of the mentioned user groups whom the message does not reach, with commas
+	UnreachedCount uint64                 `protobuf:"varint,931,opt,name=unreached_count,json=unreachedCount,proto3" json:"unreached_count,omitempty"` // all of them
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11535,7 +12067,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11548,7 +12080,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{129}
+	return file_parley_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Result) GetCode() string {
@@ -11663,6 +12195,20 @@ func (x *Result) GetDiscarded() uint64 {
 	return 0
 }
 
+func (x *Result) GetUnreached() string {
+	if x != nil {
+		return x.Unreached
+	}
+	return ""
+}
+
+func (x *Result) GetUnreachedCount() uint64 {
+	if x != nil {
+		return x.UnreachedCount
+	}
+	return 0
+}
+
 // Page is a page of names in key order.
 type Page struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11674,7 +12220,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11686,7 +12232,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11699,7 +12245,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{130}
+	return file_parley_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Page) GetNames() []string {
@@ -11737,7 +12283,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11749,7 +12295,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11762,7 +12308,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{131}
+	return file_parley_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -11870,7 +12416,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11882,7 +12428,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11895,7 +12441,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{132}
+	return file_parley_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -12010,13 +12556,15 @@ type Message struct {
 	RemovedBy     string                 `protobuf:"bytes,270,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`           // with unsent: not its author took it back, but this owner or administrator removed it
 	AuthorErased  bool                   `protobuf:"varint,271,opt,name=author_erased,json=authorErased,proto3" json:"author_erased,omitempty"` // with unsent: it went with its author's account
 	Program       bool                   `protobuf:"varint,290,opt,name=program,proto3" json:"program,omitempty"`                               // its author is a bot or a webhook
+	Mention       Mention                `protobuf:"varint,930,opt,name=mention,proto3,enum=parley.v1.Mention" json:"mention,omitempty"`
+	MentionedAs   string                 `protobuf:"bytes,931,opt,name=mentioned_as,json=mentionedAs,proto3" json:"mentioned_as,omitempty"` // the user groups in the text through which it mentions the reader: lower case, with commas
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12028,7 +12576,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12041,7 +12589,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{133}
+	return file_parley_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -12170,6 +12718,20 @@ func (x *Message) GetProgram() bool {
 	return false
 }
 
+func (x *Message) GetMention() Mention {
+	if x != nil {
+		return x.Mention
+	}
+	return Mention_MENTION_UNTOLD
+}
+
+func (x *Message) GetMentionedAs() string {
+	if x != nil {
+		return x.MentionedAs
+	}
+	return ""
+}
+
 // Event is one place in an account's feed.
 type Event struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12187,7 +12749,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12199,7 +12761,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12212,7 +12774,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{134}
+	return file_parley_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -12287,7 +12849,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12299,7 +12861,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12312,7 +12874,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{135}
+	return file_parley_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -12366,32 +12928,33 @@ func (x *Attached) GetCheck() uint64 {
 
 // Push is one event of a feed, made whole.
 type Push struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Sub           uint64                 `protobuf:"varint,1,opt,name=sub,proto3" json:"sub,omitempty"`
-	Event         *Event                 `protobuf:"bytes,2,opt,name=event,proto3" json:"event,omitempty"`
-	Epoch         uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Index         uint64                 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`
-	MemberA       uint64                 `protobuf:"varint,5,opt,name=member_a,json=memberA,proto3" json:"member_a,omitempty"`
-	MemberB       uint64                 `protobuf:"varint,6,opt,name=member_b,json=memberB,proto3" json:"member_b,omitempty"`
-	NameA         string                 `protobuf:"bytes,7,opt,name=name_a,json=nameA,proto3" json:"name_a,omitempty"`
-	NameB         string                 `protobuf:"bytes,8,opt,name=name_b,json=nameB,proto3" json:"name_b,omitempty"`
-	Message       *Message               `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"` // message events
-	Recreated     int64                  `protobuf:"varint,10,opt,name=recreated,proto3" json:"recreated,omitempty"`
-	Room          string                 `protobuf:"bytes,11,opt,name=room,proto3" json:"room,omitempty"` // a room's event has these instead of members and names
-	Author        string                 `protobuf:"bytes,12,opt,name=author,proto3" json:"author,omitempty"`
-	Read          *Summary               `protobuf:"bytes,13,opt,name=read,proto3" json:"read,omitempty"`                                          // instead of an event: the present state of a conversation
-	Check         uint64                 `protobuf:"varint,14,opt,name=check,proto3" json:"check,omitempty"`                                       // as in Reply
-	Activity      *ActivityChange        `protobuf:"bytes,210,opt,name=activity,proto3" json:"activity,omitempty"`                                 // instead of an event
-	Typist        *Typist                `protobuf:"bytes,211,opt,name=typist,proto3" json:"typist,omitempty"`                                     // instead of an event
-	NotifyChanged bool                   `protobuf:"varint,250,opt,name=notify_changed,json=notifyChanged,proto3" json:"notify_changed,omitempty"` // instead of an event: the answer to ShowNotify or ListChoices has changed
-	Erased        bool                   `protobuf:"varint,270,opt,name=erased,proto3" json:"erased,omitempty"`                                    // instead of an event: the answer to ListErased may have changed, or a retention has
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Sub               uint64                 `protobuf:"varint,1,opt,name=sub,proto3" json:"sub,omitempty"`
+	Event             *Event                 `protobuf:"bytes,2,opt,name=event,proto3" json:"event,omitempty"`
+	Epoch             uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Index             uint64                 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`
+	MemberA           uint64                 `protobuf:"varint,5,opt,name=member_a,json=memberA,proto3" json:"member_a,omitempty"`
+	MemberB           uint64                 `protobuf:"varint,6,opt,name=member_b,json=memberB,proto3" json:"member_b,omitempty"`
+	NameA             string                 `protobuf:"bytes,7,opt,name=name_a,json=nameA,proto3" json:"name_a,omitempty"`
+	NameB             string                 `protobuf:"bytes,8,opt,name=name_b,json=nameB,proto3" json:"name_b,omitempty"`
+	Message           *Message               `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"` // message events
+	Recreated         int64                  `protobuf:"varint,10,opt,name=recreated,proto3" json:"recreated,omitempty"`
+	Room              string                 `protobuf:"bytes,11,opt,name=room,proto3" json:"room,omitempty"` // a room's event has these instead of members and names
+	Author            string                 `protobuf:"bytes,12,opt,name=author,proto3" json:"author,omitempty"`
+	Read              *Summary               `protobuf:"bytes,13,opt,name=read,proto3" json:"read,omitempty"`                                                        // instead of an event: the present state of a conversation
+	Check             uint64                 `protobuf:"varint,14,opt,name=check,proto3" json:"check,omitempty"`                                                     // as in Reply
+	Activity          *ActivityChange        `protobuf:"bytes,210,opt,name=activity,proto3" json:"activity,omitempty"`                                               // instead of an event
+	Typist            *Typist                `protobuf:"bytes,211,opt,name=typist,proto3" json:"typist,omitempty"`                                                   // instead of an event
+	NotifyChanged     bool                   `protobuf:"varint,250,opt,name=notify_changed,json=notifyChanged,proto3" json:"notify_changed,omitempty"`               // instead of an event: the answer to ShowNotify or ListChoices has changed
+	Erased            bool                   `protobuf:"varint,270,opt,name=erased,proto3" json:"erased,omitempty"`                                                  // instead of an event: the answer to ListErased may have changed, or a retention has
+	UserGroupsChanged bool                   `protobuf:"varint,930,opt,name=user_groups_changed,json=userGroupsChanged,proto3" json:"user_groups_changed,omitempty"` // the same for ListUserGroups; only to clients that know feature level 10
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12403,7 +12966,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12416,7 +12979,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{136}
+	return file_parley_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -12545,6 +13108,13 @@ func (x *Push) GetErased() bool {
 	return false
 }
 
+func (x *Push) GetUserGroupsChanged() bool {
+	if x != nil {
+		return x.UserGroupsChanged
+	}
+	return false
+}
+
 // Closing ends a feed from the server's side. A Detach need not follow.
 type Closing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12561,7 +13131,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12573,7 +13143,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12586,7 +13156,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{137}
+	return file_parley_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -12647,7 +13217,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12659,7 +13229,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12672,7 +13242,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{138}
+	return file_parley_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *StatusRequest) GetProof() []byte {
@@ -12754,7 +13324,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12766,7 +13336,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12779,7 +13349,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{139}
+	return file_parley_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -13236,7 +13806,7 @@ type DomainStatus struct {
 
 func (x *DomainStatus) Reset() {
 	*x = DomainStatus{}
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13248,7 +13818,7 @@ func (x *DomainStatus) String() string {
 func (*DomainStatus) ProtoMessage() {}
 
 func (x *DomainStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13261,7 +13831,7 @@ func (x *DomainStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainStatus.ProtoReflect.Descriptor instead.
 func (*DomainStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{140}
+	return file_parley_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *DomainStatus) GetName() string {
@@ -13315,7 +13885,7 @@ type OldName struct {
 
 func (x *OldName) Reset() {
 	*x = OldName{}
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13327,7 +13897,7 @@ func (x *OldName) String() string {
 func (*OldName) ProtoMessage() {}
 
 func (x *OldName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13340,7 +13910,7 @@ func (x *OldName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldName.ProtoReflect.Descriptor instead.
 func (*OldName) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{141}
+	return file_parley_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *OldName) GetName() string {
@@ -13393,7 +13963,7 @@ type RevokeDomainRequest struct {
 
 func (x *RevokeDomainRequest) Reset() {
 	*x = RevokeDomainRequest{}
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13405,7 +13975,7 @@ func (x *RevokeDomainRequest) String() string {
 func (*RevokeDomainRequest) ProtoMessage() {}
 
 func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13418,7 +13988,7 @@ func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainRequest.ProtoReflect.Descriptor instead.
 func (*RevokeDomainRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{142}
+	return file_parley_proto_rawDescGZIP(), []int{147}
 }
 
 type RevokeDomainReply struct {
@@ -13432,7 +14002,7 @@ type RevokeDomainReply struct {
 
 func (x *RevokeDomainReply) Reset() {
 	*x = RevokeDomainReply{}
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13444,7 +14014,7 @@ func (x *RevokeDomainReply) String() string {
 func (*RevokeDomainReply) ProtoMessage() {}
 
 func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13457,7 +14027,7 @@ func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainReply.ProtoReflect.Descriptor instead.
 func (*RevokeDomainReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{143}
+	return file_parley_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *RevokeDomainReply) GetDone() []string {
@@ -13494,7 +14064,7 @@ type DNSRecord struct {
 
 func (x *DNSRecord) Reset() {
 	*x = DNSRecord{}
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13506,7 +14076,7 @@ func (x *DNSRecord) String() string {
 func (*DNSRecord) ProtoMessage() {}
 
 func (x *DNSRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13519,7 +14089,7 @@ func (x *DNSRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DNSRecord.ProtoReflect.Descriptor instead.
 func (*DNSRecord) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{144}
+	return file_parley_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *DNSRecord) GetName() string {
@@ -13573,7 +14143,7 @@ type CertificateStatus struct {
 
 func (x *CertificateStatus) Reset() {
 	*x = CertificateStatus{}
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13585,7 +14155,7 @@ func (x *CertificateStatus) String() string {
 func (*CertificateStatus) ProtoMessage() {}
 
 func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13598,7 +14168,7 @@ func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateStatus.ProtoReflect.Descriptor instead.
 func (*CertificateStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{145}
+	return file_parley_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *CertificateStatus) GetName() string {
@@ -13661,7 +14231,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13673,7 +14243,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13686,7 +14256,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{146}
+	return file_parley_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -13725,7 +14295,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13737,7 +14307,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13750,7 +14320,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{147}
+	return file_parley_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -13857,7 +14427,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13869,7 +14439,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13882,7 +14452,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{148}
+	return file_parley_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -13921,7 +14491,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13933,7 +14503,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13946,7 +14516,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{149}
+	return file_parley_proto_rawDescGZIP(), []int{154}
 }
 
 type UpgradeRequest struct {
@@ -13957,7 +14527,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13969,7 +14539,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13982,7 +14552,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{150}
+	return file_parley_proto_rawDescGZIP(), []int{155}
 }
 
 type UpgradeReply struct {
@@ -13994,7 +14564,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14006,7 +14576,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14019,7 +14589,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{151}
+	return file_parley_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -14040,7 +14610,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14052,7 +14622,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14065,7 +14635,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{152}
+	return file_parley_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -14095,7 +14665,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14107,7 +14677,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14120,7 +14690,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{153}
+	return file_parley_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -14166,7 +14736,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14178,7 +14748,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14191,7 +14761,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{154}
+	return file_parley_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *File) GetKey() string {
@@ -14252,7 +14822,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14264,7 +14834,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14277,7 +14847,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -14296,7 +14866,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14308,7 +14878,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14321,7 +14891,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -14344,7 +14914,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14356,7 +14926,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14369,7 +14939,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -14418,7 +14988,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14430,7 +15000,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14443,7 +15013,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -14478,7 +15048,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14490,7 +15060,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14503,7 +15073,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -14532,7 +15102,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14544,7 +15114,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14557,7 +15127,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -14600,7 +15170,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14612,7 +15182,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14625,7 +15195,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -14659,7 +15229,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14671,7 +15241,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14684,7 +15254,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -14710,7 +15280,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14722,7 +15292,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14735,7 +15305,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -14763,7 +15333,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14775,7 +15345,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14788,7 +15358,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -14864,7 +15434,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14876,7 +15446,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14889,7 +15459,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -14937,7 +15507,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14949,7 +15519,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14962,7 +15532,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -15123,7 +15693,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15135,7 +15705,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15148,7 +15718,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -15176,7 +15746,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15188,7 +15758,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15201,7 +15771,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -15234,7 +15804,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15246,7 +15816,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15259,7 +15829,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -15278,7 +15848,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15290,7 +15860,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15303,7 +15873,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -15324,7 +15894,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15336,7 +15906,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15349,7 +15919,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -15383,7 +15953,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15395,7 +15965,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15408,7 +15978,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -15434,7 +16004,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15446,7 +16016,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15459,7 +16029,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -15477,7 +16047,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15489,7 +16059,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15502,7 +16072,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 type OutsideReply struct {
@@ -15521,7 +16091,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15533,7 +16103,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15546,7 +16116,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -15621,7 +16191,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15633,7 +16203,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15646,7 +16216,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -15715,7 +16285,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15727,7 +16297,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15740,7 +16310,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -15823,7 +16393,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15835,7 +16405,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15848,7 +16418,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -15922,7 +16492,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15934,7 +16504,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15947,7 +16517,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -16009,7 +16579,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16021,7 +16591,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16034,7 +16604,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -16061,7 +16631,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16073,7 +16643,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16086,7 +16656,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -16112,7 +16682,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16124,7 +16694,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16137,7 +16707,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -16154,7 +16724,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16166,7 +16736,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16179,7 +16749,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -16225,7 +16795,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16237,7 +16807,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16250,7 +16820,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 type ShowNotify struct {
@@ -16261,7 +16831,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16273,7 +16843,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16286,7 +16856,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -16298,7 +16868,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16310,7 +16880,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16323,7 +16893,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 type NotifyState struct {
@@ -16341,7 +16911,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16353,7 +16923,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16366,7 +16936,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -16428,7 +16998,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16440,7 +17010,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16453,7 +17023,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -16482,7 +17052,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16494,7 +17064,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16507,7 +17077,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -16554,7 +17124,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16566,7 +17136,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16579,7 +17149,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -16641,7 +17211,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16653,7 +17223,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16666,7 +17236,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -16694,7 +17264,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16706,7 +17276,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16719,7 +17289,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -16753,7 +17323,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16765,7 +17335,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16778,7 +17348,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -16805,7 +17375,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16817,7 +17387,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16830,7 +17400,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -16857,7 +17427,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16869,7 +17439,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16882,7 +17452,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 type EraseUser struct {
@@ -16895,7 +17465,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16907,7 +17477,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16920,7 +17490,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *EraseUser) GetName() string {
@@ -16948,7 +17518,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16960,7 +17530,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16973,7 +17543,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -17006,7 +17576,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17018,7 +17588,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17031,7 +17601,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -17054,7 +17624,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17066,7 +17636,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17079,7 +17649,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -17127,7 +17697,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17139,7 +17709,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17152,7 +17722,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -17183,7 +17753,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17195,7 +17765,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17208,7 +17778,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -17272,7 +17842,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17284,7 +17854,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17297,7 +17867,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -17386,7 +17956,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17398,7 +17968,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17411,7 +17981,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -17432,7 +18002,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17444,7 +18014,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17457,7 +18027,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -17494,7 +18064,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17506,7 +18076,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17519,7 +18089,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -17567,7 +18137,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17579,7 +18149,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17592,7 +18162,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -17619,7 +18189,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17631,7 +18201,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17644,7 +18214,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -17674,7 +18244,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17686,7 +18256,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17699,7 +18269,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -17759,7 +18329,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17771,7 +18341,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17784,7 +18354,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -17883,7 +18453,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17895,7 +18465,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17908,7 +18478,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -17941,7 +18511,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17953,7 +18523,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17966,7 +18536,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -17985,7 +18555,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17997,7 +18567,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18010,7 +18580,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -18029,7 +18599,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18041,7 +18611,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18054,7 +18624,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -18081,7 +18651,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18093,7 +18663,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18106,7 +18676,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -18183,7 +18753,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18195,7 +18765,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18208,7 +18778,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -18241,7 +18811,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18253,7 +18823,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18266,7 +18836,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *Offboard) GetName() string {
@@ -18328,7 +18898,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18340,7 +18910,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18353,7 +18923,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -18387,17 +18957,18 @@ type Belongings struct {
 	Devices       []*Device              `protobuf:"bytes,12,rep,name=devices,proto3" json:"devices,omitempty"`
 	More          bool                   `protobuf:"varint,13,opt,name=more,proto3" json:"more,omitempty"` // a list is cut short
 	ResetLinks    uint32                 `protobuf:"varint,14,opt,name=reset_links,json=resetLinks,proto3" json:"reset_links,omitempty"`
-	Groups        uint32                 `protobuf:"varint,15,opt,name=groups,proto3" json:"groups,omitempty"`                       // which its deletion closes
-	Reports       uint32                 `protobuf:"varint,16,opt,name=reports,proto3" json:"reports,omitempty"`                     // which its erasure closes
-	WithTo        []string               `protobuf:"bytes,17,rep,name=with_to,json=withTo,proto3" json:"with_to,omitempty"`          // those rooms of which ListBelongings.to is a member …
-	WithoutTo     []string               `protobuf:"bytes,18,rep,name=without_to,json=withoutTo,proto3" json:"without_to,omitempty"` // … and is none. A private room may be in neither
+	Groups        uint32                 `protobuf:"varint,15,opt,name=groups,proto3" json:"groups,omitempty"`                           // which its deletion closes
+	Reports       uint32                 `protobuf:"varint,16,opt,name=reports,proto3" json:"reports,omitempty"`                         // which its erasure closes
+	WithTo        []string               `protobuf:"bytes,17,rep,name=with_to,json=withTo,proto3" json:"with_to,omitempty"`              // those rooms of which ListBelongings.to is a member …
+	WithoutTo     []string               `protobuf:"bytes,18,rep,name=without_to,json=withoutTo,proto3" json:"without_to,omitempty"`     // … and is none. A private room may be in neither
+	UserGroups    []string               `protobuf:"bytes,930,rep,name=user_groups,json=userGroups,proto3" json:"user_groups,omitempty"` // of which it is a member or a manager
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18409,7 +18980,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18422,7 +18993,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -18551,6 +19122,13 @@ func (x *Belongings) GetWithoutTo() []string {
 	return nil
 }
 
+func (x *Belongings) GetUserGroups() []string {
+	if x != nil {
+		return x.UserGroups
+	}
+	return nil
+}
+
 // CreateBot makes an account that logs in with its token as the password.
 type CreateBot struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -18562,7 +19140,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18574,7 +19152,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18587,7 +19165,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *CreateBot) GetName() string {
@@ -18614,7 +19192,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18626,7 +19204,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18639,7 +19217,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -18667,7 +19245,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18679,7 +19257,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18692,7 +19270,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -18728,7 +19306,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18740,7 +19318,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18753,7 +19331,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -18798,7 +19376,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18810,7 +19388,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18823,7 +19401,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -18872,7 +19450,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18884,7 +19462,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18897,7 +19475,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -18922,7 +19500,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18934,7 +19512,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18947,7 +19525,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 type ImportSiteReply struct {
@@ -18959,7 +19537,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18971,7 +19549,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18984,7 +19562,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -19004,7 +19582,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19016,7 +19594,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19029,7 +19607,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -19055,7 +19633,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19067,7 +19645,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19080,7 +19658,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -19099,7 +19677,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19111,7 +19689,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19124,7 +19702,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -19147,7 +19725,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19159,7 +19737,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19172,7 +19750,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -19454,7 +20032,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xb4*\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xc7+\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -19580,7 +20158,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x0eset_bot_option\x18\xf0\x06 \x01(\v2\x17.parley.v1.SetBotOptionH\x00R\fsetBotOption\x122\n" +
 	"\boffboard\x18\xac\x02 \x01(\v2\x13.parley.v1.OffboardH\x00R\boffboard\x123\n" +
 	"\ttake_hook\x18\xad\x02 \x01(\v2\x13.parley.v1.TakeHookH\x00R\btakeHook\x12E\n" +
-	"\x0flist_belongings\x18\xae\x02 \x01(\v2\x19.parley.v1.ListBelongingsH\x00R\x0elistBelongingsB\x06\n" +
+	"\x0flist_belongings\x18\xae\x02 \x01(\v2\x19.parley.v1.ListBelongingsH\x00R\x0elistBelongings\x12I\n" +
+	"\x11change_user_group\x18\xa2\a \x01(\v2\x1a.parley.v1.ChangeUserGroupH\x00R\x0fchangeUserGroup\x12F\n" +
+	"\x10list_user_groups\x18\xa3\a \x01(\v2\x19.parley.v1.ListUserGroupsH\x00R\x0elistUserGroupsB\x06\n" +
 	"\x04what\"b\n" +
 	"\x06SignIn\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -19864,7 +20444,38 @@ const file_parley_proto_rawDesc = "" +
 	"\rConfigureRoom\x12&\n" +
 	"\x02op\x18\x01 \x01(\x0e2\x16.parley.v1.ConfigureOpR\x02op\x12$\n" +
 	"\x04room\x18\x02 \x01(\v2\x10.parley.v1.WhereR\x04room\x12\x12\n" +
-	"\x04name\x18\x03 \x01(\tR\x04name\"t\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\"\xd9\x01\n" +
+	"\x0fChangeUserGroup\x12&\n" +
+	"\x02op\x18\x01 \x01(\x0e2\x16.parley.v1.UserGroupOpR\x02op\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\x04R\x02id\x12\x19\n" +
+	"\bnew_name\x18\x04 \x01(\tR\anewName\x12 \n" +
+	"\vdescription\x18\x05 \x01(\tR\vdescription\x12\x16\n" +
+	"\x06people\x18\x06 \x01(\tR\x06people\x12%\n" +
+	"\x0emembers_manage\x18\a \x01(\bR\rmembersManage\":\n" +
+	"\x0eListUserGroups\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\x12\x12\n" +
+	"\x04only\x18\x02 \x01(\tR\x04only\"M\n" +
+	"\rUserGroupList\x12(\n" +
+	"\x04list\x18\x01 \x03(\v2\x14.parley.v1.UserGroupR\x04list\x12\x12\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xd3\x02\n" +
+	"\tUserGroup\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
+	"\vdescription\x18\x03 \x01(\tR\vdescription\x124\n" +
+	"\amembers\x18\x04 \x03(\v2\x1a.parley.v1.UserGroupMemberR\amembers\x126\n" +
+	"\bmanagers\x18\x05 \x03(\v2\x1a.parley.v1.UserGroupMemberR\bmanagers\x12%\n" +
+	"\x0emembers_manage\x18\x06 \x01(\bR\rmembersManage\x12\x1d\n" +
+	"\n" +
+	"may_change\x18\a \x01(\bR\tmayChange\x12\x18\n" +
+	"\achanged\x18\b \x01(\x04R\achanged\x12\x18\n" +
+	"\acreated\x18\t \x01(\x03R\acreated\x12\x18\n" +
+	"\aupdated\x18\n" +
+	" \x01(\x03R\aupdated\"U\n" +
+	"\x0fUserGroupMember\x12\x10\n" +
+	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1c\n" +
+	"\tsuspended\x18\x03 \x01(\bR\tsuspended\"t\n" +
 	"\rSetRoomOption\x12$\n" +
 	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\x12-\n" +
 	"\x06option\x18\x02 \x01(\x0e2\x15.parley.v1.RoomOptionR\x06option\x12\x0e\n" +
@@ -20005,7 +20616,7 @@ const file_parley_proto_rawDesc = "" +
 	"\rprovider_page\x18\xbe\x01 \x01(\tR\fproviderPage\x12$\n" +
 	"\rprovider_name\x18\xbf\x01 \x01(\tR\fproviderName\x12,\n" +
 	"\x11provider_required\x18\xc0\x01 \x01(\bR\x10providerRequired\x12\x1c\n" +
-	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\"\xbb\n" +
+	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\"\xf7\n" +
 	"\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
@@ -20044,7 +20655,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x05hooks\x18\xa2\x02 \x01(\v2\x13.parley.v1.HookListR\x05hooks\x126\n" +
 	"\n" +
 	"belongings\x18\xac\x02 \x01(\v2\x15.parley.v1.BelongingsR\n" +
-	"belongings\"\x86\x03\n" +
+	"belongings\x12:\n" +
+	"\vuser_groups\x18\xa2\a \x01(\v2\x18.parley.v1.UserGroupListR\n" +
+	"userGroups\"\xcf\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1c\n" +
@@ -20062,7 +20675,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x04date\x18\r \x01(\x03R\x04date\x12\x14\n" +
 	"\x05chain\x18\x0e \x01(\fR\x05chain\x12\x12\n" +
 	"\x04sent\x18\x0f \x01(\bR\x04sent\x12\x1c\n" +
-	"\tdiscarded\x18\x10 \x01(\x04R\tdiscarded\"0\n" +
+	"\tdiscarded\x18\x10 \x01(\x04R\tdiscarded\x12\x1d\n" +
+	"\tunreached\x18\xa2\a \x01(\tR\tunreached\x12(\n" +
+	"\x0funreached_count\x18\xa3\a \x01(\x04R\x0eunreachedCount\"0\n" +
 	"\x04Page\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xc9\x02\n" +
@@ -20095,7 +20710,7 @@ const file_parley_proto_rawDesc = "" +
 	"\vno_password\x18\xa2\x01 \x01(\bR\n" +
 	"noPassword\x12\x1e\n" +
 	"\n" +
-	"must_enrol\x18\xaa\x01 \x01(\bR\tmustEnrol\"\x8f\x04\n" +
+	"must_enrol\x18\xaa\x01 \x01(\bR\tmustEnrol\"\xe2\x04\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\"\n" +
 	"\fconversation\x18\x02 \x01(\x04R\fconversation\x12\x10\n" +
@@ -20116,7 +20731,9 @@ const file_parley_proto_rawDesc = "" +
 	"\n" +
 	"removed_by\x18\x8e\x02 \x01(\tR\tremovedBy\x12$\n" +
 	"\rauthor_erased\x18\x8f\x02 \x01(\bR\fauthorErased\x12\x19\n" +
-	"\aprogram\x18\xa2\x02 \x01(\bR\aprogram\"\xcb\x01\n" +
+	"\aprogram\x18\xa2\x02 \x01(\bR\aprogram\x12-\n" +
+	"\amention\x18\xa2\a \x01(\x0e2\x12.parley.v1.MentionR\amention\x12\"\n" +
+	"\fmentioned_as\x18\xa3\a \x01(\tR\vmentionedAs\"\xcb\x01\n" +
 	"\x05Event\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12(\n" +
@@ -20133,7 +20750,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05epoch\x18\x05 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05index\x18\x06 \x01(\x04R\x05index\x12\x14\n" +
-	"\x05check\x18\a \x01(\x04R\x05check\"\xab\x04\n" +
+	"\x05check\x18\a \x01(\x04R\x05check\"\xdc\x04\n" +
 	"\x04Push\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12&\n" +
 	"\x05event\x18\x02 \x01(\v2\x10.parley.v1.EventR\x05event\x12\x14\n" +
@@ -20153,7 +20770,8 @@ const file_parley_proto_rawDesc = "" +
 	"\bactivity\x18\xd2\x01 \x01(\v2\x19.parley.v1.ActivityChangeR\bactivity\x12*\n" +
 	"\x06typist\x18\xd3\x01 \x01(\v2\x11.parley.v1.TypistR\x06typist\x12&\n" +
 	"\x0enotify_changed\x18\xfa\x01 \x01(\bR\rnotifyChanged\x12\x17\n" +
-	"\x06erased\x18\x8e\x02 \x01(\bR\x06erased\"\xac\x01\n" +
+	"\x06erased\x18\x8e\x02 \x01(\bR\x06erased\x12/\n" +
+	"\x13user_groups_changed\x18\xa2\a \x01(\bR\x11userGroupsChanged\"\xac\x01\n" +
 	"\aClosing\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12 \n" +
 	"\x03why\x18\x02 \x01(\x0e2\x0e.parley.v1.WhyR\x03why\x12\x0e\n" +
@@ -20636,7 +21254,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06refuse\x18\a \x01(\tR\x06refuse\"4\n" +
 	"\x0eListBelongings\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\tR\x02to\"\xa5\x04\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\"\xc7\x04\n" +
 	"\n" +
 	"Belongings\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
@@ -20661,7 +21279,9 @@ const file_parley_proto_rawDesc = "" +
 	"\areports\x18\x10 \x01(\rR\areports\x12\x17\n" +
 	"\awith_to\x18\x11 \x03(\tR\x06withTo\x12\x1d\n" +
 	"\n" +
-	"without_to\x18\x12 \x03(\tR\twithoutTo\"3\n" +
+	"without_to\x18\x12 \x03(\tR\twithoutTo\x12 \n" +
+	"\vuser_groups\x18\xa2\a \x03(\tR\n" +
+	"userGroups\"3\n" +
 	"\tCreateBot\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\"5\n" +
@@ -20752,7 +21372,17 @@ const file_parley_proto_rawDesc = "" +
 	"RoomOption\x12\x1b\n" +
 	"\x17ROOM_OPTION_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17ROOM_OPTION_OWNERS_ONLY\x10\x01\x12\x19\n" +
-	"\x15ROOM_OPTION_AUTO_JOIN\x10\x02*\x86\x01\n" +
+	"\x15ROOM_OPTION_AUTO_JOIN\x10\x02*\xfe\x01\n" +
+	"\vUserGroupOp\x12\x1d\n" +
+	"\x19USER_GROUP_OP_UNSPECIFIED\x10\x00\x12\x18\n" +
+	"\x14USER_GROUP_OP_CREATE\x10\x01\x12\x18\n" +
+	"\x14USER_GROUP_OP_RENAME\x10\x02\x12\x1a\n" +
+	"\x16USER_GROUP_OP_DESCRIBE\x10\x03\x12\x18\n" +
+	"\x14USER_GROUP_OP_DELETE\x10\x04\x12\x1a\n" +
+	"\x16USER_GROUP_OP_MANAGERS\x10\x05\x12\x15\n" +
+	"\x11USER_GROUP_OP_ADD\x10\x06\x12\x18\n" +
+	"\x14USER_GROUP_OP_REMOVE\x10\a\x12\x19\n" +
+	"\x15USER_GROUP_OP_MEMBERS\x10\b*\x86\x01\n" +
 	"\bListKind\x12\x19\n" +
 	"\x15LIST_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12LIST_KIND_MENTIONS\x10\x01\x12\x1e\n" +
@@ -20763,7 +21393,12 @@ const file_parley_proto_rawDesc = "" +
 	"\rCLASS_UNKNOWN\x10\x00\x12\x11\n" +
 	"\rCLASS_APPLIED\x10\x01\x12\x12\n" +
 	"\x0eCLASS_REJECTED\x10\x02\x12\x15\n" +
-	"\x11CLASS_NOT_APPLIED\x10\x03*\x93\x02\n" +
+	"\x11CLASS_NOT_APPLIED\x10\x03*>\n" +
+	"\aMention\x12\x12\n" +
+	"\x0eMENTION_UNTOLD\x10\x00\x12\x0e\n" +
+	"\n" +
+	"MENTION_NO\x10\x01\x12\x0f\n" +
+	"\vMENTION_YES\x10\x02*\x93\x02\n" +
 	"\tEventKind\x12\x1a\n" +
 	"\x16EVENT_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12EVENT_KIND_MESSAGE\x10\x01\x12\x1c\n" +
@@ -20857,8 +21492,8 @@ func file_parley_proto_rawDescGZIP() []byte {
 	return file_parley_proto_rawDescData
 }
 
-var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 231)
+var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 15)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 236)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -20866,573 +21501,588 @@ var file_parley_proto_goTypes = []any{
 	(RoomOp)(0),                  // 3: parley.v1.RoomOp
 	(ConfigureOp)(0),             // 4: parley.v1.ConfigureOp
 	(RoomOption)(0),              // 5: parley.v1.RoomOption
-	(ListKind)(0),                // 6: parley.v1.ListKind
-	(Class)(0),                   // 7: parley.v1.Class
-	(EventKind)(0),               // 8: parley.v1.EventKind
-	(Why)(0),                     // 9: parley.v1.Why
-	(Role)(0),                    // 10: parley.v1.Role
-	(NotifyLevel)(0),             // 11: parley.v1.NotifyLevel
-	(PreviewKind)(0),             // 12: parley.v1.PreviewKind
-	(*MeetRequest)(nil),          // 13: parley.v1.MeetRequest
-	(*MeetReply)(nil),            // 14: parley.v1.MeetReply
-	(*PeerFrame)(nil),            // 15: parley.v1.PeerFrame
-	(*PageNote)(nil),             // 16: parley.v1.PageNote
-	(*PeerChallenge)(nil),        // 17: parley.v1.PeerChallenge
-	(*PeerHello)(nil),            // 18: parley.v1.PeerHello
-	(*Roster)(nil),               // 19: parley.v1.Roster
-	(*JoinRequest)(nil),          // 20: parley.v1.JoinRequest
-	(*JoinReply)(nil),            // 21: parley.v1.JoinReply
-	(*ChangeRequest)(nil),        // 22: parley.v1.ChangeRequest
-	(*ChangeAnswer)(nil),         // 23: parley.v1.ChangeAnswer
-	(*PeerKey)(nil),              // 24: parley.v1.PeerKey
-	(*PeerSeen)(nil),             // 25: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),          // 26: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),          // 27: parley.v1.PeerMessage
-	(*OperatorCommand)(nil),      // 28: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil),      // 29: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),        // 30: parley.v1.SettingsReply
-	(*Setting)(nil),              // 31: parley.v1.Setting
-	(*AccountsRequest)(nil),      // 32: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),        // 33: parley.v1.AccountsReply
-	(*Account)(nil),              // 34: parley.v1.Account
-	(*Missing)(nil),              // 35: parley.v1.Missing
-	(*Entries)(nil),              // 36: parley.v1.Entries
-	(*Digests)(nil),              // 37: parley.v1.Digests
-	(*VoterDigest)(nil),          // 38: parley.v1.VoterDigest
-	(*Refill)(nil),               // 39: parley.v1.Refill
-	(*RaftMessage)(nil),          // 40: parley.v1.RaftMessage
-	(*RaftMark)(nil),             // 41: parley.v1.RaftMark
-	(*Presence)(nil),             // 42: parley.v1.Presence
-	(*HeardItem)(nil),            // 43: parley.v1.HeardItem
-	(*Mark)(nil),                 // 44: parley.v1.Mark
-	(*Chunk)(nil),                // 45: parley.v1.Chunk
-	(*ChunkAck)(nil),             // 46: parley.v1.ChunkAck
-	(*ClientFrame)(nil),          // 47: parley.v1.ClientFrame
-	(*Beats)(nil),                // 48: parley.v1.Beats
-	(*Beat)(nil),                 // 49: parley.v1.Beat
-	(*Screen)(nil),               // 50: parley.v1.Screen
-	(*ClientHello)(nil),          // 51: parley.v1.ClientHello
-	(*Call)(nil),                 // 52: parley.v1.Call
-	(*SignIn)(nil),               // 53: parley.v1.SignIn
-	(*FreshProof)(nil),           // 54: parley.v1.FreshProof
-	(*LinkProvider)(nil),         // 55: parley.v1.LinkProvider
-	(*Unlink)(nil),               // 56: parley.v1.Unlink
-	(*ApproveDevice)(nil),        // 57: parley.v1.ApproveDevice
-	(*CreateSinglePassword)(nil), // 58: parley.v1.CreateSinglePassword
-	(*AddFactor)(nil),            // 59: parley.v1.AddFactor
-	(*RemoveFactor)(nil),         // 60: parley.v1.RemoveFactor
-	(*ResetFactors)(nil),         // 61: parley.v1.ResetFactors
-	(*ListFactors)(nil),          // 62: parley.v1.ListFactors
-	(*FactorList)(nil),           // 63: parley.v1.FactorList
-	(*Factor)(nil),               // 64: parley.v1.Factor
-	(*Signup)(nil),               // 65: parley.v1.Signup
-	(*Login)(nil),                // 66: parley.v1.Login
-	(*Logout)(nil),               // 67: parley.v1.Logout
-	(*Passwd)(nil),               // 68: parley.v1.Passwd
-	(*DeleteAccount)(nil),        // 69: parley.v1.DeleteAccount
-	(*Send)(nil),                 // 70: parley.v1.Send
-	(*Void)(nil),                 // 71: parley.v1.Void
-	(*List)(nil),                 // 72: parley.v1.List
-	(*History)(nil),              // 73: parley.v1.History
-	(*Whoami)(nil),               // 74: parley.v1.Whoami
-	(*Set)(nil),                  // 75: parley.v1.Set
-	(*Search)(nil),               // 76: parley.v1.Search
-	(*Found)(nil),                // 77: parley.v1.Found
-	(*Hit)(nil),                  // 78: parley.v1.Hit
-	(*Block)(nil),                // 79: parley.v1.Block
-	(*Unblock)(nil),              // 80: parley.v1.Unblock
-	(*ListBlocked)(nil),          // 81: parley.v1.ListBlocked
-	(*CreateInvite)(nil),         // 82: parley.v1.CreateInvite
-	(*SetRole)(nil),              // 83: parley.v1.SetRole
-	(*Suspend)(nil),              // 84: parley.v1.Suspend
-	(*Resume)(nil),               // 85: parley.v1.Resume
-	(*ResetPassword)(nil),        // 86: parley.v1.ResetPassword
-	(*CleanRooms)(nil),           // 87: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),           // 88: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),         // 89: parley.v1.RevokeInvite
-	(*ListInvites)(nil),          // 90: parley.v1.ListInvites
-	(*InviteList)(nil),           // 91: parley.v1.InviteList
-	(*OpenInvite)(nil),           // 92: parley.v1.OpenInvite
-	(*ListDevices)(nil),          // 93: parley.v1.ListDevices
-	(*DeviceList)(nil),           // 94: parley.v1.DeviceList
-	(*Device)(nil),               // 95: parley.v1.Device
-	(*EndDevices)(nil),           // 96: parley.v1.EndDevices
-	(*CreateReset)(nil),          // 97: parley.v1.CreateReset
-	(*UseReset)(nil),             // 98: parley.v1.UseReset
-	(*ListAllRooms)(nil),         // 99: parley.v1.ListAllRooms
-	(*RoomList)(nil),             // 100: parley.v1.RoomList
-	(*RoomOverview)(nil),         // 101: parley.v1.RoomOverview
-	(*Where)(nil),                // 102: parley.v1.Where
-	(*ChangeRoom)(nil),           // 103: parley.v1.ChangeRoom
-	(*Edit)(nil),                 // 104: parley.v1.Edit
-	(*Unsend)(nil),               // 105: parley.v1.Unsend
-	(*MarkRead)(nil),             // 106: parley.v1.MarkRead
-	(*ListConversations)(nil),    // 107: parley.v1.ListConversations
-	(*ListRooms)(nil),            // 108: parley.v1.ListRooms
-	(*ListMembers)(nil),          // 109: parley.v1.ListMembers
-	(*Summary)(nil),              // 110: parley.v1.Summary
-	(*RoomMember)(nil),           // 111: parley.v1.RoomMember
-	(*Listing)(nil),              // 112: parley.v1.Listing
-	(*React)(nil),                // 113: parley.v1.React
-	(*Pin)(nil),                  // 114: parley.v1.Pin
-	(*Follow)(nil),               // 115: parley.v1.Follow
-	(*MarkThread)(nil),           // 116: parley.v1.MarkThread
-	(*SetProfile)(nil),           // 117: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),        // 118: parley.v1.ConfigureRoom
-	(*SetRoomOption)(nil),        // 119: parley.v1.SetRoomOption
-	(*SetChoice)(nil),            // 120: parley.v1.SetChoice
-	(*ListChoices)(nil),          // 121: parley.v1.ListChoices
-	(*ChoiceList)(nil),           // 122: parley.v1.ChoiceList
-	(*Choice)(nil),               // 123: parley.v1.Choice
-	(*ListMessages)(nil),         // 124: parley.v1.ListMessages
-	(*ListPeople)(nil),           // 125: parley.v1.ListPeople
-	(*People)(nil),               // 126: parley.v1.People
-	(*Person)(nil),               // 127: parley.v1.Person
-	(*Typing)(nil),               // 128: parley.v1.Typing
-	(*Typist)(nil),               // 129: parley.v1.Typist
-	(*Activity)(nil),             // 130: parley.v1.Activity
-	(*Reaction)(nil),             // 131: parley.v1.Reaction
-	(*ActivityChange)(nil),       // 132: parley.v1.ActivityChange
-	(*Attach)(nil),               // 133: parley.v1.Attach
-	(*Ack)(nil),                  // 134: parley.v1.Ack
-	(*Detach)(nil),               // 135: parley.v1.Detach
-	(*ServerFrame)(nil),          // 136: parley.v1.ServerFrame
-	(*ServerHello)(nil),          // 137: parley.v1.ServerHello
-	(*Ancestor)(nil),             // 138: parley.v1.Ancestor
-	(*Member)(nil),               // 139: parley.v1.Member
-	(*Policy)(nil),               // 140: parley.v1.Policy
-	(*Reply)(nil),                // 141: parley.v1.Reply
-	(*Result)(nil),               // 142: parley.v1.Result
-	(*Page)(nil),                 // 143: parley.v1.Page
-	(*Thread)(nil),               // 144: parley.v1.Thread
-	(*Identity)(nil),             // 145: parley.v1.Identity
-	(*Message)(nil),              // 146: parley.v1.Message
-	(*Event)(nil),                // 147: parley.v1.Event
-	(*Attached)(nil),             // 148: parley.v1.Attached
-	(*Push)(nil),                 // 149: parley.v1.Push
-	(*Closing)(nil),              // 150: parley.v1.Closing
-	(*StatusRequest)(nil),        // 151: parley.v1.StatusRequest
-	(*StatusReply)(nil),          // 152: parley.v1.StatusReply
-	(*DomainStatus)(nil),         // 153: parley.v1.DomainStatus
-	(*OldName)(nil),              // 154: parley.v1.OldName
-	(*RevokeDomainRequest)(nil),  // 155: parley.v1.RevokeDomainRequest
-	(*RevokeDomainReply)(nil),    // 156: parley.v1.RevokeDomainReply
-	(*DNSRecord)(nil),            // 157: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),    // 158: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),       // 159: parley.v1.RollbackReport
-	(*MemberStatus)(nil),         // 160: parley.v1.MemberStatus
-	(*BackupStatus)(nil),         // 161: parley.v1.BackupStatus
-	(*BackupRequest)(nil),        // 162: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),       // 163: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),         // 164: parley.v1.UpgradeReply
-	(*BackupPart)(nil),           // 165: parley.v1.BackupPart
-	(*BackupHead)(nil),           // 166: parley.v1.BackupHead
-	(*File)(nil),                 // 167: parley.v1.File
-	(*DropFile)(nil),             // 168: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 169: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 170: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 171: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 172: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 173: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 174: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 175: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 176: parley.v1.FilePart
-	(*FileReport)(nil),           // 177: parley.v1.FileReport
-	(*FileCount)(nil),            // 178: parley.v1.FileCount
-	(*FileStatus)(nil),           // 179: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 180: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 181: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 182: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 183: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 184: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 185: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 186: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 187: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 188: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 189: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 190: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 191: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 192: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 193: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 194: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 195: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 196: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 197: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 198: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 199: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 200: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 201: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 202: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 203: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 204: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 205: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 206: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 207: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 208: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 209: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 210: parley.v1.SetRetention
-	(*ListErased)(nil),           // 211: parley.v1.ListErased
-	(*ErasedList)(nil),           // 212: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 213: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 214: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 215: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 216: parley.v1.ListReports
-	(*ReportList)(nil),           // 217: parley.v1.ReportList
-	(*Report)(nil),               // 218: parley.v1.Report
-	(*ListActions)(nil),          // 219: parley.v1.ListActions
-	(*ActionList)(nil),           // 220: parley.v1.ActionList
-	(*Action)(nil),               // 221: parley.v1.Action
-	(*ErasureStatus)(nil),        // 222: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 223: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 224: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 225: parley.v1.ListHooks
-	(*HookList)(nil),             // 226: parley.v1.HookList
-	(*Hook)(nil),                 // 227: parley.v1.Hook
-	(*TakeHook)(nil),             // 228: parley.v1.TakeHook
-	(*Offboard)(nil),             // 229: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 230: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 231: parley.v1.Belongings
-	(*CreateBot)(nil),            // 232: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 233: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 234: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 235: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 236: parley.v1.GivenUp
-	(*Relay)(nil),                // 237: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 238: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 239: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 240: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 241: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 242: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 243: parley.v1.PostCounts
+	(UserGroupOp)(0),             // 6: parley.v1.UserGroupOp
+	(ListKind)(0),                // 7: parley.v1.ListKind
+	(Class)(0),                   // 8: parley.v1.Class
+	(Mention)(0),                 // 9: parley.v1.Mention
+	(EventKind)(0),               // 10: parley.v1.EventKind
+	(Why)(0),                     // 11: parley.v1.Why
+	(Role)(0),                    // 12: parley.v1.Role
+	(NotifyLevel)(0),             // 13: parley.v1.NotifyLevel
+	(PreviewKind)(0),             // 14: parley.v1.PreviewKind
+	(*MeetRequest)(nil),          // 15: parley.v1.MeetRequest
+	(*MeetReply)(nil),            // 16: parley.v1.MeetReply
+	(*PeerFrame)(nil),            // 17: parley.v1.PeerFrame
+	(*PageNote)(nil),             // 18: parley.v1.PageNote
+	(*PeerChallenge)(nil),        // 19: parley.v1.PeerChallenge
+	(*PeerHello)(nil),            // 20: parley.v1.PeerHello
+	(*Roster)(nil),               // 21: parley.v1.Roster
+	(*JoinRequest)(nil),          // 22: parley.v1.JoinRequest
+	(*JoinReply)(nil),            // 23: parley.v1.JoinReply
+	(*ChangeRequest)(nil),        // 24: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),         // 25: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),              // 26: parley.v1.PeerKey
+	(*PeerSeen)(nil),             // 27: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),          // 28: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),          // 29: parley.v1.PeerMessage
+	(*OperatorCommand)(nil),      // 30: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),      // 31: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),        // 32: parley.v1.SettingsReply
+	(*Setting)(nil),              // 33: parley.v1.Setting
+	(*AccountsRequest)(nil),      // 34: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),        // 35: parley.v1.AccountsReply
+	(*Account)(nil),              // 36: parley.v1.Account
+	(*Missing)(nil),              // 37: parley.v1.Missing
+	(*Entries)(nil),              // 38: parley.v1.Entries
+	(*Digests)(nil),              // 39: parley.v1.Digests
+	(*VoterDigest)(nil),          // 40: parley.v1.VoterDigest
+	(*Refill)(nil),               // 41: parley.v1.Refill
+	(*RaftMessage)(nil),          // 42: parley.v1.RaftMessage
+	(*RaftMark)(nil),             // 43: parley.v1.RaftMark
+	(*Presence)(nil),             // 44: parley.v1.Presence
+	(*HeardItem)(nil),            // 45: parley.v1.HeardItem
+	(*Mark)(nil),                 // 46: parley.v1.Mark
+	(*Chunk)(nil),                // 47: parley.v1.Chunk
+	(*ChunkAck)(nil),             // 48: parley.v1.ChunkAck
+	(*ClientFrame)(nil),          // 49: parley.v1.ClientFrame
+	(*Beats)(nil),                // 50: parley.v1.Beats
+	(*Beat)(nil),                 // 51: parley.v1.Beat
+	(*Screen)(nil),               // 52: parley.v1.Screen
+	(*ClientHello)(nil),          // 53: parley.v1.ClientHello
+	(*Call)(nil),                 // 54: parley.v1.Call
+	(*SignIn)(nil),               // 55: parley.v1.SignIn
+	(*FreshProof)(nil),           // 56: parley.v1.FreshProof
+	(*LinkProvider)(nil),         // 57: parley.v1.LinkProvider
+	(*Unlink)(nil),               // 58: parley.v1.Unlink
+	(*ApproveDevice)(nil),        // 59: parley.v1.ApproveDevice
+	(*CreateSinglePassword)(nil), // 60: parley.v1.CreateSinglePassword
+	(*AddFactor)(nil),            // 61: parley.v1.AddFactor
+	(*RemoveFactor)(nil),         // 62: parley.v1.RemoveFactor
+	(*ResetFactors)(nil),         // 63: parley.v1.ResetFactors
+	(*ListFactors)(nil),          // 64: parley.v1.ListFactors
+	(*FactorList)(nil),           // 65: parley.v1.FactorList
+	(*Factor)(nil),               // 66: parley.v1.Factor
+	(*Signup)(nil),               // 67: parley.v1.Signup
+	(*Login)(nil),                // 68: parley.v1.Login
+	(*Logout)(nil),               // 69: parley.v1.Logout
+	(*Passwd)(nil),               // 70: parley.v1.Passwd
+	(*DeleteAccount)(nil),        // 71: parley.v1.DeleteAccount
+	(*Send)(nil),                 // 72: parley.v1.Send
+	(*Void)(nil),                 // 73: parley.v1.Void
+	(*List)(nil),                 // 74: parley.v1.List
+	(*History)(nil),              // 75: parley.v1.History
+	(*Whoami)(nil),               // 76: parley.v1.Whoami
+	(*Set)(nil),                  // 77: parley.v1.Set
+	(*Search)(nil),               // 78: parley.v1.Search
+	(*Found)(nil),                // 79: parley.v1.Found
+	(*Hit)(nil),                  // 80: parley.v1.Hit
+	(*Block)(nil),                // 81: parley.v1.Block
+	(*Unblock)(nil),              // 82: parley.v1.Unblock
+	(*ListBlocked)(nil),          // 83: parley.v1.ListBlocked
+	(*CreateInvite)(nil),         // 84: parley.v1.CreateInvite
+	(*SetRole)(nil),              // 85: parley.v1.SetRole
+	(*Suspend)(nil),              // 86: parley.v1.Suspend
+	(*Resume)(nil),               // 87: parley.v1.Resume
+	(*ResetPassword)(nil),        // 88: parley.v1.ResetPassword
+	(*CleanRooms)(nil),           // 89: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),           // 90: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),         // 91: parley.v1.RevokeInvite
+	(*ListInvites)(nil),          // 92: parley.v1.ListInvites
+	(*InviteList)(nil),           // 93: parley.v1.InviteList
+	(*OpenInvite)(nil),           // 94: parley.v1.OpenInvite
+	(*ListDevices)(nil),          // 95: parley.v1.ListDevices
+	(*DeviceList)(nil),           // 96: parley.v1.DeviceList
+	(*Device)(nil),               // 97: parley.v1.Device
+	(*EndDevices)(nil),           // 98: parley.v1.EndDevices
+	(*CreateReset)(nil),          // 99: parley.v1.CreateReset
+	(*UseReset)(nil),             // 100: parley.v1.UseReset
+	(*ListAllRooms)(nil),         // 101: parley.v1.ListAllRooms
+	(*RoomList)(nil),             // 102: parley.v1.RoomList
+	(*RoomOverview)(nil),         // 103: parley.v1.RoomOverview
+	(*Where)(nil),                // 104: parley.v1.Where
+	(*ChangeRoom)(nil),           // 105: parley.v1.ChangeRoom
+	(*Edit)(nil),                 // 106: parley.v1.Edit
+	(*Unsend)(nil),               // 107: parley.v1.Unsend
+	(*MarkRead)(nil),             // 108: parley.v1.MarkRead
+	(*ListConversations)(nil),    // 109: parley.v1.ListConversations
+	(*ListRooms)(nil),            // 110: parley.v1.ListRooms
+	(*ListMembers)(nil),          // 111: parley.v1.ListMembers
+	(*Summary)(nil),              // 112: parley.v1.Summary
+	(*RoomMember)(nil),           // 113: parley.v1.RoomMember
+	(*Listing)(nil),              // 114: parley.v1.Listing
+	(*React)(nil),                // 115: parley.v1.React
+	(*Pin)(nil),                  // 116: parley.v1.Pin
+	(*Follow)(nil),               // 117: parley.v1.Follow
+	(*MarkThread)(nil),           // 118: parley.v1.MarkThread
+	(*SetProfile)(nil),           // 119: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),        // 120: parley.v1.ConfigureRoom
+	(*ChangeUserGroup)(nil),      // 121: parley.v1.ChangeUserGroup
+	(*ListUserGroups)(nil),       // 122: parley.v1.ListUserGroups
+	(*UserGroupList)(nil),        // 123: parley.v1.UserGroupList
+	(*UserGroup)(nil),            // 124: parley.v1.UserGroup
+	(*UserGroupMember)(nil),      // 125: parley.v1.UserGroupMember
+	(*SetRoomOption)(nil),        // 126: parley.v1.SetRoomOption
+	(*SetChoice)(nil),            // 127: parley.v1.SetChoice
+	(*ListChoices)(nil),          // 128: parley.v1.ListChoices
+	(*ChoiceList)(nil),           // 129: parley.v1.ChoiceList
+	(*Choice)(nil),               // 130: parley.v1.Choice
+	(*ListMessages)(nil),         // 131: parley.v1.ListMessages
+	(*ListPeople)(nil),           // 132: parley.v1.ListPeople
+	(*People)(nil),               // 133: parley.v1.People
+	(*Person)(nil),               // 134: parley.v1.Person
+	(*Typing)(nil),               // 135: parley.v1.Typing
+	(*Typist)(nil),               // 136: parley.v1.Typist
+	(*Activity)(nil),             // 137: parley.v1.Activity
+	(*Reaction)(nil),             // 138: parley.v1.Reaction
+	(*ActivityChange)(nil),       // 139: parley.v1.ActivityChange
+	(*Attach)(nil),               // 140: parley.v1.Attach
+	(*Ack)(nil),                  // 141: parley.v1.Ack
+	(*Detach)(nil),               // 142: parley.v1.Detach
+	(*ServerFrame)(nil),          // 143: parley.v1.ServerFrame
+	(*ServerHello)(nil),          // 144: parley.v1.ServerHello
+	(*Ancestor)(nil),             // 145: parley.v1.Ancestor
+	(*Member)(nil),               // 146: parley.v1.Member
+	(*Policy)(nil),               // 147: parley.v1.Policy
+	(*Reply)(nil),                // 148: parley.v1.Reply
+	(*Result)(nil),               // 149: parley.v1.Result
+	(*Page)(nil),                 // 150: parley.v1.Page
+	(*Thread)(nil),               // 151: parley.v1.Thread
+	(*Identity)(nil),             // 152: parley.v1.Identity
+	(*Message)(nil),              // 153: parley.v1.Message
+	(*Event)(nil),                // 154: parley.v1.Event
+	(*Attached)(nil),             // 155: parley.v1.Attached
+	(*Push)(nil),                 // 156: parley.v1.Push
+	(*Closing)(nil),              // 157: parley.v1.Closing
+	(*StatusRequest)(nil),        // 158: parley.v1.StatusRequest
+	(*StatusReply)(nil),          // 159: parley.v1.StatusReply
+	(*DomainStatus)(nil),         // 160: parley.v1.DomainStatus
+	(*OldName)(nil),              // 161: parley.v1.OldName
+	(*RevokeDomainRequest)(nil),  // 162: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),    // 163: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),            // 164: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),    // 165: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),       // 166: parley.v1.RollbackReport
+	(*MemberStatus)(nil),         // 167: parley.v1.MemberStatus
+	(*BackupStatus)(nil),         // 168: parley.v1.BackupStatus
+	(*BackupRequest)(nil),        // 169: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),       // 170: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),         // 171: parley.v1.UpgradeReply
+	(*BackupPart)(nil),           // 172: parley.v1.BackupPart
+	(*BackupHead)(nil),           // 173: parley.v1.BackupHead
+	(*File)(nil),                 // 174: parley.v1.File
+	(*DropFile)(nil),             // 175: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 176: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 177: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 178: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 179: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 180: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 181: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 182: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 183: parley.v1.FilePart
+	(*FileReport)(nil),           // 184: parley.v1.FileReport
+	(*FileCount)(nil),            // 185: parley.v1.FileCount
+	(*FileStatus)(nil),           // 186: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 187: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 188: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 189: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 190: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 191: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 192: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 193: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 194: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 195: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 196: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 197: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 198: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 199: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 200: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 201: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 202: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 203: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 204: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 205: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 206: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 207: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 208: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 209: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 210: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 211: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 212: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 213: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 214: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 215: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 216: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 217: parley.v1.SetRetention
+	(*ListErased)(nil),           // 218: parley.v1.ListErased
+	(*ErasedList)(nil),           // 219: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 220: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 221: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 222: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 223: parley.v1.ListReports
+	(*ReportList)(nil),           // 224: parley.v1.ReportList
+	(*Report)(nil),               // 225: parley.v1.Report
+	(*ListActions)(nil),          // 226: parley.v1.ListActions
+	(*ActionList)(nil),           // 227: parley.v1.ActionList
+	(*Action)(nil),               // 228: parley.v1.Action
+	(*ErasureStatus)(nil),        // 229: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 230: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 231: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 232: parley.v1.ListHooks
+	(*HookList)(nil),             // 233: parley.v1.HookList
+	(*Hook)(nil),                 // 234: parley.v1.Hook
+	(*TakeHook)(nil),             // 235: parley.v1.TakeHook
+	(*Offboard)(nil),             // 236: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 237: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 238: parley.v1.Belongings
+	(*CreateBot)(nil),            // 239: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 240: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 241: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 242: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 243: parley.v1.GivenUp
+	(*Relay)(nil),                // 244: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 245: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 246: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 247: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 248: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 249: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 250: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
-	17,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
-	18,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
-	26,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
-	27,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
-	16,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
-	25,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
-	24,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
-	19,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
-	19,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
-	7,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
-	25,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	24,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
-	19,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	40,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	42,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	45,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	46,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	37,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	39,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	35,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	36,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	28,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
-	22,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
-	23,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	129, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	177, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	237, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	31,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	34,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	235, // 29: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	236, // 30: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
-	38,  // 31: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	19,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
+	20,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
+	28,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
+	29,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
+	18,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
+	27,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
+	26,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
+	21,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
+	21,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
+	8,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
+	27,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
+	26,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
+	21,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
+	42,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	44,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	47,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	48,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	39,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	41,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	37,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	38,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	30,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	24,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
+	25,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
+	136, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	184, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	244, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	33,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	36,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	242, // 29: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	243, // 30: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	40,  // 31: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 32: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	43,  // 33: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	44,  // 34: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	41,  // 35: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	41,  // 36: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	51,  // 37: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	52,  // 38: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	133, // 39: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	134, // 40: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	135, // 41: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	50,  // 42: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
-	48,  // 43: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
+	45,  // 33: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	46,  // 34: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	43,  // 35: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	43,  // 36: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	53,  // 37: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	54,  // 38: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	140, // 39: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	141, // 40: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	142, // 41: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	52,  // 42: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
+	50,  // 43: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
 	1,   // 44: parley.v1.Call.way:type_name -> parley.v1.Way
-	65,  // 45: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	66,  // 46: parley.v1.Call.login:type_name -> parley.v1.Login
-	67,  // 47: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	68,  // 48: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	69,  // 49: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	70,  // 50: parley.v1.Call.send:type_name -> parley.v1.Send
-	71,  // 51: parley.v1.Call.void:type_name -> parley.v1.Void
-	79,  // 52: parley.v1.Call.block:type_name -> parley.v1.Block
-	80,  // 53: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	82,  // 54: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	83,  // 55: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	84,  // 56: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	85,  // 57: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	86,  // 58: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	103, // 59: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	104, // 60: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	105, // 61: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	106, // 62: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	107, // 63: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	108, // 64: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	109, // 65: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	87,  // 66: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	88,  // 67: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	72,  // 68: parley.v1.Call.list:type_name -> parley.v1.List
-	73,  // 69: parley.v1.Call.history:type_name -> parley.v1.History
-	74,  // 70: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	81,  // 71: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	75,  // 72: parley.v1.Call.set:type_name -> parley.v1.Set
-	76,  // 73: parley.v1.Call.search:type_name -> parley.v1.Search
-	89,  // 74: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	90,  // 75: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	93,  // 76: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	96,  // 77: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	97,  // 78: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	98,  // 79: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	53,  // 80: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
-	54,  // 81: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
-	55,  // 82: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
-	56,  // 83: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
-	57,  // 84: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
-	58,  // 85: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
-	59,  // 86: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
-	60,  // 87: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
-	61,  // 88: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
-	62,  // 89: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
-	32,  // 90: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	99,  // 91: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	29,  // 92: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	113, // 93: parley.v1.Call.react:type_name -> parley.v1.React
-	114, // 94: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	115, // 95: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	116, // 96: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	117, // 97: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	118, // 98: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	124, // 99: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	125, // 100: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	128, // 101: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	119, // 102: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	120, // 103: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	121, // 104: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	168, // 105: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	169, // 106: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	193, // 107: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	194, // 108: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	195, // 109: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	196, // 110: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	197, // 111: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	198, // 112: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	199, // 113: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	204, // 114: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	205, // 115: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	206, // 116: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	207, // 117: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	209, // 118: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	210, // 119: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	211, // 120: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	214, // 121: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	216, // 122: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	219, // 123: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	208, // 124: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	223, // 125: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	224, // 126: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	225, // 127: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	232, // 128: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	233, // 129: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	234, // 130: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	229, // 131: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	228, // 132: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	230, // 133: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	64,  // 134: parley.v1.FactorList.list:type_name -> parley.v1.Factor
-	2,   // 135: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	78,  // 136: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	146, // 137: parley.v1.Hit.message:type_name -> parley.v1.Message
-	92,  // 138: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	95,  // 139: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	101, // 140: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 141: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	102, // 142: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	102, // 143: parley.v1.Edit.in:type_name -> parley.v1.Where
-	102, // 144: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	102, // 145: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	102, // 146: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	102, // 147: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	110, // 148: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	111, // 149: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	102, // 150: parley.v1.React.in:type_name -> parley.v1.Where
-	102, // 151: parley.v1.Pin.in:type_name -> parley.v1.Where
-	102, // 152: parley.v1.Follow.in:type_name -> parley.v1.Where
-	102, // 153: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 154: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	102, // 155: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	102, // 156: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 157: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	123, // 158: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	6,   // 159: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	102, // 160: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	127, // 161: parley.v1.People.list:type_name -> parley.v1.Person
-	102, // 162: parley.v1.Typing.in:type_name -> parley.v1.Where
-	131, // 163: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	130, // 164: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	44,  // 165: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	137, // 166: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	148, // 167: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	149, // 168: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	141, // 169: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	150, // 170: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	49,  // 171: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	139, // 172: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	140, // 173: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	138, // 174: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	7,   // 175: parley.v1.Reply.class:type_name -> parley.v1.Class
-	142, // 176: parley.v1.Reply.result:type_name -> parley.v1.Result
-	143, // 177: parley.v1.Reply.page:type_name -> parley.v1.Page
-	144, // 178: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	145, // 179: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	77,  // 180: parley.v1.Reply.found:type_name -> parley.v1.Found
-	112, // 181: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	91,  // 182: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	94,  // 183: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	33,  // 184: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	100, // 185: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	30,  // 186: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	122, // 187: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	63,  // 188: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	126, // 189: parley.v1.Reply.people:type_name -> parley.v1.People
-	200, // 190: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	212, // 191: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	215, // 192: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	217, // 193: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	220, // 194: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	226, // 195: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	231, // 196: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	146, // 197: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 198: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	130, // 199: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	167, // 200: parley.v1.Message.files:type_name -> parley.v1.File
-	8,   // 201: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	147, // 202: parley.v1.Push.event:type_name -> parley.v1.Event
-	146, // 203: parley.v1.Push.message:type_name -> parley.v1.Message
-	110, // 204: parley.v1.Push.read:type_name -> parley.v1.Summary
-	132, // 205: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	129, // 206: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	9,   // 207: parley.v1.Closing.why:type_name -> parley.v1.Why
-	10,  // 208: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	160, // 209: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	140, // 210: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	161, // 211: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	159, // 212: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	153, // 213: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	158, // 214: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	179, // 215: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	202, // 216: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	222, // 217: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	243, // 218: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	157, // 219: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	154, // 220: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	166, // 221: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	41,  // 222: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	170, // 223: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	141, // 224: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	167, // 225: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	141, // 226: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	167, // 227: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	178, // 228: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	178, // 229: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	178, // 230: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	178, // 231: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	178, // 232: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	178, // 233: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	178, // 234: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	181, // 235: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	167, // 236: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	191, // 237: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	191, // 238: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	192, // 239: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	102, // 240: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	11,  // 241: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	192, // 242: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	201, // 243: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	11,  // 244: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	203, // 245: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	102, // 246: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	102, // 247: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	102, // 248: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	213, // 249: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	12,  // 250: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	178, // 251: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	218, // 252: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	78,  // 253: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	221, // 254: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	102, // 255: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	102, // 256: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	227, // 257: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	101, // 258: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	227, // 259: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	92,  // 260: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	95,  // 261: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	15,  // 262: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	20,  // 263: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	175, // 264: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	13,  // 265: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	47,  // 266: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	151, // 267: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	171, // 268: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	173, // 269: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	162, // 270: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	29,  // 271: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	32,  // 272: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	90,  // 273: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	93,  // 274: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	230, // 275: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	99,  // 276: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	163, // 277: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	28,  // 278: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	22,  // 279: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	182, // 280: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	183, // 281: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	185, // 282: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	187, // 283: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	155, // 284: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	189, // 285: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	214, // 286: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	238, // 287: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	242, // 288: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	240, // 289: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	171, // 290: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	173, // 291: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	15,  // 292: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	21,  // 293: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	176, // 294: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	14,  // 295: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	136, // 296: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	152, // 297: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	172, // 298: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	174, // 299: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	165, // 300: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	30,  // 301: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	33,  // 302: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	91,  // 303: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	141, // 304: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	141, // 305: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	100, // 306: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	164, // 307: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	141, // 308: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	19,  // 309: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	180, // 310: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	184, // 311: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	186, // 312: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	188, // 313: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	156, // 314: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	190, // 315: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	141, // 316: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	239, // 317: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	141, // 318: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	241, // 319: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	172, // 320: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	174, // 321: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	292, // [292:322] is the sub-list for method output_type
-	262, // [262:292] is the sub-list for method input_type
-	262, // [262:262] is the sub-list for extension type_name
-	262, // [262:262] is the sub-list for extension extendee
-	0,   // [0:262] is the sub-list for field type_name
+	67,  // 45: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	68,  // 46: parley.v1.Call.login:type_name -> parley.v1.Login
+	69,  // 47: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	70,  // 48: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	71,  // 49: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	72,  // 50: parley.v1.Call.send:type_name -> parley.v1.Send
+	73,  // 51: parley.v1.Call.void:type_name -> parley.v1.Void
+	81,  // 52: parley.v1.Call.block:type_name -> parley.v1.Block
+	82,  // 53: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	84,  // 54: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	85,  // 55: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	86,  // 56: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	87,  // 57: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	88,  // 58: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	105, // 59: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	106, // 60: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	107, // 61: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	108, // 62: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	109, // 63: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	110, // 64: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	111, // 65: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	89,  // 66: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	90,  // 67: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	74,  // 68: parley.v1.Call.list:type_name -> parley.v1.List
+	75,  // 69: parley.v1.Call.history:type_name -> parley.v1.History
+	76,  // 70: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	83,  // 71: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	77,  // 72: parley.v1.Call.set:type_name -> parley.v1.Set
+	78,  // 73: parley.v1.Call.search:type_name -> parley.v1.Search
+	91,  // 74: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	92,  // 75: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	95,  // 76: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	98,  // 77: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	99,  // 78: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	100, // 79: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	55,  // 80: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
+	56,  // 81: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
+	57,  // 82: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
+	58,  // 83: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
+	59,  // 84: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
+	60,  // 85: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
+	61,  // 86: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
+	62,  // 87: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
+	63,  // 88: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
+	64,  // 89: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
+	34,  // 90: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	101, // 91: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	31,  // 92: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	115, // 93: parley.v1.Call.react:type_name -> parley.v1.React
+	116, // 94: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	117, // 95: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	118, // 96: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	119, // 97: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	120, // 98: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	131, // 99: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	132, // 100: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	135, // 101: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	126, // 102: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	127, // 103: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	128, // 104: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	175, // 105: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	176, // 106: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	200, // 107: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	201, // 108: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	202, // 109: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	203, // 110: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	204, // 111: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	205, // 112: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	206, // 113: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	211, // 114: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	212, // 115: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	213, // 116: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	214, // 117: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	216, // 118: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	217, // 119: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	218, // 120: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	221, // 121: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	223, // 122: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	226, // 123: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	215, // 124: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	230, // 125: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	231, // 126: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	232, // 127: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	239, // 128: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	240, // 129: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	241, // 130: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	236, // 131: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	235, // 132: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	237, // 133: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	121, // 134: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
+	122, // 135: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
+	66,  // 136: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 137: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	80,  // 138: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	153, // 139: parley.v1.Hit.message:type_name -> parley.v1.Message
+	94,  // 140: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	97,  // 141: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	103, // 142: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 143: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	104, // 144: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	104, // 145: parley.v1.Edit.in:type_name -> parley.v1.Where
+	104, // 146: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	104, // 147: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	104, // 148: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	104, // 149: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	112, // 150: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	113, // 151: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	104, // 152: parley.v1.React.in:type_name -> parley.v1.Where
+	104, // 153: parley.v1.Pin.in:type_name -> parley.v1.Where
+	104, // 154: parley.v1.Follow.in:type_name -> parley.v1.Where
+	104, // 155: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 156: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	104, // 157: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	6,   // 158: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
+	124, // 159: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
+	125, // 160: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
+	125, // 161: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
+	104, // 162: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 163: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	130, // 164: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	7,   // 165: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	104, // 166: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	134, // 167: parley.v1.People.list:type_name -> parley.v1.Person
+	104, // 168: parley.v1.Typing.in:type_name -> parley.v1.Where
+	138, // 169: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	137, // 170: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	46,  // 171: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	144, // 172: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	155, // 173: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	156, // 174: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	148, // 175: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	157, // 176: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	51,  // 177: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	146, // 178: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	147, // 179: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	145, // 180: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	8,   // 181: parley.v1.Reply.class:type_name -> parley.v1.Class
+	149, // 182: parley.v1.Reply.result:type_name -> parley.v1.Result
+	150, // 183: parley.v1.Reply.page:type_name -> parley.v1.Page
+	151, // 184: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	152, // 185: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	79,  // 186: parley.v1.Reply.found:type_name -> parley.v1.Found
+	114, // 187: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	93,  // 188: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	96,  // 189: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	35,  // 190: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	102, // 191: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	32,  // 192: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	129, // 193: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	65,  // 194: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	133, // 195: parley.v1.Reply.people:type_name -> parley.v1.People
+	207, // 196: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	219, // 197: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	222, // 198: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	224, // 199: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	227, // 200: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	233, // 201: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	238, // 202: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	123, // 203: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	153, // 204: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 205: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	137, // 206: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	174, // 207: parley.v1.Message.files:type_name -> parley.v1.File
+	9,   // 208: parley.v1.Message.mention:type_name -> parley.v1.Mention
+	10,  // 209: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	154, // 210: parley.v1.Push.event:type_name -> parley.v1.Event
+	153, // 211: parley.v1.Push.message:type_name -> parley.v1.Message
+	112, // 212: parley.v1.Push.read:type_name -> parley.v1.Summary
+	139, // 213: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	136, // 214: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	11,  // 215: parley.v1.Closing.why:type_name -> parley.v1.Why
+	12,  // 216: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	167, // 217: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	147, // 218: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	168, // 219: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	166, // 220: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	160, // 221: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	165, // 222: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	186, // 223: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	209, // 224: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	229, // 225: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	250, // 226: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	164, // 227: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	161, // 228: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	173, // 229: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	43,  // 230: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	177, // 231: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	148, // 232: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	174, // 233: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	148, // 234: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	174, // 235: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	185, // 236: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	185, // 237: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	185, // 238: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	185, // 239: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	185, // 240: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	185, // 241: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	185, // 242: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	188, // 243: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	174, // 244: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	198, // 245: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	198, // 246: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	199, // 247: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	104, // 248: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	13,  // 249: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	199, // 250: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	208, // 251: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	13,  // 252: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	210, // 253: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	104, // 254: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	104, // 255: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	104, // 256: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	220, // 257: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	14,  // 258: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	185, // 259: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	225, // 260: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	80,  // 261: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	228, // 262: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	104, // 263: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	104, // 264: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	234, // 265: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	103, // 266: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	234, // 267: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	94,  // 268: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	97,  // 269: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	17,  // 270: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	22,  // 271: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	182, // 272: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	15,  // 273: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	49,  // 274: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	158, // 275: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	178, // 276: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	180, // 277: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	169, // 278: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	31,  // 279: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	34,  // 280: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	92,  // 281: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	95,  // 282: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	237, // 283: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	101, // 284: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	170, // 285: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	30,  // 286: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	24,  // 287: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	189, // 288: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	190, // 289: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	192, // 290: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	194, // 291: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	162, // 292: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	196, // 293: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	221, // 294: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	245, // 295: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	249, // 296: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	247, // 297: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	178, // 298: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	180, // 299: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	17,  // 300: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	23,  // 301: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	183, // 302: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	16,  // 303: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	143, // 304: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	159, // 305: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	179, // 306: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	181, // 307: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	172, // 308: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	32,  // 309: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	35,  // 310: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	93,  // 311: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	148, // 312: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	148, // 313: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	102, // 314: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	171, // 315: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	148, // 316: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	21,  // 317: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	187, // 318: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	191, // 319: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	193, // 320: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	195, // 321: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	163, // 322: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	197, // 323: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	148, // 324: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	246, // 325: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	148, // 326: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	248, // 327: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	179, // 328: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	181, // 329: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	300, // [300:330] is the sub-list for method output_type
+	270, // [270:300] is the sub-list for method input_type
+	270, // [270:270] is the sub-list for extension type_name
+	270, // [270:270] is the sub-list for extension extendee
+	0,   // [0:270] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -21547,14 +22197,16 @@ func file_parley_proto_init() {
 		(*Call_Offboard)(nil),
 		(*Call_TakeHook)(nil),
 		(*Call_ListBelongings)(nil),
+		(*Call_ChangeUserGroup)(nil),
+		(*Call_ListUserGroups)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
-			NumEnums:      13,
-			NumMessages:   231,
+			NumEnums:      15,
+			NumMessages:   236,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

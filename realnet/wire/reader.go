@@ -149,6 +149,8 @@ func (r *reader) reply() *Reply {
 			m.Hooks = once(&in, m.Hooks, &HookList{})
 		case 300<<3 | block:
 			m.Belongings = once(&in, m.Belongings, &Belongings{})
+		case 930<<3 | block:
+			m.UserGroups = once(&in, m.UserGroups, &UserGroupList{})
 		default:
 			in.odd = true
 		}
@@ -193,6 +195,10 @@ func (r *reader) result(m *Result) {
 			m.Sent = in.bool()
 		case 16<<3 | number:
 			m.Discarded = in.uint()
+		case 930<<3 | block:
+			m.Unreached = in.text()
+		case 931<<3 | number:
+			m.UnreachedCount = in.uint()
 		default:
 			in.odd = true
 		}
@@ -272,6 +278,8 @@ func (r *reader) push() *Push {
 			m.NotifyChanged = in.bool()
 		case 270<<3 | number:
 			m.Erased = in.bool()
+		case 930<<3 | number:
+			m.UserGroupsChanged = in.bool()
 		default:
 			in.odd = true
 		}
@@ -347,6 +355,10 @@ func (r *reader) message(m *Message) {
 			m.AuthorErased = in.bool()
 		case 290<<3 | number:
 			m.Program = in.bool()
+		case 930<<3 | number:
+			m.Mention = Mention(in.uint())
+		case 931<<3 | block:
+			m.MentionedAs = in.text()
 		default:
 			in.odd = true
 		}

@@ -39,6 +39,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	w.Choices = encodeChoices(r.Choices)
 	w.Factors = encodeFactors(r.Factors)
 	w.Reports, w.Actions = encodeReports(r.Reports), encodeActions(r.Actions)
+	w.UserGroups = encodeUserGroups(r.UserGroups)
 	w.Hooks = encodeHooks(r.Hooks)
 	w.Belongings = encodeBelongings(r.Belongings)
 	if r.Thread != nil {
@@ -123,7 +124,7 @@ func encodeResult(r *chat.Result) *Result {
 		Code: string(r.Code), Uid: uint64(r.UID), Recreated: r.Recreated, Epoch: r.Epoch, Cursor: r.Cursor,
 		Queued: r.Queued, Label: r.Label, Since: r.Since, Conversation: uint64(r.Conversation),
 		MemberA: uint64(r.Members[0]), MemberB: uint64(r.Members[1]), Seq: r.Seq, Date: r.Date,
-		Chain: short(r.Chain), Sent: r.Sent, Discarded: r.Discarded,
+		Chain: short(r.Chain), Sent: r.Sent, Discarded: r.Discarded, Unreached: r.Unreached, UnreachedCount: r.UnreachedCount,
 	}
 }
 
@@ -133,12 +134,12 @@ func decodeResult(w *Result) (chat.Result, error) {
 		Epoch: w.GetEpoch(), Cursor: w.GetCursor(), Queued: w.GetQueued(), Label: w.GetLabel(),
 		Since: w.GetSince(), Conversation: chat.ConversationID(w.GetConversation()),
 		Members: members(w.GetMemberA(), w.GetMemberB()), Seq: w.GetSeq(), Date: w.GetDate(),
-		Sent: w.GetSent(), Discarded: w.GetDiscarded(),
+		Sent: w.GetSent(), Discarded: w.GetDiscarded(), Unreached: w.GetUnreached(), UnreachedCount: w.GetUnreachedCount(),
 	}
 	if err := code(w.GetCode()); err != nil {
 		return chat.Result{}, fmt.Errorf("result: %w", err)
 	}
-	if err := text("label", r.Label); err != nil {
+	if err := errors.Join(text("label", r.Label), text("who is not reached", r.Unreached)); err != nil {
 		return chat.Result{}, err
 	}
 	if err := fill("result chain", r.Chain[:], w.GetChain()); err != nil {
@@ -226,6 +227,7 @@ func encodeMessage(m *chat.Message) *Message {
 		Time: m.Time, Date: m.Date, Body: []byte(shownBody(m)), ReplyTo: m.ReplyTo, Chain: short(m.Chain),
 		Notice: m.Notice, Edited: m.Edited, Unsent: m.Unsent(), Placement: Placement(m.Placement), Activity: encodeActivity(m.Activity),
 		Files: encodeAttachments(m.Files), RemovedBy: m.RemovedBy, AuthorErased: m.AuthorErased, Program: m.Program,
+		Mention: Mention(m.Mention), MentionedAs: m.MentionedAs,
 	}
 }
 
@@ -248,6 +250,7 @@ func decodeMessage(w *Message) (chat.Message, error) {
 		Author: chat.UID(w.GetAuthor()), Time: w.GetTime(), Date: w.GetDate(), Body: string(w.GetBody()),
 		ReplyTo: w.GetReplyTo(), Notice: w.GetNotice(), Edited: w.GetEdited(), Placement: chat.Placement(enumByte(w.GetPlacement())),
 		RemovedBy: w.GetRemovedBy(), AuthorErased: w.GetAuthorErased(), Program: w.GetProgram(),
+		Mention: decodeMention(w.GetMention()), MentionedAs: w.GetMentionedAs(),
 	}
 	if w.GetUnsent() {
 		m.Body = ""
@@ -255,7 +258,8 @@ func decodeMessage(w *Message) (chat.Message, error) {
 	var err, bad error
 	m.Activity, err = decodeActivity(w.GetActivity())
 	m.Files, bad = decodeAttachments(w.GetFiles())
-	return m, errors.Join(err, bad, text("who removed it", m.RemovedBy), fill("message chain", m.Chain[:], w.GetChain()))
+	badText := errors.Join(text("who removed it", m.RemovedBy), text("user groups", m.MentionedAs))
+	return m, errors.Join(err, bad, badText, fill("message chain", m.Chain[:], w.GetChain()))
 }
 
 // EncodeAttached makes the grant of a feed ready to be sent.
@@ -277,10 +281,26 @@ func DecodeAttached(w *Attached) replica.Attached {
 // EncodePush makes an event of a feed ready to be sent.
 func EncodePush(p *replica.Push) *Push { return new(PushEncoder).Encode(p) }
 
-// PushEncoder is EncodePush for many: pushes in a row that share a message also share its copy.
+// PushEncoder is EncodePush for many: pushes that share a message also share its copy. It keeps the last few, because the readers of
+// one message take turns with their copies: mentioned or not, and through which user groups.
 type PushEncoder struct {
-	last    *chat.Message
-	encoded *Message
+	recent [4]struct {
+		message *chat.Message
+		encoded *Message
+	}
+}
+
+func (enc *PushEncoder) message(m *chat.Message) *Message {
+	for _, known := range enc.recent {
+		if known.message == m {
+			return known.encoded
+		}
+	}
+	copy(enc.recent[1:], enc.recent[:])
+	newest := &enc.recent[0]
+	newest.message = m
+	newest.encoded = encodeMessage(m)
+	return newest.encoded
 }
 
 // Encode makes p ready to be sent. Its message must not change afterwards.
@@ -299,10 +319,7 @@ func (enc *PushEncoder) Encode(p *replica.Push) *Push {
 		},
 	}
 	if p.Message != nil {
-		if p.Message != enc.last {
-			enc.last, enc.encoded = p.Message, encodeMessage(p.Message)
-		}
-		w.Message = enc.encoded
+		w.Message = enc.message(p.Message)
 	}
 	return w
 }
@@ -310,7 +327,7 @@ func (enc *PushEncoder) Encode(p *replica.Push) *Push {
 // DecodePush reads an event of a feed. With ErrUnknown it gives only its place: an event of kind 0, whose number is 0 too if the
 // push is no event.
 func DecodePush(w *Push) (replica.Push, error) {
-	if w.GetRead() != nil || w.GetActivity() != nil || w.GetTypist() != nil || w.GetNotifyChanged() || w.GetErased() {
+	if w.GetRead() != nil || w.GetActivity() != nil || w.GetTypist() != nil || w.GetNotifyChanged() || w.GetErased() || w.GetUserGroupsChanged() {
 		return decodeLivePush(w)
 	}
 	e := w.GetEvent()

@@ -147,6 +147,9 @@ func (w *writer) reply(m *Reply) {
 	if m.Belongings != nil {
 		w.rare(300, m.Belongings)
 	}
+	if m.UserGroups != nil {
+		w.rare(930, m.UserGroups)
+	}
 	w.close(at)
 }
 
@@ -168,6 +171,8 @@ func (w *writer) result(m *Result) {
 	w.bytes(14, m.Chain)
 	w.bool(15, m.Sent)
 	w.uint(16, m.Discarded)
+	w.text(930, m.Unreached)
+	w.uint(931, m.UnreachedCount)
 	w.close(at)
 }
 
@@ -215,6 +220,7 @@ func (w *writer) push(m *Push) {
 	}
 	w.bool(250, m.NotifyChanged)
 	w.bool(270, m.Erased)
+	w.bool(930, m.UserGroupsChanged)
 	w.close(at)
 }
 
@@ -255,6 +261,8 @@ func (w *writer) message(m *Message) {
 	w.text(270, m.RemovedBy)
 	w.bool(271, m.AuthorErased)
 	w.bool(290, m.Program)
+	w.uint(930, uint64(m.Mention))
+	w.text(931, m.MentionedAs)
 	w.close(at)
 }
 

@@ -1,0 +1,225 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// From level Everyday on, each reader is told whether a message mentions them. The text cannot tell: it does not say who was in a user
+// group or in the room, who was online, or whom it quotes. So each text that may mention somebody gets a row with those whom it does
+// mention, even if that is nobody. Without a row the server says nothing, and clients go by the text.
+
+// Mention says whether a message mentions its reader.
+type Mention uint8
+
+// The answers.
+const (
+	// MentionUntold is for a message that can mention nobody, was imported, or was written below level Everyday. An older server
+	// gives it for all.
+	MentionUntold Mention = iota
+	NotMentioned
+	Mentioned
+)
+
+// MayMention says whether a message has a name behind an @, or quotes another. No other mentions anybody.
+func (m *Message) MayMention() bool {
+	if m.Notice || m.Unsent() {
+		return false
+	}
+	return m.quotes() || hasName(m.Body)
+}
+
+func (m *Message) quotes() bool { return m.ReplyTo != 0 && m.Placement == InConversation }
+
+func hasName(body string) bool {
+	if strings.IndexByte(body, '@') >= 0 { // which is much faster than reading the text
+		for range mentioned(body, NewestLevel) {
+			return true
+		}
+	}
+	return false
+}
+
+// MentionsReader says whether a message mentions the account that got it. If the server has not told, it goes by the text, and knows
+// neither user groups nor quotes. hasMembers says that the conversation is a room or a group, in which @here and @channel count.
+func (m *Message) MentionsReader(reader UID, name string, hasMembers bool) bool {
+	if m.Mention != MentionUntold {
+		return m.Mention == Mentioned
+	}
+	if m.Notice || m.Author == reader {
+		return false
+	}
+	return Mentions(m.Body, name) || (hasMembers && ReachOf(m.Body) != ReachesNamed)
+}
+
+// StoredMentions is whom one text of a message mentions.
+type StoredMentions struct {
+	Message uint64 // its position
+
+	conversation ConversationID
+	seq          uint64
+	written      uint64   // the position of the text
+	accounts     []uint64 // rising
+	groups       groupMentions
+}
+
+// For returns what an account is told with a message: Message.Mention and Message.MentionedAs. t may be nil.
+func (t *StoredMentions) For(reader UID, msg *Message) (Mention, string) {
+	if t == nil || t.written != max(msg.Index, msg.Edited) {
+		return MentionUntold, ""
+	}
+	if !t.has(reader) {
+		return NotMentioned, ""
+	}
+	var names []string
+	for _, g := range t.groups {
+		if inSorted(g.reached, uint64(reader)) {
+			names = append(names, g.name)
+		}
+	}
+	return Mentioned, strings.Join(names, ",")
+}
+
+func (t *StoredMentions) has(uid UID) bool { return t != nil && inSorted(t.accounts, uint64(uid)) }
+
+// userGroups returns those of the text. t may be nil.
+func (t *StoredMentions) userGroups() groupMentions {
+	if t == nil {
+		return nil
+	}
+	return t.groups
+}
+
+// UserGroups returns Evidence.UserGroups for the message.
+func (t *StoredMentions) UserGroups() string { return t.userGroups().encode() }
+
+// keepMentions writes the row for a new text, which mentions these accounts. They are sorted.
+func keepMentions(at Stamp, msg *Message, accounts []uint64, groups groupMentions, out *Outcome) {
+	t := &StoredMentions{Message: msg.Index, conversation: msg.Conversation, seq: msg.Seq, written: at.Index, accounts: accounts}
+	for _, g := range groups {
+		g.reached = slices.DeleteFunc(slices.Clone(g.reached), func(uid uint64) bool { return !inSorted(accounts, uid) })
+		t.groups = append(t.groups, g)
+	}
+	out.Mentions = t
+	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: t.row()})
+}
+
+// keepRoomMentions is keepMentions for a room, if the text needs a row. changes are sorted by uid.
+func keepRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups groupMentions, out *Outcome) {
+	if at.Level < Everyday || !msg.MayMention() {
+		return
+	}
+	var accounts []uint64
+	for _, c := range changes {
+		if c.mentioned {
+			accounts = append(accounts, uint64(c.account.uid))
+		}
+	}
+	keepMentions(at, msg, accounts, groups, out)
+}
+
+// mentionPartner is for a text that the viewer writes in a direct conversation. There a mention is told and notifies, but is neither
+// counted nor listed. earlier is as in userGroups.mentionedIn.
+func mentionPartner(s *State, at Stamp, v view, msg *Message, earlier groupMentions, out *Outcome) {
+	if at.Level < Everyday || !hasName(msg.Body) {
+		return
+	}
+	groups := s.userGroups.mentionedIn(s, at, v, msg.Body, earlier, &out.Result)
+	p := v.thread.partner(v.viewer)
+	isMeant := mentionsAt(at.Level, msg.Body, p.name) || inSorted(groups.reached(), uint64(p.uid))
+	var accounts []uint64
+	if isMeant && p != v.viewer && p.isLiving() && !p.blocks(v.viewer) {
+		accounts = []uint64{uint64(p.uid)}
+	}
+	keepMentions(at, msg, accounts, groups, out)
+}
+
+// add adds an account to the row that the entry has written. t is nil if it has written none.
+func (t *StoredMentions) add(uid UID, out *Outcome) {
+	if t != nil {
+		t.accounts = sortedSet(append(t.accounts, uint64(uid)))
+		i := slices.IndexFunc(out.Effects, func(e row.Effect) bool { return e.Row.Table == mentionedTable })
+		out.Effects[i].Row = t.row()
+	}
+}
+
+// dropMentions removes the row of a message that has lost a text, unless the entry has written a new one.
+func dropMentions(s *State, msg *Message, out *Outcome) {
+	if s.level >= Everyday && out.Mentions == nil {
+		s.deleteRow(mentionedTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
+	}
+}
+
+// mentionedRow is StoredMentions as it is stored.
+type mentionedRow struct {
+	StoredMentions
+	accountSet, groupBytes string
+}
+
+func (r *mentionedRow) columns(c *columns) {
+	numberColumn(c, "conversation", &r.conversation)
+	numberColumn(c, "seq", &r.seq)
+	numberColumn(c, "message", &r.Message)
+	numberColumn(c, "written", &r.written)
+	c.blob("accounts", &r.accountSet)
+	c.blob("user_groups", &r.groupBytes)
+}
+
+var mentionedTable = &row.Table{Name: "mentioned", Key: 2, Later: true, Columns: columnsOf(new(mentionedRow))}
+
+var mentionedState = &table{
+	Table: mentionedTable, forget: outlivesAccounts,
+	salvage: func(m *mender, rows []row.Row) {
+		m.keepStanding(slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
+			_, err := storedMentionsOf(r)
+			return err != nil
+		}), 2)
+		if len(rows) > 0 {
+			m.s.level = max(m.s.level, Everyday)
+		}
+	},
+}
+
+func (t *StoredMentions) row() row.Row {
+	return rowOf(mentionedTable, &mentionedRow{*t, string(setOf(t.accounts, len(t.accounts))), t.groups.encode()})
+}
+
+func storedMentionsOf(r row.Row) (StoredMentions, error) {
+	if err := fits(r, mentionedTable); err != nil {
+		return StoredMentions{}, err
+	}
+	var stored mentionedRow
+	var err error
+	readRow(r.Values, &stored)
+	stored.accounts = numberSet(stored.accountSet).appendTo(nil)
+	if stored.groups, err = decodeGroupMentions(stored.groupBytes); err != nil {
+		err = fmt.Errorf("the user groups of message %d of conversation %d: %w", stored.seq, stored.conversation, err)
+	}
+	return stored.StoredMentions, err
+}
+
+// MentionRange asks whom the messages from…to of a conversation mention.
+func MentionRange(id ConversationID, from, to uint64) row.Range {
+	return row.Range{Table: mentionedTable, Eq: int64(id), From: int64(from), To: int64(to)}
+}
+
+// MentionsOf takes the rows of MentionRanges out of a list, and sorts them by message.
+func MentionsOf(rows []row.Row) (list []StoredMentions, others []row.Row, err error) {
+	for _, r := range rows {
+		if r.Table != mentionedTable {
+			others = append(others, r)
+			continue
+		}
+		t, err := storedMentionsOf(r)
+		if err != nil {
+			return nil, nil, err
+		}
+		list = append(list, t)
+	}
+	slices.SortFunc(list, func(a, b StoredMentions) int { return cmp.Compare(a.Message, b.Message) })
+	return list, others, nil
+}

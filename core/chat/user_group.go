@@ -1,0 +1,307 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// A user group is a name for several accounts, such as @oncall. It shares its name with the accounts, so a word behind an @ has one
+// meaning. user_group_mention.go says what a mention of it does, and user_group_rows.go how it is kept and read.
+
+// UserGroupID is the log index of the entry that made a user group.
+type UserGroupID uint64
+
+// The limits of user groups.
+const (
+	MaxUserGroups           = 1000
+	MaxUserGroupMembers     = 1000
+	MaxUserGroupManagers    = 20
+	MaxUserGroupDescription = 140 // characters
+)
+
+// The refusals of a ChangeUserGroup.
+const (
+	// NoSuchUserGroup means that no user group has that name or id.
+	// Rejected: check the name; `parley usergroup list` shows the user groups.
+	NoSuchUserGroup Code = "E_NO_SUCH_USER_GROUP"
+	// UserGroupFull means that a user group would have more than 1,000 members, or more than 20 managers. `Result.Label` names the limit.
+	// Rejected: remove some first, or make a second user group.
+	UserGroupFull Code = "E_USER_GROUP_FULL"
+	// TooManyUserGroups means that the cluster has 1,000 user groups.
+	// Rejected: delete one that nobody needs.
+	TooManyUserGroups Code = "E_TOO_MANY_USER_GROUPS"
+)
+
+// ChangeUserGroup makes, changes or deletes a user group, wholly or not at all. What is so already succeeds. Result.Seq is the
+// group's id, and Result.Label its name.
+type ChangeUserGroup struct {
+	Op   UserGroupOp
+	Name string
+	ID   UserGroupID // if it is not 0, it names the group in the place of Name. CreateUserGroup ignores it
+
+	NewName       string // RenameUserGroup
+	Description   string // CreateUserGroup, DescribeUserGroup
+	People        string // names of accounts, with commas between them
+	MembersManage bool   // SetUserGroupManagers: the members may change the members too
+}
+
+// UserGroupOp says what a ChangeUserGroup does.
+type UserGroupOp uint8
+
+// The first five are for administrators and operators. The group's managers may give the others too.
+const (
+	CreateUserGroup UserGroupOp = iota + 1 // People are its first members
+	RenameUserGroup
+	DescribeUserGroup
+	DeleteUserGroup
+	SetUserGroupManagers // People replace the managers
+	AddToUserGroup
+	RemoveFromUserGroup
+	SetUserGroupMembers // People replace the members
+)
+
+// Known says whether op is one of these.
+func (op UserGroupOp) Known() bool { return CreateUserGroup <= op && op <= SetUserGroupMembers }
+
+func (c ChangeUserGroup) info() Info {
+	return Info{
+		Kind: 234, Name: "changeusergroup", Level: Everyday, From: FromAccounts | FromOperators, Rate: Writing,
+		Bytes: len(c.Description) + len(c.People),
+	}
+}
+
+func (c ChangeUserGroup) appendTo(b []byte) []byte {
+	b = appendNumber(appendText(append(b, byte(c.Op)), c.Name), uint64(c.ID))
+	return appendFlag(appendText(appendText(appendText(b, c.NewName), c.Description), c.People), c.MembersManage)
+}
+
+func (ChangeUserGroup) decode(r *reader) Command {
+	return ChangeUserGroup{
+		Op: UserGroupOp(r.byte()), Name: r.text(), ID: UserGroupID(r.number()),
+		NewName: r.text(), Description: r.text(), People: r.text(), MembersManage: r.flag(),
+	}
+}
+
+func (c ChangeUserGroup) apply(s *State, x execution) {
+	old := s.userGroups.find(c.ID, c.Name)
+	if c.Op == CreateUserGroup {
+		old = &userGroup{id: UserGroupID(x.at.Index), created: x.at.Date}
+	}
+	x.out.Result.Code = c.refuseCaller(s.byUID(x.by()), old)
+	if x.out.Result.Code != OK {
+		return
+	}
+	g := *old
+	x.out.Result = c.change(s, &g)
+	if x.out.Result.Code != OK {
+		return
+	}
+	x.out.Result = Result{Seq: uint64(g.id), Label: g.name}
+	switch {
+	case c.Op == DeleteUserGroup:
+		s.userGroups.remove(s, old, x.out)
+	case g == *old:
+		return
+	default:
+		s.userGroups.put(s, x.at, g, x.out)
+	}
+	x.out.Name = c.describe(s, old, &g)
+}
+
+// refuseCaller checks the rights of an account, or with nil of an operator. g is nil if there is no such group.
+func (c ChangeUserGroup) refuseCaller(by *account, g *userGroup) Code {
+	switch {
+	case !c.Op.Known():
+		return NotAllowed
+	case by != nil && !by.admin && c.Op < AddToUserGroup:
+		return NotAdmin
+	case by != nil && by.isGuest(): // she does not learn which groups there are
+		return NotAllowed
+	case g == nil:
+		return NoSuchUserGroup
+	case !g.mayBeChangedBy(by):
+		return NotAllowed
+	}
+	return OK
+}
+
+// change makes g what the command asks for. After a refusal g is of no use.
+func (c ChangeUserGroup) change(s *State, g *userGroup) Result {
+	switch c.Op {
+	case CreateUserGroup:
+		return c.create(s, g)
+	case RenameUserGroup:
+		g.setName(c.NewName)
+		return Result{Code: g.refuseName(s)}
+	case DescribeUserGroup:
+		g.description = strings.Clone(c.Description)
+		return g.refuseDescription()
+	case DeleteUserGroup:
+		return Result{}
+	case SetUserGroupManagers:
+		return c.setManagers(s, g)
+	}
+	return c.changeMembers(s, g)
+}
+
+func (c ChangeUserGroup) create(s *State, g *userGroup) Result {
+	g.setName(c.Name)
+	g.description = strings.Clone(c.Description)
+	refusal := cmp.Or(Result{Code: g.refuseName(s)}, g.refuseDescription())
+	if refusal.Code == OK {
+		refusal = c.changeMembers(s, g)
+	}
+	if refusal.Code == OK && len(s.userGroups) >= s.sizes.UserGroups {
+		return Result{Code: TooManyUserGroups, Label: fmt.Sprintf("user-groups=%d", s.sizes.UserGroups)}
+	}
+	return refusal
+}
+
+func (c ChangeUserGroup) changeMembers(s *State, g *userGroup) Result {
+	people, refusal := c.people(s)
+	if refusal.Code != OK {
+		return refusal
+	}
+	members := people
+	switch c.Op {
+	case AddToUserGroup:
+		members = sortedSet(append(g.members.list(), people...))
+	case RemoveFromUserGroup:
+		members = difference(g.members.list(), people)
+	}
+	if len(members) > s.sizes.UserGroupMembers {
+		return Result{Code: UserGroupFull, Label: fmt.Sprintf("user-group-members=%d", s.sizes.UserGroupMembers)}
+	}
+	g.members = setOf(members, len(members))
+	return Result{}
+}
+
+func (c ChangeUserGroup) setManagers(s *State, g *userGroup) Result {
+	people, refusal := c.people(s)
+	if refusal.Code != OK {
+		return refusal
+	}
+	for _, uid := range people {
+		if a := s.byUID(UID(uid)); a.isGuest() {
+			return Result{Code: NotAllowed, Label: a.name}
+		}
+	}
+	if len(people) > MaxUserGroupManagers {
+		return Result{Code: UserGroupFull, Label: fmt.Sprintf("user-group-managers=%d", MaxUserGroupManagers)}
+	}
+	g.managers = setOf(people, len(people))
+	g.membersManage = c.MembersManage
+	return Result{}
+}
+
+// people returns the uids of c.People, rising. A refusal has the first unknown name as its label.
+func (c ChangeUserGroup) people(s *State) (uids []uint64, refusal Result) {
+	if c.People == "" {
+		return nil, Result{}
+	}
+	for name := range strings.SplitSeq(c.People, ",") {
+		a := s.recipient(name)
+		if a == nil {
+			return nil, Result{Code: NoSuchUser, Label: cleanLabel(CutText(name, maxName))}
+		}
+		uids = append(uids, uint64(a.uid))
+	}
+	return sortedSet(uids), Result{}
+}
+
+func sortedSet(list []uint64) []uint64 {
+	slices.Sort(list)
+	return slices.Compact(list)
+}
+
+// inSorted says whether a rising list has n.
+func inSorted(list []uint64, n uint64) bool {
+	_, found := slices.BinarySearch(list, n)
+	return found
+}
+
+// difference removes from a list what a rising one has.
+func difference(list, sorted []uint64) []uint64 {
+	return slices.DeleteFunc(list, func(n uint64) bool { return inSorted(sorted, n) })
+}
+
+func (g *userGroup) setName(name string) {
+	g.name = strings.Clone(name)
+	g.key = fold(g.name)
+}
+
+func (g *userGroup) refuseName(s *State) Code {
+	switch other := s.userGroups.named(g.key); {
+	case !validName(g.name) || ReachOf("@"+g.name) != ReachesNamed:
+		return BadName
+	case s.names[g.key] != nil, other != nil && other.id != g.id:
+		return NameTaken
+	}
+	return OK
+}
+
+func (g *userGroup) refuseDescription() Result {
+	switch label := fmt.Sprintf("description=%d", MaxUserGroupDescription); {
+	case utf8.RuneCountInString(g.description) > MaxUserGroupDescription:
+		return Result{Code: TooLarge, Label: label}
+	case !validLine(g.description):
+		return Result{Code: BadText, Label: label}
+	}
+	return Result{}
+}
+
+// mayBeChangedBy says whether an account, or with nil an operator, may change the members.
+func (g *userGroup) mayBeChangedBy(a *account) bool {
+	if a == nil || a.admin {
+		return true
+	}
+	manages := g.managers.has(uint64(a.uid)) || (g.membersManage && g.members.has(uint64(a.uid)))
+	return manages && !a.isGuest()
+}
+
+// isTaken says whether a living account or a user group has a name.
+func (s *State) isTaken(name string) bool {
+	return s.recipient(name) != nil || s.userGroups.named(fold(name)) != nil
+}
+
+func (ChangeUserGroup) audit(out *Outcome) string { return out.Name }
+
+// describe returns the line of the audit log for a command that has made g of old. It leaves out the description, which no erasure
+// would reach there.
+func (c ChangeUserGroup) describe(s *State, old, g *userGroup) string {
+	switch c.Op {
+	case CreateUserGroup:
+		return fmt.Sprintf("made the user group %s, with %s", g.name, auditedNames(s, g.members.list()))
+	case RenameUserGroup:
+		return fmt.Sprintf("renamed the user group %s to %s", old.name, g.name)
+	case DescribeUserGroup:
+		return "changed the description of the user group " + g.name
+	case DeleteUserGroup:
+		return "deleted the user group " + g.name
+	case SetUserGroupManagers:
+		text := fmt.Sprintf("set the managers of the user group %s to %s", g.name, auditedNames(s, g.managers.list()))
+		if g.membersManage {
+			text += ", and let its members manage it"
+		}
+		return text
+	}
+	added := auditedNames(s, difference(g.members.list(), old.members.list()))
+	removed := auditedNames(s, difference(old.members.list(), g.members.list()))
+	return fmt.Sprintf("changed the user group %s: added %s; removed %s", g.name, added, removed)
+}
+
+// auditedNames writes "nobody", or the first names of some accounts.
+func auditedNames(s *State, uids []uint64) string {
+	const most = 10
+	var names []string
+	for _, uid := range uids[:min(len(uids), most)] {
+		names = append(names, s.byUID(UID(uid)).name)
+	}
+	if len(uids) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(uids)-most)
+	}
+	return cmp.Or(strings.Join(names, ", "), "nobody")
+}

@@ -1,0 +1,230 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// userGroup is one row, which is kept in memory. It never changes: a command makes a new one.
+type userGroup struct {
+	id            UserGroupID
+	name, key     string // as an account's
+	description   string
+	members       numberSet // uids of living accounts, …
+	managers      numberSet // … as are these
+	membersManage bool
+	changed       uint64 // position of the last change
+	created       int64  // dates
+	updated       int64
+}
+
+// userGroups are all of them, by key.
+type userGroups []*userGroup
+
+func compareUserGroup(g *userGroup, key string) int { return strings.Compare(g.key, key) }
+
+func (u userGroups) named(key string) *userGroup { return lookup(u, key, compareUserGroup) }
+
+// find returns the group with this id, or if that is 0 with this name. nil: there is none.
+func (u userGroups) find(id UserGroupID, name string) *userGroup {
+	if id == 0 {
+		return u.named(fold(name))
+	}
+	if i := slices.IndexFunc(u, func(g *userGroup) bool { return g.id == id }); i >= 0 {
+		return u[i]
+	}
+	return nil
+}
+
+// put adds a group, or replaces the one with its id.
+func (u *userGroups) put(s *State, at Stamp, g userGroup, out *Outcome) {
+	g.changed = at.Index
+	g.updated = at.Date
+	u.remove(s, &g, out)
+	*u = insert(*u, &g, g.key, compareUserGroup)
+}
+
+func (u *userGroups) remove(s *State, g *userGroup, out *Outcome) {
+	*u = slices.DeleteFunc(*u, func(other *userGroup) bool { return other.id == g.id })
+	s.touchRow(userGroupTable, rowKey{uint64(g.id)})
+	out.UserGroupsChanged = true
+}
+
+// of returns the groups that have an account as a member or a manager.
+func (u userGroups) of(a *account) []*userGroup {
+	return slices.DeleteFunc(slices.Clone(u), func(g *userGroup) bool {
+		return !g.members.has(uint64(a.uid)) && !g.managers.has(uint64(a.uid))
+	})
+}
+
+// dismiss takes an account that leaves the team out of all groups.
+func (u *userGroups) dismiss(s *State, at Stamp, a *account, out *Outcome) {
+	for _, g := range u.of(a) {
+		u.put(s, at, g.keeping(func(uid UID) bool { return uid != a.uid }), out)
+	}
+}
+
+// keeping returns g with only some of its members and managers.
+func (g userGroup) keeping(keeps func(UID) bool) userGroup {
+	for _, set := range []*numberSet{&g.members, &g.managers} {
+		left := slices.DeleteFunc(sortedSet(set.list()), func(uid uint64) bool { return !keeps(UID(uid)) })
+		*set = setOf(left, len(left))
+	}
+	return g
+}
+
+// UserGroup is a user group as one account sees it.
+type UserGroup struct {
+	ID            UserGroupID
+	Name          string
+	Description   string
+	Members       []UserGroupMember // by name. A guest gets only those whom she sees, …
+	Managers      []UserGroupMember // … here too. Managers may change the members, as administrators always may
+	MembersManage bool              // and so may the members, except guests
+	MayChange     bool              // the viewer may
+
+	// Changed is the position of the last change, and Updated its date. Both are 0 for a guest: they would tell of hidden members.
+	Changed          uint64
+	Created, Updated int64
+}
+
+// UserGroupMember is a member or a manager of a user group.
+type UserGroupMember struct {
+	UID       UID
+	Name      string
+	Suspended bool
+}
+
+// UserGroups lists the user groups that an account sees, by name. A guest sees those in which she sees a member. No account has the
+// uid 0, which sees all.
+func (s *State) UserGroups(viewer UID) []UserGroup {
+	return slices.Collect(s.UserGroupsAfter(viewer, ""))
+}
+
+// UserGroupsAfter yields the UserGroups from behind a name on. The state must not change meanwhile.
+func (s *State) UserGroupsAfter(viewer UID, after string) func(yield func(UserGroup) bool) {
+	return func(yield func(UserGroup) bool) {
+		v := newUserGroupViewer(s, viewer)
+		for _, g := range following(s.userGroups, fold(after), compareUserGroup) {
+			if shown, sees := v.show(g); sees && !yield(shown) {
+				return
+			}
+		}
+	}
+}
+
+// FindUserGroup returns the one of UserGroups that has this id, or if that is 0 this name.
+func (s *State) FindUserGroup(viewer UID, id UserGroupID, name string) (UserGroup, bool) {
+	if g := s.userGroups.find(id, name); g != nil {
+		return newUserGroupViewer(s, viewer).show(g)
+	}
+	return UserGroup{}, false
+}
+
+// userGroupViewer shows user groups to one account.
+type userGroupViewer struct {
+	s       *State
+	account *account     // nil: an operator
+	sees    map[UID]bool // what is known so far, for a guest; nil for all others. Looked up only
+}
+
+func newUserGroupViewer(s *State, uid UID) userGroupViewer {
+	v := userGroupViewer{s: s, account: s.byUID(uid)}
+	if v.account != nil && v.account.isGuest() {
+		v.sees = map[UID]bool{}
+	}
+	return v
+}
+
+func (v userGroupViewer) show(g *userGroup) (shown UserGroup, sees bool) {
+	shown = UserGroup{
+		ID: g.id, Name: g.name, Description: g.description, Members: v.people(g.members.list()), Managers: v.people(g.managers.list()),
+		MembersManage: g.membersManage, MayChange: g.mayBeChangedBy(v.account), Created: g.created,
+	}
+	switch {
+	case v.sees == nil:
+		shown.Changed = g.changed
+		shown.Updated = g.updated
+	case len(shown.Members) == 0:
+		return UserGroup{}, false
+	}
+	return shown, true
+}
+
+// people returns those of some accounts whom the viewer sees, by name.
+func (v userGroupViewer) people(uids []uint64) (list []UserGroupMember) {
+	var seen []*account
+	for _, uid := range uids {
+		a := v.s.byUID(UID(uid))
+		if _, known := v.sees[a.uid]; v.sees != nil && !known {
+			v.sees[a.uid] = v.s.sees(v.account, a)
+		}
+		if v.sees == nil || v.sees[a.uid] {
+			seen = append(seen, a)
+		}
+	}
+	slices.SortFunc(seen, func(a, b *account) int { return compareKey(a, b.key) })
+	for _, a := range seen {
+		list = append(list, UserGroupMember{a.uid, a.name, a.suspended})
+	}
+	return list
+}
+
+func (g *userGroup) columns(c *columns) {
+	numberColumn(c, "id", &g.id)
+	c.text("name", &g.name)
+	c.text("description", &g.description)
+	c.blob("members", (*string)(&g.members))
+	c.blob("managers", (*string)(&g.managers))
+	c.flag("members_manage", &g.membersManage)
+	numberColumn(c, "changed", &g.changed)
+	numberColumn(c, "created", &g.created)
+	numberColumn(c, "updated", &g.updated)
+}
+
+var userGroupTable = &row.Table{Name: "user_group", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(userGroup))}
+
+var userGroupState = &table{
+	Table: userGroupTable, check: checkUserGroups, loadRow: loadUserGroup, salvage: salvagedAt(Everyday, loadUserGroup),
+	forget: func(s *State, d deletion) { s.userGroups.dismiss(s, d.at, d.account, d.out) },
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if g := s.userGroups.find(UserGroupID(key[0]), ""); g != nil {
+			return rowOf(userGroupTable, g), true
+		}
+		return row.Row{}, false
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, g := range s.userGroups {
+			each(rowOf(userGroupTable, g))
+		}
+	},
+}
+
+// loadUserGroup leaves out the people who have no living account, so a salvaged group keeps the others. Load notices that, because
+// the row then differs.
+func loadUserGroup(s *State, values []row.Value) error {
+	var g userGroup
+	readRow(values, &g)
+	g.key = fold(g.name)
+	g = g.keeping(func(uid UID) bool { return s.byUID(uid).isLiving() })
+	if values[0].Int < 1 || s.isTaken(g.name) || g.refuseName(s) != OK || g.refuseDescription().Code != OK {
+		return fmt.Errorf("user group %d cannot have the name %q, or its description", values[0].Int, g.name)
+	}
+	s.userGroups = insert(s.userGroups, &g, g.key, compareUserGroup)
+	return nil
+}
+
+func checkUserGroups(s *State) error {
+	for _, g := range s.userGroups {
+		if s.names[g.key] != nil {
+			return fmt.Errorf("user group %d has the name of an account, %s", g.id, g.name)
+		}
+		if *g != g.keeping(func(uid UID) bool { return s.byUID(uid).isLiving() }) {
+			return fmt.Errorf("user group %d has somebody without a living account", g.id)
+		}
+	}
+	return nil
+}
