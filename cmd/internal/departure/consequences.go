@@ -49,6 +49,9 @@ func Consequences(b *chat.Belongings, change Change, command Speller) (lines []s
 	say(change >= Suspension && ownerless(b) != "", "these rooms have no other owner: %s. To appoint one: parley room role ROOM NAME owner", ownerless(b))
 	say(len(b.Bots) > 0, "%s got the tokens of these bots, and can go on reading and writing with them: %s. To end one: %s",
 		b.Name, list(b.Bots), command("bot revoke NAME"))
+	say(change == Suspension && len(b.UserGroups) > 0, "%s stays in these user groups, but reads no mention of them: %s",
+		b.Name, list(b.UserGroups))
+	say(change >= Deletion && len(b.UserGroups) > 0, "these user groups go on without %s: %s", b.Name, list(b.UserGroups))
 	say(len(b.Invites) > 0, "this ends %s that %s has made", overview.Count(len(b.Invites), "invite"), b.Name)
 	say(b.ResetLinks > 0, "this ends %s that %s has made", overview.Count(b.ResetLinks, "reset link"), b.Name)
 	say(change >= Deletion && b.Groups > 0, "this closes %s with %s; the others can still read them", overview.Count(b.Groups, "group"), b.Name)

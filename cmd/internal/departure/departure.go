@@ -18,6 +18,7 @@ import (
 const Help = `Show what NAME leaves behind, ask, and then do all of this in one step:
 
   account   It is suspended, and is no administrator any more. Its devices, invites and reset links end.
+            It leaves its user groups.
   rooms     If NAME is the only owner, the person of --to becomes one, but only where they are a member.
             Administrators manage the other rooms. Nobody is added to a room.
   webhooks  They go to that person, and keep their URLs.
@@ -91,6 +92,9 @@ func Plan(b *chat.Belongings, c chat.Offboard) []string {
 	}
 	for _, name := range b.OtherBots {
 		add("bot", name, "keeps its token; it is not known who got that")
+	}
+	for _, name := range b.UserGroups {
+		add("user group", name, "goes on without "+b.Name)
 	}
 	for _, v := range b.Invites {
 		add("invite", v.Hash.ID(), "ends, with "+overview.Count(v.Uses, "use")+" left")

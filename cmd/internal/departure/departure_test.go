@@ -53,3 +53,18 @@ func TestWebhooksOfBotsAreNamed(t *testing.T) {
 		}
 	}
 }
+
+// Whoever suspends, offboards or deletes somebody learns which user groups lose them.
+func TestUserGroupsAreNamed(t *testing.T) {
+	b := &chat.Belongings{Name: "lea", UserGroups: []string{"oncall"}}
+	spell := func(words string) string { return words }
+	for want, lines := range map[string][]string{
+		"goes on without lea":                         Plan(b, chat.Offboard{}),
+		"but reads no mention of them: oncall":        Consequences(b, Suspension, spell),
+		"these user groups go on without lea: oncall": Consequences(b, Erasure, spell),
+	} {
+		if got := strings.Join(lines, "\n"); !strings.Contains(got, want) {
+			t.Errorf("%q is missing from:\n%s", want, got)
+		}
+	}
+}
