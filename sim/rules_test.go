@@ -141,6 +141,9 @@ var wantedRefusals = map[string][]chat.Code{
 	"RematchImport": {chat.NoSuchUser, chat.NotAllowed},
 	"FinishImport":  {chat.NoSuchRoom, chat.NameTaken, chat.Empty, chat.BadGroup},
 
+	"ChangeUserGroup": {chat.NotAdmin, chat.NotAllowed, chat.NoSuchUserGroup, chat.BadName, chat.NameTaken, chat.TooLarge, chat.BadText,
+		chat.NoSuchUser},
+
 	"Signup":        {chat.FactorNeeded, chat.CompanySignIn},
 	"Login":         {chat.CodeNeeded, chat.FactorNeeded, chat.BadCode, chat.CodeUsed, chat.BadProof},
 	"UseReset":      {chat.CodeNeeded},
@@ -175,7 +178,7 @@ func unmet(met map[string]int) []string {
 		"repeated post answered as the first", coverage.RoomImported, coverage.GroupImported, coverage.DirectImported} {
 		wanted = append(wanted, string(mark))
 	}
-	for _, mark := range coverage.SignInMarks() {
+	for _, mark := range append(coverage.SignInMarks(), coverage.UserGroupMarks()...) {
 		wanted = append(wanted, string(mark))
 	}
 	return slices.DeleteFunc(wanted, func(what string) bool { return met[what] > 0 })

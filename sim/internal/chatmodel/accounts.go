@@ -142,7 +142,7 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 		return refusal(chat.DeviceInUse)
 	case !isName(c.Name):
 		return refusal(chat.BadName)
-	case m.Named(c.Name, Now) != nil:
+	case m.isTaken(c.Name):
 		return refusal(chat.NameTaken)
 	}
 	if r := m.refuseEntry(e, &Account{guest: past[bool]{{0, invited && v.guest}}}); r.Code != chat.OK {
@@ -262,6 +262,7 @@ func (m *Model) deleteAccount(a *Account) chat.Result {
 	m.closeDevices(a, nil, chat.AccountDeleted)
 	m.setToken(a.program, chat.InviteHash{})
 	m.endHooks(func(p *Program) bool { return p.Maker() == a && a.Suspended })
+	m.leaveUserGroups(a)
 	a.until = m.at.Index
 	a.deletedOn = m.at.Date
 	for _, v := range a.directs {

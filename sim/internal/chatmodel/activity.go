@@ -240,7 +240,8 @@ func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
 		}
 	}
 	s.follow(by, r.Seq)
-	for _, a := range when(!s.in.IsDirect(), s.in.namedBy(by, c.Body, m.at.Level)) {
+	called := append(s.in.namedBy(by, c.Body, m.at.Level), s.in.followersThrough(m.want.message.mentionsAt(m.at.Index).groups, by)...)
+	for _, a := range when(!s.in.IsDirect(), called) {
 		s.follow(a, r.Seq-1)
 	}
 	s.followers = slices.DeleteFunc(s.followers, func(f follower) bool {
@@ -257,7 +258,11 @@ func (m *Model) firstFollowers(e *Entry, root *subject) []*Account {
 		return []*Account{m.Account(v.pair()[0]), m.Account(v.pair()[1])}
 	}
 	author := m.Account(root.msg.Author) // nil for a warning
-	return append(when(author != nil, []*Account{author}), m.namedByRoot(e, root)...)
+	list := append(when(author != nil, []*Account{author}), m.namedByRoot(e, root)...)
+	if author.Erased(Now) {
+		return list
+	}
+	return append(list, root.in.followersThrough(m.groupsRead(root.msg, root.msg.versions()), author)...)
 }
 
 // namedByRoot lists whom the newest text of a root names that the leader can have read. If that was overwritten, it

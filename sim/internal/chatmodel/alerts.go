@@ -142,7 +142,9 @@ func (alert *Alert) isRead() bool {
 // isMentioned says that the present text of a message addresses the member. A warning of the servers does.
 func (member *Membership) isMentioned(msg *Message, level uint8) bool {
 	if member.In.IsDirect() {
-		return slices.Contains(mentioned(prose(msg.At(Now).Body), level), member.Account.key)
+		text := msg.At(Now)
+		isInGroup := reaches(msg.mentionsAt(max(text.Index, text.Edited)).groups, member.Account)
+		return isInGroup || slices.Contains(mentioned(prose(text.Body), level), member.Account.key)
 	}
 	return msg.Author == 0 || slices.Contains(member.mentions, msg.Seq)
 }

@@ -28,6 +28,7 @@ type answer struct {
 	factors  *chat.FactorList
 
 	belongings *chat.Belongings
+	userGroups *replica.UserGroupList
 }
 
 type identity struct {
@@ -64,6 +65,8 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 		return m.history(a, q, pos, nil), true
 	case replica.ListPeople:
 		return answer{people: m.listPeople(a, q, pos)}, true
+	case replica.ListUserGroups:
+		return answer{userGroups: m.listUserGroups(a, q, pos)}, true
 	case replica.ListChoices:
 		return answer{choices: &replica.ChoiceList{List: a.choicesAt(pos)}}, true
 	case replica.ListMessages:
@@ -428,7 +431,7 @@ func (m *Model) hit(a *Account, v *Conversation, msg chat.Message, at moment) re
 }
 
 func sameHit(a, b replica.Hit) bool {
-	return a.In == b.In && a.Author == b.Author && sameMessage(a.Message, b.Message)
+	return a.In == b.In && a.Author == b.Author && sameMessage(withoutMention(a.Message), b.Message)
 }
 
 // MessageOf gives the message that an entry has made, or nil.

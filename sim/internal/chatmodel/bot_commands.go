@@ -38,6 +38,8 @@ func mayBeCarried(cmd chat.Command, level uint8) bool {
 		return true
 	case chat.Pin:
 		return level >= chat.Continuity
+	case chat.ChangeUserGroup:
+		return level >= chat.Everyday
 	case chat.ChangeRoom:
 		later := []chat.RoomOp{chat.CreateRoom, chat.SetTopic, chat.ArchiveRoom, chat.LeaveRoom, chat.InviteMember}
 		return c.Op == chat.JoinRoom || (level >= chat.Continuity && slices.Contains(later, c.Op))
@@ -80,7 +82,7 @@ func (s *Server) answerToToken(c Call, r *replica.Reply) {
 	want := chat.Code(session.NoSession)
 	switch c.Query.(type) {
 	case replica.History, replica.ListConversations, replica.ListRooms, replica.ListMembers, replica.ListPeople,
-		replica.FindAttachments:
+		replica.FindAttachments, replica.ListUserGroups:
 		switch p := m.Holder(token, pos); {
 		case p == nil || p.Room != nil:
 			want = chat.NoSuchHook

@@ -75,6 +75,9 @@ type Message struct {
 	unpruned string   // the last of these when an erased account took something from the activity
 	swept    uint64   // the entry of the sweep that took all its texts
 	hidden   uint64   // how many messages up to this one are shown only in threads
+
+	mentioned    []*mentionedText
+	mentionsLost bool // a fault has taken the row of these from some server's disk
 }
 
 // Edit is an edit, or with an empty Body the loss of the text.
@@ -338,7 +341,8 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 	r.Members = v.pair()
 	r.Sent = to.leaseHolder() != nil
 	r.Recreated = when(r.Seq == 1, cmp.Or(to.recreated, by.recreated))
-	return r
+	m.mentionPartner(v, by, m.want.message)
+	return m.withUnreached(r)
 }
 
 // revise edits a message, or takes it back. The leader has read it as evidence.
@@ -395,10 +399,12 @@ func (m *Model) rewrite(e *Entry, msg *Message, edit Edit) chat.Result {
 	}
 	if !v.IsDirect() && (unsend || m.at.Level >= chat.Teams) {
 		m.countMentions(v, by, msg, nil)
+	} else if v.IsDirect() && !unsend {
+		m.mentionPartner(v, by, msg)
 	}
 	if unsend && m.removeFiles(func(f *File) bool { return f.Message == msg }) > 0 {
 		m.observer.Met(coverage.FileTakenBack)
 	}
 	m.tellEdit(v, by, msg)
-	return chat.Result{Conversation: v.ID, Seq: msg.Seq, Date: m.at.Date}
+	return m.withUnreached(chat.Result{Conversation: v.ID, Seq: msg.Seq, Date: m.at.Date})
 }

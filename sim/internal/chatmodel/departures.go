@@ -95,6 +95,7 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 		a.refused = strings.Split(lower(c.Refuse), ",")
 	}
 	m.dismissFromWarningRooms()
+	m.leaveUserGroups(a)
 	m.want.action = "offboarded " + c.Name
 	return chat.Result{UID: a.UID}
 }
@@ -169,6 +170,7 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) an
 		b.Devices = append(b.Devices, chat.Device{ID: d.ID})
 	}
 	b.Reports = count(m.reports, func(r *report) bool { return admin && r.has(pos) && (r.by == a || r.of.Author == a.UID) })
+	b.UserGroups = m.userGroupsOf(a, by, pos)
 	return answer{belongings: b}
 }
 

@@ -166,7 +166,11 @@ func (s *Server) reportsDifference(q replica.ListReports, got *replica.ReportLis
 	if more {
 		next = page[len(page)-1].since
 	}
-	same := func(a, b replica.Report) bool { a.Message.Files = nil; return a == b }
+	same := func(a, b replica.Report) bool {
+		a.Message = withoutMention(a.Message)
+		a.Message.Files = nil
+		return a == b
+	}
 	for i := range got.Reports {
 		s.showsFiles(&got.Reports[i].Message, m.MessageOf(got.Reports[i].Message.Index))
 	}

@@ -129,7 +129,7 @@ func (m *Model) importAccount(c chat.ImportAccount) chat.Result {
 		a = m.addAuthor(c.Name)
 	case c.Role == chat.AsLabel:
 		a = m.markProgram(m.addAuthor(c.Name), chat.InviteHash{}).Account
-	case a != nil:
+	case m.isTaken(c.Name):
 		return refusal(chat.NameTaken)
 	default:
 		a = m.addImported(c)

@@ -181,6 +181,9 @@ type loss struct {
 // Lost says that a server lacks a row that lists a message, as of the present step. A list, or either end of a page of a thread, may then
 // lack that message.
 func (s *Server) Lost(table string, owner, entry uint64) {
+	if msg := s.model.MessageOf(entry); msg != nil && table == "mentioned" {
+		msg.mentionsLost = true
+	}
 	s.losses = slices.DeleteFunc(s.losses, func(l loss) bool { return l == loss{table, owner, entry, l.until} })
 	s.losses = append(s.losses, loss{table, owner, entry, s.applied})
 }

@@ -54,12 +54,14 @@ type Model struct {
 	provider      chat.Provider
 	issuer        past[string]
 	hasRules      past[bool] // the provider admits only some domains or groups
+	userGroups    []*UserGroup
 
 	entries []*entry // by index, from 1; nil: it has no command
 
 	// While an entry is applied:
-	at   chat.Stamp
-	want outcome
+	at       chat.Stamp
+	evidence *chat.Evidence
+	want     outcome
 }
 
 // An Observer hears what the model finds.
@@ -120,6 +122,10 @@ type entry struct {
 
 	device chat.DeviceID   // that gave it
 	invite chat.InviteHash // that came with it
+
+	regroups  bool           // it changes a user group
+	mentioned *mentionedText // whom its text mentions; nil: readers are not told
+	unreached []string       // the members of that text's user groups of whom its writer is told
 }
 
 // counter names the unread count of an account in a conversation.
@@ -146,6 +152,7 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	w := &m.want
 	given := &entry{command: e.Command, term: e.Term, time: e.Time, level: e.Level, device: e.Device, invite: e.Evidence.Invite}
 	m.at = e.Stamp
+	m.evidence = &e.Evidence
 	*w = outcome{given, w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0], w.files[:0], "", "", false}
 	m.entries = append(append(m.entries, make([]*entry, int(e.Index)-1-len(m.entries))...), w.entry)
 	open := m.warnings
@@ -168,6 +175,7 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 		a.ownsNothing.set(e.Index, a.Suspended && m.Level() >= chat.Upkeep)
 	}
 	m.compare(got)
+	m.compareMentions(got)
 	m.compareFiles(got)
 	m.compareActivity(e, got.Activity)
 	m.compareAction(e, got)
@@ -306,6 +314,8 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.configureRoom(by, c)
 	case chat.SetRoomOption:
 		return m.setRoomOption(by, c)
+	case chat.ChangeUserGroup:
+		return m.changeUserGroup(by, c)
 	case chat.SetChoice:
 		return m.setChoice(by, c)
 	case chat.Block:

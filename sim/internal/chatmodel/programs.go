@@ -217,7 +217,7 @@ func (m *Model) createBot(c chat.CreateBot) chat.Result {
 		return refusal(chat.BadName)
 	case holder != nil && holder.Account == bearer:
 		return chat.Result{UID: bearer.UID}
-	case bearer != nil:
+	case m.isTaken(c.Name):
 		return refusal(chat.NameTaken)
 	case !m.isFreeToken(c.Hash):
 		return refusal(chat.BadToken)
@@ -301,7 +301,7 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 // PostResult is that of a post that is stored, and of all its repeats.
 func (m *Model) PostResult(msg *Message) chat.Result {
 	r := chat.Result{UID: msg.Author, Conversation: msg.Conversation, Seq: msg.Seq}
-	if v := m.Conversation(msg.Conversation); v.IsDirect() {
+	if v := m.Conversation(msg.Conversation); v != nil && v.IsDirect() {
 		r.Members = v.pair()
 	}
 	return r

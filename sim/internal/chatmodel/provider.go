@@ -195,7 +195,7 @@ func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
 
 func (m *Model) addNewcomer(wish string, v *invite) *Account {
 	name := wish
-	for n := 2; m.Named(name, Now) != nil; n++ {
+	for n := 2; m.isTaken(name); n++ {
 		name = fmt.Sprint(wish, n)
 	}
 	m.observer.Met(coverage.JoinedByProvider)

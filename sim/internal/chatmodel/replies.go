@@ -147,6 +147,7 @@ func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 	} else if diff := s.difference(d, c, r, &want); diff != nil {
 		wrong("shows an account something else than it may see", diff.got, diff.want)
 	}
+	s.tellsMentionsIn(d.Account, r)
 }
 
 // A difference is the first thing in which an answer is wrong.
@@ -220,7 +221,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		(r.Notify != nil) != (granted && asks[replica.ShowNotify](c)), (r.Page == nil) != (want.page == nil), (r.Thread == nil) != (want.thread == nil),
 		(r.Erased != nil) != (granted && asks[replica.ListErased](c)), (r.Reports != nil) != (granted && asks[replica.ListReports](c)),
 		(r.Actions != nil) != (granted && asks[replica.ListActions](c)), r.Preview != nil, (r.Hooks == nil) != (want.hooks == nil),
-		(r.Factors == nil) != (want.factors == nil),
+		(r.Factors == nil) != (want.factors == nil), (r.UserGroups == nil) != (want.userGroups == nil),
 		(r.Listing == nil) != (want.listing == nil), (r.Belongings == nil) != (want.belongings == nil), (r.Identity == nil) != (want.identity == nil):
 		return &difference{"another kind of answer", "the one that belongs to the query"}
 	case r.Page != nil:
@@ -235,6 +236,8 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 			listsDiffer(r.Listing.OldNames, want.listing.OldNames, func(name *string) string { return "the old name " + *name }))
 	case r.Factors != nil:
 		return contentsDiffer(r.Factors, want.factors)
+	case r.UserGroups != nil:
+		return userGroupsDifference(r.UserGroups, want.userGroups)
 	case r.Hooks != nil:
 		return listsDiffer(r.Hooks.Hooks, want.hooks.Hooks, fields)
 	case r.Choices != nil:
@@ -293,7 +296,7 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 		x.Activity = nil
 		x.Files = nil
 		x.RemovedBy = y.RemovedBy
-		return x == y
+		return withoutMention(x) == y
 	}
 	if diff := cmp.Or(listsDifferBy(sameText, t.Messages, want.Messages, m.messageText), differ(headOf(t), headOf(want), fields)); diff != nil {
 		return diff

@@ -111,7 +111,7 @@ func (m *Model) sendToRoom(e *Entry, by *Account, v *Conversation, c chat.Send) 
 	}
 	r := m.post(v, by, chat.Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
 	m.countMentions(v, by, m.want.message, m.quotedAuthor(e, v.Member(by, Now), c))
-	return r
+	return m.withUnreached(r)
 }
 
 // quotedAuthor is whom a quoted reply mentions, or nil. The leader must have read the quoted message.

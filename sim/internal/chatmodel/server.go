@@ -245,6 +245,7 @@ func (s *Server) goesOn(f *subscription) {
 	s.toldActivities(f)
 	s.toldNotifyChanges(f)
 	s.toldErasures(f)
+	s.toldUserGroups(f)
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Reads; pos++ {
 		for _, c := range cmp.Or(s.model.entry(pos), &entry{}).changed {
 			tells := func(p *replica.Push) bool {
@@ -276,6 +277,12 @@ func (s *Server) pushed(p *replica.Push) {
 	if p.NotifyChanged {
 		if !f.Live {
 			s.wrongFeed(f, "tells a device of its settings for notifications unasked", pos, "a push", "nothing")
+		}
+		return
+	}
+	if p.UserGroupsChanged {
+		if !m.hearsOfUserGroups(f, pos) {
+			s.wrongFeed(f, "tells a device of user groups when that is not due", pos, "a push", "nothing")
 		}
 		return
 	}
@@ -311,6 +318,8 @@ func (s *Server) pushed(p *replica.Push) {
 	got := shownBy(p)
 	s.showsFiles(&got.message, when(p.Event.Conversation != 0, m.MessageOf(got.message.Index))) // a substitute has none
 	got.message.Files = nil
+	s.tellsMention(ofFeed, a, &got.message)
+	got.message = withoutMention(got.message)
 	if diff := s.atSomeMoment(e.Index, func(at moment) *difference { return differ(got, s.shown(f, e, at), m.shownText) }); diff != nil {
 		m.broken(ofFeed, s.name+" shows an account another event or text than it may see", "entry", m.entryText(e.Index),
 			"feed", m.feedText(a.UID), "since", m.sinceText(e, s.applied), "got", diff.got, "expected", diff.want)

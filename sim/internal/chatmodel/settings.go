@@ -205,7 +205,7 @@ func (m *Model) spend(spent *writingDay, cost int64, cmd chat.Command, run func(
 	return r
 }
 
-// reachedMembers is the size of the room in which a command has written @here, @channel or @everyone, or 0.
+// reachedMembers is the size of the room in which a command has written @here, @channel, @everyone or the name of a user group, or 0.
 func (m *Model) reachedMembers(cmd chat.Command, r chat.Result) int {
 	text := ""
 	switch c := cmd.(type) {
@@ -216,10 +216,8 @@ func (m *Model) reachedMembers(cmd chat.Command, r chat.Result) int {
 	case chat.Post:
 		text = c.Body
 	}
-	reaches := slices.ContainsFunc(mentioned(prose(text), m.Level()), func(name string) bool {
-		return name == "here" || name == "channel" || name == "everyone"
-	})
-	if v := m.Conversation(r.Conversation); reaches && !v.IsDirect() {
+	ofMany := slices.ContainsFunc(mentioned(prose(text), m.Level()), reachesMany) || (m.want.mentioned != nil && m.want.mentioned.groups != nil)
+	if v := m.Conversation(r.Conversation); ofMany && !v.IsDirect() {
 		return len(v.Members)
 	}
 	return 0
@@ -238,6 +236,8 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 		text = hookNotice + c.Name
 	case chat.ReportMessage:
 		text = c.Reason
+	case chat.ChangeUserGroup:
+		text = c.Description + c.People
 	case chat.React:
 		text = when(!c.Remove, c.Emoji)
 	case chat.SetRoomOption:

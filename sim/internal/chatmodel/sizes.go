@@ -33,5 +33,8 @@ func withDefaults(z chat.Sizes) chat.Sizes {
 		Reports:       cmp.Or(z.Reports, 1000),
 		Warnings:      cmp.Or(z.Warnings, 100),
 		WaitingFiles:  cmp.Or(z.WaitingFiles, 100),
+
+		UserGroups:       cmp.Or(z.UserGroups, 1000),
+		UserGroupMembers: cmp.Or(z.UserGroupMembers, 1000),
 	}
 }

@@ -185,10 +185,11 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 	everybody := says("channel") || says("everyone")
 	here := says("here") && !everybody
 	keeps := body != "" && (here || (msg.ReplyTo != 0 && msg.Placement == chat.InConversation))
-	var gained, stayed, lost []*Account
+	groups := m.groupsIn(v, by, msg)
+	var gained, stayed, lost, quotedOnly []*Account
 	for _, member := range v.Members {
 		a := member.Account
-		byText := everybody || (here && a.leaseHolder() != nil) || slices.Contains(names, a.key)
+		byText := everybody || (here && a.leaseHolder() != nil) || slices.Contains(names, a.key) || reaches(groups, a)
 		named := a != by && (a == quoted || byText)
 		if here && !named && a != by {
 			m.observer.Met(coverage.AbsentSpared)
@@ -204,6 +205,7 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 				gained = append(gained, a)
 			} else {
 				m.listMention(a, msg, true, false)
+				quotedOnly = append(quotedOnly, a)
 			}
 		case counted:
 			stayed = append(stayed, a)
@@ -216,6 +218,7 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 	if len(gained)+len(lost) > 0 {
 		m.relist(v, msg, gained, stayed, lost)
 	}
+	m.tellMentioned(v, msg, slices.Concat(gained, stayed, quotedOnly), groups)
 }
 
 // mentioned lists the names behind an '@' that is not inside a word. Punctuation at the end may belong to the name or to the sentence.

@@ -226,7 +226,7 @@ func (m *Model) resultText(r chat.Result) string {
 		when(r.Conversation != 0, "in "+m.conversationText(r.Conversation)), unlessZero("between %d", r.Members), unlessZero("number %d", r.Seq),
 		unlessZero("date %d", r.Date), unlessZero("chain %x", r.Chain), when(r.Sent, "sent"), unlessZero("name deleted at %d", r.Recreated),
 		unlessZero("epoch %d", r.Epoch), unlessZero("cursor %d", r.Cursor), unlessZero("%d queued", r.Queued), unlessZero("since %d", r.Since),
-		unlessZero("%d discarded", r.Discarded))
+		unlessZero("%d discarded", r.Discarded), unlessZero("%d not reached", r.UnreachedCount), unlessZero("namely %s", r.Unreached))
 }
 
 func endText(why chat.EndReason, by string) string {

@@ -44,7 +44,7 @@ func (k *Checks) tellLosses(s *view.Server) {
 			message := len(r.Values) - 1
 			if r.Table.Name == "shared_mention" {
 				message = 1
-			} else if r.Table.Name == "message_layout" {
+			} else if r.Table.Name == "message_layout" || r.Table.Name == "mentioned" {
 				message = 2
 			}
 			k.watch(s).Lost(r.Table.Name, uint64(uint32(r.Values[0].Int)), uint64(uint32(r.Values[message].Int)))

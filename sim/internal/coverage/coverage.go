@@ -14,7 +14,8 @@ import (
 // Marks returns the marks of this package. Features and checkers list further ones themselves.
 func Marks() []plan.Mark {
 	return slices.Concat(accountMarks, clientMarks, conversationMarks, diskMarks, electionMarks, erasureMarks, feedMarks, fileMarks, liveMarks, logMarks,
-		memberMarks, momentMarks, networkMarks, notificationMarks, programMarks, readMarks, roomMarks, sessionMarks, snapshotMarks, SignInMarks())
+		memberMarks, momentMarks, networkMarks, notificationMarks, programMarks, readMarks, roomMarks, sessionMarks, snapshotMarks, SignInMarks(),
+		UserGroupMarks())
 }
 
 // IsRare says that a sweep of ten thousand seeds may miss a mark.
@@ -25,6 +26,7 @@ func IsRare(m plan.Mark) bool {
 		SnapshotCuts, SnapshotHalf, SnapshotSpoiled, StoppedForDamage, VoteRepeated,
 		DoubtTooLong, SpareTookOver,
 		AddressRefused, AdmissionAnnounced, DemotedDismissed, LinkMoved, LeaverRefused, WarningsRepeated, // TestRules demands these
+		GroupLeft, GroupNameSpared, GroupMemberHidden, // and these
 	}, m)
 }
 

@@ -349,6 +349,8 @@ func Query(q replica.Query) string {
 		return fmt.Sprintf("preview an erasure of %q", q.Name)
 	case replica.PreviewForOperator:
 		return "an operator: " + Query(q.PreviewErasure)
+	case replica.ListUserGroups:
+		return "list the user groups"
 	case replica.ListChoices:
 		return "list its choices"
 	case replica.ListReports:

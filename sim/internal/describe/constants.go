@@ -33,6 +33,12 @@ func constantNames(t reflect.Type) []string {
 	case reflect.TypeFor[chat.BotOption]():
 		return []string{chat.BotRepeatWindow: "repeat window", chat.BotBacklog: "backlog", chat.BotEditEvents: "edit events",
 			chat.BotLegacyAPI: "legacy API", chat.BotEvents: "events", chat.BotRetryForever: "retry forever"}
+	case reflect.TypeFor[chat.UserGroupOp]():
+		return []string{chat.CreateUserGroup: "create", chat.RenameUserGroup: "rename", chat.DescribeUserGroup: "describe",
+			chat.DeleteUserGroup: "delete", chat.SetUserGroupManagers: "set managers", chat.AddToUserGroup: "add",
+			chat.RemoveFromUserGroup: "remove", chat.SetUserGroupMembers: "set members"}
+	case reflect.TypeFor[chat.Mention]():
+		return []string{chat.MentionUntold: "untold", chat.NotMentioned: "not mentioned", chat.Mentioned: "mentioned"}
 	case reflect.TypeFor[chat.Reach]():
 		return []string{chat.ReachesNamed: "named", chat.ReachesOnline: "online", chat.ReachesEveryone: "everyone"}
 	case reflect.TypeFor[chat.NotifyLevel]():

@@ -184,6 +184,9 @@ func Push(p *replica.Push) string {
 	if p.Erased {
 		return "something was erased"
 	}
+	if p.UserGroupsChanged {
+		return "a user group has changed"
+	}
 	if p.NotifyChanged {
 		return "the settings for notifications have changed"
 	}

@@ -67,6 +67,7 @@ func Features() []world.Feature {
 		world.Stalls(),
 		world.OldValues(),
 		world.Focuses(),
+		userGroupsFeature(),
 		sizesFeature(),
 		world.Upgrades(),
 		world.UnevenOutages(),

@@ -1,0 +1,211 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+)
+
+// Whom the names of user groups reach, and what each reader is told of a message, by core/chat/rules/user-groups.md. No text of a
+// world names 20 groups.
+
+// mentionedText is whom one text of a message mentions.
+type mentionedText struct {
+	written  uint64
+	accounts []*Account
+	groups   []groupMention
+	stored   string // core's bytes of the groups, by which the model knows what the leader has read
+}
+
+// groupMention is the name of a user group in a text, and whom it has reached.
+type groupMention struct {
+	name    string
+	reached []*Account
+}
+
+func reaches(groups []groupMention, a *Account) bool {
+	return slices.ContainsFunc(groups, func(g groupMention) bool { return slices.Contains(g.reached, a) })
+}
+
+// mentionsAt returns whom the text of a position mentions. It is empty if readers are not told.
+func (msg *Message) mentionsAt(written uint64) *mentionedText {
+	return cmp.Or(first(msg.mentioned, func(t *mentionedText) bool { return t.written == written }), &mentionedText{})
+}
+
+// NamesUserGroup says that the message's present text mentions a user group.
+func (msg *Message) NamesUserGroup() bool {
+	return len(msg.mentionsAt(max(msg.Index, msg.At(Now).Edited)).groups) > 0
+}
+
+// namesIn lists the names behind an '@' in a text, from level Everyday on.
+func (m *Model) namesIn(text string) []string {
+	return slices.DeleteFunc(when(m.at.Level >= chat.Everyday, mentioned(prose(text), m.at.Level)), func(name string) bool {
+		return strings.TrimRight(name, punctuation) == ""
+	})
+}
+
+// groupsIn finds the user groups in a message's newest text, and notes whom they miss. A name keeps whom it has reached in the text
+// that the leader has read.
+func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []groupMention) {
+	names := m.namesIn(msg.At(Now).Body)
+	var earlier []groupMention
+	if versions := msg.versions(); len(versions) > 1 && len(names) > 0 {
+		earlier = m.groupsRead(msg, versions[:len(versions)-1])
+	}
+	var missed []*Account
+	for _, name := range names {
+		hasName := func(g groupMention) bool { return g.name == name }
+		switch kept, g := slices.IndexFunc(earlier, hasName), m.userGroup(name); {
+		case slices.ContainsFunc(groups, hasName):
+		case kept >= 0:
+			m.metIf(g == nil || g.state.changed() > msg.Index, coverage.GroupKeptByEdit)
+			groups = append(groups, earlier[kept])
+		case g != nil:
+			others := filter(g.state.now().members, func(a *Account) bool { return a != by })
+			groups = append(groups, groupMention{name, filter(others, func(a *Account) bool { return v.Member(a, Now) != nil })})
+			missed = append(missed, filter(others, func(a *Account) bool { return v.Member(a, Now) == nil || a.Suspended })...)
+		}
+	}
+	m.want.unreached = m.names(func(a *Account) bool { return slices.Contains(missed, a) && m.sees(by, a, Now) })
+	return groups
+}
+
+// groupsRead returns the user groups of the newest of some texts that the leader can have read. If that is not the last, it notes
+// from when on the leader could have known.
+func (m *Model) groupsRead(msg *Message, versions []Edit) []groupMention {
+	read := m.evidence.UserGroups
+	if read == "" && msg.mentionsLost {
+		return nil
+	}
+	for i, version := range slices.Backward(versions) {
+		if t := msg.mentionsAt(version.Index); t.stored == read {
+			if i+1 < len(versions) {
+				m.want.knowable = min(cmp.Or(m.want.knowable, Now), versions[i+1].Index)
+			}
+			return t.groups
+		}
+	}
+	m.broken(ofAccounts, "the leader gives an entry other user groups than its message has had", "entry", m.entryText(m.at.Index),
+		"message", m.messageText(&msg.Message), "got", fmt.Sprintf("%q", read))
+	return nil
+}
+
+// withUnreached adds to a result whom the entry's text does not reach.
+func (m *Model) withUnreached(r chat.Result) chat.Result {
+	names := m.want.unreached
+	m.metIf(len(names) > 0, coverage.UnreachedTold)
+	r.Unreached = strings.Join(names[:min(len(names), 20)], ",")
+	r.UnreachedCount = uint64(len(names))
+	return r
+}
+
+// tellMentioned notes whom a message's newest text mentions, if its readers are to be told.
+func (m *Model) tellMentioned(v *Conversation, msg *Message, accounts []*Account, groups []groupMention) {
+	body := msg.At(Now).Body
+	quotes := !v.IsDirect() && body != "" && msg.ReplyTo != 0 && msg.Placement == chat.InConversation
+	if m.at.Level < chat.Everyday || (!quotes && len(m.namesIn(body)) == 0) {
+		return
+	}
+	t := &mentionedText{written: m.at.Index, accounts: accounts}
+	for _, g := range groups {
+		t.groups = append(t.groups, groupMention{g.name, filter(g.reached, func(a *Account) bool { return slices.Contains(accounts, a) })})
+	}
+	msg.mentioned = append(msg.mentioned, t)
+	m.want.mentioned = t
+}
+
+// mentionPartner is countMentions for a direct conversation, in which nothing is counted.
+func (m *Model) mentionPartner(v *Conversation, by *Account, msg *Message) {
+	groups := m.groupsIn(v, by, msg)
+	p := v.Partner(by)
+	isMeant := slices.Contains(m.namesIn(msg.At(Now).Body), p.key) || reaches(groups, p)
+	hears := p != by && p.Lives() && !p.Blocks(by, Now)
+	m.tellMentioned(v, msg, when(isMeant && hears, []*Account{p}), groups)
+}
+
+// followersThrough lists the members whom some user groups make follow a thread.
+func (v *Conversation) followersThrough(groups []groupMention, author *Account) (list []*Account) {
+	for _, member := range v.Members {
+		if a := member.Account; reaches(groups, a) && !a.Blocks(author, Now) {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// toldTo returns what an account is to be told with this text.
+func (t *mentionedText) toldTo(a *Account) (chat.Mention, string) {
+	var names []string
+	for _, g := range t.groups {
+		if slices.Contains(g.reached, a) {
+			names = append(names, g.name)
+		}
+	}
+	switch {
+	case t.written == 0:
+		return chat.MentionUntold, ""
+	case slices.Contains(t.accounts, a):
+		return chat.Mentioned, strings.Join(names, ",")
+	}
+	return chat.NotMentioned, ""
+}
+
+func mentionText(mention chat.Mention, as string) string {
+	return [...]string{"nothing", "it does not mention the reader", "it mentions the reader"}[mention] + unlessZero(" as %q", as)
+}
+
+// compareMentions demands that an entry would tell each account the right thing, whether anybody reads the message or not.
+func (m *Model) compareMentions(got *chat.Outcome) {
+	want := cmp.Or(m.want.mentioned, &mentionedText{})
+	msg := cmp.Or(got.Message, got.Edited, &chat.Message{})
+	want.stored = got.Mentions.UserGroups()
+	for _, a := range when(got.Mentions != nil || m.want.mentioned != nil, m.accounts) {
+		if is, due := mentionText(got.Mentions.For(a.UID, msg)), mentionText(want.toldTo(a)); is != due {
+			m.broken(ofFeed, "an entry mentions others than it should", "entry", m.entryText(m.at.Index),
+				"reader", m.accountText(a.UID), "got", is, "expected", due)
+			return
+		}
+	}
+}
+
+// tellsMention demands that a reader is told exactly what holds for the text that it gets. Other comparisons use withoutMention.
+func (s *Server) tellsMention(checker string, a *Account, got *chat.Message) {
+	m := s.model
+	want := &mentionedText{}
+	said := when(got.Conversation != 0, m.MessageOf(got.Index)) // a substitute is no message
+	if said != nil && got.Body != chat.ReplacedBody {
+		want = said.mentionsAt(max(got.Index, got.Edited))
+	}
+	isLost := got.Mention == chat.MentionUntold && said != nil && said.mentionsLost
+	if is, due := mentionText(got.Mention, got.MentionedAs), mentionText(want.toldTo(a)); is != due && !isLost {
+		m.broken(checker, s.name+" tells a reader the wrong thing about a mention", "message", m.messageText(got),
+			"reader", m.accountText(a.UID), "got", is, "expected", due)
+	}
+	if g := m.userGroup(got.MentionedAs); g != nil && !slices.Contains(g.state.now().members, a) {
+		m.observer.Met(coverage.FormerMemberTold)
+	}
+}
+
+// tellsMentionsIn is tellsMention for the messages of a reply.
+func (s *Server) tellsMentionsIn(a *Account, r *replica.Reply) {
+	for _, msg := range cmp.Or(r.Thread, &replica.Thread{}).Messages {
+		s.tellsMention(ofAnswers, a, &msg)
+	}
+	for _, hit := range cmp.Or(r.Found, &replica.Found{}).Hits {
+		s.tellsMention(ofAnswers, a, &hit.Message)
+	}
+	for _, report := range cmp.Or(r.Reports, &replica.ReportList{}).Reports {
+		s.tellsMention(ofAnswers, a, &report.Message)
+	}
+}
+
+func withoutMention(msg chat.Message) chat.Message {
+	msg.Mention = chat.MentionUntold
+	msg.MentionedAs = ""
+	return msg
+}

@@ -1,0 +1,251 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+)
+
+// User groups, by core/chat/rules/user-groups.md. No world has 20 managers, or more groups than fit on a page.
+
+// UserGroup is one that exists or has existed.
+type UserGroup struct {
+	ID chat.UserGroupID
+
+	span
+	created int64
+	state   past[*groupState]
+}
+
+// groupState is a user group from one change to the next.
+type groupState struct {
+	name, description string
+	members, managers []*Account // by uid
+	membersManage     bool
+	updated           int64
+}
+
+// Name is the group's present or last one.
+func (g *UserGroup) Name() string { return g.state.now().name }
+
+// UserGroups lists those that exist at a position, by name.
+func (m *Model) UserGroups(pos uint64) []*UserGroup {
+	list := filter(m.userGroups, func(g *UserGroup) bool { return g.has(pos) })
+	slices.SortFunc(list, func(x, y *UserGroup) int {
+		return strings.Compare(lower(x.state.at(pos).name), lower(y.state.at(pos).name))
+	})
+	return list
+}
+
+func (m *Model) userGroup(name string) *UserGroup {
+	return first(m.userGroups, func(g *UserGroup) bool { return g.has(Now) && lower(g.Name()) == lower(name) })
+}
+
+// isTaken says that no new account can have a name.
+func (m *Model) isTaken(name string) bool {
+	m.metIf(m.userGroup(name) != nil, coverage.GroupNameSpared)
+	return m.Named(name, Now) != nil || m.userGroup(name) != nil
+}
+
+// MayChange says that an account may change the members at a position.
+func (g *UserGroup) MayChange(a *Account, pos uint64) bool {
+	s := g.state.at(pos)
+	isChosen := slices.Contains(s.managers, a) || (s.membersManage && slices.Contains(s.members, a))
+	return a.admin.at(pos) || (isChosen && !a.guest.at(pos))
+}
+
+// changeUserGroup is for an account, or with nil for an operator.
+func (m *Model) changeUserGroup(by *Account, c chat.ChangeUserGroup) chat.Result {
+	g := m.userGroup(c.Name)
+	if c.ID != 0 {
+		g = first(m.userGroups, func(g *UserGroup) bool { return g.ID == c.ID && g.has(Now) })
+	}
+	if c.Op == chat.CreateUserGroup {
+		g = &UserGroup{ID: chat.UserGroupID(m.at.Index), span: span{since: m.at.Index}, created: m.at.Date}
+		g.state.set(0, &groupState{})
+	}
+	ofMembers := c.Op == chat.AddToUserGroup || c.Op == chat.RemoveFromUserGroup || c.Op == chat.SetUserGroupMembers
+	switch {
+	case by != nil && !ofMembers && !by.Admin():
+		return refusal(chat.NotAdmin)
+	case by != nil && by.Guest():
+		return refusal(chat.NotAllowed)
+	case g == nil:
+		return refusal(chat.NoSuchUserGroup)
+	case by != nil && !g.MayChange(by, Now):
+		return refusal(chat.NotAllowed)
+	}
+	next, r := m.changedGroup(g, c)
+	switch {
+	case r.Code != chat.OK:
+		return r
+	case c.Op == chat.CreateUserGroup && len(m.UserGroups(Now)) >= m.sizes.UserGroups:
+		return chat.Result{Code: chat.TooManyUserGroups, Label: fmt.Sprint("user-groups=", m.sizes.UserGroups)}
+	case c.Op == chat.CreateUserGroup:
+		m.userGroups = append(m.userGroups, g)
+	}
+	old := g.state.now()
+	if c.Op == chat.DeleteUserGroup {
+		g.until = m.at.Index
+		m.want.regroups = true
+	} else {
+		m.keepGroup(g, next)
+	}
+	m.metIf(m.want.regroups && by != nil && !by.Admin(), coverage.GroupManaged)
+	m.want.action = when(m.want.regroups, actionOnGroup(c.Op, old.name, next.name))
+	return chat.Result{Seq: uint64(g.ID), Label: next.name}
+}
+
+func actionOnGroup(op chat.UserGroupOp, old, name string) string {
+	switch op {
+	case chat.CreateUserGroup:
+		return "made the user group " + name
+	case chat.RenameUserGroup:
+		return "renamed the user group " + old + " to " + name
+	case chat.DescribeUserGroup:
+		return "changed the description of the user group " + name
+	case chat.DeleteUserGroup:
+		return "deleted the user group " + name
+	case chat.SetUserGroupManagers:
+		return "set the managers of the user group " + name
+	}
+	return "changed the user group " + name + ": added "
+}
+
+// changedGroup returns what a command makes of a group, and the first thing that is wrong with that.
+func (m *Model) changedGroup(g *UserGroup, c chat.ChangeUserGroup) (groupState, chat.Result) {
+	s := *g.state.now()
+	people, unknown := m.accountsNamed(c.People)
+	switch c.Op {
+	case chat.CreateUserGroup:
+		s = groupState{name: c.Name, description: c.Description, members: people}
+	case chat.RenameUserGroup:
+		s.name = c.NewName
+	case chat.DescribeUserGroup:
+		s.description = c.Description
+	case chat.SetUserGroupManagers:
+		s.managers = people
+		s.membersManage = c.MembersManage
+	case chat.AddToUserGroup:
+		s.members = filter(m.accounts, func(a *Account) bool { return slices.Contains(s.members, a) || slices.Contains(people, a) })
+	case chat.RemoveFromUserGroup:
+		s.members = filter(s.members, func(a *Account) bool { return !slices.Contains(people, a) })
+	case chat.SetUserGroupMembers:
+		s.members = people
+	}
+	takesPeople := c.Op != chat.RenameUserGroup && c.Op != chat.DescribeUserGroup && c.Op != chat.DeleteUserGroup
+	isTaken := m.Named(s.name, Now) != nil || cmp.Or(m.userGroup(s.name), g) != g
+	var guest chat.Result
+	if a := first(people, (*Account).Guest); a != nil && c.Op == chat.SetUserGroupManagers {
+		guest = chat.Result{Code: chat.NotAllowed, Label: a.Name}
+	}
+	full := chat.Result{Code: chat.UserGroupFull, Label: fmt.Sprint("user-group-members=", m.sizes.UserGroupMembers)}
+	return s, cmp.Or(refusal(when(!isName(s.name) || reachesMany(lower(strings.TrimRight(s.name, punctuation))), chat.BadName)),
+		refusal(when(isTaken, chat.NameTaken)), refuseLine("description", s.description, 140), when(takesPeople, unknown), guest,
+		when(len(s.members) > m.sizes.UserGroupMembers, full))
+}
+
+func reachesMany(name string) bool { return name == "here" || name == "channel" || name == "everyone" }
+
+// accountsNamed returns the accounts of a list of short names, by uid, and a refusal if one has none.
+func (m *Model) accountsNamed(list string) (people []*Account, unknown chat.Result) {
+	names := when(list != "", strings.Split(list, ","))
+	if i := slices.IndexFunc(names, func(name string) bool { return m.Named(name, Now) == nil }); i >= 0 {
+		unknown = chat.Result{Code: chat.NoSuchUser, Label: names[i]}
+	}
+	return filter(m.accounts, func(a *Account) bool {
+		return a.Lives() && slices.ContainsFunc(names, func(name string) bool { return lower(name) == a.key })
+	}), unknown
+}
+
+// keepGroup gives a group its next state, if that differs.
+func (m *Model) keepGroup(g *UserGroup, next groupState) {
+	s := g.state.now()
+	samePeople := slices.Equal(s.members, next.members) && slices.Equal(s.managers, next.managers) && s.membersManage == next.membersManage
+	if !samePeople || s.name != next.name || s.description != next.description {
+		next.updated = m.at.Date
+		g.state.set(m.at.Index, &next)
+		m.want.regroups = true
+	}
+}
+
+// leaveUserGroups is for an account that is deleted or offboarded.
+func (m *Model) leaveUserGroups(a *Account) {
+	stays := func(other *Account) bool { return other != a }
+	for _, g := range m.UserGroups(Now) {
+		next := *g.state.now()
+		next.members = filter(next.members, stays)
+		next.managers = filter(next.managers, stays)
+		m.keepGroup(g, next)
+	}
+	m.metIf(m.want.regroups, coverage.GroupLeft)
+}
+
+// shownGroup returns a group as an account sees it at a position, or nil.
+func (m *Model) shownGroup(a *Account, g *UserGroup, pos uint64) *chat.UserGroup {
+	s := g.state.at(pos)
+	people := func(list []*Account) (seen []chat.UserGroupMember) {
+		for _, name := range m.names(func(o *Account) bool { return slices.Contains(list, o) && m.sees(a, o, pos) }) {
+			o := m.Named(name, pos)
+			seen = append(seen, chat.UserGroupMember{UID: o.UID, Name: o.Name, Suspended: o.suspended.at(pos)})
+		}
+		return seen
+	}
+	shown := &chat.UserGroup{ID: g.ID, Name: s.name, Description: s.description, Members: people(s.members), Managers: people(s.managers),
+		MembersManage: s.membersManage, MayChange: g.MayChange(a, pos), Created: g.created}
+	if a.guest.at(pos) {
+		m.metIf(len(shown.Members) < len(s.members), coverage.GroupMemberHidden)
+		return when(len(shown.Members) > 0, shown)
+	}
+	shown.Changed = g.state[slices.IndexFunc(g.state, func(v version[*groupState]) bool { return v.value == s })].since
+	shown.Updated = s.updated
+	return shown
+}
+
+func (m *Model) listUserGroups(a *Account, q replica.ListUserGroups, pos uint64) *replica.UserGroupList {
+	list := &replica.UserGroupList{}
+	for _, g := range m.UserGroups(pos) {
+		key := lower(g.state.at(pos).name)
+		isAsked := key == lower(q.Only) || (q.Only == "" && key > lower(q.After))
+		if shown := m.shownGroup(a, g, pos); shown != nil && isAsked {
+			list.List = append(list.List, *shown)
+		}
+	}
+	return list
+}
+
+// userGroupsOf names the groups among an account's belongings, as another sees them.
+func (m *Model) userGroupsOf(a, by *Account, pos uint64) (names []string) {
+	for _, g := range m.UserGroups(pos) {
+		s := g.state.at(pos)
+		if slices.Contains(slices.Concat(s.members, s.managers), a) && m.shownGroup(by, g, pos) != nil {
+			names = append(names, s.name)
+		}
+	}
+	return names
+}
+
+func userGroupsDifference(got, want *replica.UserGroupList) *difference {
+	same := func(a, b chat.UserGroup) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
+	return cmp.Or(listsDifferBy(same, got.List, want.List, fields), differ(got.More, want.More, moreText))
+}
+
+// hearsOfUserGroups says that a feed is to be told that the entry at a position has changed a user group.
+func (m *Model) hearsOfUserGroups(f *subscription, pos uint64) bool {
+	return f.Live && f.Level >= chat.Everyday && cmp.Or(m.entry(pos), &entry{}).regroups
+}
+
+// toldUserGroups demands that a feed has heard of all changes of the present step.
+func (s *Server) toldUserGroups(f *subscription) {
+	for pos := max(s.before, f.granted) + 1; pos <= s.applied; pos++ {
+		tells := func(p *replica.Push) bool { return p.UserGroupsChanged && uint64(p.Pos.Index) == pos }
+		if s.model.hearsOfUserGroups(f, pos) && !s.pushes(f, tells) {
+			s.wrongFeed(f, "does not tell a device that a user group has changed", pos, "nothing", "a push")
+		}
+	}
+}

@@ -1,0 +1,19 @@
+package coverage
+
+import "parley/sim/plan"
+
+// The marks of user groups.
+const (
+	GroupManaged      plan.Mark = "user group changed by somebody who is no administrator"
+	GroupLeft         plan.Mark = "user group loses somebody who departs"
+	GroupNameSpared   plan.Mark = "name of a user group is taken for an account"
+	GroupMemberHidden plan.Mark = "member of a user group hidden from a guest"
+	GroupKeptByEdit   plan.Mark = "edit keeps whom a changed user group has reached"
+	UnreachedTold     plan.Mark = "writer told whom a user group does not reach"
+	FormerMemberTold  plan.Mark = "former member of a user group reads its mention"
+)
+
+// UserGroupMarks returns the marks of user groups. Few worlds have a guest or a departure beside one, so TestRules demands them all.
+func UserGroupMarks() []plan.Mark {
+	return []plan.Mark{GroupManaged, GroupLeft, GroupNameSpared, GroupMemberHidden, GroupKeptByEdit, UnreachedTold, FormerMemberTold}
+}
