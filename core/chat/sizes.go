@@ -42,6 +42,9 @@ type Sizes struct {
 
 	LateAfterMs int `json:"late_after_ms,omitempty"` // the writer of a scheduled message is told if it is sent so much too late
 	FiredAtOnce int `json:"fired_at_once,omitempty"` // scheduled items that the leader has taken up, and not applied yet
+
+	UserGroups       int `json:"user_groups,omitempty"`
+	UserGroupMembers int `json:"user_group_members,omitempty"`
 }
 
 // sizeField ties a field of Sizes to its default.
@@ -84,6 +87,8 @@ func (z *Sizes) fields() []sizeField {
 		{"waiting_files", &z.WaitingFiles, maxWaitingFiles},
 		{"late_after_ms", &z.LateAfterMs, lateAfterMs},
 		{"fired_at_once", &z.FiredAtOnce, firedAtOnce},
+		{"user_groups", &z.UserGroups, MaxUserGroups},
+		{"user_group_members", &z.UserGroupMembers, MaxUserGroupMembers},
 	}
 }
 

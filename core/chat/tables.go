@@ -38,6 +38,7 @@ var tables = []*table{
 	botOptionState, deliveryState,
 	standingState,
 	scheduledState, confirmationState,
+	userGroupState, mentionedState,
 }
 
 // Tables lists the row kinds of the chat.

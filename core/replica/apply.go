@@ -37,6 +37,7 @@ func (m *Machine) apply(now time.Duration, e *raft.Entry, out *Output) {
 	m.door.activityChanged(m.outcome.Activity)
 	m.pushActivity(out)
 	m.scheduler.applied(m)
+	pushUserGroups(m, out)
 	m.files.applied(m)
 	m.notifier.applied(m, out)
 	m.erasure.applied(m, out)

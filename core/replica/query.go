@@ -26,6 +26,7 @@ var queries = []Query{
 	ListMessages{}, ListPeople{}, Typing{}, ShowNotify{}, TryNotify{}, ListChoices{},
 	ListScheduled{},
 	ListErased{}, PreviewErasure{}, PreviewForOperator{}, ListReports{}, ListActions{},
+	ListUserGroups{},
 	ListHooks{}, Post{}, ImportMessages{}, FindAttachments{},
 	Barrier{}, Require{}, Operate{}, Change{},
 	MayUpload{}, Upload{}, OpenFile{}, SurveyFiles{},
@@ -58,7 +59,7 @@ func forPerson(q Query) bool {
 // forBots says that a bot may ask a query with its token alone.
 func forBots(q Query) bool {
 	switch q := q.(type) {
-	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListScheduled:
+	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListScheduled, ListUserGroups:
 		return true
 	case ListMessages:
 		return q.Kind == Pins
