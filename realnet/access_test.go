@@ -79,6 +79,9 @@ var everyCall = map[string]struct {
 	"list_people":    {query: replica.ListPeople{}},
 	"drop_file":      {command: chat.DropFile{File: 1}},
 	"set_photo":      {command: chat.SetPhoto{}},
+	"add_emoji":      {command: chat.AddEmoji{Name: "party", File: 1}},
+	"remove_emoji":   {command: chat.RemoveEmoji{Name: "party"}},
+	"list_emoji":     {query: replica.ListEmoji{}},
 	"typing":         {query: replica.Typing{In: chat.Where{Name: chat.General}}},
 
 	"set_notify":       {command: chat.SetNotify{Parts: chat.NotifyText}},

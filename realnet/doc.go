@@ -75,7 +75,7 @@
 // People's files: uploads, downloads, copies between servers, and the disk or bucket that holds them.
 //
 //	file_jobs.go file_transfers.go file_service.go file_fetch.go file_disk.go file_owner.go bucket.go
-//	file_admin.go file_operator.go file_tools.go
+//	file_admin.go file_operator.go file_tools.go file_emoji.go
 //
 // Notifications: hands them to push services, and reads local times for quiet hours.
 //

@@ -156,7 +156,7 @@ func (b *uploadBody) head() (*wire.UploadHead, error) {
 
 func (b *uploadBody) upload(head *wire.UploadHead) transfer.Upload {
 	return transfer.Upload{Key: head.GetKey(), Size: head.GetSize(), Name: head.GetName(), Body: b, SetDeadline: b.setDeadline,
-		Sum: func() []byte { return b.sum }}
+		Sum: func() []byte { return b.sum }, ForEmoji: head.GetForEmoji()}
 }
 
 func (b *uploadBody) setDeadline(at time.Time) error {

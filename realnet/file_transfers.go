@@ -62,6 +62,11 @@ const (
 func (f *files) upload(ctx context.Context, c fileClient, u transfer.Upload, goAhead func() error) (chat.File, error) {
 	ctx, stop := f.untilStop(ctx)
 	defer stop()
+	if u.ForEmoji {
+		if err := refuseEmojiUpload(&u); err != nil {
+			return chat.File{}, err
+		}
+	}
 	others := f.receiving.Load()
 	uid, err := f.mayUpload(ctx, c, u.Key, u.Size, others)
 	if err != nil {
@@ -169,6 +174,12 @@ func (f *files) awaitStored(ctx context.Context, c fileClient, u *transfer.Uploa
 		f.mu.Unlock()
 	}()
 	info := media.Describe(draft, u.Size)
+	if u.ForEmoji {
+		if err := f.refuseEmojiPicture(draft, u.Size); err != nil {
+			return chat.File{}, err
+		}
+		info.Type = chat.EmojiType(info.Type)
+	}
 	q := replica.Upload{Key: u.Key, Temp: temp, Size: u.Size, Sum: draft.Sum, Name: chat.FileName(u.Name),
 		Type: info.Type, Width: info.Width, Height: info.Height, ByOperator: c.byOperator}
 	r, err := f.ask(ctx, c, q, c.uploadWithin(fileCallWithin+time.Duration(u.Size/slowestSpread)*time.Second))

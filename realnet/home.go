@@ -143,6 +143,9 @@ const upkeepPrefix = "parley4-"
 // continuityPrefix is the same for those of level Continuity.
 const continuityPrefix = "parley5-"
 
+// everydayPrefix is the same for those of level Everyday.
+const everydayPrefix = "parley6-"
+
 // anyTokenPrefix also matches those of later versions.
 var anyTokenPrefix = regexp.MustCompile(`^parley[1-9]\d*-`)
 
@@ -152,6 +155,8 @@ func (b *Birth) Token() string {
 	sum := sha256.Sum256(text)
 	prefix := tokenPrefix
 	switch s := b.Settings; {
+	case s.AdminsAddEmoji:
+		prefix = everydayPrefix
 	case s.UnconfirmedMaxSec != 0:
 		prefix = continuityPrefix
 	case s.EditAlways || s.HideNames || s.GuestDailyFiles != 0 || s.RequireProvider || s.SessionIdleSec != 0 || s.SessionMaxSec != 0 || s.RequireFactor:
@@ -167,7 +172,7 @@ func (b *Birth) Token() string {
 // ParseToken reads a token again.
 func ParseToken(token string) (Birth, error) {
 	rest, ok := strings.CutPrefix(pasted.Token(token), tokenPrefix)
-	for _, prefix := range []string{inviteOnlyPrefix, teamPrefix, upkeepPrefix, continuityPrefix} {
+	for _, prefix := range []string{inviteOnlyPrefix, teamPrefix, upkeepPrefix, continuityPrefix, everydayPrefix} {
 		if !ok {
 			rest, ok = strings.CutPrefix(rest, prefix)
 		}

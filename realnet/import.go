@@ -157,11 +157,20 @@ func (im *Import) result(ctx context.Context, answer *wire.Reply, err error) (ch
 // Upload stores a file for an imported message, and reads body once. The same key, name and bytes give the same file, until a message
 // names it.
 func (im *Import) Upload(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
+	return im.upload(ctx, &wire.UploadHead{Key: key, Name: chat.FileName(name), Size: size}, body)
+}
+
+// UploadEmoji is Upload for an operator's chat.AddEmoji of that name. The server checks name and picture.
+func (im *Import) UploadEmoji(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
+	return im.upload(ctx, &wire.UploadHead{Key: key, Name: chat.FileName(name), Size: size, ForEmoji: true}, body)
+}
+
+func (im *Import) upload(ctx context.Context, head *wire.UploadHead, body io.Reader) (chat.File, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := im.admin.UploadFile(ctx)
 	if err != nil {
 		return chat.File{}, socketError(ctx, im.dir, err, ErrUndecided)
 	}
-	return sendUpload(im.dir, stream, &wire.UploadHead{Key: key, Name: chat.FileName(name), Size: size}, body)
+	return sendUpload(im.dir, stream, head, body)
 }

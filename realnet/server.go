@@ -137,6 +137,8 @@ type Server struct {
 	reach    reachCheck
 	started  time.Time // the origin of the monotonic time the machine is given
 
+	emojiVersion emojiVersion
+
 	hasPasskeys atomic.Bool // some account has one
 	draining    atomic.Bool // see replica.Machine.Draining
 

@@ -19,6 +19,7 @@ func (s *Server) noteSettings() {
 		return
 	}
 	s.hasPasskeys.Store(s.machine.Chat().HasPasskeys())
+	s.emojiVersion.follow(s.machine.Chat().Emoji().Version(), s.now())
 	if now := (textSettings{s.machine.Chat().Contact(), s.machine.Chat().TeamName(), s.machine.Chat().BackupRecipient()}); now != *s.texts.Load() {
 		s.texts.Store(new(now))
 	}
@@ -51,12 +52,14 @@ type liveSettings struct {
 	// A page that is signed out offers the ways that it knew last.
 	providerVersion                             uint64
 	requireProvider, requireFactor, hasPasskeys bool
+
+	emojiVersion uint64
 }
 
 func (s *Server) liveSettings() liveSettings {
 	set := s.settings.Load()
 	return liveSettings{s.largestFile(), s.texts.Load().teamName, set.EditAlways,
-		s.provider.current().Version, set.RequireProvider, set.RequireFactor, s.hasPasskeys.Load()}
+		s.provider.current().Version, set.RequireProvider, set.RequireFactor, s.hasPasskeys.Load(), s.emojiVersion.told.Load()}
 }
 
 // noteLiveSettings tells sessions when these change.

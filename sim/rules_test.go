@@ -99,6 +99,7 @@ func countMet(met map[string]int, m *chatmodel.Model, r *Result) {
 
 // beyondTheCrowd are the commands that need uploads, a certificate authority, a restore or months. Other worlds have those.
 var beyondTheCrowd = strings.Fields(`ReserveFile StoreFiles LoseFiles ExpireFiles DropFile SetPhoto SetBucket
+	AddEmoji RemoveEmoji
 	SetDomain BeginOrder UpdateOrder RenewCertificates ConfirmRestore CloseIdle`)
 
 // wantedRefusals are those that the crowd must meet, by command.
@@ -109,6 +110,8 @@ var wantedRefusals = map[string][]chat.Code{
 	"ConfigureRoom": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed, chat.BadName, chat.NameTaken},
 	"SetRoomOption": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed},
 	"SetChoice":     {chat.BadChoice},
+	"AddEmoji":      {chat.NotAllowed, chat.BadEmojiName, chat.NoSuchFile},
+	"RemoveEmoji":   {chat.NoSuchEmoji},
 	"React":         {chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NoSuchMessage, chat.Blocked, chat.BadEmoji, chat.TooManyReactions, chat.Unsent},
 	"Pin":           {chat.NoSuchRoom, chat.NoSuchMessage},
 	"Follow":        {chat.NoSuchMessage, chat.IsReply},

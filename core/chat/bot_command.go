@@ -86,10 +86,10 @@ type PlacedFile struct {
 	Seq          uint64
 }
 
-// FindFile describes a file that an account may read, unless it is a photo or its bytes are still on their way.
+// FindFile describes a file that an account may read, unless it is a photo or an emoji, or its bytes are still on their way.
 func (s *State) FindFile(uid UID, id FileID) (PlacedFile, bool) {
 	f := s.files.byID(id)
-	if !s.MayReadFile(uid, id) || f.use == isPhoto || f.State == FileReserved {
+	if !s.MayReadFile(uid, id) || f.use == isPhoto || f.use == isEmoji || f.State == FileReserved {
 		return PlacedFile{}, false
 	}
 	return PlacedFile{f.File, f.owner, f.conversation, f.seq}, true

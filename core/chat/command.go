@@ -32,6 +32,7 @@ var commands = []Command{
 	AddFactor{}, RemoveFactor{}, ResetFactors{},
 	SetProvider{}, MoveProvider{}, CreateRescue{}, EndProviderSession{}, SetClaimAddress{}, Refreshed{}, RefreshFailed{},
 	DropFile{}, SetPhoto{}, LoseFiles{}, SetBucket{}, ReserveFile{}, StoreFiles{}, ExpireFiles{},
+	AddEmoji{}, RemoveEmoji{},
 	SetNotify{}, SetNotifyLevel{}, AskPushKey{}, Subscribe{}, Unsubscribe{}, SetPushKey{}, Notified{},
 	SetDomain{}, BeginOrder{}, UpdateOrder{}, RenewCertificates{}, ConfirmRestore{},
 	RemoveMessage{}, ReportMessage{}, DismissReport{}, DeleteRoom{}, EraseUser{}, SetRetention{}, ExpireMessages{}, DeleteErased{}, BlankErased{},

@@ -72,9 +72,9 @@
 //
 //	read.go view.go search.go export.go
 //
-// Files: uploads, attachments and buckets. They may use accounts and messages.
+// Files: uploads, attachments, custom emoji and buckets. They may use accounts and messages.
 //
-//	file.go file_rows.go file_upload.go file_message.go bucket.go
+//	file.go file_rows.go file_upload.go file_message.go custom_emoji.go bucket.go
 //
 // Notifications: subscriptions, and the messages that wait for them. They may read accounts, rooms, messages and activities.
 //

@@ -62,6 +62,8 @@ func examples() []Command {
 		ExpireFiles{},
 		DropFile{File: 300},
 		SetPhoto{File: 300},
+		AddEmoji{Name: "party", File: 300},
+		RemoveEmoji{Name: "party"},
 		SetBucket{URL: "https://s3.example.com/chat", Folder: "f", Epoch: 2},
 		SetNotify{Parts: NotifyPause | NotifyText, Settings: NotifySettings{PausedUntil: 300, QuietFrom: 1320, QuietTo: 420, Zone: "America/Lima", OffsetMin: -300, HideText: true}},
 		SetNotifyLevel{In: Where{"#ops", 300}, Level: NotifyNothing},

@@ -46,7 +46,7 @@ func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code
 	}
 	p := Preview{UID: a.uid, Name: a.name, Deleted: a.ended != 0}
 	for _, f := range s.files.all {
-		if f.owner == a.uid && !s.isErasedFile(f) {
+		if f.owner == a.uid && f.use != isEmoji && !s.isErasedFile(f) {
 			p.Files.add(1, f.Size)
 		}
 	}

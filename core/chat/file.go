@@ -87,11 +87,11 @@ const (
 	// Rejected: to send the file, upload it again. If a download failed, its message may have been taken back.
 	NoSuchFile Code = "E_NO_SUCH_FILE"
 	// BadFile means that a file is not what was announced, or does not fit its use. A message has at most 10 files and names each in its
-	// text, and a profile photo must be a picture.
+	// text. A profile photo or a custom emoji must be a picture.
 	// Rejected: correct that, and upload or send again.
 	BadFile Code = "E_BAD_FILE"
-	// Quota means that an upload would exceed `file-quota`, `file-quota-cluster`, `guest-daily-files`, or a fixed limit on the number of files.
-	// `Result.Label` names the limit.
+	// Quota means that an upload would exceed `file-quota`, `file-quota-cluster`, `guest-daily-files`, or a fixed limit on the number of files
+	// or custom emoji. `Result.Label` names the limit.
 	// Rejected: take back messages with files that are not needed, or have the quota raised.
 	Quota Code = "E_QUOTA"
 	// LostFile means that no server has a copy of the file.
@@ -161,6 +161,7 @@ const (
 	waits fileUse = iota
 	inMessage
 	isPhoto
+	isEmoji // see custom_emoji.go
 )
 
 // files has all files, and the ways to find them. Only index and unindex change these.
@@ -171,6 +172,7 @@ type files struct {
 	byUpload  map[uploadKey][]*file // those in bots' messages, by id
 	photos    map[UID]*file
 	bytesOf   map[UID]int64
+	emoji     emojiIndex
 	totals    FileTotals
 	buckets   []Bucket // all that were ever set, in that order
 }
@@ -230,6 +232,8 @@ func (fs *files) index(f *file) {
 		fs.byMessage[f.message] = insert(fs.byMessage[f.message], f, f, comparePlace)
 	case isPhoto:
 		fs.photos[f.owner] = f
+	case isEmoji:
+		fs.emoji.add(f)
 	}
 }
 
@@ -246,6 +250,8 @@ func (fs *files) unindex(f *file) {
 		fs.waiting = without(fs.waiting, f, compareExpiry)
 	case f.use == isPhoto:
 		delete(fs.photos, f.owner)
+	case f.use == isEmoji:
+		fs.emoji.remove(f)
 	case len(fs.byMessage[f.message]) == 1:
 		delete(fs.byMessage, f.message)
 	default:
@@ -255,7 +261,9 @@ func (fs *files) unindex(f *file) {
 
 func (fs *files) count(f *file, sign int64) {
 	t := &fs.totals
-	fs.bytesOf[f.owner] += sign * f.Size
+	if f.use != isEmoji { // those are the team's
+		fs.bytesOf[f.owner] += sign * f.Size
+	}
 	t.All.add(sign, f.Size)
 	switch {
 	case f.State == FileReserved:

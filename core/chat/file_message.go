@@ -192,7 +192,8 @@ func (s *State) photo(a *account) FileKey {
 }
 
 // MayReadFile says whether an account may read a file now. The rights are those of its message, or of seeing whose photo it is.
-// Until something names a file, only its uploader may. Administrators may read the files of a message that is reported.
+// Everybody may read an emoji. Until something names a file, only its uploader may. Administrators may read the files of a message
+// that is reported.
 func (s *State) MayReadFile(uid UID, id FileID) bool {
 	a := s.byUID(uid)
 	f := s.files.byID(id)
@@ -203,6 +204,8 @@ func (s *State) MayReadFile(uid UID, id FileID) bool {
 		return f.owner == uid
 	case f.use == isPhoto:
 		return s.Sees(uid, f.owner)
+	case f.use == isEmoji:
+		return true
 	}
 	v, code := s.view(a, Where{ID: f.conversation})
 	return (code == OK && f.seq >= v.first()) || (a.admin && s.reportOn(f.conversation, f.seq) != nil)

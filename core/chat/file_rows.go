@@ -63,7 +63,7 @@ func fileOf(v []row.Value) (*file, error) {
 	f := new(file)
 	sumFits := readRow(v, f)
 	validState := FileReserved <= f.State && f.State <= FileLost
-	validUse := f.use <= isPhoto && (f.use == waits || f.State != FileReserved)
+	validUse := f.use <= isEmoji && (f.use == waits || f.State != FileReserved) && (f.use != isEmoji || f.fitsEmoji())
 	if !sumFits || !f.wellFormed() || !validState || !validUse {
 		return nil, fmt.Errorf("file %d has a bad size, name, sum or state", f.ID)
 	}
@@ -75,21 +75,22 @@ func (s *State) loadFile(v []row.Value) error {
 	if err != nil {
 		return err
 	}
-	if s.files.byID(f.ID) != nil || (f.use == isPhoto && s.files.photos[f.owner] != nil) || !s.keeps(f) {
+	hasTwin := (f.use == isPhoto && s.files.photos[f.owner] != nil) || (f.use == isEmoji && s.files.emoji.named(f.Name) != nil)
+	if s.files.byID(f.ID) != nil || hasTwin || !s.keeps(f) {
 		return fmt.Errorf("file %d is there twice, or belongs to no message or living account", f.ID)
 	}
 	s.files.add(f)
 	return nil
 }
 
-// keeps says whether the message or the account is there that a file belongs to.
+// keeps says whether the message or the account is there that a file belongs to. An emoji needs neither.
 func (s *State) keeps(f *file) bool {
 	if f.use == inMessage {
 		t := s.threadOf(f.conversation)
 		return t != nil && f.seq >= 1 && f.seq <= t.last
 	}
 	a := s.byUID(f.owner)
-	return (a != nil && a.ended == 0) || (f.owner == 0 && f.use == waits)
+	return (a != nil && a.ended == 0) || (f.owner == 0 && f.use == waits) || f.use == isEmoji
 }
 
 func (s *State) checkFiles() error {
@@ -108,7 +109,7 @@ func (s *State) checkFiles() error {
 	return nil
 }
 
-// forgetFiles removes an account's photo, and its uploads that wait. The files of its messages stay, as the messages do.
+// forgetFiles removes an account's photo, and its uploads that wait. Its emoji and the files of its messages stay.
 func (s *State) forgetFiles(d deletion) {
 	for _, f := range append(slices.Clone(s.files.waiting), s.files.photos[d.account.uid]) {
 		if f != nil && f.owner == d.account.uid {
@@ -155,5 +156,8 @@ func (m *mender) files(rows []row.Row) {
 		if f.use == inMessage && m.s.files.byMessage[f.message][0] == f {
 			m.cold = append(m.cold, f.listRow())
 		}
+	}
+	if len(m.s.files.emoji.byName) > 0 {
+		m.s.level = max(m.s.level, Everyday)
 	}
 }

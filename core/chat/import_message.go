@@ -59,7 +59,7 @@ const (
 	maxOpenThreads = 100_000 // of one conversation
 )
 
-// ValidImportedEmoji says whether a text is one emoji, or the name of a custom one between colons. Those have no pictures here.
+// ValidImportedEmoji says whether a text is one emoji, or the name of a custom one between colons. That need not exist here.
 func ValidImportedEmoji(emoji string) bool {
 	name := strings.TrimSuffix(strings.TrimPrefix(emoji, ":"), ":")
 	betweenColons := name != "" && len(name) == len(emoji)-2

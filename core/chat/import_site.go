@@ -28,6 +28,8 @@ type ImportSite struct {
 	States  []ImportedState // one for each of Conversations
 	Notes   []NoteImport
 	Deleted []string // the sources of imported rooms that were deleted at level Upkeep
+
+	Emoji []string // the names of the custom ones, in order
 }
 
 // ImportedAccount is the account that a source stands for, as it is now.
@@ -112,6 +114,9 @@ func (s *State) ImportSite() ImportSite {
 	}
 	for _, c := range s.conversations {
 		site.Pairs = append(site.Pairs, c.uids())
+	}
+	for _, f := range s.files.emoji.byName {
+		site.Emoji = append(site.Emoji, f.Name)
 	}
 	return site
 }

@@ -81,6 +81,8 @@ type Settings struct {
 	RequireFactor   bool `json:",omitempty"` // a password alone lets no person in
 
 	UnconfirmedMaxSec int `json:",omitempty"` // how long a company sign-in lasts while its renewals fail; 0: three days
+
+	AdminsAddEmoji bool `json:",omitempty"` // only administrators add custom emoji
 }
 
 // DefaultSettings are those of a new cluster.

@@ -11,7 +11,7 @@ import (
 type React struct {
 	In     Where
 	Seq    uint64
-	Emoji  string // the characters of one emoji, not its name
+	Emoji  string // the characters of one emoji, or :name: of a custom one
 	Remove bool
 }
 
@@ -33,7 +33,8 @@ func (React) decode(r *reader) Command {
 
 func (c React) apply(s *State, x execution) {
 	sub, code := s.publicSubject(x, c.In, c.Seq)
-	if code == OK && !validEmoji(c.Emoji) && sub.findReaction(c.Emoji) < 0 { // an import brings custom ones
+	isKnown := validEmoji(c.Emoji) || s.files.emoji.hasReaction(c.Emoji)
+	if code == OK && !isKnown && sub.findReaction(c.Emoji) < 0 { // an import brings others, and a removed emoji stays
 		code = BadEmoji
 	}
 	x.out.Result.Code = code
@@ -51,8 +52,8 @@ func (c React) apply(s *State, x execution) {
 
 // The refusals of React.
 const (
-	// BadEmoji means that a reaction is not a single emoji of at most 64 bytes.
-	// Rejected: give one emoji.
+	// BadEmoji means that a reaction is neither a single emoji of at most 64 bytes, nor the `:name:` of a custom one.
+	// Rejected: give one emoji. `parley emoji list` shows the custom ones.
 	BadEmoji Code = "E_BAD_EMOJI"
 	// TooManyReactions means that the message has as many different emoji as `max-reactions` allows, or 5,000 reactions in all.
 	// `Result.Label` names the limit.

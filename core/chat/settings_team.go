@@ -41,6 +41,7 @@ func (s *Settings) teamList() []setting {
 		{name: "session-max", number: &s.SessionMaxSec, max: 365 * daySec, level: Upkeep},
 		{name: "second-factor", flag: &s.RequireFactor, max: 1, level: Upkeep},
 		{name: "unconfirmed-max", number: &s.UnconfirmedMaxSec, max: 30 * daySec, level: Continuity},
+		{name: addEmojiName, flag: &s.AdminsAddEmoji, max: 1, level: Everyday},
 	}
 }
 
@@ -78,6 +79,8 @@ func (s *Settings) teamOptions() []option {
 		{name: "second-factor", meaning: "whether people without company sign-in need a one-time code or a passkey to sign in", words: []string{"optional", "required"}, flags: []*bool{&s.RequireFactor}},
 		{name: doubt.name, meaning: "time for which people stay signed in while the identity provider does not confirm them",
 			number: doubt, unit: 1, period: true, unset: defaultUnconfirmedSec},
+		{name: addEmojiName, meaning: "who can add custom emoji; guests never can", words: []string{"members", "admins"},
+			flags: []*bool{&s.AdminsAddEmoji}},
 	}
 }
 

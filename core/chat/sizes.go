@@ -39,6 +39,7 @@ type Sizes struct {
 	Reports      int `json:"reports,omitempty"`
 	Warnings     int `json:"warnings,omitempty"`
 	WaitingFiles int `json:"waiting_files,omitempty"` // of one account
+	CustomEmoji  int `json:"custom_emoji,omitempty"`
 }
 
 // sizeField ties a field of Sizes to its default.
@@ -79,6 +80,7 @@ func (z *Sizes) fields() []sizeField {
 		{"reports", &z.Reports, maxReports},
 		{"warnings", &z.Warnings, maxWarnings},
 		{"waiting_files", &z.WaitingFiles, maxWaitingFiles},
+		{"custom_emoji", &z.CustomEmoji, MaxCustomEmoji},
 	}
 }
 

@@ -123,6 +123,8 @@ func (r *Reply) lines() int {
 		return len(r.Factors.List)
 	case r.Choices != nil:
 		return len(r.Choices.List)
+	case r.Emoji != nil:
+		return len(r.Emoji.List)
 	case r.Hooks != nil:
 		return len(r.Hooks.Hooks)
 	case r.Erased != nil:

@@ -34,7 +34,7 @@
 //   - turns.go, share.go, crowd.go: fair shares of the store, of the server's time and of its connections.
 //   - fetch.go, edits.go, activity.go: the steps that fetch messages with their edits and activities.
 //   - history.go, history_threads.go, message_lists.go, search.go, moderation.go: queries that read the store.
-//   - rooms.go, people.go, choices.go, invites.go, admin_lists.go, belongings.go: queries that are answered from memory.
+//   - rooms.go, people.go, choices.go, custom_emoji.go, invites.go, admin_lists.go, belongings.go: queries that are answered from memory.
 //
 // # Feeds
 //

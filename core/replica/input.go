@@ -289,6 +289,8 @@ type Reply struct {
 	Choices    *ChoiceList      // ListChoices
 	Belongings *chat.Belongings // ListBelongings
 	Factors    *chat.FactorList // ListFactors
+
+	Emoji *EmojiList // ListEmoji
 }
 
 // Page is a page of names in key order.

@@ -287,6 +287,9 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			a.call(replica.Call{Query: replica.Operate{Command: chat.SetBucket{URL: "s3", Folder: "f", Epoch: 1}}})
 			return a.ask(ada, uploadOf("b"))
 		}},
+		{"E_BAD_EMOJI_NAME", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.AddEmoji{}) }},
+		{"E_EMOJI_TAKEN", true, nil, func(a *alone) replica.Reply { return a.do(withEmoji(a, "e"), chat.AddEmoji{Name: "e"}) }},
+		{"E_NO_SUCH_EMOJI", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.RemoveEmoji{Name: "e"}) }},
 		{"E_BAD_NOTIFY_SETTING", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.SetNotify{Parts: 255}) }},
 		{"E_BAD_CHOICE", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.SetChoice{}) }},
 		{"E_TOO_MANY_CHOICES", true, nil, func(a *alone) (r replica.Reply) {

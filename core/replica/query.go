@@ -28,6 +28,7 @@ var queries = []Query{
 	ListHooks{}, Post{}, ImportMessages{}, FindAttachments{},
 	Barrier{}, Require{}, Operate{}, Change{},
 	MayUpload{}, Upload{}, OpenFile{}, SurveyFiles{},
+	ListEmoji{},
 }
 
 // Queries gives the zero value of each type of query.
@@ -57,7 +58,7 @@ func forPerson(q Query) bool {
 // forBots says that a bot may ask a query with its token alone.
 func forBots(q Query) bool {
 	switch q := q.(type) {
-	case History, ListConversations, ListRooms, ListMembers, ListPeople:
+	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListEmoji:
 		return true
 	case ListMessages:
 		return q.Kind == Pins

@@ -37,7 +37,7 @@ func (p *parser) prose(end int) {
 
 var (
 	itemMarker = regexp.MustCompile(`^\n *(?:[-*•]|\d{1,2}\.) `)
-	emojiRun   = regexp.MustCompile(`^(?::[a-z\d_+-]+:)+`)
+	emojiRun   = regexp.MustCompile(`^(?::[\p{Ll}\p{Lm}\p{Lo}\p{M}\p{N}_+'-]+:)+`)
 	roomName   = regexp.MustCompile(`^#(?:\p{N}[\p{N}._-]*)?\p{L}[\p{L}\p{M}\p{N}._-]*`)
 	oneEmoji   = regexp.MustCompile(`:[^:]+:(?::skin-tone-[2-6]:)?`)
 )

@@ -108,6 +108,7 @@ var rooms = []room{
 	{name: "internal/passkeytest"},
 	{name: "internal/rolling", ours: "core/raft realnet/wire", tests: rapid},
 	{name: "internal/accountname", ours: "core/chat", modules: "golang.org/x/text", tests: goja},
+	{name: "internal/emojiname", ours: "core/chat realnet/emoji", modules: "golang.org/x/text", tests: "internal/markup " + goja},
 	{name: "internal/onetime", ours: "core/chat", modules: "github.com/boombuler/barcode github.com/pquerna/otp golang.org/x/text"},
 	{name: "realnet/emoji", modules: "github.com/kyokomi/emoji", tests: "core/chat"},
 	{name: "realnet/slack", ours: "core/chat realnet/emoji", tests: examples + " " + rapid},
@@ -157,7 +158,7 @@ var rooms = []room{
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
-	{name: "realnet", ours: "internal/disk internal/host internal/latency internal/rolling " +
+	{name: "realnet", ours: "internal/disk internal/emojiname internal/host internal/latency internal/rolling " +
 		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
 		"realnet/search realnet/sqlite realnet/wire realnet/progress",
@@ -183,7 +184,7 @@ var rooms = []room{
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},
 
 	// Tests only: they run the commands as processes.
-	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/internal/webpush/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 golang.org/x/text " + examples + " " + chromedp + " " + websocket},
+	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/client realnet/internal/webpush/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 golang.org/x/text " + examples + " " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "internal/latency core/raft core/replica realnet/wire",
 		modules: "github.com/prometheus/client_golang golang.org/x/net", tests: "internal/refpage"},
 	{name: "realnet/released", tests: "core/chat core/replica core/session sim/plan internal/onetime internal/openid internal/passkeytest " +
@@ -247,12 +248,12 @@ var rooms = []room{
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
 	{name: "cmd/parley/internal/tui", ours: inParley("app attention cluster editor event exit format hideterm linemode problem "+
 		"localfile profile render safe textinput") + "cmd/internal/safename realnet/client " +
-		"internal/onpanic core/chat core/replica internal/accountname internal/markup", modules: "charm.land github.com/charmbracelet",
+		"internal/onpanic core/chat core/replica internal/accountname internal/emojiname internal/markup", modules: "charm.land github.com/charmbracelet",
 		tests: "internal/attentiontest realnet/realnettest"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app attention check cluster demo editor event exit format geotag linemode "+
 		"localfile problem profile render safe textinput tui") +
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell " +
-		"cmd/internal/slackexport internal/accountname internal/markup internal/onetime internal/textfile " +
+		"cmd/internal/slackexport internal/accountname internal/emojiname internal/markup internal/onetime internal/textfile " +
 		"core/chat core/feed core/replica " +
 		"core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},

@@ -33,6 +33,10 @@ type Upload struct {
 
 	// Progress, if set, is told how many bytes have left, on the caller's goroutine. It begins at 0 again with another server.
 	Progress func(sent int64)
+
+	// ForEmoji says that the file is for a chat.AddEmoji, and Name is the emoji's. The server then refuses a name that is not valid or
+	// belongs to a standard emoji, and anything but a whole PNG, GIF, JPEG or WebP within chat.MaxEmojiBytes and chat.MaxEmojiSide.
+	ForEmoji bool
 }
 
 // Download is a file that is to be read.
@@ -135,7 +139,8 @@ func (u *uploading) try(ctx context.Context, a *attempt) error {
 	}
 	a.opened(stream)
 	cfg := &a.client.cfg
-	head := &wire.UploadHead{Device: cfg.Device[:], Secret: cfg.Secret[:], Key: u.Key, Name: chat.FileName(u.Name), Size: u.Size}
+	head := &wire.UploadHead{Device: cfg.Device[:], Secret: cfg.Secret[:], Key: u.Key, Name: chat.FileName(u.Name), Size: u.Size,
+		ForEmoji: u.ForEmoji}
 	if err := stream.Send(&wire.UploadPart{Head: head}); err != nil && err != io.EOF { // after EOF, Recv tells why
 		return err
 	}

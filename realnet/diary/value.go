@@ -45,7 +45,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Call]():              {13, 14, 15, 15, 16},
 	reflect.TypeFor[replica.PeerMessage]():       {10, 10, 13, 13},
 	reflect.TypeFor[chat.Identity]():             {6, 6, 7, 7, 9},
-	reflect.TypeFor[replica.Reply]():             {13, 16, 18, 18, 33},
+	reflect.TypeFor[replica.Reply]():             {13, 16, 18, 18, 33, 36, 36},
 	reflect.TypeFor[replica.Config]():            {12, 15, 21, 24, 31, 32, 42},
 	reflect.TypeFor[replica.Attach]():            {7, 7, 9, 9},
 	reflect.TypeFor[replica.History]():           {6, 6, 7, 7},
@@ -87,6 +87,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.Offboard]():             {6, 6, 6, 6, 6, 6},
 	reflect.TypeFor[chat.Belongings]():           {16, 16, 16, 16, 16, 16},
 	reflect.TypeFor[replica.ListBelongings]():    {1, 1, 1, 1, 1, 1},
+	reflect.TypeFor[chat.Sizes]():                {29, 29, 29, 29, 29, 29, 29},
 	reflect.TypeFor[chat.BotOptions]():           {3, 3, 3, 3, 3, 3, 3},
 }
 

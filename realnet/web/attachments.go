@@ -73,13 +73,13 @@ func refusalStatus(r *transfer.Refusal) int {
 		return http.StatusServiceUnavailable
 	}
 	switch chat.Code(r.Code) {
-	case codeBadRequest, chat.Empty, chat.BadFile:
+	case codeBadRequest, chat.Empty, chat.BadFile, chat.BadEmojiName:
 		return http.StatusBadRequest
 	case chat.NoSuchFile:
 		return http.StatusNotFound
 	case transfer.Stalled:
 		return http.StatusRequestTimeout
-	case chat.Code(replica.OlderServer):
+	case chat.Code(replica.OlderServer), chat.EmojiTaken:
 		return http.StatusConflict
 	case chat.LostFile:
 		return http.StatusGone
@@ -130,7 +130,8 @@ func (h *handler) upload(w http.ResponseWriter, r *http.Request, who transfer.Ca
 		return &transfer.Refusal{Code: codeBadRequest, Why: "an upload needs a Content-Length, and a proxy must pass it on"}
 	}
 	file, err := h.gateway.Upload(r.Context(), httpbase.ConnOf(r), who, transfer.Upload{Key: key, Size: r.ContentLength,
-		Name: r.URL.Query().Get("name"), Body: r.Body, SetDeadline: http.NewResponseController(w).SetReadDeadline})
+		Name: r.URL.Query().Get("name"), Body: r.Body, SetDeadline: http.NewResponseController(w).SetReadDeadline,
+		ForEmoji: r.URL.Query().Has("emoji")})
 	if err != nil {
 		return err
 	}
@@ -155,7 +156,8 @@ func (h *handler) openFile(r *http.Request, who transfer.Caller) (*transfer.Down
 }
 
 func infoOf(f chat.File) media.Info {
-	return media.Info{Type: f.Type, Width: f.Width, Height: f.Height}
+	mediaType, _ := f.EmojiMediaType()
+	return media.Info{Type: mediaType, Width: f.Width, Height: f.Height}
 }
 
 func (h *handler) download(w http.ResponseWriter, r *http.Request, who transfer.Caller) error {
@@ -170,11 +172,12 @@ func (h *handler) download(w http.ResponseWriter, r *http.Request, who transfer.
 			return err
 		}
 	}
-	kind := d.File.Type
+	kind := infoOf(d.File).Type
 	if !infoOf(d.File).Inline() {
 		kind = media.Download
 	}
 	describeFile(w.Header(), d.File.Name, kind, etag, kind != media.Download && !r.URL.Query().Has("download"))
+	cacheIfEmoji(w.Header(), d.File)
 	if strings.Contains(r.Header.Get("Range"), ",") { // no browser asks for several, and each would cost the check of a block
 		r.Header.Del("Range")
 	}
@@ -197,6 +200,7 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	if r.Header.Get("If-None-Match") == etag {
 		_ = d.Close() // nothing was read
 		describeFile(w.Header(), "", "image/png", etag, true)
+		cacheIfEmoji(w.Header(), d.File)
 		w.Header().Del("Content-Disposition") // the browser keeps the one that it has, as it does the type
 		httpbase.BeginAnswer(w)
 		w.WriteHeader(http.StatusNotModified)
@@ -219,6 +223,7 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	held.Add(len(preview))
 	kind := http.DetectContentType(preview)
 	describeFile(w.Header(), "preview."+strings.TrimPrefix(kind, "image/"), kind, etag, true)
+	cacheIfEmoji(w.Header(), d.File)
 	httpbase.BeginAnswer(w)
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(preview))
 	return nil
@@ -239,6 +244,13 @@ func describeFile(header http.Header, name, kind, etag string, inline bool) {
 	header.Set("Content-Security-Policy", policy)
 	header.Set("Cache-Control", "private, no-cache, no-transform")
 	header.Set("ETag", etag)
+}
+
+// cacheIfEmoji lets a browser keep a custom emoji without asking again. Everybody may read it, and its address names its content.
+func cacheIfEmoji(header http.Header, f chat.File) {
+	if _, forEmoji := f.EmojiMediaType(); forEmoji {
+		header.Set("Cache-Control", "private, max-age=31536000, immutable, no-transform")
+	}
 }
 
 // fileNameParameters writes a name as RFC 6266 advises: in plain ASCII for old clients, and then whole.

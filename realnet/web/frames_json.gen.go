@@ -191,6 +191,9 @@ func appendReplyJSON(b []byte, m *wire.Reply) []byte {
 	if v := m.GetBelongings(); v != nil {
 		b = append(appendBelongingsJSON(append(b, `"belongings":`...), v), ',')
 	}
+	if v := m.GetEmoji(); v != nil {
+		b = append(appendEmojiListJSON(append(b, `"emoji":`...), v), ',')
+	}
 	return closeJSON(b, '}')
 }
 
@@ -243,6 +246,7 @@ func appendPolicyJSON(b []byte, m *wire.Policy) []byte {
 	b = append(appendText(append(b, `"providerName":`...), m.GetProviderName()), ',')
 	b = append(strconv.AppendBool(append(b, `"providerRequired":`...), m.GetProviderRequired()), ',')
 	b = append(strconv.AppendUint(append(b, `"maxQueue":`...), m.GetMaxQueue(), 10), ',')
+	b = append(appendBase64(append(b, `"emojiVersion":`...), m.GetEmojiVersion()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -683,6 +687,18 @@ func appendBelongingsJSON(b []byte, m *wire.Belongings) []byte {
 	return closeJSON(b, '}')
 }
 
+func appendEmojiListJSON(b []byte, m *wire.EmojiList) []byte {
+	b = append(b, '{')
+	b = append(b, `"list":[`...)
+	for _, v := range m.GetList() {
+		b = append(appendCustomEmojiJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(strconv.AppendBool(append(b, `"more":`...), m.GetMore()), ',')
+	b = append(strconv.AppendBool(append(b, `"mayAdd":`...), m.GetMayAdd()), ',')
+	return closeJSON(b, '}')
+}
+
 func appendActivityJSON(b []byte, m *wire.Activity) []byte {
 	b = append(b, '{')
 	b = append(strconv.AppendUint(append(b, `"changed":`...), m.GetChanged(), 10), ',')
@@ -927,6 +943,17 @@ func appendHookJSON(b []byte, m *wire.Hook) []byte {
 	b = append(strconv.AppendInt(append(b, `"lastDate":`...), m.GetLastDate(), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"makerSuspended":`...), m.GetMakerSuspended()), ',')
 	b = append(strconv.AppendBool(append(b, `"roomArchived":`...), m.GetRoomArchived()), ',')
+	return closeJSON(b, '}')
+}
+
+func appendCustomEmojiJSON(b []byte, m *wire.CustomEmoji) []byte {
+	b = append(b, '{')
+	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
+	if v := m.GetFile(); v != nil {
+		b = append(appendFileJSON(append(b, `"file":`...), v), ',')
+	}
+	b = append(appendText(append(b, `"by":`...), m.GetBy()), ',')
+	b = append(strconv.AppendBool(append(b, `"mayRemove":`...), m.GetMayRemove()), ',')
 	return closeJSON(b, '}')
 }
 

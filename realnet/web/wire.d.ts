@@ -104,6 +104,9 @@ declare namespace Sent {
     listChoices: ListChoices;
     dropFile: DropFile;
     setPhoto: SetPhoto;
+    addEmoji: AddEmoji;
+    removeEmoji: RemoveEmoji;
+    listEmoji: ListEmoji;
     setNotify: SetNotify;
     setNotifyLevel: SetNotifyLevel;
     askPushKey: AskPushKey;
@@ -498,6 +501,21 @@ declare namespace Sent {
     file?: number | `${bigint}`;
   };
 
+  type AddEmoji = {
+    name?: string;
+    file?: number | `${bigint}`;
+  };
+
+  type RemoveEmoji = {
+    name?: string;
+  };
+
+  type ListEmoji = {
+    after?: string;
+    only?: string;
+    limit?: number;
+  };
+
   type SetNotify = {
     parts?: number;
     settings?: NotifySettings;
@@ -743,6 +761,7 @@ declare namespace Received {
     providerName: string;
     providerRequired: boolean;
     maxQueue: number;
+    emojiVersion: Base64 | null;
   };
 
   type Ancestor = {
@@ -937,6 +956,7 @@ declare namespace Received {
     actions?: ActionList;
     hooks?: HookList;
     belongings?: Belongings;
+    emoji?: EmojiList;
   };
 
   type Class =
@@ -1303,6 +1323,19 @@ declare namespace Received {
     reports: number;
     withTo: Array<string>;
     withoutTo: Array<string>;
+  };
+
+  type EmojiList = {
+    list: Array<CustomEmoji>;
+    more: boolean;
+    mayAdd: boolean;
+  };
+
+  type CustomEmoji = {
+    name: string;
+    file?: File;
+    by: string;
+    mayRemove: boolean;
   };
 
   type Closing = {

@@ -35,6 +35,8 @@ func decodeLists(w *Reply, r *replica.Reply) (err error) {
 		r.Factors, err = decodeFactors(w.Factors)
 	case w.Choices != nil:
 		r.Choices, err = decodeChoices(w.Choices)
+	case w.Emoji != nil:
+		r.Emoji, err = decodeEmojiList(w.Emoji)
 	case w.Hooks != nil:
 		r.Hooks, err = decodeHooks(w.Hooks)
 	}

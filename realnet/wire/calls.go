@@ -425,7 +425,7 @@ var callRows = slices.Concat([]*callRow{
 		},
 		func(c chat.Set) error { return errors.Join(text("name", c.Name), text("value", c.Value)) },
 	),
-}, conversationRows, choiceRows, fileRows, notifyRows, erasureRows, programRows, departureRows, signInRows, factorRows)
+}, conversationRows, choiceRows, fileRows, emojiRows, notifyRows, erasureRows, programRows, departureRows, signInRows, factorRows)
 
 // rowsByType finds a row by any of its types.
 var rowsByType = func() map[reflect.Type]*callRow {

@@ -4015,6 +4015,9 @@ type Call struct {
 	//	*Call_ListChoices
 	//	*Call_DropFile
 	//	*Call_SetPhoto
+	//	*Call_AddEmoji
+	//	*Call_RemoveEmoji
+	//	*Call_ListEmoji
 	//	*Call_SetNotify
 	//	*Call_SetNotifyLevel
 	//	*Call_AskPushKey
@@ -4740,6 +4743,33 @@ func (x *Call) GetSetPhoto() *SetPhoto {
 	return nil
 }
 
+func (x *Call) GetAddEmoji() *AddEmoji {
+	if x != nil {
+		if x, ok := x.What.(*Call_AddEmoji); ok {
+			return x.AddEmoji
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetRemoveEmoji() *RemoveEmoji {
+	if x != nil {
+		if x, ok := x.What.(*Call_RemoveEmoji); ok {
+			return x.RemoveEmoji
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListEmoji() *ListEmoji {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListEmoji); ok {
+			return x.ListEmoji
+		}
+	}
+	return nil
+}
+
 func (x *Call) GetSetNotify() *SetNotify {
 	if x != nil {
 		if x, ok := x.What.(*Call_SetNotify); ok {
@@ -5235,6 +5265,18 @@ type Call_SetPhoto struct {
 	SetPhoto *SetPhoto `protobuf:"bytes,231,opt,name=set_photo,json=setPhoto,proto3,oneof"`
 }
 
+type Call_AddEmoji struct {
+	AddEmoji *AddEmoji `protobuf:"bytes,950,opt,name=add_emoji,json=addEmoji,proto3,oneof"`
+}
+
+type Call_RemoveEmoji struct {
+	RemoveEmoji *RemoveEmoji `protobuf:"bytes,951,opt,name=remove_emoji,json=removeEmoji,proto3,oneof"`
+}
+
+type Call_ListEmoji struct {
+	ListEmoji *ListEmoji `protobuf:"bytes,952,opt,name=list_emoji,json=listEmoji,proto3,oneof"`
+}
+
 type Call_SetNotify struct {
 	SetNotify *SetNotify `protobuf:"bytes,250,opt,name=set_notify,json=setNotify,proto3,oneof"`
 }
@@ -5466,6 +5508,12 @@ func (*Call_ListChoices) isCall_What() {}
 func (*Call_DropFile) isCall_What() {}
 
 func (*Call_SetPhoto) isCall_What() {}
+
+func (*Call_AddEmoji) isCall_What() {}
+
+func (*Call_RemoveEmoji) isCall_What() {}
+
+func (*Call_ListEmoji) isCall_What() {}
 
 func (*Call_SetNotify) isCall_What() {}
 
@@ -11050,6 +11098,7 @@ type Policy struct {
 	ProviderName       string                 `protobuf:"bytes,191,opt,name=provider_name,json=providerName,proto3" json:"provider_name,omitempty"`              // for the button; may be empty
 	ProviderRequired   bool                   `protobuf:"varint,192,opt,name=provider_required,json=providerRequired,proto3" json:"provider_required,omitempty"` // only guests and bots sign in without it
 	MaxQueue           uint64                 `protobuf:"varint,300,opt,name=max_queue,json=maxQueue,proto3" json:"max_queue,omitempty"`                         // events that may wait for a device's acknowledgement
+	EmojiVersion       []byte                 `protobuf:"bytes,950,opt,name=emoji_version,json=emojiVersion,proto3" json:"emoji_version,omitempty"`              // differs when the custom emoji do; empty: there are none
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -11189,6 +11238,13 @@ func (x *Policy) GetMaxQueue() uint64 {
 	return 0
 }
 
+func (x *Policy) GetEmojiVersion() []byte {
+	if x != nil {
+		return x.EmojiVersion
+	}
+	return nil
+}
+
 // Reply answers a call.
 type Reply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11226,6 +11282,7 @@ type Reply struct {
 	Actions       *ActionList            `protobuf:"bytes,273,opt,name=actions,proto3" json:"actions,omitempty"`               // ListActions
 	Hooks         *HookList              `protobuf:"bytes,290,opt,name=hooks,proto3" json:"hooks,omitempty"`                   // ListHooks
 	Belongings    *Belongings            `protobuf:"bytes,300,opt,name=belongings,proto3" json:"belongings,omitempty"`         // ListBelongings
+	Emoji         *EmojiList             `protobuf:"bytes,950,opt,name=emoji,proto3" json:"emoji,omitempty"`                   // ListEmoji
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11494,6 +11551,13 @@ func (x *Reply) GetHooks() *HookList {
 func (x *Reply) GetBelongings() *Belongings {
 	if x != nil {
 		return x.Belongings
+	}
+	return nil
+}
+
+func (x *Reply) GetEmoji() *EmojiList {
+	if x != nil {
+		return x.Emoji
 	}
 	return nil
 }
@@ -14243,6 +14307,291 @@ func (x *File) GetLost() bool {
 	return false
 }
 
+// AddEmoji, RemoveEmoji and ListEmoji need feature level 10. Names have no colons.
+type AddEmoji struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	File          uint64                 `protobuf:"varint,2,opt,name=file,proto3" json:"file,omitempty"` // uploaded with for_emoji, under that name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddEmoji) Reset() {
+	*x = AddEmoji{}
+	mi := &file_parley_proto_msgTypes[155]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddEmoji) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddEmoji) ProtoMessage() {}
+
+func (x *AddEmoji) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[155]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddEmoji.ProtoReflect.Descriptor instead.
+func (*AddEmoji) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{155}
+}
+
+func (x *AddEmoji) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AddEmoji) GetFile() uint64 {
+	if x != nil {
+		return x.File
+	}
+	return 0
+}
+
+type RemoveEmoji struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveEmoji) Reset() {
+	*x = RemoveEmoji{}
+	mi := &file_parley_proto_msgTypes[156]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveEmoji) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveEmoji) ProtoMessage() {}
+
+func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[156]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveEmoji.ProtoReflect.Descriptor instead.
+func (*RemoveEmoji) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{156}
+}
+
+func (x *RemoveEmoji) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type ListEmoji struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
+	Only          string                 `protobuf:"bytes,2,opt,name=only,proto3" json:"only,omitempty"` // these names, with commas between them
+	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListEmoji) Reset() {
+	*x = ListEmoji{}
+	mi := &file_parley_proto_msgTypes[157]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListEmoji) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListEmoji) ProtoMessage() {}
+
+func (x *ListEmoji) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[157]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListEmoji.ProtoReflect.Descriptor instead.
+func (*ListEmoji) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{157}
+}
+
+func (x *ListEmoji) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListEmoji) GetOnly() string {
+	if x != nil {
+		return x.Only
+	}
+	return ""
+}
+
+func (x *ListEmoji) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type EmojiList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	List          []*CustomEmoji         `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"` // by name
+	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	MayAdd        bool                   `protobuf:"varint,3,opt,name=may_add,json=mayAdd,proto3" json:"may_add,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EmojiList) Reset() {
+	*x = EmojiList{}
+	mi := &file_parley_proto_msgTypes[158]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EmojiList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EmojiList) ProtoMessage() {}
+
+func (x *EmojiList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[158]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EmojiList.ProtoReflect.Descriptor instead.
+func (*EmojiList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{158}
+}
+
+func (x *EmojiList) GetList() []*CustomEmoji {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
+func (x *EmojiList) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *EmojiList) GetMayAdd() bool {
+	if x != nil {
+		return x.MayAdd
+	}
+	return false
+}
+
+type CustomEmoji struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	File          *File                  `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
+	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"` // who added it; may be empty
+	MayRemove     bool                   `protobuf:"varint,4,opt,name=may_remove,json=mayRemove,proto3" json:"may_remove,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CustomEmoji) Reset() {
+	*x = CustomEmoji{}
+	mi := &file_parley_proto_msgTypes[159]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CustomEmoji) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CustomEmoji) ProtoMessage() {}
+
+func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[159]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CustomEmoji.ProtoReflect.Descriptor instead.
+func (*CustomEmoji) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{159}
+}
+
+func (x *CustomEmoji) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CustomEmoji) GetFile() *File {
+	if x != nil {
+		return x.File
+	}
+	return nil
+}
+
+func (x *CustomEmoji) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *CustomEmoji) GetMayRemove() bool {
+	if x != nil {
+		return x.MayRemove
+	}
+	return false
+}
+
 type DropFile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	File          uint64                 `protobuf:"varint,1,opt,name=file,proto3" json:"file,omitempty"`
@@ -14252,7 +14601,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14264,7 +14613,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14277,7 +14626,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -14296,7 +14645,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14308,7 +14657,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14321,7 +14670,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -14338,13 +14687,14 @@ type UploadHead struct {
 	Key           uint64                 `protobuf:"varint,3,opt,name=key,proto3" json:"key,omitempty"` // drawn by the client, and the same when it tries again
 	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	Size          int64                  `protobuf:"varint,5,opt,name=size,proto3" json:"size,omitempty"`
+	ForEmoji      bool                   `protobuf:"varint,950,opt,name=for_emoji,json=forEmoji,proto3" json:"for_emoji,omitempty"` // the server checks name and picture for an AddEmoji
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14356,7 +14706,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14369,7 +14719,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -14407,6 +14757,13 @@ func (x *UploadHead) GetSize() int64 {
 	return 0
 }
 
+func (x *UploadHead) GetForEmoji() bool {
+	if x != nil {
+		return x.ForEmoji
+	}
+	return false
+}
+
 type UploadPart struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Head          *UploadHead            `protobuf:"bytes,1,opt,name=head,proto3" json:"head,omitempty"` // first, and alone
@@ -14418,7 +14775,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14430,7 +14787,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14443,7 +14800,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -14478,7 +14835,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14490,7 +14847,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14503,7 +14860,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -14532,7 +14889,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14544,7 +14901,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14557,7 +14914,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -14600,7 +14957,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14612,7 +14969,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14625,7 +14982,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -14659,7 +15016,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14671,7 +15028,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14684,7 +15041,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -14710,7 +15067,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14722,7 +15079,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14735,7 +15092,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -14763,7 +15120,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14775,7 +15132,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14788,7 +15145,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -14864,7 +15221,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14876,7 +15233,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14889,7 +15246,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -14937,7 +15294,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14949,7 +15306,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14962,7 +15319,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -15123,7 +15480,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15135,7 +15492,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15148,7 +15505,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -15176,7 +15533,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15188,7 +15545,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15201,7 +15558,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -15234,7 +15591,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15246,7 +15603,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15259,7 +15616,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -15278,7 +15635,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15290,7 +15647,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15303,7 +15660,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -15324,7 +15681,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15336,7 +15693,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15349,7 +15706,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -15383,7 +15740,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15395,7 +15752,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15408,7 +15765,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -15434,7 +15791,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15446,7 +15803,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15459,7 +15816,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -15477,7 +15834,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15489,7 +15846,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15502,7 +15859,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 type OutsideReply struct {
@@ -15521,7 +15878,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15533,7 +15890,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15546,7 +15903,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -15621,7 +15978,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15633,7 +15990,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15646,7 +16003,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -15715,7 +16072,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15727,7 +16084,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15740,7 +16097,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -15823,7 +16180,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15835,7 +16192,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15848,7 +16205,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -15922,7 +16279,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15934,7 +16291,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15947,7 +16304,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -16009,7 +16366,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16021,7 +16378,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16034,7 +16391,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -16061,7 +16418,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16073,7 +16430,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16086,7 +16443,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -16112,7 +16469,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16124,7 +16481,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16137,7 +16494,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -16154,7 +16511,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16166,7 +16523,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16179,7 +16536,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -16225,7 +16582,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16237,7 +16594,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16250,7 +16607,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 type ShowNotify struct {
@@ -16261,7 +16618,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16273,7 +16630,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16286,7 +16643,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -16298,7 +16655,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16310,7 +16667,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16323,7 +16680,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 type NotifyState struct {
@@ -16341,7 +16698,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16353,7 +16710,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16366,7 +16723,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -16428,7 +16785,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16440,7 +16797,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16453,7 +16810,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -16482,7 +16839,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16494,7 +16851,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16507,7 +16864,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -16554,7 +16911,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16566,7 +16923,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16579,7 +16936,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -16641,7 +16998,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16653,7 +17010,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16666,7 +17023,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -16694,7 +17051,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16706,7 +17063,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16719,7 +17076,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -16753,7 +17110,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16765,7 +17122,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16778,7 +17135,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -16805,7 +17162,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16817,7 +17174,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16830,7 +17187,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -16857,7 +17214,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16869,7 +17226,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16882,7 +17239,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 type EraseUser struct {
@@ -16895,7 +17252,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16907,7 +17264,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16920,7 +17277,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *EraseUser) GetName() string {
@@ -16948,7 +17305,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16960,7 +17317,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16973,7 +17330,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -17006,7 +17363,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17018,7 +17375,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17031,7 +17388,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -17054,7 +17411,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17066,7 +17423,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17079,7 +17436,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -17127,7 +17484,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17139,7 +17496,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17152,7 +17509,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -17183,7 +17540,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17195,7 +17552,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17208,7 +17565,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -17272,7 +17629,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17284,7 +17641,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17297,7 +17654,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -17386,7 +17743,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17398,7 +17755,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17411,7 +17768,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -17432,7 +17789,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17444,7 +17801,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17457,7 +17814,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -17494,7 +17851,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17506,7 +17863,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17519,7 +17876,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -17567,7 +17924,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17579,7 +17936,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17592,7 +17949,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -17619,7 +17976,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17631,7 +17988,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17644,7 +18001,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -17674,7 +18031,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17686,7 +18043,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17699,7 +18056,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -17759,7 +18116,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17771,7 +18128,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17784,7 +18141,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -17883,7 +18240,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17895,7 +18252,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17908,7 +18265,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -17941,7 +18298,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17953,7 +18310,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17966,7 +18323,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -17985,7 +18342,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17997,7 +18354,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18010,7 +18367,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -18029,7 +18386,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18041,7 +18398,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18054,7 +18411,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -18081,7 +18438,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18093,7 +18450,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18106,7 +18463,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -18183,7 +18540,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18195,7 +18552,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18208,7 +18565,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -18241,7 +18598,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18253,7 +18610,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18266,7 +18623,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *Offboard) GetName() string {
@@ -18328,7 +18685,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18340,7 +18697,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18353,7 +18710,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -18397,7 +18754,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18409,7 +18766,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18422,7 +18779,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -18562,7 +18919,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18574,7 +18931,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18587,7 +18944,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *CreateBot) GetName() string {
@@ -18614,7 +18971,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18626,7 +18983,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18639,7 +18996,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -18667,7 +19024,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18679,7 +19036,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18692,7 +19049,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -18728,7 +19085,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18740,7 +19097,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18753,7 +19110,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -18798,7 +19155,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18810,7 +19167,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18823,7 +19180,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -18872,7 +19229,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18884,7 +19241,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18897,7 +19254,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -18922,7 +19279,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18934,7 +19291,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18947,7 +19304,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 type ImportSiteReply struct {
@@ -18959,7 +19316,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18971,7 +19328,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18984,7 +19341,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -19004,7 +19361,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19016,7 +19373,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19029,7 +19386,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -19055,7 +19412,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19067,7 +19424,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19080,7 +19437,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -19099,7 +19456,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19111,7 +19468,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19124,7 +19481,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -19147,7 +19504,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19159,7 +19516,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19172,7 +19529,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -19454,7 +19811,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xb4*\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xdf+\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -19542,7 +19899,11 @@ const file_parley_proto_rawDesc = "" +
 	"set_choice\x18\xf3\x02 \x01(\v2\x14.parley.v1.SetChoiceH\x00R\tsetChoice\x12<\n" +
 	"\flist_choices\x18\xf4\x02 \x01(\v2\x16.parley.v1.ListChoicesH\x00R\vlistChoices\x123\n" +
 	"\tdrop_file\x18\xe6\x01 \x01(\v2\x13.parley.v1.DropFileH\x00R\bdropFile\x123\n" +
-	"\tset_photo\x18\xe7\x01 \x01(\v2\x13.parley.v1.SetPhotoH\x00R\bsetPhoto\x126\n" +
+	"\tset_photo\x18\xe7\x01 \x01(\v2\x13.parley.v1.SetPhotoH\x00R\bsetPhoto\x123\n" +
+	"\tadd_emoji\x18\xb6\a \x01(\v2\x13.parley.v1.AddEmojiH\x00R\baddEmoji\x12<\n" +
+	"\fremove_emoji\x18\xb7\a \x01(\v2\x16.parley.v1.RemoveEmojiH\x00R\vremoveEmoji\x126\n" +
+	"\n" +
+	"list_emoji\x18\xb8\a \x01(\v2\x14.parley.v1.ListEmojiH\x00R\tlistEmoji\x126\n" +
 	"\n" +
 	"set_notify\x18\xfa\x01 \x01(\v2\x14.parley.v1.SetNotifyH\x00R\tsetNotify\x12F\n" +
 	"\x10set_notify_level\x18\xfb\x01 \x01(\v2\x19.parley.v1.SetNotifyLevelH\x00R\x0esetNotifyLevel\x12:\n" +
@@ -19986,7 +20347,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\fR\x03key\"\x90\x04\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\"\xb6\x04\n" +
 	"\x06Policy\x12\x1b\n" +
 	"\topen_auth\x18\x01 \x01(\bR\bopenAuth\x12\x1f\n" +
 	"\vmulti_login\x18\x02 \x01(\bR\n" +
@@ -20005,7 +20366,8 @@ const file_parley_proto_rawDesc = "" +
 	"\rprovider_page\x18\xbe\x01 \x01(\tR\fproviderPage\x12$\n" +
 	"\rprovider_name\x18\xbf\x01 \x01(\tR\fproviderName\x12,\n" +
 	"\x11provider_required\x18\xc0\x01 \x01(\bR\x10providerRequired\x12\x1c\n" +
-	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\"\xbb\n" +
+	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\x12$\n" +
+	"\remoji_version\x18\xb6\a \x01(\fR\femojiVersion\"\xe8\n" +
 	"\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
@@ -20044,7 +20406,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05hooks\x18\xa2\x02 \x01(\v2\x13.parley.v1.HookListR\x05hooks\x126\n" +
 	"\n" +
 	"belongings\x18\xac\x02 \x01(\v2\x15.parley.v1.BelongingsR\n" +
-	"belongings\"\x86\x03\n" +
+	"belongings\x12+\n" +
+	"\x05emoji\x18\xb6\a \x01(\v2\x14.parley.v1.EmojiListR\x05emoji\"\x86\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1c\n" +
@@ -20315,18 +20678,38 @@ const file_parley_proto_rawDesc = "" +
 	"\x04type\x18\x04 \x01(\tR\x04type\x12\x14\n" +
 	"\x05width\x18\x05 \x01(\rR\x05width\x12\x16\n" +
 	"\x06height\x18\x06 \x01(\rR\x06height\x12\x12\n" +
-	"\x04lost\x18\a \x01(\bR\x04lost\"\x1e\n" +
+	"\x04lost\x18\a \x01(\bR\x04lost\"2\n" +
+	"\bAddEmoji\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04file\x18\x02 \x01(\x04R\x04file\"!\n" +
+	"\vRemoveEmoji\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"K\n" +
+	"\tListEmoji\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\x12\x12\n" +
+	"\x04only\x18\x02 \x01(\tR\x04only\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"d\n" +
+	"\tEmojiList\x12*\n" +
+	"\x04list\x18\x01 \x03(\v2\x16.parley.v1.CustomEmojiR\x04list\x12\x12\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\x12\x17\n" +
+	"\amay_add\x18\x03 \x01(\bR\x06mayAdd\"u\n" +
+	"\vCustomEmoji\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
+	"\x04file\x18\x02 \x01(\v2\x0f.parley.v1.FileR\x04file\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12\x1d\n" +
+	"\n" +
+	"may_remove\x18\x04 \x01(\bR\tmayRemove\"\x1e\n" +
 	"\bDropFile\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\x04R\x04file\"\x1e\n" +
 	"\bSetPhoto\x12\x12\n" +
-	"\x04file\x18\x01 \x01(\x04R\x04file\"v\n" +
+	"\x04file\x18\x01 \x01(\x04R\x04file\"\x94\x01\n" +
 	"\n" +
 	"UploadHead\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\fR\x06device\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\fR\x06secret\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\x04R\x03key\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x12\n" +
-	"\x04size\x18\x05 \x01(\x03R\x04size\"]\n" +
+	"\x04size\x18\x05 \x01(\x03R\x04size\x12\x1c\n" +
+	"\tfor_emoji\x18\xb6\a \x01(\bR\bforEmoji\"]\n" +
 	"\n" +
 	"UploadPart\x12)\n" +
 	"\x04head\x18\x01 \x01(\v2\x15.parley.v1.UploadHeadR\x04head\x12\x12\n" +
@@ -20858,7 +21241,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 231)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 236)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -21028,82 +21411,87 @@ var file_parley_proto_goTypes = []any{
 	(*BackupPart)(nil),           // 165: parley.v1.BackupPart
 	(*BackupHead)(nil),           // 166: parley.v1.BackupHead
 	(*File)(nil),                 // 167: parley.v1.File
-	(*DropFile)(nil),             // 168: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 169: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 170: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 171: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 172: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 173: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 174: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 175: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 176: parley.v1.FilePart
-	(*FileReport)(nil),           // 177: parley.v1.FileReport
-	(*FileCount)(nil),            // 178: parley.v1.FileCount
-	(*FileStatus)(nil),           // 179: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 180: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 181: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 182: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 183: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 184: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 185: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 186: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 187: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 188: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 189: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 190: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 191: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 192: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 193: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 194: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 195: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 196: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 197: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 198: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 199: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 200: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 201: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 202: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 203: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 204: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 205: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 206: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 207: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 208: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 209: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 210: parley.v1.SetRetention
-	(*ListErased)(nil),           // 211: parley.v1.ListErased
-	(*ErasedList)(nil),           // 212: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 213: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 214: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 215: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 216: parley.v1.ListReports
-	(*ReportList)(nil),           // 217: parley.v1.ReportList
-	(*Report)(nil),               // 218: parley.v1.Report
-	(*ListActions)(nil),          // 219: parley.v1.ListActions
-	(*ActionList)(nil),           // 220: parley.v1.ActionList
-	(*Action)(nil),               // 221: parley.v1.Action
-	(*ErasureStatus)(nil),        // 222: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 223: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 224: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 225: parley.v1.ListHooks
-	(*HookList)(nil),             // 226: parley.v1.HookList
-	(*Hook)(nil),                 // 227: parley.v1.Hook
-	(*TakeHook)(nil),             // 228: parley.v1.TakeHook
-	(*Offboard)(nil),             // 229: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 230: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 231: parley.v1.Belongings
-	(*CreateBot)(nil),            // 232: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 233: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 234: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 235: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 236: parley.v1.GivenUp
-	(*Relay)(nil),                // 237: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 238: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 239: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 240: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 241: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 242: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 243: parley.v1.PostCounts
+	(*AddEmoji)(nil),             // 168: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),          // 169: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),            // 170: parley.v1.ListEmoji
+	(*EmojiList)(nil),            // 171: parley.v1.EmojiList
+	(*CustomEmoji)(nil),          // 172: parley.v1.CustomEmoji
+	(*DropFile)(nil),             // 173: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 174: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 175: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 176: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 177: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 178: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 179: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 180: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 181: parley.v1.FilePart
+	(*FileReport)(nil),           // 182: parley.v1.FileReport
+	(*FileCount)(nil),            // 183: parley.v1.FileCount
+	(*FileStatus)(nil),           // 184: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 185: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 186: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 187: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 188: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 189: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 190: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 191: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 192: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 193: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 194: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 195: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 196: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 197: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 198: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 199: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 200: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 201: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 202: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 203: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 204: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 205: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 206: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 207: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 208: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 209: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 210: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 211: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 212: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 213: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 214: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 215: parley.v1.SetRetention
+	(*ListErased)(nil),           // 216: parley.v1.ListErased
+	(*ErasedList)(nil),           // 217: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 218: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 219: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 220: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 221: parley.v1.ListReports
+	(*ReportList)(nil),           // 222: parley.v1.ReportList
+	(*Report)(nil),               // 223: parley.v1.Report
+	(*ListActions)(nil),          // 224: parley.v1.ListActions
+	(*ActionList)(nil),           // 225: parley.v1.ActionList
+	(*Action)(nil),               // 226: parley.v1.Action
+	(*ErasureStatus)(nil),        // 227: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 228: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 229: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 230: parley.v1.ListHooks
+	(*HookList)(nil),             // 231: parley.v1.HookList
+	(*Hook)(nil),                 // 232: parley.v1.Hook
+	(*TakeHook)(nil),             // 233: parley.v1.TakeHook
+	(*Offboard)(nil),             // 234: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 235: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 236: parley.v1.Belongings
+	(*CreateBot)(nil),            // 237: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 238: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 239: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 240: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 241: parley.v1.GivenUp
+	(*Relay)(nil),                // 242: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 243: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 244: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 245: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 246: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 247: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 248: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
 	17,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -21131,12 +21519,12 @@ var file_parley_proto_depIdxs = []int32{
 	22,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	23,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
 	129, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	177, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	237, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	182, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	242, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
 	31,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	34,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	235, // 29: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	236, // 30: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	240, // 29: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	241, // 30: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
 	38,  // 31: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 32: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
 	43,  // 33: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
@@ -21211,228 +21599,234 @@ var file_parley_proto_depIdxs = []int32{
 	119, // 102: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
 	120, // 103: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
 	121, // 104: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	168, // 105: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	169, // 106: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	193, // 107: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	194, // 108: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	195, // 109: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	196, // 110: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	197, // 111: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	198, // 112: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	199, // 113: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	204, // 114: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	205, // 115: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	206, // 116: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	207, // 117: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	209, // 118: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	210, // 119: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	211, // 120: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	214, // 121: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	216, // 122: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	219, // 123: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	208, // 124: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	223, // 125: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	224, // 126: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	225, // 127: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	232, // 128: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	233, // 129: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	234, // 130: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	229, // 131: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	228, // 132: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	230, // 133: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	64,  // 134: parley.v1.FactorList.list:type_name -> parley.v1.Factor
-	2,   // 135: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	78,  // 136: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	146, // 137: parley.v1.Hit.message:type_name -> parley.v1.Message
-	92,  // 138: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	95,  // 139: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	101, // 140: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 141: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	102, // 142: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	102, // 143: parley.v1.Edit.in:type_name -> parley.v1.Where
-	102, // 144: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	102, // 145: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	102, // 146: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	102, // 147: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	110, // 148: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	111, // 149: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	102, // 150: parley.v1.React.in:type_name -> parley.v1.Where
-	102, // 151: parley.v1.Pin.in:type_name -> parley.v1.Where
-	102, // 152: parley.v1.Follow.in:type_name -> parley.v1.Where
-	102, // 153: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 154: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	102, // 155: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	102, // 156: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 157: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	123, // 158: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	6,   // 159: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	102, // 160: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	127, // 161: parley.v1.People.list:type_name -> parley.v1.Person
-	102, // 162: parley.v1.Typing.in:type_name -> parley.v1.Where
-	131, // 163: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	130, // 164: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	44,  // 165: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	137, // 166: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	148, // 167: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	149, // 168: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	141, // 169: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	150, // 170: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	49,  // 171: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	139, // 172: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	140, // 173: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	138, // 174: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	7,   // 175: parley.v1.Reply.class:type_name -> parley.v1.Class
-	142, // 176: parley.v1.Reply.result:type_name -> parley.v1.Result
-	143, // 177: parley.v1.Reply.page:type_name -> parley.v1.Page
-	144, // 178: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	145, // 179: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	77,  // 180: parley.v1.Reply.found:type_name -> parley.v1.Found
-	112, // 181: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	91,  // 182: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	94,  // 183: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	33,  // 184: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	100, // 185: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	30,  // 186: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	122, // 187: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	63,  // 188: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	126, // 189: parley.v1.Reply.people:type_name -> parley.v1.People
-	200, // 190: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	212, // 191: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	215, // 192: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	217, // 193: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	220, // 194: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	226, // 195: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	231, // 196: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	146, // 197: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 198: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	130, // 199: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	167, // 200: parley.v1.Message.files:type_name -> parley.v1.File
-	8,   // 201: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	147, // 202: parley.v1.Push.event:type_name -> parley.v1.Event
-	146, // 203: parley.v1.Push.message:type_name -> parley.v1.Message
-	110, // 204: parley.v1.Push.read:type_name -> parley.v1.Summary
-	132, // 205: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	129, // 206: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	9,   // 207: parley.v1.Closing.why:type_name -> parley.v1.Why
-	10,  // 208: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	160, // 209: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	140, // 210: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	161, // 211: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	159, // 212: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	153, // 213: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	158, // 214: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	179, // 215: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	202, // 216: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	222, // 217: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	243, // 218: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	157, // 219: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	154, // 220: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	166, // 221: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	41,  // 222: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	170, // 223: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	141, // 224: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	167, // 225: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	141, // 226: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	167, // 227: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	178, // 228: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	178, // 229: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	178, // 230: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	178, // 231: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	178, // 232: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	178, // 233: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	178, // 234: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	181, // 235: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	167, // 236: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	191, // 237: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	191, // 238: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	192, // 239: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	102, // 240: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	11,  // 241: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	192, // 242: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	201, // 243: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	11,  // 244: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	203, // 245: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	102, // 246: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	102, // 247: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	102, // 248: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	213, // 249: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	12,  // 250: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	178, // 251: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	218, // 252: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	78,  // 253: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	221, // 254: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	102, // 255: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	102, // 256: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	227, // 257: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	101, // 258: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	227, // 259: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	92,  // 260: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	95,  // 261: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	15,  // 262: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	20,  // 263: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	175, // 264: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	13,  // 265: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	47,  // 266: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	151, // 267: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	171, // 268: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	173, // 269: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	162, // 270: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	29,  // 271: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	32,  // 272: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	90,  // 273: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	93,  // 274: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	230, // 275: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	99,  // 276: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	163, // 277: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	28,  // 278: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	22,  // 279: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	182, // 280: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	183, // 281: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	185, // 282: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	187, // 283: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	155, // 284: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	189, // 285: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	214, // 286: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	238, // 287: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	242, // 288: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	240, // 289: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	171, // 290: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	173, // 291: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	15,  // 292: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	21,  // 293: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	176, // 294: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	14,  // 295: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	136, // 296: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	152, // 297: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	172, // 298: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	174, // 299: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	165, // 300: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	30,  // 301: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	33,  // 302: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	91,  // 303: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	141, // 304: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	141, // 305: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	100, // 306: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	164, // 307: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	141, // 308: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	19,  // 309: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	180, // 310: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	184, // 311: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	186, // 312: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	188, // 313: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	156, // 314: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	190, // 315: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	141, // 316: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	239, // 317: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	141, // 318: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	241, // 319: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	172, // 320: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	174, // 321: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	292, // [292:322] is the sub-list for method output_type
-	262, // [262:292] is the sub-list for method input_type
-	262, // [262:262] is the sub-list for extension type_name
-	262, // [262:262] is the sub-list for extension extendee
-	0,   // [0:262] is the sub-list for field type_name
+	173, // 105: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	174, // 106: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	168, // 107: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	169, // 108: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	170, // 109: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	198, // 110: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	199, // 111: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	200, // 112: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	201, // 113: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	202, // 114: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	203, // 115: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	204, // 116: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	209, // 117: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	210, // 118: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	211, // 119: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	212, // 120: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	214, // 121: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	215, // 122: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	216, // 123: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	219, // 124: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	221, // 125: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	224, // 126: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	213, // 127: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	228, // 128: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	229, // 129: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	230, // 130: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	237, // 131: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	238, // 132: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	239, // 133: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	234, // 134: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	233, // 135: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	235, // 136: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	64,  // 137: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 138: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	78,  // 139: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	146, // 140: parley.v1.Hit.message:type_name -> parley.v1.Message
+	92,  // 141: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	95,  // 142: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	101, // 143: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 144: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	102, // 145: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	102, // 146: parley.v1.Edit.in:type_name -> parley.v1.Where
+	102, // 147: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	102, // 148: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	102, // 149: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	102, // 150: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	110, // 151: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	111, // 152: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	102, // 153: parley.v1.React.in:type_name -> parley.v1.Where
+	102, // 154: parley.v1.Pin.in:type_name -> parley.v1.Where
+	102, // 155: parley.v1.Follow.in:type_name -> parley.v1.Where
+	102, // 156: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 157: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	102, // 158: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	102, // 159: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 160: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	123, // 161: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	6,   // 162: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	102, // 163: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	127, // 164: parley.v1.People.list:type_name -> parley.v1.Person
+	102, // 165: parley.v1.Typing.in:type_name -> parley.v1.Where
+	131, // 166: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	130, // 167: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	44,  // 168: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	137, // 169: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	148, // 170: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	149, // 171: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	141, // 172: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	150, // 173: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	49,  // 174: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	139, // 175: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	140, // 176: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	138, // 177: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	7,   // 178: parley.v1.Reply.class:type_name -> parley.v1.Class
+	142, // 179: parley.v1.Reply.result:type_name -> parley.v1.Result
+	143, // 180: parley.v1.Reply.page:type_name -> parley.v1.Page
+	144, // 181: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	145, // 182: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	77,  // 183: parley.v1.Reply.found:type_name -> parley.v1.Found
+	112, // 184: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	91,  // 185: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	94,  // 186: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	33,  // 187: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	100, // 188: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	30,  // 189: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	122, // 190: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	63,  // 191: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	126, // 192: parley.v1.Reply.people:type_name -> parley.v1.People
+	205, // 193: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	217, // 194: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	220, // 195: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	222, // 196: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	225, // 197: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	231, // 198: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	236, // 199: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	171, // 200: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	146, // 201: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 202: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	130, // 203: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	167, // 204: parley.v1.Message.files:type_name -> parley.v1.File
+	8,   // 205: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	147, // 206: parley.v1.Push.event:type_name -> parley.v1.Event
+	146, // 207: parley.v1.Push.message:type_name -> parley.v1.Message
+	110, // 208: parley.v1.Push.read:type_name -> parley.v1.Summary
+	132, // 209: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	129, // 210: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	9,   // 211: parley.v1.Closing.why:type_name -> parley.v1.Why
+	10,  // 212: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	160, // 213: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	140, // 214: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	161, // 215: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	159, // 216: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	153, // 217: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	158, // 218: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	184, // 219: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	207, // 220: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	227, // 221: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	248, // 222: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	157, // 223: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	154, // 224: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	166, // 225: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	41,  // 226: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	172, // 227: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	167, // 228: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	175, // 229: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	141, // 230: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	167, // 231: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	141, // 232: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	167, // 233: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	183, // 234: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	183, // 235: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	183, // 236: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	183, // 237: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	183, // 238: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	183, // 239: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	183, // 240: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	186, // 241: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	167, // 242: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	196, // 243: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	196, // 244: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	197, // 245: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	102, // 246: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	11,  // 247: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	197, // 248: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	206, // 249: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	11,  // 250: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	208, // 251: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	102, // 252: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	102, // 253: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	102, // 254: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	218, // 255: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	12,  // 256: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	183, // 257: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	223, // 258: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	78,  // 259: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	226, // 260: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	102, // 261: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	102, // 262: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	232, // 263: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	101, // 264: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	232, // 265: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	92,  // 266: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	95,  // 267: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	15,  // 268: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	20,  // 269: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	180, // 270: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	13,  // 271: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	47,  // 272: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	151, // 273: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	176, // 274: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	178, // 275: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	162, // 276: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	29,  // 277: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	32,  // 278: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	90,  // 279: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	93,  // 280: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	235, // 281: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	99,  // 282: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	163, // 283: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	28,  // 284: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	22,  // 285: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	187, // 286: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	188, // 287: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	190, // 288: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	192, // 289: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	155, // 290: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	194, // 291: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	219, // 292: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	243, // 293: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	247, // 294: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	245, // 295: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	176, // 296: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	178, // 297: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	15,  // 298: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	21,  // 299: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	181, // 300: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	14,  // 301: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	136, // 302: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	152, // 303: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	177, // 304: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	179, // 305: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	165, // 306: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	30,  // 307: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	33,  // 308: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	91,  // 309: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	141, // 310: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	141, // 311: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	100, // 312: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	164, // 313: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	141, // 314: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	19,  // 315: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	185, // 316: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	189, // 317: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	191, // 318: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	193, // 319: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	156, // 320: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	195, // 321: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	141, // 322: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	244, // 323: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	141, // 324: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	246, // 325: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	177, // 326: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	179, // 327: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	298, // [298:328] is the sub-list for method output_type
+	268, // [268:298] is the sub-list for method input_type
+	268, // [268:268] is the sub-list for extension type_name
+	268, // [268:268] is the sub-list for extension extendee
+	0,   // [0:268] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -21520,6 +21914,9 @@ func file_parley_proto_init() {
 		(*Call_ListChoices)(nil),
 		(*Call_DropFile)(nil),
 		(*Call_SetPhoto)(nil),
+		(*Call_AddEmoji)(nil),
+		(*Call_RemoveEmoji)(nil),
+		(*Call_ListEmoji)(nil),
 		(*Call_SetNotify)(nil),
 		(*Call_SetNotifyLevel)(nil),
 		(*Call_AskPushKey)(nil),
@@ -21554,7 +21951,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      13,
-			NumMessages:   231,
+			NumMessages:   236,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

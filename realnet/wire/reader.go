@@ -149,6 +149,8 @@ func (r *reader) reply() *Reply {
 			m.Hooks = once(&in, m.Hooks, &HookList{})
 		case 300<<3 | block:
 			m.Belongings = once(&in, m.Belongings, &Belongings{})
+		case 950<<3 | block:
+			m.Emoji = once(&in, m.Emoji, &EmojiList{})
 		default:
 			in.odd = true
 		}

@@ -37,6 +37,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	w.People, w.Notify = encodePeople(r.People), encodeNotifyState(r.Notify)
 	w.Erased, w.Preview = encodeErased(r.Erased), encodePreview(r.Preview)
 	w.Choices = encodeChoices(r.Choices)
+	w.Emoji = encodeEmojiList(r.Emoji)
 	w.Factors = encodeFactors(r.Factors)
 	w.Reports, w.Actions = encodeReports(r.Reports), encodeActions(r.Actions)
 	w.Hooks = encodeHooks(r.Hooks)

@@ -147,6 +147,9 @@ func (w *writer) reply(m *Reply) {
 	if m.Belongings != nil {
 		w.rare(300, m.Belongings)
 	}
+	if m.Emoji != nil {
+		w.rare(950, m.Emoji)
+	}
 	w.close(at)
 }
 

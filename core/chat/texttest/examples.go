@@ -82,6 +82,7 @@ var All = append([]Example{
 	{"<b>x</b> <img src=x onerror=alert(1)> &amp; ![x]()", "", ""},
 
 	// Rooms and emoji.
+	{"はい:了解::tada: :o'clock::tada: :Ü::tada:", "はい:了解:🎉 :o'clock:🎉 :Ü::tada:", ""},
 	{"in #ops, (#2026-plan).", "in ⟦n #ops⟧, (⟦n #2026-plan⟧).", ""},
 	{"#123 C#sharp &#x41; a/#b # c #-d", "", ""},
 	{":tada: *:+1:* :wave::skin-tone-4::flag-de:, :white_check_mark:", "🎉 ⟦b 👍⟧ 👋🏽🇩🇪, ✅", ""},

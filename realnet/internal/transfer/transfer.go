@@ -23,6 +23,8 @@ type Upload struct {
 	Name string
 	Body io.Reader // is read only if the file may be uploaded
 
+	ForEmoji bool // the file is for a chat.AddEmoji of Name
+
 	SetDeadline func(time.Time) error // makes a Read of Body fail that waits beyond that time; the zero time is none
 	Sum         func() []byte         // the client's SHA-256, once Body has ended; nil: it sends none
 }

@@ -74,14 +74,19 @@ type phone struct {
 	url, tapURL string
 }
 
-func startPhone(b *testing.B) phone {
+// startPhone lets bob write the last messages, if write is set.
+func startPhone(b *testing.B, write func(bob person) chat.Result) phone {
 	c := startCluster(b, 1)
 	url := slowLine(b, c.pageOf(1))
 	ada := open(b, url).signUp("ada")
 	ada.hasKept()
 	uid := ada.uid()
 	check(b, ada.window.navigate("about:blank"))
-	last := c.person(chat.Signup{Name: "bob"}).fill("#general", 300)
+	bob := c.person(chat.Signup{Name: "bob"})
+	last := bob.fill("#general", 300)
+	if write != nil {
+		last = write(bob)
+	}
 	return phone{ada, url, fmt.Sprintf("%s/?account=%d#/c/%d/%d", url, uid, last.Conversation, last.Seq)}
 }
 
@@ -102,13 +107,31 @@ func (p phone) timeVisit(url string, reload bool) (ms []float64) {
 	return ms
 }
 
-// How long a slow phone takes to show a message, with the pages of 0.4 and of today in turns. Each figure is the median of fifteen.
+// How long a slow phone takes to show a message, with the pages of 0.4 and of today in turns.
 func BenchmarkSlowPhone(b *testing.B) {
-	const rounds = 15
 	uninstall := install(b, proctest.Named("0.4"))
-	released := startPhone(b)
+	released := startPhone(b, nil)
 	uninstall()
-	phones := []phone{released, startPhone(b)}
+	comparePhones(b, "0.4", released, startPhone(b, nil))
+}
+
+// The same with no custom emoji and with 1,000. In both clusters the last twenty messages name twenty of them.
+func BenchmarkSlowPhoneWithEmoji(b *testing.B) {
+	with := func(emoji int) phone {
+		return startPhone(b, func(bob person) (last chat.Result) {
+			bob.addManyEmoji(emoji)
+			for i := range 20 {
+				last = bob.say("#general", fmt.Sprintf("well done :e%d:", 50*i))
+			}
+			return last
+		})
+	}
+	comparePhones(b, "no-emoji", with(0), with(1000))
+}
+
+// comparePhones times two phones in turns. Each figure is the median of fifteen. base names the first phone.
+func comparePhones(b *testing.B, base string, phones ...phone) {
+	const rounds = 15
 	var times [3][2][]float64 // by kind of visit, and by phone
 	for range rounds {
 		for i, p := range phones {
@@ -121,8 +144,8 @@ func BenchmarkSlowPhone(b *testing.B) {
 	for kind, name := range []string{"open", "reload", "tap"} {
 		before := median(times[kind][0])
 		today := median(times[kind][1])
-		b.Logf("%s: %.0f ms with 0.4, %.0f ms today", name, times[kind][0], times[kind][1])
-		b.ReportMetric(before, name+"-0.4-ms")
+		b.Logf("%s: %.0f ms with %s, and else %.0f ms", name, times[kind][0], base, times[kind][1])
+		b.ReportMetric(before, name+"-"+base+"-ms")
 		b.ReportMetric(today, name+"-ms")
 		b.ReportMetric(today/before, name+"-ratio")
 	}

@@ -129,6 +129,7 @@ var waysToAsk = map[string]struct {
 	"listChoices":        {[]string{"askNow({ listChoices: {} })"}, ""},
 	"listConversations":  {[]string{"#/to/%23lunch"}, "without being a member"},
 	"listDevices":        {[]string{"Settings", "Devices"}, "This device"},
+	"listEmoji":          {[]string{"Settings", "Custom emoji"}, "no emoji of its own"},
 	"listErased":         {[]string{"#/admin/retention"}, ""},
 	"listFactors":        {[]string{"Settings", "Signing in"}, "Authenticator app"},
 	"listHooks":          {[]string{"#/admin/webhooks"}, ""},

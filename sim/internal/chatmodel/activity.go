@@ -182,7 +182,7 @@ func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
 	used := slices.ContainsFunc(s.reactions, func(r reaction) bool { return r.emoji == own.emoji })
 	m.metIf(s.in.HasImported(c.Seq, Now), coverage.ImportedChanged)
 	switch {
-	case !used && !slices.Contains(Emoji(), c.Emoji):
+	case !used && !slices.Contains(Emoji(), c.Emoji) && !m.isCustomReaction(c.Emoji):
 		return refusal(chat.BadEmoji)
 	case c.Remove:
 		s.reactions = slices.DeleteFunc(s.reactions, func(r reaction) bool { return r == own })
@@ -192,6 +192,7 @@ func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
 		m.observer.Met(coverage.ReactionLimitReached)
 		return m.settings.refusalBy("max-reactions", chat.TooManyReactions)
 	case !used:
+		m.metIf(m.isCustomReaction(c.Emoji), coverage.EmojiGiven)
 		s.emoji = append(s.emoji, c.Emoji)
 		fallthrough
 	default:

@@ -26,6 +26,7 @@ type answer struct {
 	choices  *replica.ChoiceList
 	hooks    *replica.HookList
 	factors  *chat.FactorList
+	emoji    *replica.EmojiList
 
 	belongings *chat.Belongings
 }
@@ -64,6 +65,8 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 		return m.history(a, q, pos, nil), true
 	case replica.ListPeople:
 		return answer{people: m.listPeople(a, q, pos)}, true
+	case replica.ListEmoji:
+		return answer{emoji: m.listEmoji(a, q, pos)}, true
 	case replica.ListChoices:
 		return answer{choices: &replica.ChoiceList{List: a.choicesAt(pos)}}, true
 	case replica.ListMessages:

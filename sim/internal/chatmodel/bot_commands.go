@@ -80,7 +80,7 @@ func (s *Server) answerToToken(c Call, r *replica.Reply) {
 	want := chat.Code(session.NoSession)
 	switch c.Query.(type) {
 	case replica.History, replica.ListConversations, replica.ListRooms, replica.ListMembers, replica.ListPeople,
-		replica.FindAttachments:
+		replica.FindAttachments, replica.ListEmoji:
 		switch p := m.Holder(token, pos); {
 		case p == nil || p.Room != nil:
 			want = chat.NoSuchHook

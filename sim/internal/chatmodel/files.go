@@ -26,7 +26,8 @@ type File struct {
 	upload  chat.Upload
 	state   past[chat.FileState]
 	bucket  past[uint64] // Since of the last one that has acknowledged it
-	named   uint64       // by this entry, for a message or as a photo; 0: it waits
+	named   uint64       // by this entry, for a message, as a photo or as an emoji; 0: it waits
+	emoji   bool         // it was named as one
 	expires int64
 	givenUp bool // it is lost, and an operator has said so
 }
@@ -58,8 +59,9 @@ func (f *File) Changed() uint64 { return max(f.state.changed(), f.bucket.changed
 // Waits says that the file has a row that nothing names.
 func (f *File) Waits(pos uint64) bool { return f.State(pos) != 0 && (f.named == 0 || pos < f.named) }
 
+// ownerAt is the account for whose quota the file counts.
 func (f *File) ownerAt(pos uint64) *Account {
-	return when(f.upload.Owner != 0 || !f.Waits(pos), f.Owner)
+	return when((f.upload.Owner != 0 || !f.Waits(pos)) && !f.IsEmoji(pos), f.Owner)
 }
 
 // Files lists all that ever were, by id.
@@ -226,7 +228,9 @@ func (f *File) MayName(a *Account) bool {
 	return f.State(Now) == chat.FileStored && f.Owner == a && f.Waits(Now)
 }
 
-func (f *File) isPhoto(pos uint64) bool { return f.has(pos) && !f.Waits(pos) && f.Message == nil }
+func (f *File) isPhoto(pos uint64) bool {
+	return f.has(pos) && !f.Waits(pos) && f.Message == nil && !f.emoji
+}
 
 func (m *Model) setPhoto(by *Account, c chat.SetPhoto) chat.Result {
 	f := m.File(c.File)
@@ -329,10 +333,13 @@ func (m *Model) compareFiles(got *chat.Outcome) {
 }
 
 // MayReadFile gives a file the rights of its message, or of seeing whose photo it is. Before that only its uploader has any.
+// An emoji is for everybody.
 func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 	switch {
 	case f.Waits(pos):
 		return f.ownerAt(pos) == a
+	case f.emoji:
+		return true
 	case f.Message == nil:
 		return m.sees(a, f.Owner, pos)
 	case m.IsErased(f.Message, pos):

@@ -12,7 +12,7 @@ import (
 
 // Imports, by core/chat/rules/imports.md. The model leaves out the sizes of sources, marks and reactions, and accounts that never were.
 
-// CustomEmoji is the one that workspaces have. People can give it only where somebody has.
+// CustomEmoji is the one that workspaces have. People can give it where somebody has, or once it is added.
 const CustomEmoji = ":party:"
 
 // tie says from which entry on a source stands for an account.

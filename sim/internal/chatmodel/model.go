@@ -286,6 +286,10 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.setProfile(by, c)
 	case chat.SetPhoto:
 		return m.setPhoto(by, c)
+	case chat.AddEmoji:
+		return m.addEmoji(by, c)
+	case chat.RemoveEmoji:
+		return m.removeEmoji(by, c)
 	case chat.DropFile:
 		return m.dropFile(by, c)
 	case chat.ReserveFile:

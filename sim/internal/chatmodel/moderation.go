@@ -167,6 +167,7 @@ func (m *Model) recorded(cmd chat.Command) (must, may bool) {
 	case chat.RemoveMessage, chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.SetRoomOption, chat.Offboard, chat.TakeHook,
 		chat.CreateHook, chat.RevokeHook, chat.CreateBot, chat.SetBotToken, chat.RecordImport, chat.RecordExport, chat.ImportAccount,
 		chat.SignIn, chat.CreateRescue, chat.ResetFactors, chat.SetProvider, chat.MoveProvider, chat.LinkProvider, chat.Unlink,
+		chat.AddEmoji, chat.RemoveEmoji,
 		chat.AdjustImport, chat.RematchImport, chat.SetBotOption:
 		return m.want.action != "", m.want.action != ""
 	case chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.SetPassword, chat.CreateInvite, chat.RevokeInvite, chat.CreateReset,

@@ -92,7 +92,7 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 		if c.Value == "required" && m.Setting(c.Name) != c.Value && s.sessionMax == 0 {
 			m.restartAges(func(a *Account) bool { return !a.guest.now() && !m.isLinked(a, Now) })
 		}
-	case "second-factor", "unconfirmed-max":
+	case "second-factor", "unconfirmed-max", "add-emoji":
 	case "session-idle":
 		m.setSessionIdle(period(c.Value))
 	case "session-max":

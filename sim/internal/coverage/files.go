@@ -18,9 +18,18 @@ const (
 	FileMovedOut  plan.Mark = "stored file moved out of a bucket"
 	PhotoShown    plan.Mark = "photo shown"
 	LostFileShown plan.Mark = "message shown with a lost file"
+
+	EmojiAdded         plan.Mark = "custom emoji added"
+	EmojiForbidden     plan.Mark = "custom emoji refused to a guest or by the setting"
+	EmojiNameTaken     plan.Mark = "name of a custom emoji taken"
+	EmojiGiven         plan.Mark = "reaction with a custom emoji"
+	EmojiKept          plan.Mark = "removal of another's custom emoji refused"
+	EmojiRemoved       plan.Mark = "custom emoji removed"
+	EmojiOutlivedAdder plan.Mark = "custom emoji of a deleted account listed"
 )
 
 var fileMarks = []plan.Mark{
 	FileSent, FileInThread, FileInGroup, FileTakenBack, FileDropped, FileExpired, FileOverQuota, FileHidden, FileListed, FileRevived,
 	FileMovedIn, FileMovedOut, PhotoShown, LostFileShown,
+	EmojiAdded, EmojiForbidden, EmojiNameTaken, EmojiGiven, EmojiKept, EmojiRemoved, EmojiOutlivedAdder,
 }

@@ -137,6 +137,7 @@ func (c *crowd) furtherMoves() []func(name string) {
 		c.signInOften, c.addGuest,
 		c.changeSubscription, c.chooseNotifications, c.answerAlert,
 		c.useOptions, c.useOptions,
+		c.askForEmoji,
 		c.useHook, c.useBot, c.depart, c.cleanUpReaders,
 		c.importAccounts, c.importConversation, c.importConversation, c.ageImports, c.restoreRoom,
 	}

@@ -258,12 +258,12 @@ func (c *team) storeFiles(t target) {
 	c.share(t)
 }
 
-// share has most files that wait be sent, or made a photo.
+// share has most files that wait be sent, or made a photo or an emoji.
 func (c *team) share(t target) {
 	for _, f := range c.files(func(f *chatmodel.File) bool { return f.Waits(chatmodel.Now) && !c.oneIn(4) }) {
 		file := f.At(chatmodel.Now)
 		send := chat.Send{To: t.room.Name, Body: chat.WithFiles(c.longText(), file.Name), Files: chat.FileIDsOf(file.ID)}
-		c.do(f.Owner.Name, pick[chat.Command](c.crowd, send, send, send, chat.SetPhoto{File: file.ID}))
+		c.do(f.Owner.Name, nameFile(file, pick[chat.Command](c.crowd, send, send, send, chat.SetPhoto{File: file.ID})))
 	}
 }
 
@@ -272,6 +272,8 @@ func (c *team) unshare(target) {
 	case f == nil:
 	case c.oneIn(6):
 		c.asOperator(chat.LoseFiles{Files: chat.FileIDsOf(f.Key().ID)})
+	case f.IsEmoji(chatmodel.Now):
+		c.do(pick(c.crowd, f.Owner.Name, c.somebody()), chat.RemoveEmoji{Name: f.At(chatmodel.Now).Name})
 	case f.Message != nil:
 		c.do(f.Owner.Name, chat.Unsend{In: chat.Where{ID: f.Message.Conversation}, Seq: f.Message.Seq})
 	default:

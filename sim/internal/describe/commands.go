@@ -44,6 +44,10 @@ func Command(c chat.Command) string {
 		return conversationCommand(c)
 	case chat.ReserveFile, chat.StoreFiles, chat.LoseFiles, chat.ExpireFiles, chat.DropFile, chat.SetPhoto, chat.SetBucket:
 		return fileCommand(c)
+	case chat.AddEmoji:
+		return fmt.Sprintf("make file %d the emoji %q", c.File, c.Name)
+	case chat.RemoveEmoji:
+		return fmt.Sprintf("remove the emoji %q", c.Name)
 	case chat.SetNotify, chat.SetNotifyLevel, chat.AskPushKey, chat.SetPushKey, chat.Subscribe, chat.Unsubscribe, chat.Notified:
 		return notifyCommand(c)
 	case chat.CreateHook, chat.RevokeHook, chat.CreateBot, chat.SetBotToken, chat.Post, chat.SetBotOption, chat.NoteRefusal,
@@ -351,6 +355,8 @@ func Query(q replica.Query) string {
 		return "an operator: " + Query(q.PreviewErasure)
 	case replica.ListChoices:
 		return "list its choices"
+	case replica.ListEmoji:
+		return either(q.Only == "", fmt.Sprintf("list the emoji after %q", q.After), fmt.Sprintf("look up the emoji %q", q.Only))
 	case replica.ListReports:
 		return "list the reports"
 	case replica.ListActions:

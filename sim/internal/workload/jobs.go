@@ -64,7 +64,11 @@ func (c jobCluster) Subscription() chat.Subscribe { return pooledSubscription(c.
 
 func (c jobCluster) Upload(by chat.DeviceID) {
 	caller := c.Caller(by)
-	caller.Upload(c.Roll(), []world.Upload{drawUpload(caller, c.Roll(), plan.Op{}, 0)}, func([]chat.File) {})
+	u := drawUpload(caller, c.Roll(), plan.Op{}, 0)
+	if model(caller).Level() >= chat.Everyday && c.Roll().UpTo(4) == 0 {
+		u = drawEmojiUpload(c.Roll())
+	}
+	caller.Upload(c.Roll(), []world.Upload{u}, func([]chat.File) {})
 }
 
 // Import may have two importers at work, also on one export.

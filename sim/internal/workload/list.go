@@ -70,6 +70,7 @@ func Features() []world.Feature {
 		sizesFeature(),
 		world.Upgrades(),
 		world.UnevenOutages(),
+		emojiFeature(),
 	}
 }
 

@@ -36,5 +36,6 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 		OwnReports: limit(2), Reports: limit(3), Warnings: limit(1), WaitingFiles: limit(4),
 	}
 	z.KeptMentions = z.KeptNumbers * (1 + r.UpTo(2))
+	z.CustomEmoji = limit(3)
 	return z
 }

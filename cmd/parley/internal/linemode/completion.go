@@ -66,7 +66,7 @@ func (d Dialogue) completions(line string, pos int, names func(prefix string) []
 			return nil
 		}
 	case mark == ":":
-		for _, name := range emoji.Names(strings.ToLower(word)) {
+		for _, name := range slices.Concat(d.customEmoji(word), emoji.Names(strings.ToLower(word))) {
 			fit = append(fit, name+":")
 		}
 	case mark == "@":
@@ -108,8 +108,10 @@ func (d Dialogue) bareCompletions(line, front, word string, names func(prefix st
 	wantsRoom := d.mode == atWork && (d.roomFollows(line) || strings.EqualFold(front, "in:"))
 	wantsPerson := strings.EqualFold(front, "from:") || strings.HasSuffix(front, ",")
 	switch {
-	case verb.Emoji && word != "" && !isRoom:
-		return emoji.Names(strings.ToLower(word)), true
+	case verb.Emoji && len(verb.Words) > 0 && !firstArgument.MatchString(line):
+		return d.customEmoji(word), true
+	case verb.Emoji && len(verb.Words) == 0 && word != "" && !isRoom:
+		return slices.Concat(d.customEmoji(word), emoji.Names(strings.ToLower(word))), true
 	case len(verb.Words) > 0 && front == "" && !isRoom:
 		return withPrefix(verb.Words, word), true
 	case wantsRoom:
@@ -118,6 +120,14 @@ func (d Dialogue) bareCompletions(line, front, word string, names func(prefix st
 		return nil, false
 	}
 	return names(word), true
+}
+
+// customEmoji names the team's own emoji that begin with a word.
+func (d Dialogue) customEmoji(word string) []string {
+	if d.emojiOnTab == nil {
+		return nil
+	}
+	return d.emojiOnTab(strings.ToLower(word))
 }
 
 func withPrefix(choices []string, prefix string) []string {
@@ -167,6 +177,11 @@ func (m *shell) question() editor.Question {
 
 // completer makes Question.Complete.
 func (m *shell) completer(d Dialogue, link app.Link) func(line string, pos int) []string {
+	d.emojiOnTab = func(prefix string) []string {
+		ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(completeWithin))
+		defer cancel()
+		return cluster.EmojiOnTab(ctx, link, prefix)
+	}
 	return func(line string, pos int) []string {
 		if d.pathFollows(line[:pos]) {
 			return pathsOnTab(line[:pos], m.Getenv)

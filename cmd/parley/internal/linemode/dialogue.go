@@ -51,6 +51,8 @@ type Dialogue struct {
 	confirming *confirmation // atPlan
 	erases     bool          // the last \delete had --erase
 
+	emojiOnTab func(prefix string) []string // asks a server for custom emoji; only the copy that answers Tab has it
+
 	// terminal: somebody reads along, and gets times, counts and hints. Without it all texts are those
 	// of the released version, which scripts may compare.
 	terminal bool

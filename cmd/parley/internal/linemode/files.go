@@ -142,7 +142,9 @@ func ExpandHome(path string, getenv func(string) string) string {
 // pathFollows reports whether the last word of a line is a path.
 func (d Dialogue) pathFollows(line string) bool {
 	_, rest := CutWord(line)
-	return d.verbBefore(line).Paths && !strings.Contains(" "+rest, " -- ")
+	verb := d.verbBefore(line)
+	behindWord := len(verb.Words) == 0 || strings.HasPrefix(strings.TrimLeft(rest, " "), verb.Words[0]+" ")
+	return verb.Paths && behindWord && !strings.Contains(" "+rest, " -- ")
 }
 
 var pathEscapes = strings.NewReplacer(" ", `\ `, "'", `\'`, `"`, `\"`, `\`, `\\`)

@@ -18,8 +18,8 @@ type Verb struct {
 	Command   string                         // the single command that does the same, as in "room join"; may be empty
 	Multiline bool                           // the line may hold pasted line ends
 	RoomOnly  bool                           // only a room can follow, so Tab offers rooms
-	Emoji     bool                           // it takes an emoji, so Tab offers their names
-	Paths     bool                           // it takes files, so Tab offers paths
+	Emoji     bool                           // it takes an emoji, so Tab offers their names; with Words, only custom ones
+	Paths     bool                           // it takes files, so Tab offers paths; with Words, behind the first
 	Words     []string                       // it takes one of these, so Tab offers them
 }
 

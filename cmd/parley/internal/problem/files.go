@@ -50,8 +50,10 @@ func (s sentence) aboutFile(code, label string) sentence {
 }
 
 // OfTransfer makes a problem of an upload or a download of the file with this name. Errors of this machine stay as they are.
-func OfTransfer(err error, name string) error {
-	d := Details{File: name}
+func OfTransfer(err error, name string) error { return ofTransfer(err, Details{File: name}) }
+
+func ofTransfer(err error, d Details) error {
+	name := d.File
 	if refusal, ok := errors.AsType[*client.FileError](err); ok {
 		d.Label = refusal.Label
 		if refusal.Why != "" {

@@ -28,6 +28,7 @@ type Details struct {
 	Room    string // the room that was asked for, unless Name is one
 	Seq     uint64 // the message
 	File    string // the name of the file that was to be uploaded or downloaded
+	Emoji   string // the custom emoji that was to be added or removed
 	Setting string // the cluster's setting that was to be changed
 	Notify  bool   // the notifications of Name were to be changed
 	Removes bool   // the message was to be removed
@@ -158,6 +159,10 @@ var sentences = map[string]sentence{
 	"E_FILE_LOST":    {exit.NoSuch, "a file of the message is lost: no server has it", "send the files again"},
 	"E_BAD_FILE":     {exit.Data, "the message does not fit its files", "send the files again"},
 	"E_BUCKET":       {exit.NotApplied, "the bucket that holds the files cannot be used: {why}", "try again later, or tell whoever runs the servers"},
+
+	"E_BAD_EMOJI_NAME": {exit.Data, "{emoji} cannot name an emoji", "a name has lower-case letters of any script, digits and _ - + '"},
+	"E_EMOJI_TAKEN":    {exit.Taken, "the name {emoji} is taken by another picture", "choose another name, or first run parley emoji remove NAME"},
+	"E_NO_SUCH_EMOJI":  {exit.NoSuch, "no custom emoji is called {emoji}", "parley emoji list shows them"},
 
 	"E_TOO_MANY_REPORTS": {exit.Refused, "too many reports are open", "administrators must settle some first"},
 	"E_NO_SUCH_REPORT":   {exit.NoSuch, "there is no such open report", "another administrator may have settled it; the open ones: parley reports"},
@@ -354,6 +359,9 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	if d.File != "" {
 		s = s.aboutFile(code, d.Label)
 	}
+	if d.Emoji != "" {
+		s = s.aboutEmoji(code, d)
+	}
 	if code == "E_OLDER_SERVER" && d.Why != nil && !strings.Contains(d.Why.Error(), "older version") {
 		s.text = "{why}"
 		s.hint = "whoever runs the servers can do that"
@@ -448,6 +456,7 @@ func (d Details) Fill(s string) string {
 	}
 	conv := shell.Word(cmp.Or(d.Room, d.Name, "CONV"))
 	return strings.NewReplacer("{name}", name, "{bare}", cmp.Or(d.Name, "NAME"), "{label}", strconv.Quote(d.Label), "{after}", after, "{why}", why,
+		"{emoji}", strconv.Quote(d.Emoji),
 		"{file}", strconv.Quote(d.File), "{room}", d.Room, "{conv}", conv, "{seq}", strconv.FormatUint(d.Seq, 10),
 		"{since}", format.Clock(d.Since), "{date}", format.Day(d.date)).Replace(s)
 }

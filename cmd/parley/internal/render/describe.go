@@ -96,6 +96,10 @@ func about(cmd chat.Command) (string, problem.Details) {
 		return "me", problem.Details{}
 	case chat.SetPhoto:
 		return "me --photo", problem.Details{}
+	case chat.AddEmoji:
+		return "emoji add " + c.Name, problem.Details{Emoji: c.Name, File: c.Name}
+	case chat.RemoveEmoji:
+		return "emoji remove " + c.Name, problem.Details{Emoji: c.Name}
 	case chat.SetNotify:
 		return describeNotify(c), problem.Details{}
 	case chat.SetNotifyLevel:

@@ -36,6 +36,7 @@ type backend interface {
 	mentionNotes(to, body string) []string
 	revise(in string, seq uint64, body string) error
 	react(in string, seq uint64, emoji string, remove bool) error
+	customEmoji() ([]chat.CustomEmoji, error)
 	message(event.MessageID) (event.Event, error)
 	site() (site, error)
 	originals([]event.MessageID) ([]event.Event, error)
@@ -201,6 +202,11 @@ func (b servers) revise(in string, seq uint64, body string) error {
 func (b servers) react(in string, seq uint64, emoji string, remove bool) error {
 	_, err := b.jobs.React(in, seq, emoji, remove)(b.ctx, b.Session)
 	return err
+}
+
+func (b servers) customEmoji() ([]chat.CustomEmoji, error) {
+	all, err := b.Session.CustomEmoji(b.ctx)
+	return all.List, err
 }
 
 func (b servers) markShown(batch attention.Batch) ([]attention.Stop, error) {

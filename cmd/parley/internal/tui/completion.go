@@ -87,8 +87,8 @@ func (c *completion) view() string {
 	first := max(0, c.taken-1) % len(c.words)
 	var parts []string
 	for _, word := range c.words[first:min(len(c.words), first+most)] {
-		if strings.HasPrefix(word, ":") {
-			word = render.Emoji(word) + " " + word
+		if picture := render.Emoji(word); strings.HasPrefix(word, ":") && picture != "" && picture != word {
+			word = picture + " " + word
 		}
 		parts = append(parts, oneLine(word[strings.LastIndexByte(strings.TrimSuffix(word, "/"), '/')+1:]))
 	}

@@ -10,6 +10,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/emojiname"
 )
 
 // selection is the selected message, or nil.
@@ -96,6 +97,7 @@ func (m *model) askForReaction(e event.Event) {
 		}
 		return it
 	}
+	var custom []chat.CustomEmoji
 	filter := func(text string) (items []item) {
 		text = strings.ToLower(strings.Trim(text, ": "))
 		for _, r := range given {
@@ -106,9 +108,23 @@ func (m *model) askForReaction(e event.Event) {
 		for _, name := range emojiNames(text) {
 			items = append(items, offer(render.Emoji(name), name))
 		}
+		for _, own := range custom {
+			if it := offer(":"+own.Name+":", ""); own.Name == text {
+				items = slices.Insert(items, 0, it)
+			} else if text != "" && strings.Contains(own.Name, text) {
+				items = append(items, it)
+			}
+		}
 		return items
 	}
-	m.push(&dialog{title: "React", height: shortList, note: "No emoji has that name.", filter: filter})
+	d := &dialog{title: "React", height: shortList, note: "No emoji has that name.", filter: filter}
+	m.push(d)
+	ask(m, m.backend.customEmoji, func(list []chat.CustomEmoji, _ error) { // the standard ones are of use without it
+		custom = list
+		if len(d.items) == 0 { // else the choice could change just before Enter
+			d.refresh()
+		}
+	})
 }
 
 func emojiNames(typed string) []string {
@@ -117,7 +133,7 @@ func emojiNames(typed string) []string {
 		return []string{"+1", "heart", "joy", "tada", "eyes", "white_check_mark", "pray"}
 	case typed == "1": // the + has opened the list
 		return []string{"+1"}
-	case !safe.PlainASCII(typed): // the emoji itself
+	case !safe.PlainASCII(typed) && emojiname.Check(typed) != nil: // the emoji itself
 		return []string{typed}
 	}
 	return render.EmojiNames(typed)

@@ -226,6 +226,10 @@ func (w *team) react(in string, seq uint64, emoji string, remove bool) error {
 	return w.note("react", in, seq, emoji, remove)
 }
 
+func (w *team) customEmoji() ([]chat.CustomEmoji, error) {
+	return []chat.CustomEmoji{{Name: "shipit"}, {Name: "了解"}}, nil
+}
+
 func (w *team) Complete(_, line string) []string {
 	if strings.HasSuffix(line, "@b") {
 		return []string{"@bea", "@bob"}

@@ -42,8 +42,8 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 			return a.rooms(cmd, list, begun)
 		case kind == argNumber:
 			return []string{"last"}, cobra.ShellCompDirectiveNoFileComp
-		case kind == argEmoji:
-			return emojiOnTab(begun), cobra.ShellCompDirectiveNoFileComp
+		case kind == argEmoji, kind == argCustomEmoji:
+			return a.emojiOnTab(cmd, begun, kind == argEmoji), cobra.ShellCompDirectiveNoFileComp
 		case kind == argWord:
 			return words, cobra.ShellCompDirectiveNoFileComp
 		case kind == argRole:
@@ -54,9 +54,14 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 }
 
 // emojiOnTab completes the name of an emoji, with its colons if the first one is typed.
-func emojiOnTab(begun string) []string {
+func (a completer) emojiOnTab(cmd *cobra.Command, begun string, withStandard bool) (names []string) {
 	prefix, colons := strings.CutPrefix(begun, ":")
-	names := render.EmojiNames(prefix)
+	if a.Configure(cmd.Flags()) == nil {
+		a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) { names = cluster.EmojiOnTab(ctx, s.Link, prefix) })
+	}
+	if withStandard {
+		names = append(names, render.EmojiNames(prefix)...)
+	}
 	for i := 0; colons && i < len(names); i++ {
 		names[i] = ":" + names[i] + ":"
 	}
@@ -68,26 +73,33 @@ func (a completer) people(cmd *cobra.Command, _ []string, begun string) ([]strin
 	if a.Configure(cmd.Flags()) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return a.namesOnTab(cmd.Context(), begun), cobra.ShellCompDirectiveNoFileComp
+	var names []string
+	a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) { names = namesOnTab(ctx, s, begun) })
+	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-func (a completer) namesOnTab(ctx context.Context, begun string) (names []string) {
+// connected calls ask with a session, unless nobody is logged in.
+func (a completer) connected(ctx context.Context, ask func(context.Context, *cluster.Session)) {
 	if _, err := os.Stat(a.Dirs.File(a.Settings.Profile, "device")); err != nil {
-		return nil // nobody is logged in, and nothing shall be made for that
+		return // nobody is logged in, and nothing shall be made for that
 	}
 	s, err := cluster.Open(a.App)
 	if err != nil || !s.Profile.Device.Known() {
-		return nil
+		return
 	}
 	a.Settings.Stale = true
 	a.Settings.Quiet = true
 	s.HoldOutbox = true // what waits in the outbox is not sent by a Tab
 	if err := s.Connect(); err != nil {
-		return nil
+		return
 	}
 	defer s.Close()
 	ctx, cancel := context.WithTimeout(ctx, a.Settings.Scaled(tabPatience))
 	defer cancel()
+	ask(ctx, s)
+}
+
+func namesOnTab(ctx context.Context, s *cluster.Session, begun string) (names []string) {
 	if chat.IsRoom(begun) {
 		for _, room := range cluster.RoomsOnTab(ctx, s.Link, begun) {
 			names = append(names, begun+room[len(format.NormalRoom(begun)):])

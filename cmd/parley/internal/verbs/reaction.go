@@ -18,6 +18,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/session"
+	"parley/internal/emojiname"
 )
 
 func reactCommand(a *app.App) *cobra.Command {
@@ -26,7 +27,7 @@ func reactCommand(a *app.App) *cobra.Command {
 		Args: args(cobra.ExactArgs(3)),
 		Long: `React to a message. NUMBER is what parley history shows, or last. EMOJI is the emoji itself or its
 name: tada, :tada:, +1, :wave::skin-tone-4:. Each person gives an emoji once, so it is safe to repeat this.
-A custom reaction that came with an import, such as :partyparrot:, can be joined where a message has it.`,
+The name can be that of a custom emoji, or of a reaction that came with an import where a message has it.`,
 		Example:     "  parley react '#ops' 12 tada\n  parley react bob last +1 --remove",
 		Annotations: map[string]string{takesText: "CONV NUMBER"}, // -1 is an emoji, and no flag
 		RunE: func(cmd *cobra.Command, list []string) error {
@@ -49,11 +50,14 @@ func typedReact(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func react(m messageRef, word string, remove bool) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		emoji := render.Emoji(word)
-		custom := emoji == "" // an import may have left a reaction of that name, and the cluster lets people join it
-		if custom {
-			emoji = ":" + strings.ToLower(strings.Trim(word, ":")) + ":"
+		name := emojiname.Typed(word)
+		isName := emojiname.Check(name) == nil
+		isSymbol := !strings.Contains(word, ":") && chat.ValidImportedEmoji(word) // such as ℹ, which is also a letter
+		custom := emoji == "" || (emoji == word && isName && !isSymbol)
+		if custom { // the team's own, or a reaction that an import has left and people can join
+			emoji = ":" + name + ":"
 		}
-		if custom && !chat.ValidImportedEmoji(emoji) {
+		if custom && !isName && !chat.ValidImportedEmoji(emoji) {
 			return r, unknownEmoji(word)
 		}
 		in, seq, err := m.find(ctx, s)

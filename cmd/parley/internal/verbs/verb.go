@@ -56,6 +56,7 @@ const (
 	argRole   // in a room
 	argNumber // of a message
 	argEmoji
+	argCustomEmoji
 	argWord      // one of the row's words
 	argPaths     // any number of files to send
 	argHistories // any number of files

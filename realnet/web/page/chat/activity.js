@@ -3,6 +3,7 @@
 
 import { on, state, store, stored } from '../lib/state.js';
 import { aboutMessage, run } from '../net/sender.js';
+import { customKey } from './custom_emoji.js';
 
 /** @typedef {Received.Activity} Activity */
 /** @typedef {{conversation: number, seq: number, activity?: Activity}} Subject a message, or a pushed change */
@@ -127,8 +128,8 @@ async function change(m, command, remove, emoji) {
 }
 
 /**
- * isCustom is true of an imported reaction that has only a name, such as :partyparrot:.
- * One can join it, but not give it anew.
+ * isCustom is true of a reaction by name, such as :partyparrot:.
+ * If the team has no such emoji, one can join the reaction, but not give it anew.
  * @param {string} emoji
  */
 export const isCustom = (emoji) => emoji[0] === ':';
@@ -136,14 +137,17 @@ export const isCustom = (emoji) => emoji[0] === ':';
 /** asPicture keeps a symbol from being drawn as a letter: some keyboards send a heart so. @param {string} emoji */
 export const asPicture = (emoji) => (/^\P{Emoji_Presentation}$/u.test(emoji) ? `${emoji}\ufe0f` : emoji);
 
+/** @param {string} emoji */
+const mayExist = (emoji) => !isCustom(emoji) || customKey(emoji.slice(1, -1)) !== '';
+
 // recentEmoji are those that the user has reacted with in this browser, the last one first, and then the usual ones.
 export const recentEmoji = () =>
-  [...new Set(`${stored('emoji')} ${USUAL}`.trim().split(' ').map(asPicture))].slice(0, 16);
+  [...new Set(`${stored('emoji')} ${USUAL}`.trim().split(' ').map(asPicture))].filter(mayExist).slice(0, 16);
 
 /** @param {Target} m @param {string} emoji @param {boolean} remove */
 export async function react(m, emoji, remove) {
   await change(m, { react: { in: { id: m.conversation }, seq: m.seq, emoji, remove } }, remove, emoji);
-  if (!remove && !isCustom(emoji)) store('emoji', [...new Set([emoji, ...recentEmoji()])].join(' '));
+  if (!remove && mayExist(emoji)) store('emoji', [...new Set([emoji, ...recentEmoji()])].join(' '));
 }
 
 /** @param {Target} m @param {boolean} remove */

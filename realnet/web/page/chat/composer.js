@@ -322,10 +322,11 @@ export class Composer {
 
   async #pickEmoji() {
     const { showPicker } = await picking();
-    const { selectionStart, selectionEnd } = this.#input;
+    const { value, selectionStart, selectionEnd } = this.#input;
+    const gap = value.slice(selectionStart - 1, selectionStart).trim() && ' '; // within a word, :name: is no emoji
     showPicker(
       this.#emoji.getBoundingClientRect(),
-      (emoji) => typeInto(this.#input, emoji, selectionStart, selectionEnd),
+      (emoji) => typeInto(this.#input, emoji[0] === ':' ? `${gap}${emoji} ` : emoji, selectionStart, selectionEnd),
       'Insert an emoji',
     );
   }

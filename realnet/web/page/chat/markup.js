@@ -11,7 +11,7 @@ const PIECES =
   /(?<!`)(?:`{3,}(?!`)([^]+?)`{3,}|(``?)([^`\n]+)\2(?!`))|\[([^[\]\n]+)\]\(((?:https?:\/\/|mailto:)(?:[^\0- ()]|\([^\0- ()]*\))+)\)|(?<![a-z\d])(?:(?:https?:\/\/|(?<![./-])www\.)(?:[^\0- <>"`@]|(?<=[!-\x7f])@)*|@([\w.-]+))/gi;
 // Between them: a line's beginning, emoji, #room, and the marks of styles.
 const MARKS =
-  /\n(?:(>)(?![=>_.<:\d-]) ?|( *(?:[-*•]|\d{1,2}\.)) )?|(?<![a-zA-Z\d:])(?::[a-z\d_+-]+:)+(?![a-zA-Z\d:])|(?<![a-zA-Z\d&/])#|\*+|_+|~+/gu;
+  /\n(?:(>)(?![=>_.<:\d-]) ?|( *(?:[-*•]|\d{1,2}\.)) )?|(?<![a-zA-Z\d:])(?::[\p{Ll}\p{Lm}\p{Lo}\p{M}\p{N}_+'-]+:)+(?![a-zA-Z\d:])|(?<![a-zA-Z\d&/])#|\*+|_+|~+/gu;
 /** @type {Record<string, number | undefined>} 1 is bold, 2 italic, 4 struck */
 const STYLES = { '*': 1, '**': 1, '***': 3, _: 2, '~': 4, '~~': 4 };
 

@@ -22,6 +22,7 @@ import { emojiKey, isCustom, pin, react, recentEmoji } from './activity.js';
 import { renderBrief, textOf } from './attachments.js';
 import { setSaved } from './choices.js';
 import { copyLink, copyText } from './copy_link.js';
+import { asCustom } from './custom_emoji.js';
 import { erasing, finding, picking } from './on_demand.js';
 import { labelOf } from './people.js';
 import { goTo } from './places.js';
@@ -118,7 +119,7 @@ async function pickReaction(row) {
 }
 
 /** @param {string} emoji */
-const renderEmoji = (emoji) => el(isCustom(emoji) ? 'bdi.name' : 'span.emoji', emoji);
+const renderEmoji = (emoji) => (isCustom(emoji) ? asCustom(el('bdi.name', emoji), emoji.slice(1, -1)) : el('span.emoji', emoji));
 
 /** toggle is a button that gives a reaction, or takes it away. @param {Row} row @param {string} emoji */
 function toggle(row, emoji) {

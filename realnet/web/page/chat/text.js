@@ -6,6 +6,7 @@ import { directed, directionOf } from '../lib/direction.js';
 import { el } from '../lib/dom.js';
 import { emit, on, sleep, state } from '../lib/state.js';
 import { blocksOf, isBlank } from './blocks.js';
+import { asCustom, customKey } from './custom_emoji.js';
 import { emojiNamed, loadEmoji } from './emoji.js';
 import { isBroadcast, renderName } from './names.js';
 import { forwardIn, ownHash } from './own_links.js';
@@ -148,9 +149,12 @@ function emojiOf(typed) {
 /** renderEmoji shows the name until the table has arrived. @param {string} typed */
 function renderEmoji(typed) {
   const node = el('span', typed);
+  const [, name] = typed.split(':');
+  if (customKey(name)) return asCustom(node, name);
   loadEmoji().then(() => {
     const emoji = emojiOf(typed);
     if (emoji) Object.assign(node, { textContent: emoji, title: typed, className: 'emoji' });
+    else asCustom(node, name);
   });
   return node;
 }

@@ -58,6 +58,7 @@ export const state = {
  *   choices are others now
  * @property {[]} upgraded another feature level is in force
  * @property {[]} renamed the team has another name
+ * @property {[]} emojiChanged a custom emoji was added or removed
  * @property {[]} returnedToPanel Back has shown the results again, which may be stale
  * @property {[]} erasing a server has erased something in bulk, or a retention has changed.
  *   parts/erasure/erasure.js asks what
@@ -81,6 +82,7 @@ const listeners = {
   pending: [],
   unreached: [],
   renamed: [],
+  emojiChanged: [],
   returnedToPanel: [],
   activity: [],
   typist: [],

@@ -43,6 +43,7 @@ export { request } from './servers.js';
  * @property {'choices'} listChoices
  * @property {'listing'} listConversations
  * @property {'devices'} listDevices
+ * @property {'emoji'} listEmoji
  * @property {'erased'} listErased
  * @property {'factors'} listFactors
  * @property {'hooks'} listHooks
@@ -422,6 +423,7 @@ function receive({ error, hello, beat, servers, address, attached = [], pushes =
   if (hello) state.hello = hello;
   if (state.hello.levelInForce !== was.levelInForce) emit('upgraded');
   if (state.hello.policy.teamName !== was.policy.teamName) emit('renamed');
+  if (state.hello.policy.emojiVersion !== was.policy.emojiVersion) emit('emojiChanged');
   // its messages have other actions
   if (state.hello.policy.editAlways !== was.policy.editAlways && state.open) emit('changed', state.open);
   if (servers) learnServers(servers);

@@ -62,7 +62,7 @@ const limited = (otherwise) => (reply) => {
 
 /** @type {Record<string, string | ((reply: Details) => string) | undefined>} */
 const TEXTS = {
-  E_BAD_EMOJI: 'A reaction is one emoji, of up to 64 bytes.',
+  E_BAD_EMOJI: 'A reaction is one emoji, of up to 64 bytes, or a custom one that is not removed.',
   E_BAD_GROUP: 'A group has 3 to 9 people, counting you. For more, create a room.',
   E_BAD_CHOICE: 'The servers do not take this choice. Load the page again.',
   E_BAD_NAME: 'That name cannot be used. See the rule below it.',

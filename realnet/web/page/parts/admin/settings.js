@@ -76,6 +76,7 @@ const WORDS = {
     ],
     'take-back': ['Deleting', 'For how long authors can delete a message. Only an operator can change this.'],
     'max-reactions': ['Reactions', 'How many different emoji one message can have.'],
+    'add-emoji': ['Custom emoji', 'Who can add the team’s own emoji. Guests never can.'],
     'max-blocked': ['Blocked people', 'How many people one account can block.'],
   },
   'Rooms': {
@@ -142,6 +143,8 @@ const CHOICES = {
   'second-factor=required': 'Required',
   'push=on': 'On',
   'push=off': 'Off',
+  'add-emoji=members': 'Members',
+  'add-emoji=admins': 'Administrators',
 };
 
 /** @param {string} digits */

@@ -17,7 +17,7 @@ import { count } from '../../lib/numbers.js';
 import { forgetDrafts, hasErasure, hasLevel8, knowsLevel7, on, sleep, state, teamName } from '../../lib/state.js';
 import { askNow, request } from '../../net/connection.js';
 import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
-import { notifying, showHelp, signingIn } from '../../chat/on_demand.js';
+import { notifying, picking, showHelp, signingIn } from '../../chat/on_demand.js';
 import { avatarOf, labelOf, nameOf } from '../../chat/people.js';
 import { PROVED, newPasswordField } from '../../chat/signin.js';
 import { renderConsequences, tryBelongings } from './belongings.js';
@@ -78,6 +78,10 @@ export function showAccount() {
         ),
       !openAuth && !bot && !linked && entry('Change password', '', changePassword),
       entry('Blocked people', '', showBlocked),
+      state.hello.levelInForce >= 10 &&
+        entry('Custom emoji', 'The team’s own', () =>
+          showPart('Custom emoji', picking, (loaded) => loaded.showTeamEmoji()),
+        ),
       entry('Help', 'Keys and formatting', showHelp),
     ),
     el(

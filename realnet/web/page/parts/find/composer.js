@@ -168,7 +168,7 @@ export class Suggestions {
       const options = found.map((e) => ({
         text: `:${e.name}:`,
         label: `:${e.name}:`,
-        icon: () => el('span.picture', e.emoji),
+        icon: () => el('span.picture', e.render()),
       }));
       this.#show(
         'Emoji',
@@ -208,11 +208,17 @@ const usualEmoji = async () =>
  * @param {string} part
  * @param {number} limit
  */
-async function findEmoji(part, limit) {
-  const found = await picking()
-    .then((picker) => picker.loadCategories().then(() => picker.search(part, 0)))
+function findEmoji(part, limit) {
+  return picking()
+    .then(async (picker) => {
+      await picker.loadCategories();
+      return picker
+        .search(part, 0)
+        .slice(0, limit)
+        .map(({ emoji, names }) => ({
+          name: names.find((name) => name.startsWith(part)) ?? names[0],
+          render: () => picker.renderAnyEmoji(emoji),
+        }));
+    })
     .catch(() => []);
-  return found
-    .slice(0, limit)
-    .map(({ emoji, names }) => ({ emoji, name: names.find((name) => name.startsWith(part)) ?? names[0] }));
 }

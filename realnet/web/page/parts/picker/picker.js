@@ -1,14 +1,16 @@
 // The dialog in which the user picks an emoji. It stands beside its button, and is a sheet on phones.
 
 /** @import { Category, Entry } from './table.js' */
-import { button, clearErrors, closeDialog, dialog, el, fill, placeDialog, showError } from '../../lib/dom.js';
+import { button, clearErrors, closeDialog, dialog, el, fill, icon, placeDialog, showError } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { store, stored } from '../../lib/state.js';
+import { state, store, stored } from '../../lib/state.js';
 import { isTouchScreen } from '../../lib/touch.js';
 import { recentEmoji } from '../../chat/activity.js';
+import { showTeamEmoji } from './manage.js';
 import { entryOf, loadCategories, search, withTone } from './table.js';
+import { hasCustomEmoji, renderAnyEmoji } from './team.js';
 
-export { loadCategories, search };
+export { loadCategories, renderAnyEmoji, search, showTeamEmoji };
 
 const COLUMNS = 8; // as in picker.css
 const MAX_FOUND = 200;
@@ -51,10 +53,20 @@ class Picker {
     this.#input,
     this.#tabs,
     this.#grid,
-    el('footer', this.#preview, this.#tones),
+    el('footer', this.#preview, this.#tones, hasCustomEmoji() && !state.me.guest && addButton()),
     this.#status,
   );
 
+  // A custom emoji gets its picture when it comes into sight, because there may be thousands.
+  #inSight = new IntersectionObserver(
+    (changes) => {
+      for (const { target } of changes.filter((change) => change.isIntersecting)) {
+        fill(target, renderAnyEmoji(/** @type {HTMLButtonElement} */ (target).value));
+        this.#inSight.unobserve(target);
+      }
+    },
+    { root: this.#grid, rootMargin: '80px' },
+  );
   /** @type {Category[]} */
   #categories = [];
   /** @type {Omit<Category, 'sign'>[]} the sections that are still to be drawn; all at once would hold up a phone */
@@ -127,6 +139,7 @@ class Picker {
           })),
         ];
     fill(this.#status, found && `${count(found.length, 'result')}.`);
+    this.#inSight.disconnect();
     fill(this.#grid).scrollTop = 0;
     this.#draw(2);
     const cells = this.#cells();
@@ -144,6 +157,7 @@ class Picker {
         .splice(0, sections)
         .map(({ title, entries }) => el('section', el('h3', title), el('div', entries.map(renderCell)))),
     );
+    for (const cell of this.#grid.querySelectorAll('button:empty')) this.#inSight.observe(cell);
     if (undrawn.length > 0)
       setTimeout(() => undrawn === this.#undrawn && this.element.offsetParent && this.#draw(1), 30);
   }
@@ -153,7 +167,7 @@ class Picker {
   /** @param {HTMLButtonElement | null | undefined} cell */
   #show(cell) {
     if (cell === null) return; // between two cells
-    fill(this.#preview, cell && [el('span', cell.value), el('span.name', cell.title)]);
+    fill(this.#preview, cell && [el('span', renderAnyEmoji(cell.value)), el('span.name', cell.title)]);
   }
 
   /** @param {number} section */
@@ -237,6 +251,12 @@ class Picker {
   }
 }
 
+const addButton = () =>
+  Object.assign(
+    button(icon('M10 4v12M4 10h12'), () => showTeamEmoji(), '.icon'),
+    { ariaLabel: 'Custom emoji', title: 'Add or remove custom emoji' },
+  );
+
 /** @param {Event} event */
 const cellOf = (event) => /** @type {Element} */ (event.target).closest('button');
 
@@ -250,5 +270,5 @@ const renderCell = ({ emoji, names }) =>
       title: names[0] ? `:${names[0]}:` : '',
       ariaLabel: names.at(-1)?.replace(/[_-]/g, ' ') ?? `Emoji ${emoji}`,
     },
-    emoji,
+    emoji[0] !== ':' && emoji,
   );

@@ -6,6 +6,7 @@
 import { sleep } from '../../lib/state.js';
 import { recentEmoji } from '../../chat/activity.js';
 import { byName, loadEmoji } from '../../chat/emoji.js';
+import { teamEmojiNames } from './team.js';
 
 /** @typedef {{emoji: string, names: string[]}} Entry the shortest name first */
 /** @typedef {{title: string, sign: string, entries: Entry[]}} Category */
@@ -52,8 +53,18 @@ async function loadKeywords() {
 /** @type {Promise<void> | null} */
 let loading = null;
 
+/** @type {Category[]} one for the team's own emoji, if it has any. An entry's emoji is :name: */
+let ofTeam = [];
+
 // loadCategories throws if the table cannot be fetched.
 export async function loadCategories() {
+  const [standard, names] = await Promise.all([loadStandard(), Promise.race([teamEmojiNames(), sleep(3000)])]);
+  const entries = (names ?? []).map((name) => ({ emoji: `:${name}:`, names: [name] }));
+  ofTeam = entries.length > 0 ? [{ title: 'Custom', sign: '⭐', entries }] : [];
+  return [...standard, ...ofTeam];
+}
+
+async function loadStandard() {
   await Promise.all([loadEmoji(), (loading ??= Promise.race([loadKeywords(), sleep(3000)]))]);
   if (categories.length > 0) return categories;
   const entries = [...allEmoji()]
@@ -90,6 +101,7 @@ const bare = (emoji) => emoji.replace(/\ufe0f|\p{Emoji_Modifier}/gu, '');
 
 /** entryOf also takes an emoji that has a tone, or is not in the table. @param {string} emoji @returns {Entry} */
 export function entryOf(emoji) {
+  if (emoji[0] === ':') return { emoji, names: [emoji.slice(1, -1)] };
   const key = bare(emoji);
   return {
     emoji,
@@ -130,7 +142,7 @@ export function search(typed, tone) {
     return words.every((word) => known.some((other) => other.startsWith(word))) ? 200 : Infinity;
   }
 
-  return categories
+  return [...ofTeam, ...categories]
     .flatMap((c) => c.entries)
     .map((entry) => ({ ...entry, rank: rank(entry) }))
     .filter((entry) => entry.rank < Infinity)

@@ -96,17 +96,19 @@ export async function uploadBlob(blob, name, key, watcher) {
 
 /**
  * runOnFile gives a command that names a file, unless its id may mean another one.
- * @param {'dropFile' | 'setPhoto'} verb
+ * @param {'dropFile' | 'setPhoto' | 'addEmoji'} verb
  * @param {Uploaded} uploaded
  */
 export async function runOnFile(verb, { file, history }) {
   if (history !== (await currentHistory())) throw new Error('The servers have gone back to an older state. Try again.');
   const named = { file: idOf(file) };
-  return run(
-    verb === 'dropFile' ? { dropFile: named } : { setPhoto: named },
-    null,
-    aboutMessage({ index: named.file }),
-  );
+  const command =
+    verb === 'dropFile'
+      ? { dropFile: named }
+      : verb === 'setPhoto'
+        ? { setPhoto: named }
+        : { addEmoji: { ...named, name: file.name } };
+  return run(command, null, aboutMessage({ index: named.file }));
 }
 
 /** dropFile may fail: the file may have expired, or a message may name it. @param {Uploaded} uploaded */

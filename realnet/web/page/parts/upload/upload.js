@@ -16,6 +16,7 @@ import { newKey } from './transfer.js';
 import { Tray } from './tray.js';
 
 export { showFiles } from './pending.js';
+export { withoutLocation } from './location.js';
 export { attach } from './queue.js';
 
 const PHOTO_PX = 512;
@@ -144,10 +145,24 @@ export async function setPhoto(picture, watcher = {}) {
   /** @type {Blob | null} */
   const small = await new Promise((resolve) => square.toBlob(resolve, 'image/jpeg', 0.9));
   if (!small) throw new Error('This browser cannot draw that picture. Choose another one.');
-  const uploaded = await uploadBlob(small, 'photo.jpg', newKey(), watcher);
+  await uploadFor('setPhoto', small, 'photo.jpg', watcher);
+}
+
+/** uploadEmoji makes a custom emoji. @param {string} name @param {Blob} picture @param {AbortSignal} [signal] */
+export async function uploadEmoji(name, picture, signal) {
+  await awaitFailover();
+  await uploadFor('addEmoji', picture, name, { signal, forEmoji: true });
+}
+
+/**
+ * uploadFor uploads a file for a command, and leaves none behind if that fails.
+ * @param {'setPhoto' | 'addEmoji'} verb @param {Blob} blob @param {string} name @param {Watcher} watcher
+ */
+async function uploadFor(verb, blob, name, watcher) {
+  const uploaded = await uploadBlob(blob, name, newKey(), watcher);
   try {
     watcher.signal?.throwIfAborted();
-    await runOnFile('setPhoto', uploaded);
+    await runOnFile(verb, uploaded);
   } catch (error) {
     dropFile(uploaded);
     throw error;

@@ -1,0 +1,44 @@
+package problem
+
+import (
+	"fmt"
+	"strings"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/core/chat"
+)
+
+// emojiLimits says what a custom emoji's picture may be.
+var emojiLimits = fmt.Sprintf("an emoji is a PNG, GIF, JPEG or WebP of at most %d KiB and %d×%[2]d pixels",
+	chat.MaxEmojiBytes>>10, chat.MaxEmojiSide)
+
+// aboutEmoji gives the sentence for a refusal to add or remove the custom emoji d.Emoji.
+func (s sentence) aboutEmoji(code string, d Details) sentence {
+	limit, value, _ := strings.Cut(d.Label, "=")
+	switch {
+	case limit == "standard":
+		return sentence{exit.Taken, "the name {emoji} belongs to a standard emoji", "choose another name"}
+	case limit == "guest":
+		return sentence{exit.Refused, "guests cannot add emoji", "ask a member to add it"}
+	case limit == "add-emoji":
+		return sentence{exit.Refused, "only administrators may add emoji here",
+			"ask one to add it, or to let members do so: parley settings add-emoji members"}
+	case limit == "emoji-file":
+		return sentence{exit.Data, "{file} is too large: an emoji may have " + value, "make the picture smaller: 128×128 pixels are enough"}
+	case limit == "cluster-emoji":
+		return sentence{exit.Refused, "the team has " + value + " custom emoji, and can have no more",
+			"remove one first: parley emoji remove NAME"}
+	case code == string(chat.NotAllowed):
+		return sentence{exit.Refused, "only the member who added {emoji} and administrators may remove it", "parley emoji list shows who added it"}
+	case code == string(chat.BadEmojiName) && d.Why != nil:
+		s.text += ": {why}"
+	case code == string(chat.BadFile) && d.Why != nil:
+		return sentence{exit.Data, "{file} cannot be an emoji: {why}", emojiLimits}
+	}
+	return s
+}
+
+// OfEmojiUpload is OfTransfer for the picture of a custom emoji.
+func OfEmojiUpload(err error, file, emoji string) error {
+	return ofTransfer(err, Details{File: file, Emoji: emoji})
+}

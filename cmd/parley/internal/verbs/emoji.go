@@ -1,0 +1,343 @@
+package verbs
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/geotag"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/internal/emojiname"
+	"parley/realnet/client"
+	"parley/realnet/progress"
+)
+
+// emojiVerbs are the rows of the table for custom emoji.
+var emojiVerbs = []verb{
+	{use: "emoji", short: "Add, list and remove the team's own emoji", group: groupMessages, command: parentCommand},
+	{use: "emoji add [NAME] FILE|FOLDER", short: "Make an emoji of a picture, or of each picture in a folder", command: addEmojiCommand},
+	{use: "emoji list", short: "Print the team's own emoji, and who added them", command: listEmojiCommand},
+	{use: "emoji remove NAME", short: "Remove an emoji; messages then show its name", arguments: []argument{argCustomEmoji},
+		command: removeEmojiCommand},
+	{line: `\emoji [WHAT …]`, help: "the team's emoji; add NAME FILE, or remove NAME", section: linemode.Anywhere,
+		arguments: []argument{argPaths, argEmoji}, words: []string{"add", "list", "remove"}, typed: typedEmoji},
+}
+
+type emojiJSON struct {
+	V      int    `json:"v"`
+	T      string `json:"t"`     // emoji
+	State  string `json:"state"` // active, added, unchanged, refused, removed
+	Name   string `json:"name"`
+	By     string `json:"by,omitempty"`
+	Type   string `json:"type,omitempty"`
+	Size   int64  `json:"size,omitempty"`
+	Width  uint32 `json:"width,omitempty"`
+	Height uint32 `json:"height,omitempty"`
+	Key    string `json:"key,omitempty"` // of its file
+	Pos    uint64 `json:"pos,omitempty"`
+	Path   string `json:"path,omitempty"` // from which it was to be added
+	Code   string `json:"code,omitempty"` // of a refusal
+	Why    string `json:"why,omitempty"`
+}
+
+func emojiObject(e chat.CustomEmoji, state string) emojiJSON {
+	f := e.File
+	mediaType, _ := f.EmojiMediaType()
+	return emojiJSON{V: 1, T: "emoji", State: state, Name: e.Name, By: e.By,
+		Type: mediaType, Size: f.Size, Width: f.Width, Height: f.Height, Key: photoKey(f.Key())}
+}
+
+// emojiCode is a name as people write it in a message.
+func emojiCode(name string) string { return ":" + safe.Text(name) + ":" }
+
+func addEmojiCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: cobra.MatchAll(args(cobra.RangeArgs(1, 2)), noneEmpty),
+		Long: `Make an emoji that everybody can write as :NAME: and react with. The picture is a PNG, GIF, JPEG or WebP of at most
+256 KiB and 1024×1024 pixels. Where it was taken is removed from it. NAME has lower-case letters of any script, digits
+and _ - + ', and is no standard emoji's. Without NAME the file gives it: "Party Parrot.gif" becomes :party_parrot:.
+
+With a FOLDER, each file in it is added in that way, except hidden files and subfolders. A file that is refused does not
+stop the others, and the exit code is that of the first refusal. It is safe to repeat: an emoji that is there with the
+same picture is left as it is.`,
+		Example: "  parley emoji add shipit squirrel.png\n  parley emoji add ~/slack-emoji",
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return runSingle(withProgress(cmd.Context(), a), a, addEmoji(list))
+		},
+	}
+}
+
+func listEmojiCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.NoArgs),
+		Long: "Print each custom emoji's name, the kind and size of its picture, and who added it. The page shows the pictures.",
+		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listEmoji) },
+	}
+}
+
+func removeEmojiCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: cobra.MatchAll(args(cobra.ExactArgs(1)), noneEmpty),
+		Long: `Remove an emoji and its picture. The member who added it may, and so may administrators. Messages and reactions
+that have it show its name, until somebody adds an emoji of that name again.`,
+		Example: "  parley emoji remove shipit",
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return runSingle(cmd.Context(), a, removeEmoji(list[0]))
+		},
+	}
+}
+
+func typedEmoji(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	what, rest := linemode.CutWord(strings.TrimSpace(c.Rest))
+	paths, text, whole := linemode.CutPaths(rest)
+	arePaths := whole && text == "" && !slices.Contains(paths, "-") && !slices.Contains(paths, "")
+	switch names := strings.Fields(rest); {
+	case what == "" || (what == "list" && len(names) == 0):
+		return d.Run(listEmoji)
+	case what == "remove" && len(names) == 1:
+		return d.Run(removeEmoji(names[0]))
+	case what != "add" || !arePaths || len(paths) < 1 || len(paths) > 2:
+		return d.Invalid(c.Line, `it is \emoji list, \emoji add NAME FILE, \emoji add FOLDER or \emoji remove NAME; put a path with spaces in quotes`)
+	}
+	return d.Transfer(func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		if !s.StdinIsTerminal() { // a script may pass on lines that others wrote
+			return cluster.JobResult{}, &problem.Error{Exit: exit.Usage, Text: `\emoji add works only at a terminal`,
+				Hint: "scripts use parley emoji add NAME FILE"}
+		}
+		paths[len(paths)-1] = linemode.ExpandHome(paths[len(paths)-1], s.Getenv)
+		return addEmoji(paths)(ctx, s)
+	})
+}
+
+func listEmoji(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+	all, err := s.CustomEmoji(ctx)
+	var rows [][]string
+	for _, e := range all.List {
+		by := ""
+		if e.By != "" {
+			by = "by " + safe.Text(e.By)
+		}
+		kind := safe.Text(strings.TrimPrefix(e.File.Type, "image/"))
+		rows = append(rows, []string{emojiCode(e.Name), kind, fmt.Sprintf("%d×%d", e.File.Width, e.File.Height), by})
+	}
+	for i, line := range overview.Table(rows) {
+		r.Add(emojiObject(all.List[i], "active"), line)
+	}
+	if len(rows) == 0 {
+		r.Notes = []string{"no custom emoji; to add one: parley emoji add NAME FILE"}
+	}
+	return r, err
+}
+
+func removeEmoji(word string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		name := emojiname.Typed(word)
+		d := problem.Details{Emoji: cmp.Or(name, word)}
+		if !chat.ValidEmojiName(name) {
+			return r, problem.Refusal(0, string(chat.NoSuchEmoji), d).Local()
+		}
+		reply, err := s.Decide(ctx, chat.RemoveEmoji{Name: name}, d)
+		object := emojiJSON{V: 1, T: "emoji", State: "removed", Name: name, Pos: uint64(reply.Pos.Index)}
+		return cluster.Decided(reply, object, emojiCode(name)+" is removed."), err
+	}
+}
+
+// addEmoji takes a name and a file, or only a file, or a folder.
+func addEmoji(words []string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		path := words[len(words)-1]
+		info, err := os.Stat(path)
+		isFolder := err == nil && info.IsDir() && path != "-"
+		name := emojiname.OfFile(filepath.Base(path))
+		switch {
+		case len(words) == 2 && isFolder:
+			return cluster.JobResult{}, problem.Usage("a folder takes no NAME: its files name the emoji")
+		case len(words) == 2:
+			name = emojiname.Typed(words[0])
+		case path == "-":
+			return cluster.JobResult{}, problem.Usage("standard input needs a name: parley emoji add NAME -")
+		}
+		all, err := s.CustomEmoji(ctx)
+		if err != nil {
+			return cluster.JobResult{}, err
+		}
+		adder := newEmojiAdder(s, all)
+		if isFolder {
+			return adder.addFolder(ctx, path)
+		}
+		err = adder.add(ctx, name, path)
+		return adder.result, err
+	}
+}
+
+// emojiAdder adds pictures one after another, so that the client waits whenever the cluster's rate asks for it.
+type emojiAdder struct {
+	session *cluster.Session
+	known   map[string]chat.CustomEmoji // by name
+	result  cluster.JobResult
+
+	added, unchanged int
+}
+
+func newEmojiAdder(s *cluster.Session, all replica.EmojiList) *emojiAdder {
+	a := &emojiAdder{session: s, known: map[string]chat.CustomEmoji{}}
+	for _, e := range all.List {
+		a.known[e.Name] = e
+	}
+	return a
+}
+
+// addFolder goes on after a refusal of one file, and stops at any that the next file would meet too.
+func (a *emojiAdder) addFolder(ctx context.Context, folder string) (cluster.JobResult, error) {
+	paths, notes, err := picturesIn(folder)
+	if err != nil {
+		return a.result, err
+	}
+	a.result.Notes = notes
+	line := progress.From(ctx)
+	defer line.Start("adding emoji", int64(len(paths)), progress.Items)()
+	var refusals []*problem.Error
+	for _, path := range paths {
+		name := emojiname.OfFile(filepath.Base(path))
+		err := a.add(ctx, name, path)
+		line.Add(1)
+		if err == nil {
+			continue
+		}
+		p := problem.From(err)
+		if !slices.Contains([]int{exit.Data, exit.NoInput, exit.Taken}, p.Exit) {
+			a.result.Failed = err
+			break
+		}
+		refusals = append(refusals, p)
+		a.result.Add(emojiJSON{V: 1, T: "emoji", State: "refused", Name: name, Path: path, Code: p.Code, Why: p.Text},
+			safe.Text(fmt.Sprintf("%s is refused: %s", filepath.Base(path), p.Text)))
+	}
+	summary := fmt.Sprintf("of %s, %d added, %d unchanged, %d refused", format.Count(len(paths), "file"), a.added, a.unchanged, len(refusals))
+	if a.result.Failed != nil || len(refusals) == 0 {
+		a.result.Notes = append(a.result.Notes, summary)
+	} else {
+		a.result.Failed = &problem.Error{Exit: refusals[0].Exit, Code: refusals[0].Code, Class: refusals[0].Class, Text: summary,
+			Hint: "rename or replace the refused files, and add the folder again"}
+	}
+	return a.result, nil
+}
+
+// picturesIn lists the files of a folder by name, without those that file managers hide.
+func picturesIn(folder string) (paths, notes []string, _ error) {
+	entries, err := os.ReadDir(folder)
+	if err != nil {
+		return nil, nil, outgoing{path: folder}.unreadable(err)
+	}
+	for _, e := range entries {
+		path := filepath.Join(folder, e.Name())
+		switch info, err := os.Stat(path); {
+		case strings.HasPrefix(e.Name(), "."), slices.Contains([]string{"thumbs.db", "desktop.ini"}, strings.ToLower(e.Name())):
+		case err != nil, info.Mode().IsRegular(): // a broken link is refused with the other files that cannot be read
+			paths = append(paths, path)
+		case info.IsDir():
+			notes = append(notes, fmt.Sprintf("the subfolder %q is left out", e.Name()))
+		default:
+			notes = append(notes, fmt.Sprintf("%q is no regular file, and is left out", e.Name()))
+		}
+	}
+	if len(paths) == 0 {
+		return nil, nil, &problem.Error{Exit: exit.NoInput, Text: fmt.Sprintf("the folder %q has no files", folder),
+			Hint: "hidden files and subfolders are left out; name the folder that holds the pictures"}
+	}
+	return paths, notes, nil
+}
+
+// add makes one emoji, unless it is there with the same picture.
+func (a *emojiAdder) add(ctx context.Context, name, path string) error {
+	d := problem.Details{Emoji: cmp.Or(name, filepath.Base(path)), File: filepath.Base(path)}
+	if d.Why = emojiname.Check(name); d.Why != nil {
+		return problem.Refusal(0, string(chat.BadEmojiName), d).Local()
+	}
+	picture, err := a.read(ctx, path, d)
+	if err != nil {
+		return err
+	}
+	e, isKnown := a.known[name]
+	object := emojiObject(e, "unchanged")
+	text := emojiCode(name) + " is there already."
+	switch {
+	case !isKnown:
+		if object, err = a.upload(ctx, picture, d); err != nil {
+			return err
+		}
+		a.added++
+		text = emojiCode(name) + " is added."
+	case e.File.Sum != sha256.Sum256(picture):
+		return problem.Refusal(0, string(chat.EmojiTaken), d).Local()
+	default:
+		a.unchanged++
+	}
+	object.Path = path
+	a.result.Add(object, text)
+	return nil
+}
+
+// read gives a file's bytes without the place where they were taken, because everybody can fetch an emoji.
+func (a *emojiAdder) read(ctx context.Context, path string, d problem.Details) ([]byte, error) {
+	list := []outgoing{{path: path, name: d.File}}
+	defer closeFiles(list)
+	if err := openFiles(ctx, a.session, list, chat.MaxEmojiBytes); err != nil {
+		return nil, err
+	}
+	f := list[0]
+	switch {
+	case f.Size() == 0:
+		return nil, problem.Refusal(0, string(chat.Empty), d).Local()
+	case f.Size() > chat.MaxEmojiBytes:
+		d.Label = "emoji-file=" + format.Size(chat.MaxEmojiBytes)
+		return nil, problem.Refusal(0, string(chat.TooLarge), d).Local()
+	}
+	without, _, err := geotag.Remove(f.SectionReader)
+	if err != nil {
+		return nil, f.unreadable(err)
+	}
+	picture, err := io.ReadAll(without)
+	if err != nil {
+		return nil, f.unreadable(err)
+	}
+	return picture, nil
+}
+
+// upload stores a picture, and makes it the emoji d.Emoji.
+func (a *emojiAdder) upload(ctx context.Context, picture []byte, d problem.Details) (emojiJSON, error) {
+	s := a.session
+	file, err := s.Link.Upload(ctx, client.Upload{Name: d.Emoji, Size: int64(len(picture)), Content: bytes.NewReader(picture), ForEmoji: true})
+	if err != nil {
+		return emojiJSON{}, problem.OfEmojiUpload(err, d.File, d.Emoji)
+	}
+	reply, err := s.Decide(ctx, chat.AddEmoji{Name: d.Emoji, File: file.ID}, d)
+	s.DropFiles(ctx, event.FilesOf(file), err)
+	if err != nil {
+		return emojiJSON{}, err
+	}
+	a.known[d.Emoji] = chat.CustomEmoji{Name: d.Emoji, File: file, By: s.Profile.Device.Account}
+	a.result.Pos = uint64(reply.Pos.Index)
+	object := emojiObject(a.known[d.Emoji], "added")
+	object.Pos = a.result.Pos
+	return object, nil
+}

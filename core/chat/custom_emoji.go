@@ -1,0 +1,240 @@
+package chat
+
+import (
+	"encoding/binary"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+)
+
+// A custom emoji is a file with a use of its own, as a photo is. The file's name is the emoji's, and its owner is who added it.
+// Texts and reactions hold only :name:, so they show whichever picture has that name when they are read.
+//
+// Apply can neither decode a picture nor know the names of the standard emoji, which grow with Unicode. The server that takes the
+// upload checks both, and vouches for them by the file's type: see EmojiType.
+
+// The limits of custom emoji.
+const (
+	MaxEmojiName   = 100 // bytes, without the colons
+	MaxEmojiBytes  = 256 << 10
+	MaxEmojiSide   = 1024   // pixels
+	MaxCustomEmoji = 10_000 // in the cluster
+)
+
+// The refusals about custom emoji.
+const (
+	// BadEmojiName means that a custom emoji cannot have this name.
+	// Rejected: use lower-case letters of any script, digits, and `_`, `-`, `+` or `'`, at most 100 bytes in all.
+	BadEmojiName Code = "E_BAD_EMOJI_NAME"
+	// EmojiTaken means that a custom emoji has this name already, or a standard one. In the second case `Result.Label` is `standard`.
+	// Rejected: choose another name, or remove the custom emoji first.
+	EmojiTaken Code = "E_EMOJI_TAKEN"
+	// NoSuchEmoji means that no custom emoji has this name.
+	// Rejected: `parley emoji list` shows the names.
+	NoSuchEmoji Code = "E_NO_SUCH_EMOJI"
+)
+
+const (
+	addEmojiName = "add-emoji"
+	emojiMark    = ";use=emoji"
+)
+
+// EmojiType is the File.Type of an upload that a server has checked for use as a custom emoji.
+func EmojiType(mediaType string) string { return mediaType + emojiMark }
+
+// EmojiMediaType is the reverse of EmojiType. For any other file it returns the type as it is, and false.
+func (f *File) EmojiMediaType() (mediaType string, forEmoji bool) {
+	return strings.CutSuffix(f.Type, emojiMark)
+}
+
+// ValidEmojiName says whether a name, without its colons, has the form of a custom emoji's. Beyond ASCII it takes every visible
+// character, because Apply knows no Unicode tables. The server that takes the upload allows only letters and digits there.
+func ValidEmojiName(name string) bool {
+	isForeign := func(r rune) bool {
+		if r >= utf8.RuneSelf {
+			return !visible(r)
+		}
+		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyz0123456789_-+'", r)
+	}
+	return name != "" && len(name) <= MaxEmojiName && utf8.ValidString(name) && !strings.ContainsFunc(name, isForeign)
+}
+
+// fitsEmoji says whether a file was uploaded as a custom emoji, and is within the limits.
+func (f *File) fitsEmoji() bool {
+	_, checked := f.EmojiMediaType()
+	return checked && ValidEmojiName(f.Name) && f.Size <= MaxEmojiBytes && max(f.Width, f.Height) <= MaxEmojiSide
+}
+
+// AddEmoji makes a custom emoji of a picture that the caller has uploaded for that, under the same name.
+type AddEmoji struct {
+	Name string // without colons
+	File FileID
+}
+
+// Its rate is not that of messages, so whoever adds a folder can go on writing.
+func (AddEmoji) info() Info {
+	return Info{Kind: 241, Name: "addemoji", Level: Everyday, From: FromAccounts | FromOperators, Rate: Marking}
+}
+
+func (c AddEmoji) appendTo(b []byte) []byte {
+	return appendNumber(appendText(b, c.Name), uint64(c.File))
+}
+
+func (AddEmoji) decode(r *reader) Command { return AddEmoji{Name: r.text(), File: FileID(r.number())} }
+
+func (c AddEmoji) apply(s *State, x execution) {
+	by := x.callerUID()
+	f := s.files.byID(c.File)
+	isReady := f != nil && f.owner == by && f.use == waits && f.State == FileStored
+	switch refusal := s.Emoji().refuseAdder(by); {
+	case refusal.Code != OK:
+		x.out.Result = refusal
+	case !ValidEmojiName(c.Name):
+		x.out.Result.Code = BadEmojiName
+	case s.files.emoji.named(c.Name) != nil:
+		x.out.Result.Code = EmojiTaken
+	case !isReady:
+		x.out.Result.Code = NoSuchFile
+	case f.Name != c.Name || !f.fitsEmoji():
+		x.out.Result.Code = BadFile
+	case len(s.files.emoji.byName) >= s.sizes.CustomEmoji:
+		x.out.Result = Result{Code: Quota, Label: fmt.Sprint("cluster-emoji=", s.sizes.CustomEmoji)}
+	default:
+		s.changeFile(f, x.out, func() {
+			f.use = isEmoji
+			f.upload = 0
+			f.until = 0
+		})
+	}
+}
+
+func (c AddEmoji) audit(*Outcome) string { return "added the emoji :" + c.Name + ":" }
+
+// RemoveEmoji removes a custom emoji and its file. Texts and reactions that have it keep its name.
+type RemoveEmoji struct{ Name string }
+
+func (RemoveEmoji) info() Info {
+	return Info{Kind: 242, Name: "removeemoji", Level: Everyday, From: FromAccounts | FromOperators, Rate: Marking, WhenDiskIsShort: true}
+}
+
+func (c RemoveEmoji) appendTo(b []byte) []byte { return appendText(b, c.Name) }
+
+func (RemoveEmoji) decode(r *reader) Command { return RemoveEmoji{r.text()} }
+
+func (c RemoveEmoji) apply(s *State, x execution) {
+	switch f := s.files.emoji.named(c.Name); {
+	case f == nil:
+		x.out.Result.Code = NoSuchEmoji
+	case !s.Emoji().mayRemove(x.callerUID(), f):
+		x.out.Result.Code = NotAllowed
+	default:
+		s.removeFile(f, x.out)
+	}
+}
+
+func (c RemoveEmoji) audit(*Outcome) string { return "removed the emoji :" + c.Name + ":" }
+
+// callerUID is the account of the calling device, or 0 for an operator.
+func (x execution) callerUID() UID {
+	if x.device == nil {
+		return 0
+	}
+	return x.caller().uid
+}
+
+// emojiIndex finds the files that are custom emoji. Only files.index and files.unindex change it.
+type emojiIndex struct {
+	byName  []*file
+	version uint64 // see EmojiSet.Version
+}
+
+func compareFileName(f *file, name string) int { return strings.Compare(f.Name, name) }
+
+func (e *emojiIndex) named(name string) *file { return lookup(e.byName, name, compareFileName) }
+
+func (e *emojiIndex) add(f *file) {
+	e.byName = insert(e.byName, f, f.Name, compareFileName)
+	e.version ^= f.fingerprint()
+}
+
+func (e *emojiIndex) remove(f *file) {
+	e.byName = without(e.byName, f.Name, compareFileName)
+	e.version ^= f.fingerprint()
+}
+
+// fingerprint mixes a file's key into one number. The shifts keep files with the same bytes from cancelling each other.
+func (f *File) fingerprint() uint64 {
+	const odd = 0x9e3779b97f4a7c15
+	n := (binary.BigEndian.Uint64(f.Sum[:]) + uint64(f.ID)) * odd
+	n = (n ^ n>>32) * odd
+	return n ^ n>>32
+}
+
+// hasReaction says whether a reaction such as :partyparrot: names a custom emoji.
+func (e *emojiIndex) hasReaction(emoji string) bool {
+	name := strings.Trim(emoji, ":")
+	return emoji == ":"+name+":" && e.named(name) != nil
+}
+
+// CustomEmoji is one of the team's own emoji, as an account sees it.
+type CustomEmoji struct {
+	Name      string // without colons
+	File      File   // its Type is the plain media type
+	By        string // who added it; empty: an operator or an erased account. Guests are not told
+	MayRemove bool   // the account may
+}
+
+// EmojiSet reads the custom emoji of a state. Where it takes an account, that must exist, and 0 is an operator.
+type EmojiSet struct{ s *State }
+
+// Emoji gives the custom emoji.
+func (s *State) Emoji() EmojiSet { return EmojiSet{s} }
+
+// Version is a checksum of the set, and 0 if it is empty. A client that has seen this version need not ask again, even after a restore.
+func (e EmojiSet) Version() uint64 { return e.s.files.emoji.version }
+
+// After lists up to limit emoji whose names come after a name, in order.
+func (e EmojiSet) After(viewer UID, name string, limit int) (list []CustomEmoji, more bool) {
+	rest := following(e.s.files.emoji.byName, name, compareFileName)
+	for _, f := range rest[:min(limit, len(rest))] {
+		list = append(list, e.show(viewer, f))
+	}
+	return list, len(rest) > limit
+}
+
+// Named finds an emoji by its name, which has no colons.
+func (e EmojiSet) Named(viewer UID, name string) (CustomEmoji, bool) {
+	if f := e.s.files.emoji.named(name); f != nil {
+		return e.show(viewer, f), true
+	}
+	return CustomEmoji{}, false
+}
+
+// MayAdd says whether an account has the right to add emoji.
+func (e EmojiSet) MayAdd(uid UID) bool { return e.refuseAdder(uid).Code == OK }
+
+func (e EmojiSet) refuseAdder(uid UID) Result {
+	switch a := e.s.byUID(uid); {
+	case uid == 0 || a.admin:
+	case a.isGuest():
+		return Result{Code: NotAllowed, Label: "guest"}
+	case e.s.settings.AdminsAddEmoji:
+		return Result{Code: NotAllowed, Label: addEmojiName + "=admins"}
+	}
+	return Result{}
+}
+
+func (e EmojiSet) mayRemove(uid UID, f *file) bool {
+	a := e.s.byUID(uid)
+	return uid == 0 || a.admin || (f.owner == uid && !a.isGuest())
+}
+
+func (e EmojiSet) show(viewer UID, f *file) CustomEmoji {
+	shown := CustomEmoji{Name: f.Name, File: f.File, MayRemove: e.mayRemove(viewer, f)}
+	shown.File.Type, _ = f.EmojiMediaType()
+	isGuest := viewer != 0 && e.s.IsGuest(viewer)
+	if by := e.s.byUID(f.owner); by != nil && !isGuest && !e.s.IsErased(f.owner) {
+		shown.By = by.shownName()
+	}
+	return shown
+}

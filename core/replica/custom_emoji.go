@@ -1,0 +1,43 @@
+package replica
+
+import (
+	"strings"
+
+	"parley/core/chat"
+)
+
+// ListEmoji asks for a page of the custom emoji, by name from behind After. If Only is set, it asks for these names, with commas
+// between them. Names that no emoji has are left out.
+type ListEmoji struct {
+	After string
+	Only  string
+	Limit int
+}
+
+// EmojiList answers a ListEmoji.
+type EmojiList struct {
+	List   []chat.CustomEmoji
+	More   bool
+	MayAdd bool // the account has the right to add emoji
+}
+
+const maxEmojiPage = 500
+
+func (q ListEmoji) limit() int { return clampPage(q.Limit, maxEmojiPage, maxEmojiPage) }
+
+func (ListEmoji) level() uint8                           { return chat.FirstLevel }
+func (q ListEmoji) price(*Machine) (messages, bytes int) { return 0, q.limit() * perLine }
+
+func (q ListEmoji) answer(m *Machine, a asking) {
+	set := m.chat.Emoji()
+	page := EmojiList{MayAdd: set.MayAdd(a.uid)}
+	if q.Only == "" {
+		page.List, page.More = set.After(a.uid, q.After, q.limit())
+	}
+	for name := range strings.SplitSeq(q.Only, ",") {
+		if e, ok := set.Named(a.uid, name); ok && len(page.List) < q.limit() {
+			page.List = append(page.List, e)
+		}
+	}
+	m.answerList(a, Reply{Emoji: &page})
+}

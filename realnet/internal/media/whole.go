@@ -1,0 +1,80 @@
+package media
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/gabriel-vasile/mimetype"
+)
+
+// CheckWhole says why a small file is no PNG, GIF, JPEG or WebP of at most side×side pixels that is all there.
+// It decodes the first frame. Of an animation's other frames it reads only the lengths, since a few bytes can hold millions of pixels.
+func CheckWhole(file []byte, side uint32) error {
+	const kinds = "PNG, GIF, JPEG or WebP"
+	found := mimetype.Detect(file)
+	kind := types[found.String()]
+	f, isPicture := pictures[kind]
+	name := strings.ToUpper(strings.TrimPrefix(found.Extension(), "."))
+	switch {
+	case !isPicture && name == "TXT":
+		return errors.New("the file holds text, and no " + kinds)
+	case !isPicture && name != "":
+		return fmt.Errorf("the file holds %s, and no %s", name, kinds)
+	case !isPicture:
+		return errors.New("the file holds no " + kinds)
+	}
+	r := io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file)))
+	info := Describe(r, r.Size())
+	if max(info.Width, info.Height) > side {
+		return fmt.Errorf("the picture has %d×%d pixels, and may have %d×%[3]d", info.Width, info.Height, side)
+	}
+	if info.Type != kind || !framesAreWhole(file, kind, side) || !decodes(r, f) {
+		return fmt.Errorf("the %s is cut off or damaged", name)
+	}
+	return nil
+}
+
+func decodes(r *io.SectionReader, f format) (ok bool) {
+	defer func() { _ = recover() }() // ok stays false
+	_, err := f.decode(r)
+	return err == nil
+}
+
+// framesAreWhole looks at what a decoder of the first frame does not. Those of PNG and JPEG read to the end.
+func framesAreWhole(file []byte, kind string, side uint32) bool {
+	switch kind {
+	case "image/gif":
+		return gifIsWhole(file, side)
+	case "image/webp":
+		return int64(binary.LittleEndian.Uint32(file[4:]))+8 <= int64(len(file))
+	}
+	return true
+}
+
+// gifIsWhole follows the blocks of a GIF to its trailer (GIF89a, sections 15 to 27). The file has a whole header.
+func gifIsWhole(file []byte, side uint32) bool {
+	const extension, frame, trailer = 0x21, 0x2c, 0x3b
+	colourTable := func(flags byte) int { return int(flags>>7) * 3 << (1 + flags&7) }
+	number := func(at int) uint32 { return uint32(binary.LittleEndian.Uint16(file[at:])) }
+	for at := 13 + colourTable(file[10]); at < len(file); at++ {
+		switch {
+		case file[at] == extension:
+			at += 2
+		case file[at] == frame && at+10 <= len(file):
+			if number(at+1)+number(at+5) > side || number(at+3)+number(at+7) > side { // browsers may enlarge the canvas
+				return false
+			}
+			at += 11 + colourTable(file[at+9])
+		default:
+			return file[at] == trailer
+		}
+		for at < len(file) && file[at] != 0 {
+			at += 1 + int(file[at])
+		}
+	}
+	return false
+}

@@ -1,0 +1,80 @@
+package media
+
+import (
+	"bytes"
+	"fmt"
+	"image"
+	"image/color/palette"
+	"image/gif"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func animatedGIF() []byte {
+	frame := image.NewPaletted(image.Rect(0, 0, 16, 16), palette.Plan9)
+	var b bytes.Buffer
+	_ = gif.EncodeAll(&b, &gif.GIF{Image: []*image.Paletted{frame, frame, frame}, Delay: []int{5, 5, 5}})
+	return b.Bytes()
+}
+
+func wholePictures() map[string][]byte {
+	m := quarters(64, 32, "RGBW")
+	all := map[string][]byte{"png": asPNG(m), "jpeg": asJPEG(m), "gif": asGIF(m), "animated gif": animatedGIF()}
+	for _, name := range []string{"animated.webp", "lossless.webp", "lossy-transparent.webp", "lossy.webp", "turned.webp"} {
+		all[name] = testdata(name)
+	}
+	return all
+}
+
+// A whole picture passes, and no beginning of it does.
+func TestCutOffPicturesAreRefused(t *testing.T) {
+	for name, file := range wholePictures() {
+		if err := CheckWhole(file, 64); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		for n := len(file) - 1; n >= 0; n -= 1 + (len(file)-n)/8 {
+			if CheckWhole(file[:n], 64) == nil {
+				t.Errorf("%s passes with %d of %d bytes", name, n, len(file))
+			}
+		}
+	}
+}
+
+// A refusal says what the file is.
+func TestCheckWholeNamesTheCause(t *testing.T) {
+	growing := animatedGIF()
+	growing[bytes.LastIndex(growing, []byte("\x2c\x00\x00\x00\x00\x10\x00"))+6] = 0x40 // the last frame's width
+	for _, c := range []struct {
+		file []byte
+		want string
+	}{
+		{[]byte(`<svg xmlns="http://www.w3.org/2000/svg"/>`), "holds SVG"},
+		{slices.Concat(box("ftyp", []byte("heic\x00\x00\x00\x00mif1heic")), box("meta")), "holds HEIC"},
+		{[]byte("just words\n"), "holds text"},
+		{[]byte{1, 2, 0, 255}, "holds no PNG"},
+		{claimedPNG(40_000, 25_000, 8), "has 40000×25000 pixels, and may have 64×64"},
+		{asPNG(quarters(2, 65, "RGBW")), "has 2×65 pixels"},
+		{asJPEG(quarters(64, 64, "RGBW"))[:620], "is cut off or damaged"},
+		{growing, "GIF is cut off or damaged"},
+	} {
+		if got := fmt.Sprint(CheckWhole(c.file, 64)); !strings.Contains(got, c.want) {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
+// Whatever passes has the still picture that readers with reduced motion get.
+func FuzzCheckWhole(f *testing.F) {
+	for _, file := range wholePictures() {
+		f.Add(file)
+	}
+	f.Fuzz(func(t *testing.T, file []byte) {
+		if CheckWhole(file, 64) != nil {
+			return
+		}
+		if _, err := previewOf(file, Fitted); err != nil {
+			t.Error(err)
+		}
+	})
+}

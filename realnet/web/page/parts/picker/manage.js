@@ -1,0 +1,199 @@
+// The dialog in which people see, add and remove the team's own emoji.
+
+import { button, confirm, dialog, el, field, fill, form, load, thisDialog, toast } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { state } from '../../lib/state.js';
+import { Refusal, addRefusals } from '../../net/refusals.js';
+import { runNow } from '../../net/sender.js';
+import { uploading } from '../../chat/on_demand.js';
+import { labelOf } from '../../chat/people.js';
+import { emojiNameOfFile, typedEmojiName } from './emoji_names.js';
+import { askForEmoji, renderAnyEmoji } from './team.js';
+
+const MAX_BYTES = 256 << 10;
+const MAX_ROWS = 50;
+const RULE = 'PNG, GIF, JPEG or WebP, up to 256 KiB and 1024×1024 pixels.';
+const HIDDEN = /^\.|^(thumbs\.db|desktop\.ini)$/i;
+// The refusals that are about one file. Any other would meet the next file too.
+const ABOUT_FILE = ['E_BAD_EMOJI_NAME', 'E_EMOJI_TAKEN', 'E_BAD_FILE', 'E_EMPTY', 'E_TOO_LARGE'];
+
+/** @param {string} why */
+const sentence = (why) => `${why[0].toUpperCase()}${why.slice(1)}.`;
+
+addRefusals({
+  E_BAD_EMOJI_NAME: ({ why }) => sentence(why || 'that name cannot be used'),
+  E_EMOJI_TAKEN: ({ why }) => sentence(why || 'another picture has that name'),
+  E_NO_SUCH_EMOJI: 'That emoji is removed already.',
+  E_BAD_FILE: ({ why }) => sentence(why || 'the file does not fit its use'),
+  E_QUOTA: ({ result }) =>
+    result?.label?.startsWith('cluster-emoji')
+      ? 'The team has as many emoji as it can have. Remove one first.'
+      : 'The servers have as many files as they can have.',
+});
+
+/** @param {string} code @param {string} text */
+const refusal = (code, text) => Object.assign(new Error(text), { code });
+
+/**
+ * addEmoji says whether the emoji is new. One that is there with the same picture is left as it is.
+ * @param {string} name
+ * @param {File} file
+ * @param {Map<string, string>} keys of the files of all emoji, by name. It gets the new one
+ * @param {AbortSignal} [signal]
+ */
+async function addEmoji(name, file, keys, signal) {
+  if (file.size === 0) throw refusal('E_EMPTY', 'The file is empty.');
+  if (file.size > MAX_BYTES) throw refusal('E_TOO_LARGE', 'The file is too large: an emoji may have 256 KiB.');
+  const { uploadEmoji, withoutLocation } = await uploading();
+  const bytes = await withoutLocation(file)
+    .then((blob) => blob.arrayBuffer())
+    .catch(() => Promise.reject(refusal('E_BAD_FILE', 'The browser cannot read the file.')));
+  const sum = [...new Uint8Array(await crypto.subtle.digest('SHA-256', bytes))]
+    .map((byte) => byte.toString(16).padStart(2, '0'))
+    .join('');
+  if (keys.get(name)?.endsWith(sum)) return false;
+  if (keys.has(name)) throw new Refusal('E_EMOJI_TAKEN');
+  await uploadEmoji(name, new Blob([bytes]), signal);
+  keys.set(name, sum);
+  return true;
+}
+
+/** @param {Received.CustomEmoji[]} list */
+const keysOf = (list) => new Map(list.map((e) => [e.name, e.file?.key ?? '']));
+
+/** askForName is for a single picture. @param {File} file @param {Received.CustomEmoji[]} list */
+function askForName(file, list) {
+  const value = emojiNameOfFile(file.name);
+  const hint = 'Lower-case letters, digits, _ and -. People write it between colons.';
+  dialog(
+    'Add an emoji',
+    form([el('p', el('bdi', file.name)), field('Name', 'name', { value, maxLength: 102 }, hint)], 'Add', async (values) => {
+      const isShown = thisDialog();
+      const name = typedEmojiName(values.name.trim());
+      const isNew = await addEmoji(name, file, keysOf(list));
+      toast(`:${name}: is ${isNew ? 'added' : 'there already'}.`);
+      if (isShown()) showTeamEmoji(name);
+    }),
+  );
+}
+
+/** @type {HTMLElement | null} the report on the files that are being added. That goes on when the dialog closes */
+let running = null;
+
+/**
+ * addAll names the emoji by their files, and goes on after a file that is refused.
+ * @param {File[]} chosen @param {Received.CustomEmoji[]} list
+ */
+async function addAll(chosen, list) {
+  const visible = chosen.filter((f) => ![f.name, ...f.webkitRelativePath.split('/').slice(1)].some((n) => HIDDEN.test(n)));
+  const files = visible.filter((f) => f.webkitRelativePath.split('/').length <= 2);
+  const nested = visible.length - files.length;
+  files.sort((a, b) => (a.name < b.name ? -1 : 1));
+  const stop = new AbortController();
+  const bar = el('progress', { max: files.length, value: 0, ariaLabel: 'Files' });
+  const status = el('p', { role: 'status' }, `Adding ${count(files.length, 'file')}. Keep this page open.`);
+  const refused = el('ul.rows');
+  const buttons = el(
+    'div.buttons',
+    button('Stop', () => stop.abort()),
+  );
+  const report = (running = el('div.parts.team-emoji', status, bar, refused, buttons));
+  dialog('Add emoji', report);
+  document.documentElement.classList.add('uploading'); // for chat/update.js
+  const keys = keysOf(list);
+  const totals = { added: 0, unchanged: 0, refused: 0 };
+  let end = nested > 0 ? ` Left out: ${count(nested, 'file')} in subfolders.` : '';
+  for (const file of files) {
+    try {
+      stop.signal.throwIfAborted();
+      totals[(await addEmoji(emojiNameOfFile(file.name), file, keys, stop.signal)) ? 'added' : 'unchanged']++;
+    } catch (thrown) {
+      const { code = '', message } = /** @type {Error & {code?: string}} */ (thrown);
+      if (!ABOUT_FILE.includes(code)) {
+        end = ` ${stop.signal.aborted ? 'Stopped.' : message} To go on, choose the same files again.`;
+        break;
+      }
+      totals.refused++;
+      refused.append(el('li', el('div.stack', el('bdi', file.name), el('small', message))));
+    }
+    bar.value++;
+  }
+  running = null;
+  document.documentElement.classList.remove('uploading');
+  const text = `Of ${count(files.length, 'file')}, ${totals.added} added, ${totals.unchanged} unchanged, ${totals.refused} refused.${end}`;
+  bar.remove();
+  fill(status, text);
+  const hadFocus = buttons.contains(document.activeElement);
+  const back = button('Show all emoji', () => showTeamEmoji());
+  fill(buttons, back);
+  if (hadFocus) back.focus();
+  if (!report.offsetParent) toast(text);
+}
+
+/** @param {string} label @param {boolean} isFolder @param {Received.CustomEmoji[]} list */
+function chooser(label, isFolder, list) {
+  const input = el('input', { type: 'file', multiple: true, webkitdirectory: isFolder, hidden: true, ariaLabel: label });
+  input.onchange = () => {
+    const files = [...(input.files ?? [])];
+    if (files.length === 1 && !isFolder) askForName(files[0], list);
+    else addAll(files, list);
+  };
+  return [button(label, () => input.click(), isFolder ? '' : '.primary'), input];
+}
+
+/** @param {Received.CustomEmoji} emoji */
+function renderRow({ name, by, mayRemove }) {
+  const code = `:${name}:`;
+  const remove = () =>
+    confirm('Remove the emoji?', ['Messages and reactions will show ', el('bdi', code), ' as text.'], 'Remove', async () => {
+      const isShown = thisDialog();
+      await runNow({ removeEmoji: { name } });
+      if (isShown()) showTeamEmoji();
+    });
+  return el(
+    'li',
+    el(
+      'div',
+      el('span.sample', { ariaHidden: 'true' }, renderAnyEmoji(code)),
+      el('div.stack', el('bdi.name', code), by && el('small.name', 'Added by ', el('bdi', labelOf(by)))),
+    ),
+    mayRemove && button(['Remove', el('span.unseen', ` ${code}`)], remove, '.quiet'),
+  );
+}
+
+/** renderList shows few rows at a time, so that few pictures are fetched. @param {Received.CustomEmoji[]} list */
+function renderList(list, typed = '') {
+  const rows = el('ul.rows');
+  const rest = el('p.hint', { role: 'status' });
+  const show = (/** @type {string} */ text) => {
+    const found = list.filter((e) => e.name.includes(typedEmojiName(text.trim())));
+    fill(rows, found.slice(0, MAX_ROWS).map(renderRow));
+    const more = found.length - MAX_ROWS;
+    fill(rest, found.length === 0 ? 'No emoji has that name.' : more > 0 && `And ${more} more. Type a name to find them.`);
+  };
+  const filter = el('input', { type: 'search', value: typed, autocapitalize: 'none', oninput: () => show(filter.value) });
+  show(typed);
+  return [el('label.field', `Find among ${list.length} emoji`, filter), rows, rest];
+}
+
+/** @param {string} [added] the name of an emoji that is to be in sight */
+export function showTeamEmoji(added = '') {
+  if (running) return dialog('Add emoji', running);
+  const part = el('div.parts.team-emoji');
+  dialog('Custom emoji', part);
+  load(part, async () => {
+    const { list, mayAdd } = await askForEmoji();
+    return [
+      mayAdd && el('div.buttons', chooser('Add pictures', false, list), chooser('Add a folder', true, list)),
+      el(
+        'p.hint',
+        mayAdd
+          ? `${RULE} Several files are named by their file names.`
+          : state.me.guest
+            ? 'Guests cannot add emoji.'
+            : 'Only administrators add emoji here.',
+      ),
+      list.length > 0 ? renderList(list, list.length > MAX_ROWS ? added : '') : el('p', 'The team has no emoji of its own yet.'),
+    ];
+  });
+}

@@ -1,0 +1,120 @@
+package chatmodel
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+)
+
+// Custom emoji, by docs/using/messages.md. Each is a file that nobody's quota counts, and that outlives its uploader.
+
+// ForEmoji ends the type of an upload that a server has checked as an emoji.
+const ForEmoji = ";use=emoji"
+
+// emojiName has all that workloads draw beyond ASCII.
+var emojiName = regexp.MustCompile(`^[a-z0-9_+'é-]{1,100}$`)
+
+// IsEmoji says that the file is a custom emoji at a position.
+func (f *File) IsEmoji(pos uint64) bool { return f.emoji && f.has(pos) && !f.Waits(pos) }
+
+// CustomEmoji lists the files of the emoji at a position, by name.
+func (m *Model) CustomEmoji(pos uint64) []*File {
+	list := filter(m.files, func(f *File) bool { return f.IsEmoji(pos) })
+	slices.SortFunc(list, func(a, b *File) int { return strings.Compare(a.file.Name, b.file.Name) })
+	return list
+}
+
+func (m *Model) emojiNamed(name string, pos uint64) *File {
+	return first(m.files, func(f *File) bool { return f.IsEmoji(pos) && f.file.Name == name })
+}
+
+// isCustomReaction says that a reaction is :name: of a custom emoji.
+func (m *Model) isCustomReaction(emoji string) bool {
+	return slices.ContainsFunc(m.CustomEmoji(Now), func(f *File) bool { return ":"+f.file.Name+":" == emoji })
+}
+
+// whyNoAdder is the label of the refusal, or empty if an account may add emoji. nil is an operator.
+func (m *Model) whyNoAdder(a *Account, pos uint64) string {
+	if a == nil || a.admin.at(pos) {
+		return ""
+	}
+	return cmp.Or(when(a.guest.at(pos), "guest"), when(m.settings.texts["add-emoji"].at(pos) == "admins", "add-emoji=admins"))
+}
+
+func (f *File) mayBeRemovedBy(a *Account, pos uint64) bool {
+	return a == nil || a.admin.at(pos) || (f.Owner == a && !a.guest.at(pos))
+}
+
+func (m *Model) addEmoji(by *Account, c chat.AddEmoji) chat.Result {
+	f := m.File(c.File)
+	switch why := m.whyNoAdder(by, Now); {
+	case why != "":
+		m.observer.Met(coverage.EmojiForbidden)
+		return chat.Result{Code: chat.NotAllowed, Label: why}
+	case !emojiName.MatchString(c.Name):
+		return refusal(chat.BadEmojiName)
+	case m.emojiNamed(c.Name, Now) != nil:
+		m.observer.Met(coverage.EmojiNameTaken)
+		return refusal(chat.EmojiTaken)
+	case !f.MayName(by):
+		return refusal(chat.NoSuchFile)
+	case f.file.Name != c.Name || !strings.HasSuffix(f.file.Type, ForEmoji) || f.file.Width > 1024: // no world has a file of 256 KiB
+		return refusal(chat.BadFile)
+	case len(m.CustomEmoji(Now)) >= m.sizes.CustomEmoji:
+		return chat.Result{Code: chat.Quota, Label: "cluster-emoji=" + strconv.Itoa(m.sizes.CustomEmoji)}
+	}
+	f.emoji = true
+	f.named = m.at.Index
+	m.touchFile(f)
+	m.want.action = "added the emoji :" + c.Name + ":"
+	m.observer.Met(coverage.EmojiAdded)
+	return chat.Result{}
+}
+
+func (m *Model) removeEmoji(by *Account, c chat.RemoveEmoji) chat.Result {
+	f := m.emojiNamed(c.Name, Now)
+	switch {
+	case f == nil:
+		return refusal(chat.NoSuchEmoji)
+	case !f.mayBeRemovedBy(by, Now):
+		m.observer.Met(coverage.EmojiKept)
+		return refusal(chat.NotAllowed)
+	}
+	m.removeFiles(func(other *File) bool { return other == f })
+	m.want.action = "removed the emoji :" + c.Name + ":"
+	m.observer.Met(coverage.EmojiRemoved)
+	return chat.Result{}
+}
+
+func (m *Model) listEmoji(a *Account, q replica.ListEmoji, pos uint64) *replica.EmojiList {
+	files := filter(m.CustomEmoji(pos), func(f *File) bool { return q.Only == "" && f.file.Name > q.After })
+	for name := range strings.SplitSeq(q.Only, ",") {
+		if f := m.emojiNamed(name, pos); f != nil {
+			files = append(files, f)
+		}
+	}
+	files, more := pageOf(files, q.Limit, 500, 500)
+	want := &replica.EmojiList{More: more && q.Only == "", MayAdd: m.whyNoAdder(a, pos) == ""}
+	for _, f := range files {
+		e := chat.CustomEmoji{Name: f.file.Name, File: f.At(pos), MayRemove: f.mayBeRemovedBy(a, pos)}
+		e.File.Type = strings.TrimSuffix(e.File.Type, ForEmoji)
+		isErased := f.Owner != nil && f.Owner.erased != 0 && f.Owner.erased <= pos
+		if f.Owner != nil && !isErased && !a.guest.at(pos) {
+			e.By = f.Owner.shownName(pos)
+		}
+		m.metIf(f.Owner != nil && !f.Owner.has(pos), coverage.EmojiOutlivedAdder)
+		want.List = append(want.List, e)
+	}
+	return want
+}
+
+func emojiDifference(got, want *replica.EmojiList) *difference {
+	mayAdd := func(may *bool) string { return "it may add emoji: " + strconv.FormatBool(*may) }
+	return cmp.Or(listsDiffer(got.List, want.List, fields), differ(got.More, want.More, moreText), differ(got.MayAdd, want.MayAdd, mayAdd))
+}
