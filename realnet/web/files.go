@@ -95,6 +95,7 @@ var thePage = sync.OnceValue(func() pageVersion {
 func linkPage(sources map[string]string) pageVersion {
 	sources = maps.Clone(sources)
 	joined := joinModules(sources)
+	joinParts(sources)
 	for name, text := range sources {
 		switch path.Ext(name) {
 		case ".js":

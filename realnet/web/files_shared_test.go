@@ -1,6 +1,8 @@
 package web
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"path"
 	"regexp"
@@ -30,25 +32,97 @@ func TestJoinModules(t *testing.T) {
 	}
 }
 
-// The page's modules keep to the forms that joinModules knows.
+// A part becomes one script that exports all exports of its modules, and one style sheet.
+func TestJoinParts(t *testing.T) {
+	const shared = " from '../../parts/shared/exports.js';\n"
+	sources := map[string]string{
+		"parts/find/find.js":  "import { n, p }" + shared + "export { f } from './list.js';\n",
+		"parts/find/list.js":  "import {\nn,\n}" + shared + "export function f() {}\n",
+		"parts/find/find.css": "b {}\n",
+		"parts/find/date.css": "a {}\n",
+		sharedModule:          "export const {n,p} = Shared;\n",
+	}
+	want := map[string]string{
+		"parts/find/find.js": "import {n,p}" + shared +
+			"export const {f} = (function () { // parts/find/list.js\n\n\n\nfunction f() {}\nreturn {f}; })();\n" +
+			"export const {} = (function () { // parts/find/find.js\n\n\nreturn {}; })();\n",
+		"parts/find/find.css": "a {}\nb {}\n",
+		sharedModule:          sources[sharedModule],
+	}
+	joinParts(sources)
+	if !maps.Equal(sources, want) {
+		t.Errorf("got %q, want %q", sources, want)
+	}
+}
+
+var (
+	leftStatement     = regexp.MustCompile(`(?m)^(import|export) .*`)
+	renamingStatement = regexp.MustCompile(`(?m)^(import|export) \{[^}]* as .*`)
+)
+
+// joiningFaults returns what would go wrong when modules are joined. sources have no comments.
+func joiningFaults(sources map[string]string) (faults []string) {
+	report := func(format string, args ...any) { faults = append(faults, fmt.Sprintf(format, args...)) }
+	shared := importsOf(sources, entryModules...)
+	origins := map[[2]string]string{} // by the joined file, and a name in its scope
+	claim := func(file, name, origin string) {
+		if other := cmp.Or(origins[[2]string{file, name}], origin); other != origin {
+			report("%s has %s from %s and from %s: rename one", file, name, other, origin)
+		}
+		origins[[2]string{file, name}] = origin
+	}
+	for _, module := range slices.Sorted(maps.Keys(sources)) {
+		file := sharedScript
+		if strings.HasPrefix(module, partsFolder) && path.Ext(module) == ".js" {
+			file = partEntry(module)
+		} else if !slices.Contains(shared, module) {
+			continue
+		}
+		if file != sharedScript && module != file && !slices.Contains(importsOf(sources, file), module) {
+			report("%s does not import %s, so it never runs", file, module)
+		}
+		body, exports := asFunction(module, sources[module])
+		for _, name := range exports {
+			claim(file, name, module)
+		}
+		for _, m := range importStatement.FindAllStringSubmatch(sources[module], -1) {
+			if file != sharedScript && strings.HasPrefix(m[2], "../") {
+				for name := range strings.FieldsSeq(strings.ReplaceAll(m[1], ",", " ")) {
+					claim(file, name, sharedScript)
+				}
+			}
+		}
+		if form := cmp.Or(leftStatement.FindString(body), renamingStatement.FindString(sources[module])); form != "" {
+			report("%s has %q: import plain names, and export one constant with each declaration", module, form)
+		}
+	}
+	return faults
+}
+
+// The page's modules keep to the forms that joinModules and joinParts know.
 func TestSharedModule(t *testing.T) {
 	sources := pageSources()
-	exporters := map[string]string{}
 	for name, text := range sources {
 		sources[name] = withoutComments(text)
 	}
-	for _, name := range joinModules(maps.Clone(sources)) {
-		for _, m := range exportDeclaration.FindAllStringSubmatch(sources[name], -1) {
-			if other := exporters[m[2]]; other != "" {
-				t.Errorf("%s and %s both export %s: rename one", name, other, m[2])
-			}
-			exporters[m[2]] = name
+	for _, fault := range joiningFaults(sources) {
+		t.Error(fault)
+	}
+	for _, c := range []struct{ file, line, want string }{
+		{"lib/state.js", "export const a = 2;\n", "shared.js has a from lib/dom.js and from lib/state.js"},
+		{"parts/find/list.js", "export const a = 2;\n", "find.js has a from shared.js and from parts/find/list.js"},
+		{"parts/find/list.js", "export let b = 2;\n", "export one constant"},
+		{"parts/find/list.js", "import { a as b } from '../../lib/dom.js';\n", "import plain names"},
+		{"parts/find/date.js", "", "never runs"},
+	} {
+		planted := map[string]string{
+			"main.js":            "import './lib/dom.js';\nimport './lib/state.js';\n",
+			"lib/dom.js":         "export const a = 1;\n",
+			"parts/find/find.js": "import { a } from '../../lib/dom.js';\nimport './list.js';\n",
 		}
-		body, _ := asFunction(name, sources[name])
-		unknown := regexp.MustCompile(`(?m)^(import|export) .*`).FindString(body)
-		renaming := regexp.MustCompile(`(?m)^(import|export) \{[^}]* as .*`).FindString(sources[name])
-		if unknown+renaming != "" {
-			t.Errorf("%s has %q: import plain names, and export one constant with each declaration", name, unknown+renaming)
+		planted[c.file] = c.line
+		if got := joiningFaults(planted); len(got) != 1 || !strings.Contains(got[0], c.want) {
+			t.Errorf("%q in %s: got %q, want %q", c.line, c.file, got, c.want)
 		}
 	}
 }

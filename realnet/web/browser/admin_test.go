@@ -313,7 +313,7 @@ func TestAdministrationFiles(t *testing.T) {
 	f.answer(func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.URL.Path, "/parts/admin/") {
 			asked.Store(true)
-			if failing.Load() && strings.HasSuffix(r.URL.Path, "/parts/admin/rooms.js") {
+			if failing.Load() && strings.HasSuffix(r.URL.Path, "/parts/admin/admin.js") {
 				badGateway(w, r)
 				return
 			}
@@ -331,13 +331,13 @@ func TestAdministrationFiles(t *testing.T) {
 	failing.Store(true)
 	ada := c.signUpAdmin(f.url)
 	ada.click("Administration")
-	ada.sees(".error", "could not load parts/admin/rooms.js")
+	ada.sees(".error", "could not load parts/admin/admin.js")
 	failing.Store(false)
 	ada.click("Try again")
 	ada.lists("ada", "bob")
 
 	ada.hasKept()
-	ada.until(wakeUp + ", (await (await caches.open('page')).keys()).some((r) => r.url.endsWith('/parts/admin/settings.js'))")
+	ada.until(wakeUp + ", (await (await caches.open('page')).keys()).some((r) => r.url.endsWith('/parts/admin/admin.js'))")
 	ada.onlyInChromium()
 	devtools(ada, network.ClearBrowserCache, "{}")
 	f.answer(badGateway)

@@ -391,7 +391,7 @@ func TestFilesOnDemandMeetTwoVersions(t *testing.T) {
 	second := f.version("second")
 	var asked atomic.Int32
 	f.answer(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/parts/directory/rooms.js") && asked.Add(1) < 20 {
+		if strings.HasSuffix(r.URL.Path, "/parts/directory/directory.js") && asked.Add(1) < 20 {
 			second(w, r)
 			return
 		}

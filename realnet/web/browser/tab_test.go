@@ -149,6 +149,8 @@ const prelude = `const all = (css) => [...(document.querySelector('dialog[open]'
 	const importFile = (path) => {
 		const root = document.querySelector('script[src$="/main.js"]').src, hasFolders = document.querySelector('script[src*="/net/"]');
 		if (hasFolders && !path.startsWith('parts/')) path = 'parts/shared/exports.js';
+		const isOwnFile = document.querySelector('#on-demand')?.content.querySelector('[href$="/' + path + '"]');
+		if (hasFolders && !isOwnFile) path = path.replace(/^(parts\/(\w+)\/).*/, '$1$2.js');
 		return import(new URL(hasFolders ? path : path.split('/').slice(1).join('_'), root));
 	};`
 

@@ -25,7 +25,7 @@ export function remind() {
   );
   if (reminded)
     firstScreen.then(signingIn).then(
-      (loaded) => loaded.remind(),
+      (loaded) => loaded.remindOfSignIn(),
       () => {},
     );
 }

@@ -191,6 +191,8 @@ export const hasLevel8 = () => state.hello.levelInForce >= 8;
 
 export const hasLevel9 = () => state.hello.levelInForce >= 9;
 
+export const hasLevel10 = () => state.hello.levelInForce >= 10;
+
 // hasBroadcasts says whether @channel, @here and quoted replies mention anybody.
 // It is not enough that the server knows their level.
 export const hasBroadcasts = () => state.hello.levelInForce >= 7;

@@ -30,7 +30,7 @@ const DEFAULTS = { pausedUntil: 0, quietFrom: 0, quietTo: 0, quietDays: 0, zone:
 const TICK_MS = 15000;
 
 /** @type {Received.NotifyState | null} what the cluster has said last. null: nothing yet, or it is below level 7 */
-export let account = null;
+let account = null;
 /** @type {Promise<void>} */
 let reading = Promise.resolve();
 let isCarrying = false;
@@ -48,6 +48,8 @@ export const onSettings = (listener) => listeners.push(listener);
 export const settingsChanged = () => listeners.forEach((listener) => listener());
 
 export const hasAccountSettings = () => state.hello.levelInForce >= 7;
+
+export const notifyState = () => account;
 
 export const settings = () => account?.settings ?? DEFAULTS;
 

@@ -9,7 +9,7 @@ import { on, sleep, state, store, stored } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
-import { account, hasAccountSettings, refresh, settingsChanged, whenFresh } from './account.js';
+import { hasAccountSettings, notifyState, refresh, settingsChanged, whenFresh } from './account.js';
 
 /**
  * @typedef {object} Memory what all tabs know of the browser's one subscription, whichever account has made it
@@ -31,9 +31,11 @@ const NO_SERVER = 'The servers do not answer.';
 
 const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker);
 /** @type {ServiceWorkerRegistration | undefined} set once the worker runs */
-export let registration;
+let registration;
 let isQueued = false;
 let isOver = false; // the device is signed out
+
+export const workerRegistration = () => registration;
 
 /** @returns {Memory} */
 const memory = () => JSON.parse(localStorage.getItem(MEMORY) ?? '{}');
@@ -54,13 +56,16 @@ export const choice = () => stored('notify');
 export const isOn = () => permission() === 'granted' && choice() !== 'off';
 
 // hasWebPush says that the cluster notifies this device, so the page must not.
-export const hasWebPush = () => Boolean(account?.endpoint && !account.off && !account.unconfirmed);
+export function hasWebPush() {
+  const account = notifyState();
+  return Boolean(account?.endpoint && !account.off && !account.unconfirmed);
+}
 
 // obstacle says why this device cannot subscribe, whatever its user does here.
 export function obstacle() {
   if (!hasAccountSettings())
     return 'For notifications with Parley closed, an operator has to upgrade the servers, and run parleyd upgrade.';
-  if (account?.off) return new Refusal('E_PUSH_OFF').message;
+  if (notifyState()?.off) return new Refusal('E_PUSH_OFF').message;
   if (!workers) return NO_WORKER;
   return window.PushManager ? '' : 'This browser has no Web Push.';
 }
@@ -94,7 +99,7 @@ const isMadeFor = ({ options }, key) =>
 /** serverKey has the cluster make its key, if it has none yet. @returns {Promise<string>} */
 async function serverKey(tries = 10) {
   try {
-    return account?.serverKey || ((await runNow({ askPushKey: {} })).result?.label ?? '');
+    return notifyState()?.serverKey || ((await runNow({ askPushKey: {} })).result?.label ?? '');
   } catch (error) {
     if (/** @type {Refusal} */ (error).code !== 'E_RETRY' || tries === 0) throw error;
     await sleep(300);
@@ -106,7 +111,7 @@ async function serverKey(tries = 10) {
 // Its click can then subscribe without waiting for a server.
 export async function prepare() {
   await whenFresh();
-  if (account && !account.serverKey && !obstacle() && permission() && permission() !== 'denied')
+  if (notifyState()?.serverKey === '' && !obstacle() && permission() && permission() !== 'denied')
     await serverKey().then(refresh, () => {});
 }
 
@@ -220,7 +225,7 @@ export async function turnOn() {
   const before = choice();
   store('notify', 'on'); // before the subscription exists, or another tab would end it
   memorize({ failure: '', repairs: [] });
-  const isReady = !obstacle() && registration && account?.serverKey;
+  const isReady = !obstacle() && registration && notifyState()?.serverKey;
   const asking =
     isReady && registration ? subscribeBrowser(registration.pushManager, isReady) : Notification.requestPermission();
   const error = await asking.then(
@@ -241,7 +246,7 @@ export async function turnOn() {
 // replaceSubscription is for a test that the push service has answered with "gone".
 // Only a real message makes the cluster end it.
 export async function replaceSubscription() {
-  const gone = account?.endpoint;
+  const gone = notifyState()?.endpoint;
   await inTurn(() => reconcile(true, gone).catch(noteFailure));
   await refresh();
 }
@@ -256,7 +261,7 @@ export async function endWebPush(rest) {
   await inTurn(async () => {
     if (choice() === 'on') return; // again, while this waited
     await unsubscribeBrowser(await registration?.pushManager?.getSubscription()).catch(() => {});
-    if (state.online && account?.endpoint) await inTime(runNow({ unsubscribe: {} }), NO_SERVER);
+    if (state.online && notifyState()?.endpoint) await inTime(runNow({ unsubscribe: {} }), NO_SERVER);
   });
   if (state.online) await refresh();
 }

@@ -22,7 +22,7 @@ import { callOnce, textsIn } from '../../net/sender.js';
 import { clock, dateAndTime } from '../../chat/text.js';
 import {
   PAUSED_FOR_EVER,
-  account,
+  notifyState,
   changeSettings,
   hasAccountSettings,
   isPaused,
@@ -150,14 +150,14 @@ function describeDevice() {
       why: `${untaken} Until then, choose Only while Parley is open.`,
     };
   if (hasWebPush()) {
-    const delay = count(Math.round((account?.delayMs ?? 0) / 1000), 'second');
+    const delay = count(Math.round((notifyState()?.delayMs ?? 0) / 1000), 'second');
     return {
       text: `Notifications are on, also when Parley is closed. They come for what you have not read anywhere within ${delay}.`,
       why: '',
     };
   }
   const restored =
-    account?.unconfirmed &&
+    notifyState()?.unconfirmed &&
     'The cluster was restored from a backup. It pushes nothing until an operator has confirmed that.';
   const plain =
     location.protocol !== 'https:'
@@ -171,7 +171,7 @@ function describeDevice() {
 
 function describeButtons() {
   const mayAsk = Boolean(permission()) && permission() !== 'denied';
-  const lacksPush = isOn() && !obstacle() && !account?.endpoint;
+  const lacksPush = isOn() && !obstacle() && !notifyState()?.endpoint;
   const start = !isOn() ? 'Turn on' : lacksPush && (failure() ? 'Try again' : 'Also when Parley is closed');
   return { start: mayAsk && start, isOn: isOn(), hasWebPush: hasWebPush() };
 }
@@ -408,7 +408,7 @@ const isWorthOffering = () =>
   !stored('offered') &&
   (needsHomeScreen() ||
     permission() === 'default' ||
-    (permission() === 'granted' && !obstacle() && !account?.endpoint));
+    (permission() === 'granted' && !obstacle() && !notifyState()?.endpoint));
 
 function dismissOffer() {
   store('offered', 'yes');

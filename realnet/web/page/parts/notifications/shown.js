@@ -10,8 +10,8 @@ import { showBadge } from '../../chat/installed.js';
 import { goTo } from '../../chat/places.js';
 import { rootOf } from '../../chat/span.js';
 import { signs } from '../../chat/waiting.js';
-import { account } from './account.js';
-import { registration } from './device.js';
+import { notifyState } from './account.js';
+import { workerRegistration } from './device.js';
 
 /**
  * @typedef {{conversation?: number, seq?: number, root?: number}} Subject
@@ -26,7 +26,7 @@ let closeTimer = 0;
 
 // allShown goes by the tag where a browser has dropped the data of a push.
 async function allShown() {
-  const pushed = (await registration?.getNotifications?.().catch(() => [])) ?? [];
+  const pushed = (await workerRegistration()?.getNotifications?.().catch(() => [])) ?? [];
   /** @type {(n: Notification) => Subject} */
   const subjectOf = (n) => n.data ?? { conversation: Number(n.tag.match(/^c(\d+)$/)?.[1]) };
   return [...own, ...pushed.map((n) => /** @type {const} */ ([n, subjectOf(n)]))];
@@ -61,6 +61,7 @@ export async function show(title, text, tag, subject = {}, link = undefined) {
     };
   } catch {
     // a phone
+    const registration = workerRegistration();
     if (!registration)
       throw new Error('This browser does not let Parley show notifications. Leave the private window, if this is one.');
     await registration.showNotification(title, {
@@ -136,7 +137,7 @@ on('seen', (replies) => {
   const c = joined().find(({ id }) => id === replies[0].conversation);
   const unmarked = replies.filter(
     (m) =>
-      account &&
+      notifyState() &&
       c &&
       rootOf(m) &&
       m.seq > c.read &&

@@ -16,7 +16,7 @@ const dismiss = (note) =>
     'Dismiss',
     () => {
       note();
-      remind();
+      remindOfSignIn();
     },
     '.quiet',
   );
@@ -54,7 +54,7 @@ function mostUrgent() {
   ];
 }
 
-export function remind() {
+export function remindOfSignIn() {
   const notice = document.getElementById('notice');
   if (!notice) return; // signed out
   noteUnlinked(state.me.linked ? '' : state.me.guest ? 'guest' : 'member');

@@ -25,7 +25,7 @@ import { showWays } from './ways.js';
 export { countWays, renderWays, waysOf, wordsOf } from './accounts.js';
 export { needFreshProof, runFresh } from './fresh.js';
 export { showForgotten } from './links.js';
-export { remind } from './reminders.js';
+export { remindOfSignIn } from './reminders.js';
 export { showChoice, showStep, signInWithPasskey } from './steps.js';
 export { showWays } from './ways.js';
 
