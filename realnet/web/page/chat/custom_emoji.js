@@ -93,4 +93,6 @@ export function asCustom(node, name) {
 
 // After a failover, the pictures that have not arrived come from the new server.
 for (const event of /** @type {const} */ (['emojiChanged', 'online']))
-  on(event, () => /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll('[data-emoji]')).forEach(drawCustom));
+  on(event, () =>
+    /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll('[data-emoji]')).forEach(drawCustom),
+  );

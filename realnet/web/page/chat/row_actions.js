@@ -119,7 +119,8 @@ async function pickReaction(row) {
 }
 
 /** @param {string} emoji */
-const renderEmoji = (emoji) => (isCustom(emoji) ? asCustom(el('bdi.name', emoji), emoji.slice(1, -1)) : el('span.emoji', emoji));
+const renderEmoji = (emoji) =>
+  isCustom(emoji) ? asCustom(el('bdi.name', emoji), emoji.slice(1, -1)) : el('span.emoji', emoji);
 
 /** toggle is a button that gives a reaction, or takes it away. @param {Row} row @param {string} emoji */
 function toggle(row, emoji) {

@@ -14,7 +14,17 @@ import {
   toast,
 } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { forgetDrafts, hasErasure, hasLevel8, knowsLevel7, on, sleep, state, teamName } from '../../lib/state.js';
+import {
+  forgetDrafts,
+  hasErasure,
+  hasLevel8,
+  hasLevel10,
+  knowsLevel7,
+  on,
+  sleep,
+  state,
+  teamName,
+} from '../../lib/state.js';
 import { askNow, request } from '../../net/connection.js';
 import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
 import { notifying, picking, showHelp, signingIn } from '../../chat/on_demand.js';
@@ -78,7 +88,7 @@ export function showAccount() {
         ),
       !openAuth && !bot && !linked && entry('Change password', '', changePassword),
       entry('Blocked people', '', showBlocked),
-      state.hello.levelInForce >= 10 &&
+      hasLevel10() &&
         entry('Custom emoji', 'The team’s own', () =>
           showPart('Custom emoji', picking, (loaded) => loaded.showTeamEmoji()),
         ),

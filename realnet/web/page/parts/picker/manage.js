@@ -67,13 +67,17 @@ function askForName(file, list) {
   const hint = 'Lower-case letters, digits, _ and -. People write it between colons.';
   dialog(
     'Add an emoji',
-    form([el('p', el('bdi', file.name)), field('Name', 'name', { value, maxLength: 102 }, hint)], 'Add', async (values) => {
-      const isShown = thisDialog();
-      const name = typedEmojiName(values.name.trim());
-      const isNew = await addEmoji(name, file, keysOf(list));
-      toast(`:${name}: is ${isNew ? 'added' : 'there already'}.`);
-      if (isShown()) showTeamEmoji(name);
-    }),
+    form(
+      [el('p', el('bdi', file.name)), field('Name', 'name', { value, maxLength: 102 }, hint)],
+      'Add',
+      async (values) => {
+        const isShown = thisDialog();
+        const name = typedEmojiName(values.name.trim());
+        const isNew = await addEmoji(name, file, keysOf(list));
+        toast(`:${name}: is ${isNew ? 'added' : 'there already'}.`);
+        if (isShown()) showTeamEmoji(name);
+      },
+    ),
   );
 }
 
@@ -85,7 +89,9 @@ let running = null;
  * @param {File[]} chosen @param {Received.CustomEmoji[]} list
  */
 async function addAll(chosen, list) {
-  const visible = chosen.filter((f) => ![f.name, ...f.webkitRelativePath.split('/').slice(1)].some((n) => HIDDEN.test(n)));
+  const visible = chosen.filter(
+    (f) => ![f.name, ...f.webkitRelativePath.split('/').slice(1)].some((n) => HIDDEN.test(n)),
+  );
   const files = visible.filter((f) => f.webkitRelativePath.split('/').length <= 2);
   const nested = visible.length - files.length;
   files.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -132,7 +138,13 @@ async function addAll(chosen, list) {
 
 /** @param {string} label @param {boolean} isFolder @param {Received.CustomEmoji[]} list */
 function chooser(label, isFolder, list) {
-  const input = el('input', { type: 'file', multiple: true, webkitdirectory: isFolder, hidden: true, ariaLabel: label });
+  const input = el('input', {
+    type: 'file',
+    multiple: true,
+    webkitdirectory: isFolder,
+    hidden: true,
+    ariaLabel: label,
+  });
   input.onchange = () => {
     const files = [...(input.files ?? [])];
     if (files.length === 1 && !isFolder) askForName(files[0], list);
@@ -145,11 +157,16 @@ function chooser(label, isFolder, list) {
 function renderRow({ name, by, mayRemove }) {
   const code = `:${name}:`;
   const remove = () =>
-    confirm('Remove the emoji?', ['Messages and reactions will show ', el('bdi', code), ' as text.'], 'Remove', async () => {
-      const isShown = thisDialog();
-      await runNow({ removeEmoji: { name } });
-      if (isShown()) showTeamEmoji();
-    });
+    confirm(
+      'Remove the emoji?',
+      ['Messages and reactions will show ', el('bdi', code), ' as text.'],
+      'Remove',
+      async () => {
+        const isShown = thisDialog();
+        await runNow({ removeEmoji: { name } });
+        if (isShown()) showTeamEmoji();
+      },
+    );
   return el(
     'li',
     el(
@@ -169,9 +186,17 @@ function renderList(list, typed = '') {
     const found = list.filter((e) => e.name.includes(typedEmojiName(text.trim())));
     fill(rows, found.slice(0, MAX_ROWS).map(renderRow));
     const more = found.length - MAX_ROWS;
-    fill(rest, found.length === 0 ? 'No emoji has that name.' : more > 0 && `And ${more} more. Type a name to find them.`);
+    fill(
+      rest,
+      found.length === 0 ? 'No emoji has that name.' : more > 0 && `And ${more} more. Type a name to find them.`,
+    );
   };
-  const filter = el('input', { type: 'search', value: typed, autocapitalize: 'none', oninput: () => show(filter.value) });
+  const filter = el('input', {
+    type: 'search',
+    value: typed,
+    autocapitalize: 'none',
+    oninput: () => show(filter.value),
+  });
   show(typed);
   return [el('label.field', `Find among ${list.length} emoji`, filter), rows, rest];
 }
@@ -193,7 +218,9 @@ export function showTeamEmoji(added = '') {
             ? 'Guests cannot add emoji.'
             : 'Only administrators add emoji here.',
       ),
-      list.length > 0 ? renderList(list, list.length > MAX_ROWS ? added : '') : el('p', 'The team has no emoji of its own yet.'),
+      list.length > 0
+        ? renderList(list, list.length > MAX_ROWS ? added : '')
+        : el('p', 'The team has no emoji of its own yet.'),
     ];
   });
 }

@@ -3,12 +3,12 @@
 /** @import { Category, Entry } from './table.js' */
 import { button, clearErrors, closeDialog, dialog, el, fill, icon, placeDialog, showError } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { state, store, stored } from '../../lib/state.js';
+import { hasLevel10, state, store, stored } from '../../lib/state.js';
 import { isTouchScreen } from '../../lib/touch.js';
 import { recentEmoji } from '../../chat/activity.js';
 import { showTeamEmoji } from './manage.js';
 import { entryOf, loadCategories, search, withTone } from './table.js';
-import { hasCustomEmoji, renderAnyEmoji } from './team.js';
+import { renderAnyEmoji } from './team.js';
 
 export { loadCategories, renderAnyEmoji, search, showTeamEmoji };
 
@@ -53,7 +53,7 @@ class Picker {
     this.#input,
     this.#tabs,
     this.#grid,
-    el('footer', this.#preview, this.#tones, hasCustomEmoji() && !state.me.guest && addButton()),
+    el('footer', this.#preview, this.#tones, hasLevel10() && !state.me.guest && addButton()),
     this.#status,
   );
 

@@ -1,11 +1,8 @@
 // The list of the team's own emoji, and how people name new ones.
 
 import { el } from '../../lib/dom.js';
-import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { asCustom, emojiVersion, learnEmoji } from '../../chat/custom_emoji.js';
-
-export const hasCustomEmoji = () => state.hello.levelInForce >= 10;
 
 // askForEmoji fetches the whole list.
 export async function askForEmoji() {

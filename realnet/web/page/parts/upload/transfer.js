@@ -105,7 +105,13 @@ async function attempt(address, blob, name, key, tries, watcher) {
   const checked = await post(address, `/api/files/check?size=${blob.size}&key=${key}`, null, tries, watcher);
   watcher.signal?.throwIfAborted();
   return checked.status === 204
-    ? post(address, `/api/files?${new URLSearchParams({ name, key })}${watcher.forEmoji ? '&emoji' : ''}`, blob, tries, watcher)
+    ? post(
+        address,
+        `/api/files?${new URLSearchParams({ name, key })}${watcher.forEmoji ? '&emoji' : ''}`,
+        blob,
+        tries,
+        watcher,
+      )
     : checked;
 }
 
@@ -137,7 +143,8 @@ export async function transfer(blob, name, key, watcher) {
       if (chosenServer().address === address) await findServer(true, signal);
       continue;
     }
-    if (code && status !== 408 && status !== 503) throw Object.assign(new Error(explainUpload({ ...answer, code })), { code });
+    if (code && status !== 408 && status !== 503)
+      throw Object.assign(new Error(explainUpload({ ...answer, code })), { code });
     if (status === 413)
       throw new Error('A proxy in front of Parley refuses a file of this size. Ask an operator to raise its limit.');
     if (status === 404 || status === 405) throw new Error(explain('E_OLDER_SERVER'));
