@@ -20,10 +20,10 @@ func emojiFeature() world.Feature {
 	return world.Feature{Name: "custom emoji", Mix: addEmojiOps, Ops: []world.Operation{{Kind: doEmoji, Do: useEmoji}}}
 }
 
-// addEmojiOps replaces a third of the ops, in half of the plans that have files and the newest level. Uploads stay.
+// addEmojiOps replaces a third of the ops, in most of the plans that have files and the newest level. Uploads stay.
 func addEmojiOps(p *plan.Plan, r *plan.Roll) {
 	hasFiles := slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == world.DoUpload })
-	if !hasFiles || !p.Newest || r.UpTo(2) == 0 {
+	if !hasFiles || !p.Newest || r.UpTo(4) == 0 {
 		return
 	}
 	for i, op := range p.Ops {
