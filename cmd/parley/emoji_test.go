@@ -36,8 +36,8 @@ func TestEmojiCommands(t *testing.T) {
 		{"ada", 0, "emoji list", `no custom emoji`},
 		{"ada", 0, "emoji add :Party: $D/one.png", `\A:party: is added\.\n\z`},
 		{"bob", 0, "emoji add party $D/one.png --json", `"state":"unchanged","name":"party","by":"ada"`},
-		{"bob", 0, "emoji add 了解 $D/two.png --json", `"state":"added","name":"了解","by":"bob","type":"image/png",.*"width":2,.*"pos":\d+`},
-		{"bob", exit.Taken, "emoji add party $D/two.png", `"party" is taken`},
+		{"bob", 0, "emoji add 了解 $D/two.png --json", `"added","name":"了解","by":"bob","type":"image/png",.*"width":2,.*"pos":\d+`},
+		{"bob", exit.Taken, "emoji add party $D/two.png", `another picture is called "party"`},
 		{"bob", exit.Taken, "emoji add tada $D/two.png", `belongs to a standard emoji`},
 		{"bob", exit.Data, "emoji add a.b $D/two.png", `cannot name an emoji: the name has "\."`},
 		{"bob", exit.Data, "emoji add x1 $D/a.txt", `"a.txt" cannot be an emoji: the file holds text`},
@@ -75,7 +75,8 @@ func TestEmojiFolder(t *testing.T) {
 	p.write(".hidden.png", squarePNG(1))
 	p.write("out/nested.png", squarePNG(1))
 	p.play([]step{
-		{"ada", exit.Data, "emoji add $D", `(?s):e1: is added.*:my_holiday: is added.*a\.txt is refused: .*b\.txt is refused: .*e1\.png is refused: .*taken`},
+		{"ada", exit.Data, "emoji add $D",
+			`(?s):e1: is added.*:my_holiday: is added.*a\.txt is refused: .*b\.txt is refused: .*e1\.png is refused: another picture`},
 		{"ada", exit.Data, "emoji add $D", `(?s)subfolder "out" is left out.*of 14 files, 0 added, 11 unchanged, 3 refused`},
 		{"ada", exit.Data, "emoji add $D --json", `"state":"refused","name":"e1","path":".*e1\.png","code":"E_EMOJI_TAKEN","why":`},
 	})

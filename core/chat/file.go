@@ -90,8 +90,8 @@ const (
 	// text. A profile photo or a custom emoji must be a picture.
 	// Rejected: correct that, and upload or send again.
 	BadFile Code = "E_BAD_FILE"
-	// Quota means that an upload would exceed `file-quota`, `file-quota-cluster`, `guest-daily-files`, or a fixed limit on the number of files
-	// or custom emoji. `Result.Label` names the limit.
+	// Quota means that an upload would exceed `file-quota`, `file-quota-cluster`, `guest-daily-files`, or a fixed limit on the number of
+	// files or custom emoji. `Result.Label` names the limit.
 	// Rejected: take back messages with files that are not needed, or have the quota raised.
 	Quota Code = "E_QUOTA"
 	// LostFile means that no server has a copy of the file.

@@ -200,12 +200,12 @@ func (s *State) MayReadFile(uid UID, id FileID) bool {
 	switch {
 	case a == nil || f == nil || s.isErasedFile(f):
 		return false
+	case f.use == isEmoji:
+		return true
 	case f.use == waits:
 		return f.owner == uid
 	case f.use == isPhoto:
 		return s.Sees(uid, f.owner)
-	case f.use == isEmoji:
-		return true
 	}
 	v, code := s.view(a, Where{ID: f.conversation})
 	return (code == OK && f.seq >= v.first()) || (a.admin && s.reportOn(f.conversation, f.seq) != nil)

@@ -63,8 +63,9 @@ func fileOf(v []row.Value) (*file, error) {
 	f := new(file)
 	sumFits := readRow(v, f)
 	validState := FileReserved <= f.State && f.State <= FileLost
-	validUse := f.use <= isEmoji && (f.use == waits || f.State != FileReserved) && (f.use != isEmoji || f.fitsEmoji())
-	if !sumFits || !f.wellFormed() || !validState || !validUse {
+	validUse := f.use <= isEmoji && (f.use == waits || f.State != FileReserved)
+	validFile := f.wellFormed() && (f.use != isEmoji || f.fitsEmoji())
+	if !sumFits || !validFile || !validState || !validUse {
 		return nil, fmt.Errorf("file %d has a bad size, name, sum or state", f.ID)
 	}
 	return f, nil
@@ -90,7 +91,7 @@ func (s *State) keeps(f *file) bool {
 		return t != nil && f.seq >= 1 && f.seq <= t.last
 	}
 	a := s.byUID(f.owner)
-	return (a != nil && a.ended == 0) || (f.owner == 0 && f.use == waits) || f.use == isEmoji
+	return a.isLiving() || (f.owner == 0 && f.use == waits) || f.use == isEmoji
 }
 
 func (s *State) checkFiles() error {

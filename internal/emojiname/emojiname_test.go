@@ -24,7 +24,8 @@ func TestOfFile(t *testing.T) {
 
 func TestCheckNamesTheCause(t *testing.T) {
 	for name, want := range map[string]string{
-		"o'clock": "<nil>", "नमस्ते": "<nil>", "": "empty", "Party": `has "P"`, "a b": `has " "`, "🎉": `has "🎉"`, "cafe\u0301": "composed",
+		"o'clock": "<nil>", "नमस्ते": "<nil>", "": "empty", "Party": `has "P"`, "a b": `has " "`,
+		"🎉": `has "🎉"`, "cafe\u0301": "composed",
 		"a\u3164": "invisible", strings.Repeat("é", 51): "102 bytes",
 	} {
 		if got := fmt.Sprint(Check(name)); !strings.Contains(got, want) {
@@ -34,7 +35,9 @@ func TestCheckNamesTheCause(t *testing.T) {
 }
 
 func TestIsStandard(t *testing.T) {
-	for name, want := range map[string]bool{"tada": true, "+1": true, "flag-de": true, "skin-tone-3": true, "partyparrot": false, "+1-ish": false} {
+	for name, want := range map[string]bool{
+		"tada": true, "+1": true, "flag-de": true, "skin-tone-3": true, "partyparrot": false, "+1-ish": false,
+	} {
 		if IsStandard(name) != want {
 			t.Errorf("%q: want %t", name, want)
 		}

@@ -248,8 +248,9 @@ var rooms = []room{
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
 	{name: "cmd/parley/internal/tui", ours: inParley("app attention cluster editor event exit format hideterm linemode problem "+
 		"localfile profile render safe textinput") + "cmd/internal/safename realnet/client " +
-		"internal/onpanic core/chat core/replica internal/accountname internal/emojiname internal/markup", modules: "charm.land github.com/charmbracelet",
-		tests: "internal/attentiontest realnet/realnettest"},
+		"internal/onpanic core/chat core/replica internal/accountname internal/emojiname internal/markup",
+		modules: "charm.land github.com/charmbracelet",
+		tests:   "internal/attentiontest realnet/realnettest"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app attention check cluster demo editor event exit format geotag linemode "+
 		"localfile problem profile render safe textinput tui") +
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell " +

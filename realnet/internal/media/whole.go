@@ -57,7 +57,11 @@ func framesAreWhole(file []byte, kind string, side uint32) bool {
 
 // gifIsWhole follows the blocks of a GIF to its trailer (GIF89a, sections 15 to 27). The file has a whole header.
 func gifIsWhole(file []byte, side uint32) bool {
-	const extension, frame, trailer = 0x21, 0x2c, 0x3b
+	const (
+		extension = 0x21
+		frame     = 0x2c
+		trailer   = 0x3b
+	)
 	colourTable := func(flags byte) int { return int(flags>>7) * 3 << (1 + flags&7) }
 	number := func(at int) uint32 { return uint32(binary.LittleEndian.Uint16(file[at:])) }
 	for at := 13 + colourTable(file[10]); at < len(file); at++ {

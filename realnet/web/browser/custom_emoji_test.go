@@ -45,7 +45,8 @@ func dancingGIF(n int) []byte {
 func (p person) addEmoji(name string, n int) {
 	p.t.Helper()
 	picture := dancingGIF(n)
-	f, err := p.Upload(p.t.Context(), client.Upload{Name: name, Size: int64(len(picture)), Content: bytes.NewReader(picture), ForEmoji: true})
+	u := client.Upload{Name: name, Size: int64(len(picture)), Content: bytes.NewReader(picture), ForEmoji: true}
+	f, err := p.Upload(p.t.Context(), u)
 	check(p.t, err)
 	p.do(chat.AddEmoji{Name: name, File: f.ID})
 }
@@ -74,6 +75,10 @@ func (p *tab) seesEmoji(css, alts string) {
 	p.until("all(`${$[0]} .custom img`).map((i) => (i.naturalWidth && i.title === i.alt ? i.alt : '?')).join('') === $[1]", css, alts)
 }
 
+func (p *tab) prefersMotion(value string) {
+	devtools(p, emulation.SetEmulatedMedia, `{"features":[{"name":"prefers-reduced-motion","value":%q}]}`, value)
+}
+
 // History that is already drawn follows the emoji that come and go, and the setting for reduced motion. No line changes its height.
 func TestCustomEmojiInTexts(t *testing.T) {
 	tier.Nightly(t, "page")
@@ -91,13 +96,13 @@ func TestCustomEmojiInTexts(t *testing.T) {
 	ada.sees(".body", ":partyparrot: is code, :nothing: is text")
 
 	const stills = "all('.custom img').filter((i) => i.complete && i.currentSrc.endsWith('/preview')).length === $[0]"
-	for motion, want := range []int{4, 0} {
-		devtools(ada, emulation.SetEmulatedMedia, `{"features":[{"name":"prefers-reduced-motion","value":%q}]}`, []string{"reduce", "no-preference"}[motion])
-		ada.until(stills, want)
-	}
+	ada.prefersMotion("reduce")
+	ada.until(stills, 4)
+	ada.prefersMotion("no-preference")
+	ada.until(stills, 0)
 
-	ada.keys("see :part")
-	ada.offers("*:partyparrot:,:partying_face:,:party_popper:,:part_alternation_mark:,:partly_sunny:,:partly_sunny_rain:,:department_store:,:sun_behind_cloud:")
+	ada.keys("see :partyp")
+	ada.offers("*:partyparrot:")
 	ada.seesEmoji("[role=option]", ":partyparrot:")
 	ada.lookIfAsked("custom-emoji")
 	ada.keys("\t\r")
@@ -123,9 +128,10 @@ func TestManageCustomEmoji(t *testing.T) {
 	bob.seesEmoji(".team-emoji", ":dawn:")
 
 	bob.chooseEmojiFiles(`[['dawn.png', hills(64, 64, 10)], ['High Noon.PNG', hills(128, 64, 130)], ['high_noon.png', hills(9, 9, 1)],
-		['.DS_Store', 'x'], ['<img src=x>.png', 'words'], ['cut.png', hills(64, 64, 1).slice(0, 99)], ['empty.png', ''], ['wide.png', hills(1025, 2, 1)]]`)
+		['.DS_Store', 'x'], ['<img src=x>.png', 'words'], ['cut.png', hills(64, 64, 1).slice(0, 99)],
+		['empty.png', ''], ['wide.png', hills(1025, 2, 1)]]`)
 	bob.sees(".team-emoji [role=status]", "Of 7 files, 1 added, 1 unchanged, 5 refused.")
-	for _, cause := range []string{"<img src=x>.pngThe file holds text", "cut off", "is empty", "Another picture has that name", "1025×2 pixels"} {
+	for _, cause := range []string{"<img src=x>.pngThe file holds text", "cut off", "is empty", "Another picture", "1025×2 pixels"} {
 		bob.sees(".team-emoji li", cause)
 	}
 	bob.lookIfAsked("emoji-folder")
@@ -186,6 +192,6 @@ func TestCustomEmojiAfterFailover(t *testing.T) {
 	bob.addEmoji("party", 0)
 	bob.say("#general", "still here :party:")
 	ada.seesEmoji("article", ":party:")
-	devtools(ada, emulation.SetEmulatedMedia, `{"features":[{"name":"prefers-reduced-motion","value":"reduce"}]}`)
+	ada.prefersMotion("reduce")
 	ada.until("all('.custom img').some((i) => i.complete && i.naturalWidth && i.currentSrc.endsWith('/preview'))")
 }

@@ -40,7 +40,8 @@ func drawEmojiName(r *plan.Roll) string {
 
 // drawEmojiUpload is mostly one that a server has checked. Apply must refuse the others.
 func drawEmojiUpload(r *plan.Roll) world.Upload {
-	u := world.Upload{Name: drawEmojiName(r), Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(9)], Type: "image/gif" + chatmodel.ForEmoji, Width: 64}
+	u := world.Upload{Name: drawEmojiName(r), Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(9)], Width: 64}
+	u.Type = "image/gif" + chatmodel.ForEmoji
 	switch r.UpTo(20) {
 	case 0:
 		u.Type = "image/gif"
@@ -111,7 +112,8 @@ func changeEmojiRights(c *world.Client, r *plan.Roll, f *chatmodel.File) {
 		return
 	}
 	c.World.AskServer(r, pick[chat.Command](r,
-		chat.Set{Name: "add-emoji", Value: "admins"}, chat.Set{Name: "add-emoji", Value: "members"}, chat.Set{Name: "add-emoji", Value: "members"},
+		chat.Set{Name: "add-emoji", Value: "admins"}, chat.Set{Name: "add-emoji", Value: "members"},
+		chat.Set{Name: "add-emoji", Value: "members"},
 		chat.SetRole{Name: world.AccountName(c.Account), Guest: r.UpTo(2) == 0}, chat.Set{Name: "file-quota", Value: pick(r, "20B", "off")},
 		chat.RemoveEmoji{Name: f.At(chatmodel.Now).Name}))
 }

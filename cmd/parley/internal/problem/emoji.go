@@ -29,7 +29,8 @@ func (s sentence) aboutEmoji(code string, d Details) sentence {
 		return sentence{exit.Refused, "the team has " + value + " custom emoji, and can have no more",
 			"remove one first: parley emoji remove NAME"}
 	case code == string(chat.NotAllowed):
-		return sentence{exit.Refused, "only the member who added {emoji} and administrators may remove it", "parley emoji list shows who added it"}
+		return sentence{exit.Refused, "only the member who added {emoji} and administrators may remove it",
+			"parley emoji list shows who added it"}
 	case code == string(chat.BadEmojiName) && d.Why != nil:
 		s.text += ": {why}"
 	case code == string(chat.BadFile) && d.Why != nil:

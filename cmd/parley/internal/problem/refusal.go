@@ -161,7 +161,7 @@ var sentences = map[string]sentence{
 	"E_BUCKET":       {exit.NotApplied, "the bucket that holds the files cannot be used: {why}", "try again later, or tell whoever runs the servers"},
 
 	"E_BAD_EMOJI_NAME": {exit.Data, "{emoji} cannot name an emoji", "a name has lower-case letters of any script, digits and _ - + '"},
-	"E_EMOJI_TAKEN":    {exit.Taken, "the name {emoji} is taken by another picture", "choose another name, or first run parley emoji remove NAME"},
+	"E_EMOJI_TAKEN":    {exit.Taken, "another picture is called {emoji}", "choose another, or first run parley emoji remove NAME"},
 	"E_NO_SUCH_EMOJI":  {exit.NoSuch, "no custom emoji is called {emoji}", "parley emoji list shows them"},
 
 	"E_TOO_MANY_REPORTS": {exit.Refused, "too many reports are open", "administrators must settle some first"},

@@ -116,7 +116,7 @@ func typedEmoji(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case what == "remove" && len(names) == 1:
 		return d.Run(removeEmoji(names[0]))
 	case what != "add" || !arePaths || len(paths) < 1 || len(paths) > 2:
-		return d.Invalid(c.Line, `it is \emoji list, \emoji add NAME FILE, \emoji add FOLDER or \emoji remove NAME; put a path with spaces in quotes`)
+		return d.Invalid(c.Line, `it is \emoji list, add NAME FILE, add FOLDER or remove NAME; put a path with spaces in quotes`)
 	}
 	return d.Transfer(func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		if !s.StdinIsTerminal() { // a script may pass on lines that others wrote
@@ -232,7 +232,8 @@ func (a *emojiAdder) addFolder(ctx context.Context, folder string) (cluster.JobR
 		a.result.Add(emojiJSON{V: 1, T: "emoji", State: "refused", Name: name, Path: path, Code: p.Code, Why: p.Text},
 			safe.Text(fmt.Sprintf("%s is refused: %s", filepath.Base(path), p.Text)))
 	}
-	summary := fmt.Sprintf("of %s, %d added, %d unchanged, %d refused", format.Count(len(paths), "file"), a.added, a.unchanged, len(refusals))
+	summary := fmt.Sprintf("of %s, %d added, %d unchanged, %d refused",
+		format.Count(len(paths), "file"), a.added, a.unchanged, len(refusals))
 	if a.result.Failed != nil || len(refusals) == 0 {
 		a.result.Notes = append(a.result.Notes, summary)
 	} else {
@@ -326,7 +327,8 @@ func (a *emojiAdder) read(ctx context.Context, path string, d problem.Details) (
 // upload stores a picture, and makes it the emoji d.Emoji.
 func (a *emojiAdder) upload(ctx context.Context, picture []byte, d problem.Details) (emojiJSON, error) {
 	s := a.session
-	file, err := s.Link.Upload(ctx, client.Upload{Name: d.Emoji, Size: int64(len(picture)), Content: bytes.NewReader(picture), ForEmoji: true})
+	u := client.Upload{Name: d.Emoji, Size: int64(len(picture)), Content: bytes.NewReader(picture), ForEmoji: true}
+	file, err := s.Link.Upload(ctx, u)
 	if err != nil {
 		return emojiJSON{}, problem.OfEmojiUpload(err, d.File, d.Emoji)
 	}
