@@ -197,13 +197,16 @@ func (s *State) photo(a *account) FileKey {
 }
 
 // MayReadFile says whether an account may read a file now. The rights are those of its message, or of seeing whose photo it is.
-// Until something names a file, only its uploader may. Administrators may read the files of a message that is reported.
+// Everybody may read an emoji. Until something names a file, only its uploader may. Administrators may read the files of a message
+// that is reported.
 func (s *State) MayReadFile(uid UID, id FileID) bool {
 	a := s.byUID(uid)
 	f := s.files.byID(id)
 	switch {
 	case a == nil || f == nil || s.isErasedFile(f):
 		return false
+	case f.use == isEmoji:
+		return true
 	case f.use == waits, f.use == isScheduled:
 		return f.owner == uid
 	case f.use == isPhoto:

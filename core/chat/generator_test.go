@@ -95,7 +95,7 @@ func (g *generator) step() {
 		g.erase(from)
 	case n < 82:
 		g.later(from)
-	case n < 78:
+	case n < 84:
 		g.give(from, ChangeUserGroup{Op: pick(g, CreateUserGroup, SetUserGroupMembers), Name: "oncall", People: g.text("ChangeUserGroup.People")})
 	default:
 		if cmd := pick(g, commands...); cmd.info().From != FromLeader {

@@ -30,6 +30,7 @@ type ImportSite struct {
 	Deleted []string // the sources of imported rooms that were deleted at level Upkeep
 
 	UserGroups []UserGroup // whose names are taken too
+	Emoji      []string    // the names of the custom ones, in order
 }
 
 // ImportedAccount is the account that a source stands for, as it is now.
@@ -116,6 +117,9 @@ func (s *State) ImportSite() ImportSite {
 		site.Pairs = append(site.Pairs, c.uids())
 	}
 	site.UserGroups = s.UserGroups(0)
+	for _, f := range s.files.emoji.byName {
+		site.Emoji = append(site.Emoji, f.Name)
+	}
 	return site
 }
 

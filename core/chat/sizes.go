@@ -45,6 +45,7 @@ type Sizes struct {
 
 	UserGroups       int `json:"user_groups,omitempty"`
 	UserGroupMembers int `json:"user_group_members,omitempty"`
+	CustomEmoji      int `json:"custom_emoji,omitempty"`
 }
 
 // sizeField ties a field of Sizes to its default.
@@ -89,6 +90,7 @@ func (z *Sizes) fields() []sizeField {
 		{"fired_at_once", &z.FiredAtOnce, firedAtOnce},
 		{"user_groups", &z.UserGroups, MaxUserGroups},
 		{"user_group_members", &z.UserGroupMembers, MaxUserGroupMembers},
+		{"custom_emoji", &z.CustomEmoji, MaxCustomEmoji},
 	}
 }
 

@@ -295,6 +295,8 @@ type Reply struct {
 	Scheduled *ScheduledList // ListScheduled
 
 	UserGroups *UserGroupList // ListUserGroups
+
+	Emoji *EmojiList // ListEmoji
 }
 
 // Page is a page of names in key order.

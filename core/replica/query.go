@@ -30,6 +30,7 @@ var queries = []Query{
 	ListHooks{}, Post{}, ImportMessages{}, FindAttachments{},
 	Barrier{}, Require{}, Operate{}, Change{},
 	MayUpload{}, Upload{}, OpenFile{}, SurveyFiles{},
+	ListEmoji{},
 }
 
 // Queries gives the zero value of each type of query.
@@ -59,7 +60,7 @@ func forPerson(q Query) bool {
 // forBots says that a bot may ask a query with its token alone.
 func forBots(q Query) bool {
 	switch q := q.(type) {
-	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListScheduled, ListUserGroups:
+	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListScheduled, ListUserGroups, ListEmoji:
 		return true
 	case ListMessages:
 		return q.Kind == Pins

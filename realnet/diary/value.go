@@ -92,7 +92,6 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.Sizes]():                {29, 29, 29, 29, 29, 29, 29},
 	reflect.TypeFor[chat.BotOptions]():           {3, 3, 3, 3, 3, 3, 3},
 	reflect.TypeFor[chat.Result]():               {15, 15, 15, 15, 15, 15, 15},
-	reflect.TypeFor[chat.Sizes]():                {29, 29, 29, 29, 29, 29, 29},
 }
 
 // fields is how many of a type's fields are in a diary.

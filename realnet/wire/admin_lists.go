@@ -39,6 +39,8 @@ func decodeLists(w *Reply, r *replica.Reply) (err error) {
 		r.Choices, err = decodeChoices(w.Choices)
 	case w.UserGroups != nil:
 		r.UserGroups, err = decodeUserGroups(w.UserGroups)
+	case w.Emoji != nil:
+		r.Emoji, err = decodeEmojiList(w.Emoji)
 	case w.Hooks != nil:
 		r.Hooks, err = decodeHooks(w.Hooks)
 	}

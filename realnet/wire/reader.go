@@ -153,6 +153,8 @@ func (r *reader) reply() *Reply {
 			m.Scheduled = once(&in, m.Scheduled, &ScheduledList{})
 		case 930<<3 | block:
 			m.UserGroups = once(&in, m.UserGroups, &UserGroupList{})
+		case 950<<3 | block:
+			m.Emoji = once(&in, m.Emoji, &EmojiList{})
 		default:
 			in.odd = true
 		}

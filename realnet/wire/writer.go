@@ -153,6 +153,9 @@ func (w *writer) reply(m *Reply) {
 	if m.UserGroups != nil {
 		w.rare(930, m.UserGroups)
 	}
+	if m.Emoji != nil {
+		w.rare(950, m.Emoji)
+	}
 	w.close(at)
 }
 

@@ -26,6 +26,7 @@ type answer struct {
 	choices  *replica.ChoiceList
 	hooks    *replica.HookList
 	factors  *chat.FactorList
+	emoji    *replica.EmojiList
 
 	belongings *chat.Belongings
 	userGroups *replica.UserGroupList
@@ -67,6 +68,8 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 		return answer{people: m.listPeople(a, q, pos)}, true
 	case replica.ListUserGroups:
 		return answer{userGroups: m.listUserGroups(a, q, pos)}, true
+	case replica.ListEmoji:
+		return answer{emoji: m.listEmoji(a, q, pos)}, true
 	case replica.ListChoices:
 		return answer{choices: &replica.ChoiceList{List: a.choicesAt(pos)}}, true
 	case replica.ListMessages:

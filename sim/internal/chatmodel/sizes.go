@@ -36,5 +36,6 @@ func withDefaults(z chat.Sizes) chat.Sizes {
 
 		UserGroups:       cmp.Or(z.UserGroups, 1000),
 		UserGroupMembers: cmp.Or(z.UserGroupMembers, 1000),
+		CustomEmoji:      cmp.Or(z.CustomEmoji, 10_000),
 	}
 }

@@ -71,6 +71,7 @@ func Features() []world.Feature {
 		sizesFeature(),
 		world.Upgrades(),
 		world.UnevenOutages(),
+		emojiFeature(),
 	}
 }
 

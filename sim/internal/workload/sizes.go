@@ -38,5 +38,6 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 	z.KeptMentions = z.KeptNumbers * (1 + r.UpTo(2))
 	z.UserGroups = limit(2)
 	z.UserGroupMembers = 2 * limit(2)
+	z.CustomEmoji = limit(3)
 	return z
 }
