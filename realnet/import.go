@@ -147,6 +147,11 @@ func (g *Gateway) ImportedNames(ctx context.Context, ids map[string]bool) (map[s
 	return readChat(ctx, g.server, func(s *chat.State) map[string]string { return s.ImportedNames(ids) })
 }
 
+// FindNames has the server's loop call find, with all that was acknowledged before the call. find must change nothing.
+func (g *Gateway) FindNames(ctx context.Context, find func(*chat.State) map[string]string) (map[string]string, error) {
+	return readChat(ctx, g.server, find)
+}
+
 func (im *Import) result(ctx context.Context, answer *wire.Reply, err error) (chat.Result, error) {
 	if err != nil {
 		return chat.Result{}, socketError(ctx, im.dir, err, ErrUndecided)
@@ -157,11 +162,20 @@ func (im *Import) result(ctx context.Context, answer *wire.Reply, err error) (ch
 // Upload stores a file for an imported message, and reads body once. The same key, name and bytes give the same file, until a message
 // names it.
 func (im *Import) Upload(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
+	return im.upload(ctx, &wire.UploadHead{Key: key, Name: chat.FileName(name), Size: size}, body)
+}
+
+// UploadEmoji is Upload for the picture of the custom emoji with that name. chat.AddEmoji then takes it.
+func (im *Import) UploadEmoji(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
+	return im.upload(ctx, &wire.UploadHead{Key: key, Name: name, Size: size, ForEmoji: true}, body)
+}
+
+func (im *Import) upload(ctx context.Context, head *wire.UploadHead, body io.Reader) (chat.File, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := im.admin.UploadFile(ctx)
 	if err != nil {
 		return chat.File{}, socketError(ctx, im.dir, err, ErrUndecided)
 	}
-	return sendUpload(im.dir, stream, &wire.UploadHead{Key: key, Name: chat.FileName(name), Size: size}, body)
+	return sendUpload(im.dir, stream, head, body)
 }

@@ -103,7 +103,15 @@ func TestAPIWithCurl(t *testing.T) {
 func TestAPIWithSlackGo(t *testing.T) {
 	tier.Nightly(t, "api")
 	c := startAPI(t, "slack-go")
-	proctest.Start(t, c.asBot("echo", "slack-go"))
+	bot := c.asBot("echo", "slack-go")
+	for _, cmd := range []chat.ChangeUserGroup{
+		{Op: chat.CreateUserGroup, Name: "oncall"},
+		{Op: chat.SetUserGroupManagers, Name: "oncall", People: "echo"},
+	} {
+		_, err := realnet.Operate(patient(t), c.dirs[c.leader()], cmd)
+		wantNil(t, err)
+	}
+	proctest.Start(t, bot)
 	c.arrives("alerts||[file: a.txt]|")
 	c.ada.Say(t, "#ops", "@echo one")
 	c.arrives("pong @echo one")

@@ -9,7 +9,7 @@ import (
 )
 
 // An importer has no memory of its own. It leaves notes of what an export has said, so that it can tell later what has changed in the
-// other chat, and what here. The state does not read them. They outlive erasure, so they must hold no text of a message.
+// other chat, and what here. Apply does not read them. They outlive erasure, so they must hold no text of a message.
 
 const (
 	maxMessageNote = 32 << 10
@@ -18,6 +18,9 @@ const (
 	// deletedRoomNote begins the key under which the state itself notes that an imported room was deleted. Its source follows.
 	deletedRoomNote = "deleted "
 )
+
+// UserGroupNote begins the key of the note that has the id of an imported user group, in decimal digits. Its source follows.
+const UserGroupNote = "usergroup "
 
 // NoteImport keeps a note under a key, in place of the one before.
 type NoteImport struct{ Key, Note string }

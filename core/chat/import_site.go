@@ -2,6 +2,7 @@ package chat
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -145,7 +146,7 @@ func (s *State) ImportedNames(ids map[string]bool) map[string]string {
 	return names
 }
 
-// ImportedNumbers gives the UID or ConversationID under which each of these ids was imported. It checks no rights.
+// ImportedNumbers gives the UID, ConversationID or UserGroupID under which each of these ids was imported. It checks no rights.
 func (s *State) ImportedNumbers(ids map[string]bool) map[string]uint64 {
 	numbers := map[string]uint64{}
 	for _, a := range s.imports.accounts {
@@ -154,6 +155,12 @@ func (s *State) ImportedNumbers(ids map[string]bool) map[string]uint64 {
 	for _, c := range s.imports.conversations {
 		if r := s.roomByID(c.id); r == nil || !r.isDeleted() {
 			addBySourceID(numbers, ids, c.source, uint64(c.id))
+		}
+	}
+	for _, n := range s.imports.notes {
+		if source, isGroup := strings.CutPrefix(n.Key, UserGroupNote); isGroup {
+			id, _ := strconv.ParseUint(n.Note, 10, 63) // anything else names no group
+			addBySourceID(numbers, ids, source, id)
 		}
 	}
 	return numbers

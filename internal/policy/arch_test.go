@@ -199,9 +199,10 @@ var rooms = []room{
 	{name: "cmd/internal/slackarchive", ours: "cmd/internal/litter realnet/slack",
 		modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
 	{name: "cmd/internal/slackimport", ours: "internal/accountname internal/textfile cmd/internal/overview cmd/internal/slackarchive " +
-		"cmd/internal/slackexport cmd/internal/textio core/chat core/replica " +
+		"cmd/internal/slackexport cmd/internal/textio core/chat core/replica internal/emojiname realnet " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "cmd/internal/slacktest core/row " + goCmp},
-	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename core/chat realnet/slack", modules: "github.com/dustin/go-humanize golang.org/x/text"},
+	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename cmd/internal/slackarchive core/chat realnet/slack",
+		modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "cmd/internal/backupcrypt", ours: "cmd/internal/textio", modules: "filippo.io/age"},
 	{name: "cmd/internal/backupfiles", ours: "cmd/internal/backupcrypt cmd/internal/place core/chat realnet/backup realnet/progress", tests: "filippo.io/age"},
 	{name: "cmd/internal/slacktest"},

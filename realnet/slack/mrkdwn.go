@@ -223,7 +223,7 @@ func (n Names) reference(s string) (r reference, size int) {
 	command, argument, _ := strings.Cut(target, "^")
 	switch {
 	case strings.HasPrefix(target, "@") && slackID.MatchString(target[1:]):
-		r = name("@", n.User, target[1:])
+		r = n.person(target[1:], name("@", n.User, target[1:]))
 	case strings.HasPrefix(target, "#") && slackID.MatchString(target[1:]):
 		r = name("#", n.Channel, target[1:])
 	case target == "!here", target == "!channel", target == "!everyone":
@@ -244,6 +244,18 @@ func (n Names) reference(s string) (r reference, size int) {
 	}
 	return r, end + 1
 }
+
+// person keeps the reference to somebody whom Parley does not know from mentioning a user group of that name.
+func (n Names) person(id string, r reference) reference {
+	label := r.text[1:]
+	isKnown := n.User != nil && n.User(id) != ""
+	if !isKnown && label != id && n.IsGroup != nil && n.IsGroup(strings.TrimRight(leadingName.FindString(label), "._-")) {
+		r.text = "＠" + label
+	}
+	return r
+}
+
+var leadingName = regexp.MustCompile(`^[A-Za-z0-9._-]*`)
 
 // date writes seconds since 1970 in UTC, because the readers' time zones are unknown.
 func date(seconds string) string {

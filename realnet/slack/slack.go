@@ -43,6 +43,8 @@ func (s *String) UnmarshalJSON(data []byte) error {
 // Names gives Parley's names for Slack's ids, without @ or #. If a function is nil or returns "", the text keeps its label or the id.
 type Names struct {
 	User, Channel, Group func(id string) string
+	// IsGroup says whether a user group has a name. The label of an unknown person then gets a wide ＠, so that it mentions no group.
+	IsGroup func(name string) bool
 }
 
 // Text gives the message as Parley's text, or "" if it shows nothing. The text is valid UTF-8 without NUL and without Slack's

@@ -23,10 +23,20 @@ var (
 // Mrkdwn gives a text of Parley as Slack writes it. userID and channelID get a name as it was typed, and return its id or "".
 // Either may be nil.
 func Mrkdwn(text string, userID, channelID func(name string) string) string {
+	return IDs{User: userID, Channel: channelID}.Mrkdwn(text)
+}
+
+// IDs is the reverse of Names. Each function gets a name as it was typed, and returns its id or "". Any may be nil.
+type IDs struct {
+	User, Channel, Group func(name string) string
+}
+
+// Mrkdwn gives a text of Parley as Slack writes it.
+func (ids IDs) Mrkdwn(text string) string {
 	var out strings.Builder
 	done := 0
 	for at := 0; at < len(text); {
-		converted, size := piece(text[at:], lastRune(text[:at]), userID, channelID)
+		converted, size := ids.piece(text[at:], lastRune(text[:at]))
 		if size == 0 {
 			at++
 			continue
@@ -51,7 +61,7 @@ func singleMarks(text string) string {
 }
 
 // piece converts the code, link or name with which s begins, and returns its length in s. That is 0 if there is none.
-func piece(s string, before rune, userID, channelID func(string) string) (string, int) {
+func (ids IDs) piece(s string, before rune) (string, int) {
 	switch {
 	case s[0] == '`':
 		code := s[:codeLength(s)]
@@ -69,12 +79,15 @@ func piece(s string, before rune, userID, channelID func(string) string) (string
 		if all := strings.ToLower(strings.TrimRight(name, "._-")); all == "@here" || all == "@channel" || all == "@everyone" {
 			return "<!" + all[1:] + ">", len(all)
 		}
-		if id, name := findID(name, userID); id != "" {
+		if id, name := findID(name, ids.User); id != "" {
 			return "<@" + id + ">", len(name)
+		}
+		if id, name := findID(name, ids.Group); id != "" {
+			return "<!subteam^" + id + "|" + name + ">", len(name)
 		}
 		return name, len(name)
 	case s[0] == '#' && before != '&' && before != '/':
-		if id, name := findID(roomName().FindString(s), channelID); id != "" {
+		if id, name := findID(roomName().FindString(s), ids.Channel); id != "" {
 			return "<#" + id + "|" + name[1:] + ">", len(name)
 		}
 	case hasPrefix(s, "http://"), hasPrefix(s, "https://"), hasPrefix(s, "www.") && !strings.ContainsRune("./-", before):

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"log"
 	"os"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/slack-go/slack"
 	"github.com/slack-go/slack/slackevents"
@@ -19,7 +21,10 @@ func main() {
 	token := os.Getenv("TOKEN")
 	want(strings.HasPrefix(url, "http://127.0.0.1:"), errors.New("PAGE must be on loopback"))
 	api := slack.New(token, slack.OptionAPIURL(url), slack.OptionAppLevelToken(token))
-	tryMessages(api, tryDirectory(api))
+	ops := tryDirectory(api)
+	tryMessages(api, ops)
+	tryScheduling(api, ops)
+	tryUserGroups(api)
 	socket := socketmode.New(api)
 	go func() { log.Fatal(socket.Run()) }()
 	for e := range socket.Events {
@@ -86,4 +91,28 @@ func tryMessages(api *slack.Client, ops string) {
 	want(err == nil, err)
 	_, _, err = api.PostMessage("nowhere", slack.MsgOptionText("hi", false))
 	want(err != nil && err.Error() == "channel_not_found", err)
+}
+
+func tryScheduling(api *slack.Client, ops string) {
+	postAt := int(time.Now().Add(time.Hour).Unix())
+	_, id, err := api.ScheduleMessage(ops, strconv.Itoa(postAt), slack.MsgOptionText("later", false))
+	want(err == nil && id != "", id, err)
+	list, _, err := api.GetScheduledMessages(&slack.GetScheduledMessagesParameters{Channel: ops})
+	want(err == nil && len(list) == 1 && list[0].ID == id && list[0].PostAt == postAt, list, err)
+	_, err = api.DeleteScheduledMessage(&slack.DeleteScheduledMessageParameters{Channel: ops, ScheduledMessageID: id})
+	want(err == nil, err)
+}
+
+// tryUserGroups needs one user group that the bot may change.
+func tryUserGroups(api *slack.Client) {
+	me, err := api.AuthTest()
+	want(err == nil, err)
+	groups, err := api.GetUserGroups(slack.GetUserGroupsOptionIncludeUsers(true))
+	want(err == nil && len(groups) == 1, groups, err)
+	group, err := api.UpdateUserGroupMembers(groups[0].ID, me.UserID)
+	want(err == nil && group.UserCount == 1, group, err)
+	members, err := api.GetUserGroupMembers(group.ID)
+	want(err == nil && len(members) == 1 && members[0] == me.UserID, members, err)
+	emoji, err := api.GetEmoji()
+	want(err == nil && emoji != nil, emoji, err)
 }

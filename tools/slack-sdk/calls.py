@@ -1,6 +1,7 @@
 """Tries the Web API with Python's slack_sdk, in #ops. The library raises an error for each answer that is not ok."""
 
 import os
+import time
 
 from slack_sdk import WebClient
 from slack_sdk.errors import SlackApiError
@@ -27,6 +28,11 @@ web.pins_add(channel=ops, timestamp=ts)
 assert "resolved" in message["text"] and "details" in str(message), message
 assert len(web.conversations_replies(channel=ops, ts=ts)["messages"]) == 2
 assert web.chat_postEphemeral(channel=ops, user=people["ada"], text="only for you")["message_ts"]
+
+later = web.chat_scheduleMessage(channel=ops, post_at=int(time.time()) + 3600, text="later")["scheduled_message_id"]
+assert [m["id"] for m in web.chat_scheduledMessages_list(channel=ops)["scheduled_messages"]] == [later]
+web.chat_deleteScheduledMessage(channel=ops, scheduled_message_id=later)
+assert web.usergroups_list()["usergroups"] == [] and web.emoji_list()["emoji"] == {}
 
 try:
     web.chat_postMessage(channel="nowhere", text="lost")

@@ -42,7 +42,8 @@ type Archive struct {
 	folders map[string][]string // the keys of days, by their lower case
 	uploads map[string]*File    // by the file's id
 	litter  map[string][]*File  // that lies where uploads do, by the id: see UploadOf
-	others  []*File             // that are none of these
+	emoji   []*File
+	others  []*File // that are none of these
 }
 
 // File is one file of an export.

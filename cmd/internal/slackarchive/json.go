@@ -221,7 +221,7 @@ func (f *File) locate(offset int64) (line, column int) {
 }
 
 // Decode fills a record. What has another type than expected is left out.
-func Decode[T User | Conversation | Message | Shared](record []byte) (*T, error) {
+func Decode[T User | UserGroup | Conversation | Message | Shared](record []byte) (*T, error) {
 	var o Object[T]
 	err := json.Unmarshal(record, &o, tolerant)
 	return &o.Is, err

@@ -30,8 +30,13 @@ const (
 	Directs  = "dms.json"
 	Multiple = "mpims.json" // group conversations
 
+	UserGroups = "usergroups.json" // Slack's own exports lack it
+
 	gridUsers = "org_users.json"
 )
+
+// EmojiFolder has a picture for each custom emoji, named after it. Slack's own exports lack it.
+const EmojiFolder = "__emoji"
 
 func arrange(files []*File) (*Archive, error) {
 	sortByName(files)
@@ -116,6 +121,8 @@ func (a *Archive) place(f *File, parts []string) {
 		}
 		a.days[folder] = append(a.days[folder], f)
 	case parts[0] == "__avatars":
+	case n == 2 && parts[0] == EmojiFolder:
+		a.emoji = append(a.emoji, f)
 	default:
 		if id := idOfUpload(parts); id != "" {
 			a.addUpload(id, f)
@@ -169,6 +176,9 @@ func isDay(name string) bool {
 
 // List gives one of the lists, or nil.
 func (a *Archive) List(name string) *File { return a.lists[name] }
+
+// Emoji gives the pictures in EmojiFolder.
+func (a *Archive) Emoji() []*File { return a.emoji }
 
 // Upload gives the bytes of the file with an id, as slackdump and Parley add them, or nil.
 func (a *Archive) Upload(id string) *File {

@@ -43,6 +43,19 @@ type User struct {
 	}] `json:"parley"`
 }
 
+// UserGroup is a record of usergroups.json, as Slack's method usergroups.list gives it.
+type UserGroup struct {
+	ID          String       `json:"id"`
+	Handle      String       `json:"handle"`
+	Description String       `json:"description"`
+	Disabled    String       `json:"date_delete"` // 0 unless it is
+	Users       List[String] `json:"users"`
+	Parley      Object[struct {
+		Managers      List[String] `json:"managers"`
+		MembersManage Flag         `json:"members_manage"`
+	}] `json:"parley"`
+}
+
 // Conversation is a record of the four lists of conversations.
 type Conversation struct {
 	ID         String       `json:"id"`

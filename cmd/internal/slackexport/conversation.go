@@ -67,6 +67,9 @@ func (w *writer) gather(o *outline) error {
 		if err = cmp.Or(err, w.ctx.Err()); err != nil {
 			return err
 		}
+		if m.Author == 0 && o.Type == Direct && len(o.Members) == 1 { // a reminder: importers allow no third author there
+			m.Author = o.Members[0]
+		}
 		s := spooled{Message: m.withoutRemains(), Target: standIns[m.ReplyTo]}
 		if behind, _ := slices.BinarySearch(seqs, m.ReplyTo+1); behind > 0 && seqs[behind-1] == m.ReplyTo {
 			s.Target = behind
@@ -121,7 +124,7 @@ func (w *writer) writeFiles(o *outline, m *Message) (list []fileRecord, _ error)
 			return nil, err
 		case missing != "":
 			r.Mode = "tombstone"
-			w.summary.Missing = append(w.summary.Missing, MissingFile{f.ID, f.Name, f.Size, o.folder, m.Seq, missing == whyLost || missing == whyErased, missing})
+			w.summary.noteMissing(f, o.folder, m.Seq, missing)
 		default:
 			r.URL = (&url.URL{Path: name}).EscapedPath()
 			w.summary.Files++

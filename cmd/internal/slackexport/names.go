@@ -25,7 +25,7 @@ type names struct {
 	folders map[chat.ConversationID]string
 
 	// What a text can mention: ids by the key of a name, and names by id.
-	userIDs, roomIDs, mentioned map[string]string
+	userIDs, roomIDs, userGroupIDs, mentioned map[string]string
 }
 
 func newNames(from *Source) *names {
@@ -45,9 +45,16 @@ func newNames(from *Source) *names {
 			n.mentioned[id] = name
 		}
 	}
+	n.userGroupIDs = map[string]string{}
+	for _, g := range from.UserGroups {
+		n.userGroupIDs[chat.Key(g.Name)] = n.userGroup(g.ID)
+		n.mentioned[n.userGroup(g.ID)] = g.Name
+	}
 	n.chooseFolders()
 	return n
 }
+
+func (n *names) userGroup(id chat.UserGroupID) string { return n.cluster.ID('S', uint64(id)) }
 
 // user gives an account's id, and has the account listed.
 func (n *names) user(uid chat.UID) string {
@@ -76,11 +83,14 @@ func (n *names) account(uid chat.UID) Account {
 
 // mrkdwn converts a text, and says whether converting it back gives the same.
 func (n *names) mrkdwn(text string, by Kind) (_ string, exact bool) {
-	converted := slack.Mrkdwn(text,
-		func(name string) string { return n.userIDs[chat.Key(name)] },
-		func(name string) string { return n.roomIDs[chat.Key(name)] })
+	converted := slack.IDs{
+		User:    func(name string) string { return n.userIDs[chat.Key(name)] },
+		Channel: func(name string) string { return n.roomIDs[chat.Key(name)] },
+		Group:   func(name string) string { return n.userGroupIDs[chat.Key(name)] },
+	}.Mrkdwn(text)
 	nameOf := func(id string) string { return n.mentioned[id] }
-	return converted, slack.Content{Body: slack.String(converted)}.Text(slack.Names{User: nameOf, Channel: nameOf}, by.isProgram()) == text
+	back := slack.Content{Body: slack.String(converted)}.Text(slack.Names{User: nameOf, Channel: nameOf, Group: nameOf}, by.isProgram())
+	return converted, back == text
 }
 
 func (k Kind) isProgram() bool { return k == Bot || k == Label }

@@ -21,6 +21,10 @@ type Summary struct {
 	Files        int           `json:"files"`
 	FileBytes    int64         `json:"file_bytes"`
 	Missing      []MissingFile `json:"missing_files"`
+
+	UserGroups int `json:"user_groups,omitempty"`
+	Emoji      int `json:"emoji,omitempty"`
+	Scheduled  int `json:"scheduled,omitempty"`
 }
 
 // MissingFile is a file of which the export has only the name.
@@ -45,6 +49,10 @@ func Gone(refusal chat.Code) string {
 	return map[chat.Code]string{chat.LostFile: whyLost, chat.NoSuchFile: whyErased}[refusal]
 }
 
+func (s *Summary) noteMissing(f chat.File, folder string, seq uint64, why string) {
+	s.Missing = append(s.Missing, MissingFile{f.ID, f.Name, f.Size, folder, seq, why == whyLost || why == whyErased, why})
+}
+
 func (s *Summary) countConversation(t Type) {
 	*[...]*int{PublicRoom: &s.PublicRooms, PrivateRoom: &s.PrivateRooms, Group: &s.Groups, Direct: &s.Direct}[t]++
 }
@@ -53,7 +61,7 @@ func (s *Summary) countConversation(t Type) {
 func (s Summary) String() string {
 	var parts []string
 	add := func(n int, thing string, always bool) {
-		if n != 1 {
+		if n != 1 && thing != "custom emoji" {
 			thing += "s"
 		}
 		if n > 0 || always {
@@ -70,6 +78,9 @@ func (s Summary) String() string {
 	if s.Files > 0 {
 		parts[len(parts)-1] += " (" + humanize.IBytes(uint64(s.FileBytes)) + ")"
 	}
+	add(s.UserGroups, "user group", false)
+	add(s.Emoji, "custom emoji", false)
+	add(s.Scheduled, "scheduled item", false)
 	return strings.Join(parts, ", ")
 }
 
@@ -85,5 +96,8 @@ func (s Summary) Unexpected() (n int) {
 
 // String is a line for people. What they wrote is quoted.
 func (f MissingFile) String() string {
+	if f.Seq == 0 { // of an emoji, or of a message that waits
+		return fmt.Sprintf("not exported: file %q in %q: %s", f.Name, f.Folder, f.Why)
+	}
 	return fmt.Sprintf("not exported: file %q of message %d in %q: %s", f.Name, f.Seq, f.Folder, f.Why)
 }

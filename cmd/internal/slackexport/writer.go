@@ -27,6 +27,12 @@ type Source struct {
 	Messages func(*Conversation) iter.Seq2[Message, error]
 	// Fetch writes the bytes of a file, or says why they are missing. An error ends the export.
 	Fetch func(f chat.File, to io.Writer) (missing string, err error)
+
+	UserGroups []chat.UserGroup
+	Emoji      []chat.CustomEmoji
+	// Scheduled is what waits for the account Owner. It is private, so only a person's own export has it.
+	Scheduled []chat.Scheduled
+	Owner     chat.UID
 }
 
 // Account is a person or a program.
@@ -121,8 +127,10 @@ func Write(ctx context.Context, out io.Writer, scratch string, from Source) (_ S
 			return Summary{}, err
 		}
 	}
-	if err := w.writeLists(); err != nil {
-		return Summary{}, err
+	for _, write := range []func() error{w.writeScheduled, w.writeEmoji, w.writeUserGroups, w.writeLists} {
+		if err := write(); err != nil {
+			return Summary{}, err
+		}
 	}
 	return w.summary, w.zip.close()
 }

@@ -3,6 +3,7 @@
 package slackimport
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -18,6 +19,7 @@ import (
 	"parley/cmd/internal/slackarchive"
 	"parley/core/chat"
 	"parley/core/row"
+	"parley/realnet"
 )
 
 // cluster is a chat's state and its rows, without a log.
@@ -139,6 +141,19 @@ func (c *cluster) Messages(_ context.Context, list []chat.ImportMessage) (did ch
 }
 
 func (c *cluster) Upload(_ context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
+	return c.upload(key, name, size, body, "application/octet-stream")
+}
+
+// UploadEmoji takes what begins as a GIF does.
+func (c *cluster) UploadEmoji(_ context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
+	data, _ := io.ReadAll(body) // upload notices if it is cut off
+	if !bytes.HasPrefix(data, []byte("GIF")) {
+		return chat.File{}, &realnet.RefusedError{Code: chat.BadFile}
+	}
+	return c.upload(key, name, size, bytes.NewReader(data), chat.EmojiType("image/gif"))
+}
+
+func (c *cluster) upload(key uint64, name string, size int64, body io.Reader, mediaType string) (chat.File, error) {
 	data, err := io.ReadAll(body)
 	if err != nil || int64(len(data)) != size {
 		return chat.File{}, fmt.Errorf("%d of %d bytes: %v", len(data), size, err)
@@ -146,7 +161,7 @@ func (c *cluster) Upload(_ context.Context, key uint64, name string, size int64,
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	upload := chat.Upload{Key: key, Size: size, Sum: sha256.Sum256(data), Name: name}
-	if _, err := c.step(chat.ReserveFile{Upload: upload, Type: "application/octet-stream", LifeNs: 1e12}); err != nil {
+	if _, err := c.step(chat.ReserveFile{Upload: upload, Type: mediaType, LifeNs: 1e12}); err != nil {
 		return chat.File{}, err
 	}
 	f := c.s.Uploaded(upload).File

@@ -39,6 +39,8 @@ func (p *plan) describePerson(who *person) {
 	case who.name == who.wanted:
 	case who.name == accountName(who):
 		p.report.adapt("account", "%q becomes %s: the name is not allowed here", who.wanted, who.name)
+	case p.userGroupCalled(accountName(who)) != 0:
+		p.report.adapt("account", "%q (%s) becomes %s: %s is a user group", who.wanted, line(who.id), who.name, accountName(who))
 	default:
 		p.report.adapt("account", "%q (%s) becomes %s: %s is another account", who.wanted, line(who.id), who.name, accountName(who))
 	}

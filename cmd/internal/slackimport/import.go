@@ -22,6 +22,7 @@ type Cluster interface {
 	Messages(context.Context, []chat.ImportMessage) (chat.Result, error)
 	Read(ctx context.Context, id chat.ConversationID, ordinals []uint64) ([]chat.ImportedMessage, error)
 	Upload(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error)
+	UploadEmoji(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error)
 }
 
 // Options are the operator's choices.
@@ -73,19 +74,20 @@ const (
 // ended at any moment, and a later one goes on from there.
 func (x *Export) Import(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &run{Options: o, ctx: ctx, to: to, mode: importing}
-	return r.do(x, r.tryLinks, r.askFirst, r.record, r.makeAccounts, r.follow, r.bringMessages, r.finishAll, r.joinMain, r.check)
+	return r.do(x, r.tryLinks, r.askFirst, r.record, r.makeAccounts, r.follow, r.bringMessages, r.finishAll, r.joinMain,
+		r.bringUserGroups, r.bringEmoji, r.check)
 }
 
 // DryRun reports what Import would do to a cluster, or with nil to a new one. It counts every download as one that succeeds.
 func (x *Export) DryRun(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &run{Options: o, ctx: ctx, to: to, mode: planning}
-	return r.do(x, r.tryLinks, r.askFirst, r.makeAccounts, r.follow, r.bringMessages, r.joinMain)
+	return r.do(x, r.tryLinks, r.askFirst, r.makeAccounts, r.follow, r.bringMessages, r.joinMain, r.bringUserGroups, r.bringEmoji)
 }
 
 // Verify reports what a cluster has of the export, and changes nothing.
 func (x *Export) Verify(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &run{Options: o, ctx: ctx, to: to, mode: verifying}
-	return r.do(x, r.follow, r.check)
+	return r.do(x, r.follow, r.bringUserGroups, r.bringEmoji, r.check)
 }
 
 func (r *run) do(x *Export, steps ...func() error) (*Report, error) {

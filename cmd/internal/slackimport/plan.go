@@ -196,6 +196,9 @@ func (p *plan) giveFreeNames() takenNames {
 	for _, a := range p.site.Living {
 		taken.take(a.Name)
 	}
+	for _, g := range p.site.UserGroups {
+		taken.take(g.Name)
+	}
 	for _, who := range p.people.all {
 		switch {
 		case who.name != "": // from an earlier import or a match
@@ -485,7 +488,7 @@ func (p *plan) namesInTexts() slack.Names {
 			rooms[t.from.id] = t.name[1:]
 		}
 	}
-	return slack.Names{Channel: func(id string) string { return rooms[id] }, User: func(id string) string {
+	return slack.Names{Channel: func(id string) string { return rooms[id] }, Group: p.handleOf, User: func(id string) string {
 		if who := p.people.find(slackarchive.String(id)); who != nil {
 			return who.name
 		}

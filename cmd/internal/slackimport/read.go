@@ -28,6 +28,7 @@ type Export struct {
 	days          []*slackarchive.File
 	people        *people
 	conversations []*conversation
+	userGroups    []*slackarchive.UserGroup
 	report        Report
 	horizon       int64    // the latest time that it mentions, in nanoseconds, apart from future ones. No export tells when it was made
 	samples       []*file  // see tryLinks
@@ -160,6 +161,7 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 		}
 	}
 	x.people.nameUnknown()
+	x.readUserGroups()
 	if err := x.nameUnread(shared); err != nil {
 		return nil, err
 	}
@@ -167,7 +169,9 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 }
 
 // decodeAll calls each for the records of a list, unless they hold nothing.
-func decodeAll[T slackarchive.User | slackarchive.Conversation | slackarchive.Shared](list *slackarchive.File, each func(*T)) error {
+func decodeAll[T slackarchive.User | slackarchive.UserGroup | slackarchive.Conversation | slackarchive.Shared](
+	list *slackarchive.File, each func(*T),
+) error {
 	if list == nil {
 		return nil
 	}

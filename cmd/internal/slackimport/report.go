@@ -29,7 +29,10 @@ type Report struct {
 	Verified bool     `json:"verified"` // the numbers were read back from the cluster
 	Lost     []string `json:"lost"`     // what the export has, or names, and the cluster has not
 
-	Outdated int `json:"-"` // messages that an import would amend
+	UserGroups int `json:"user_groups,omitempty"` // those of the export that the cluster has got
+	Emoji      int `json:"emoji,omitempty"`       // likewise
+
+	Outdated int `json:"-"` // messages, user groups and emoji that an import would amend or add
 }
 
 // Changes is what this run has added to what was there.

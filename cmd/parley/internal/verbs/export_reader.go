@@ -62,6 +62,9 @@ func (r *exportReader) source() (from slackexport.Source, messages int64, _ erro
 		from.Conversations = append(from.Conversations, c)
 		messages = messages + int64(sum.Last+1-sum.First)
 	}
+	if err := r.readAdditions(&from); err != nil {
+		return from, 0, err
+	}
 	for uid, a := range r.accounts {
 		if a.Kind != slackexport.Deleted {
 			from.Living = append(from.Living, uid)

@@ -44,6 +44,9 @@ func (r importResult) print(to io.Writer, openAuth bool) error {
 	}
 	r.printAccounts(w)
 	r.printFiles(w)
+	if r.UserGroups+r.Emoji > 0 {
+		fmt.Fprintf(w, "User groups: %d. Custom emoji: %d\n", r.UserGroups, r.Emoji)
+	}
 	fmt.Fprintf(w, "\nBalance: %d read = %d imported + %d skipped\n", r.Read, r.Imported, r.Skipped)
 	for _, reason := range slices.Sorted(maps.Keys(r.Reasons)) {
 		fmt.Fprintf(w, "  %*d skipped: %s\n", len(fmt.Sprint(r.Skipped)), r.Reasons[reason], reason.Words())

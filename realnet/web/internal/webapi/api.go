@@ -16,6 +16,8 @@
 //	hooks.go      incoming webhooks           file_info.go     files in answers and links
 //	refusals.go   a bot's last refusal        hook_payload.go  what webhooks' senders post
 //	items.go      reading pins and reactions  derived_key.go   keys for repeats without one
+//	scheduled.go  messages for later          user_groups.go   user groups and emoji
+//	slack_ids.go  the ids in a text
 //
 // socket_envelopes.go has a socket's envelopes: their sending, acknowledgements and repeats.
 package webapi
@@ -107,7 +109,8 @@ type apiCall struct {
 	token  string
 	hash   chat.InviteHash
 
-	warnings []warning
+	warnings   []warning
+	sendsLater bool // its message is scheduled, so nobody knows yet whom a name would reach
 
 	// look sets these.
 	bot     chat.UID

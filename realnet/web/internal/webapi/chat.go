@@ -28,8 +28,8 @@ func (c *apiCall) give(key string, cmd chat.Command, refusal error) (replica.Rep
 // givePost is give for a post with more than its command.
 func (c *apiCall) givePost(key string, post replica.Post, refusal error) (replica.Reply, error) {
 	post.Hash = c.hash
-	if send, sends := post.Command.(chat.Send); sends && key == "" {
-		post.Key = derivedKey(c.token, c.args.asRepeated(send))
+	if send, sends := c.args.asRepeated(post.Command); sends && key == "" {
+		post.Key = derivedKey(c.token, send)
 	} else if key == "" {
 		rand.Read(post.Key[:]) // never fails
 	} else {

@@ -17,6 +17,7 @@ import (
 const (
 	partsLeftOut     = "parts_left_out" // buttons and the like
 	messageTruncated = "message_truncated"
+	noSuchSubteam    = "no_such_subteam" // <!subteam^ID> names no user group
 )
 
 // turnsMentionsOff reads a message's arguments link_names and parse. A bare @name mentions, unless they turn that off.
@@ -75,7 +76,7 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 	if args["markdown_text"] != "" && !(isHarmless("text", args["text"]) && isHarmless("blocks", args["blocks"])) {
 		c.warn("markdown_text_conflict", "text and blocks are ignored beside markdown_text")
 	}
-	if err != nil || len(ids.wanted) == 0 {
+	if err != nil || ids.isEmpty() {
 		return text, err
 	}
 	wanted := slices.Sorted(maps.Keys(ids.wanted))
@@ -83,17 +84,21 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 		for i, number := range v.numbers(wanted[:min(len(wanted), namesAtOnce)]...) {
 			ids.known[wanted[i]] = v.nameOf(number)
 		}
+		c.addUserGroups(v.state, v.bot, &ids, ids.known)
 	})
 	if err == nil {
 		err = c.inTurn(c.converting, size, convert)
+	}
+	if id := ids.unreached(); id != "" {
+		c.warn(noSuchSubteam, fmt.Sprintf("no user group has the id %.40s, so only a label beside it can mention one", id))
 	}
 	return text, err
 }
 
 // fit returns a text for a conversation. It is cut to most bytes, as in Slack.
 func (c *apiCall) fit(text slack.Post, in apiChannel, most int) (string, error) {
-	var mentions func(string) bool
-	if len(text.Literals) > 0 {
+	mentions := func(string) bool { return true }
+	if len(text.Literals) > 0 && !c.sendsLater {
 		err := c.lookAt(!c.current, func(v botView) { mentions = v.state.Mentionable(c.hash, in.Name) })
 		if err != nil {
 			return "", err
@@ -168,7 +173,7 @@ func (c *apiCall) keepUnnamedParts(m chat.Message, parts textParts) (textParts, 
 	case r.Result.Code == chat.Retry:
 		return parts, errOvertaken
 	case r.Result.Seq == 0:
-		c.warn("whole_text_replaced", "the text is from a device or from before feature level 9, so no part of it is kept")
+		c.warn("whole_text_replaced", "the text was scheduled, or is from a device or from before feature level 9, so no part of it is kept")
 	case namesOwn:
 		parts.attachments = old.attachments
 	default:

@@ -4,6 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -23,8 +24,17 @@ func derivedKey(token string, send chat.Send) chat.PostKey {
 	return chat.DerivedKey(binary.LittleEndian.Uint64(mac.Sum(nil)), rand.Uint64(), time.Now().UnixMilli())
 }
 
-// asRepeated returns what a message has in common with its repeats. Only the first attaches the files that it links to.
-func (args apiArguments) asRepeated(send chat.Send) chat.Send {
+// asRepeated returns what a command that sends a message, now or later, has in common with its repeats. Only the
+// first attaches the files that it links to.
+func (args apiArguments) asRepeated(cmd chat.Command) (send chat.Send, sends bool) {
+	send, sends = cmd.(chat.Send)
+	later, schedules := cmd.(chat.Schedule)
+	if !sends && !schedules {
+		return send, false
+	}
+	if schedules {
+		send = chat.Send{To: later.To, Body: later.Body, ReplyTo: later.ReplyTo, Placement: later.Placement}
+	}
 	if len(args.fileReferences()) > 0 {
 		send.Files = ""
 		send.Body = ""
@@ -32,5 +42,8 @@ func (args apiArguments) asRepeated(send chat.Send) chat.Send {
 			send.Body += args[name] + "\x00"
 		}
 	}
-	return send
+	if schedules {
+		send.Body += fmt.Sprint("\x00", later.Due)
+	}
+	return send, true
 }

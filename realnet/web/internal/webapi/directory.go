@@ -50,8 +50,10 @@ func (c *apiCall) openConversation() (object, error) {
 
 // listArgument reads words with commas between them, or a JSON list of such words.
 func listArgument(text string) []string {
-	return strings.FieldsFunc(chat.CutText(text, 16*maxNameBytes), func(r rune) bool { return strings.ContainsRune("[\", \r\n\t]", r) })
+	return strings.FieldsFunc(chat.CutText(text, 16*maxNameBytes), isListSeparator)
 }
+
+func isListSeparator(r rune) bool { return strings.ContainsRune("[\", \r\n\t]", r) }
 
 // conversations.list goes through three lists. A cursor begins with the letter of one.
 const (

@@ -68,7 +68,14 @@ var slackWords = map[chat.Code]string{
 	chat.BadName:          "invalid_name_specials",
 	chat.NameTaken:        "name_taken",
 	chat.Quota:            "storage_limit_reached",
+	chat.BadTime:          "time_in_past",
+	chat.TooManyScheduled: "restricted_too_many",
+	chat.Gone:             "invalid_scheduled_message_id",
+	chat.NoSuchUserGroup:  "no_such_subteam",
+	chat.UserGroupFull:    "subteam_max_users_exceeded",
 }
+
+func wordFor(code chat.Code) string { return cmp.Or(slackWords[code], "restricted_action") }
 
 // busy is for a call that may succeed if it is repeated.
 func busy(why string) error { return errorOfReply(replica.Reply{Code: string(replica.Busy), Why: why}) }
@@ -87,5 +94,5 @@ func errorOfReply(r replica.Reply) error {
 	case replica.Unavailable, replica.NotLeader, replica.Busy, replica.NoSpace, replica.Differ:
 		return &apiError{http.StatusServiceUnavailable, "service_unavailable", describePassing(r), r.AfterMs}
 	}
-	return refusedAs(cmp.Or(slackWords[chat.Code(r.Code)], "restricted_action"), describePassing(r))
+	return refusedAs(wordFor(chat.Code(r.Code)), describePassing(r))
 }

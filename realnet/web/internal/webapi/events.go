@@ -64,7 +64,8 @@ func (c *apiCall) events(m chat.Message, edit uint64, opened opening) ([]apiEven
 		options = v.state.BotOptions(v.bot)
 		in = v.findForEvent(m.Conversation)
 	})
-	chosen := chooseEvents(options.Events, in, edit == 0 && chat.Mentions(m.Body, c.botName))
+	namesBot := chat.Mentions(m.Body, c.botName) || m.MentionedAs != "" // as in Slack, @channel is no app_mention
+	chosen := chooseEvents(options.Events, in, edit == 0 && namesBot)
 	wasUnsentLater := m.Unsent() && (edit == 0 || edit != m.Edited)
 	textIsGone := wasUnsentLater || (edit != 0 && m.Body == chat.ReplacedBody)
 	isForBot := m.Author != c.bot && !m.Notice && chosen != nil

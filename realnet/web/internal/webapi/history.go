@@ -358,8 +358,13 @@ func (c *apiCall) show(in apiChannel, list ...chat.Message) ([]apiMessage, error
 }
 
 func (c *apiCall) showMessage(m *chat.Message, idOf func(name string) string) apiMessage {
+	ids := slack.IDs{
+		User:    idOf,
+		Channel: func(room string) string { return idOf(wire.NormalRoomName("#" + room)) },
+		Group:   func(handle string) string { return idOf("@" + handle) },
+	}
 	shown := apiMessage{Type: "message", Subtype: subtypeOf(m), TS: tsOf(m.Date, m.Seq), User: c.userID(m.Author), Team: c.teamID(),
-		Text: slack.Mrkdwn(m.Text(), idOf, func(room string) string { return idOf(wire.NormalRoomName("#" + room)) })}
+		Text: ids.Mrkdwn(m.Text())}
 	if m.Program {
 		shown.BotID = shown.User
 	}

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -129,11 +128,11 @@ func (a *API) post(r *http.Request, body []byte) hookAnswer {
 	}
 	ids := slackIDs{wanted: map[string]bool{}}
 	to, text, err := a.convert(ctx, r.Header.Get("Content-Type"), body, ids.names())
-	if err == nil && len(ids.wanted) > 0 {
+	if err == nil && !ids.isEmpty() {
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
 			return checked
 		}
-		if ids.known, err = a.cfg.Gateway.ImportedNames(ctx, ids.wanted); err != nil {
+		if ids.known, err = a.namesForHook(ctx, ids); err != nil {
 			return tryAgain("the server reaches no majority", 0)
 		}
 		to, text, err = a.convert(ctx, r.Header.Get("Content-Type"), body, ids.names())
@@ -162,44 +161,34 @@ func (a *API) post(r *http.Request, body []byte) hookAnswer {
 	answer := send(post)
 	answer.to = to
 	if answer.status == http.StatusOK {
-		answer.warning = a.warningFor(text, post.Body)
+		answer.warning = a.warningFor(text, post.Body, ids)
 	}
 	return answer
 }
 
+func (a *API) namesForHook(ctx context.Context, ids slackIDs) (map[string]string, error) {
+	return a.cfg.Gateway.FindNames(ctx, func(s *chat.State) map[string]string {
+		known := s.ImportedNames(ids.wanted)
+		a.addUserGroups(s, 0, &ids, known)
+		return known
+	})
+}
+
 // warningFor says what the message of a post lacks, in the words of the Web API. body is the text after Disarm,
 // which may cut one that did fit, because ＠ is longer than @.
-func (a *API) warningFor(text slack.Post, body string) string {
+func (a *API) warningFor(text slack.Post, body string, ids slackIDs) string {
 	var words []string
 	wasCut := strings.ReplaceAll(body, "＠", "@") != strings.ReplaceAll(text.Text, "＠", "@")
 	if wasCut || uint64(len(body)) > a.cfg.Gateway.Hello().GetPolicy().GetMaxBody() {
 		words = append(words, messageTruncated)
 	}
+	if ids.unreached() != "" {
+		words = append(words, noSuchSubteam)
+	}
 	if len(text.LeftOut) > 0 {
 		words = append(words, partsLeftOut)
 	}
 	return strings.Join(words, ",")
-}
-
-// slackIDs are the ids of people and channels that a payload has, and the names under which they were imported.
-type slackIDs struct {
-	wanted map[string]bool
-	known  map[string]string
-}
-
-var slackID = regexp.MustCompile(`^[UWCG][A-Z0-9]+$`)
-
-func (ids *slackIDs) names() slack.Names {
-	find := func(id string, room bool) string {
-		if slackID.MatchString(id) {
-			ids.wanted[id] = true
-		}
-		if name, isRoom := strings.CutPrefix(ids.known[id], "#"); isRoom == room {
-			return name
-		}
-		return ""
-	}
-	return slack.Names{User: func(id string) string { return find(id, false) }, Channel: func(id string) string { return find(id, true) }}
 }
 
 func (a *API) convert(ctx context.Context, contentType string, body []byte, names slack.Names) (to string, text slack.Post, err error) {

@@ -39,6 +39,11 @@ var apiMethods = map[string]apiMethod{
 	"chat.delete":        {(*apiCall).deleteMessage, "channel ts"},
 	"chat.getPermalink":  {(*apiCall).permalink, "channel message_ts"},
 
+	"chat.scheduleMessage": {fromLevel(chat.Everyday, (*apiCall).scheduleMessage),
+		"channel post_at thread_ts reply_broadcast" + ofContent + ofParsing},
+	"chat.deleteScheduledMessage": {fromLevel(chat.Everyday, (*apiCall).deleteScheduledMessage), "channel scheduled_message_id"},
+	"chat.scheduledMessages.list": {(*apiCall).listScheduledMessages, "channel oldest latest" + ofPages},
+
 	"reactions.add":    {func(c *apiCall) (object, error) { return c.react(false) }, "channel timestamp name"},
 	"reactions.remove": {func(c *apiCall) (object, error) { return c.react(true) }, "channel timestamp name"},
 	"reactions.get":    {(*apiCall).reactionsOf, "channel timestamp full"},
@@ -65,6 +70,11 @@ var apiMethods = map[string]apiMethod{
 	"users.conversations": {(*apiCall).userConversations, "user types exclude_archived" + ofPages},
 	"users.lookupByEmail": {(*apiCall).lookUpByEmail, "email"},
 
+	"usergroups.list":         {(*apiCall).listUserGroups, "include_users"},
+	"usergroups.users.list":   {(*apiCall).userGroupMembers, "usergroup"},
+	"usergroups.users.update": {(*apiCall).setUserGroupMembers, "usergroup users"},
+	"emoji.list":              {(*apiCall).listEmoji, ""},
+
 	"files.info":                 {(*apiCall).fileInfo, "file"},
 	"files.getUploadURLExternal": {(*apiCall).beginUpload, "filename length"},
 	"files.completeUploadExternal": {(*apiCall).completeUpload,
@@ -77,13 +87,16 @@ var MethodNames = slices.Sorted(maps.Keys(apiMethods))
 // scopes are those that Slack would demand for the main methods and events. Parley checks none, but frameworks read them.
 const scopes = "app_mentions:read,channels:history,channels:join,channels:manage,channels:read,chat:write," +
 	"files:read,files:write,groups:history,groups:read,groups:write,im:history,im:read,im:write," +
-	"mpim:history,mpim:read,mpim:write,pins:write,reactions:write,team:read,users.profile:read,users:read"
+	"mpim:history,mpim:read,mpim:write,pins:write,reactions:write,team:read,users.profile:read,users:read," +
+	"emoji:read,usergroups:read,usergroups:write"
 
-// atContinuity is for the methods whose commands a post can carry only from that level on.
-func atContinuity(run handler) handler {
+func atContinuity(run handler) handler { return fromLevel(chat.Continuity, run) }
+
+// fromLevel is for the methods whose commands a post can carry only from a feature level on.
+func fromLevel(level uint8, run handler) handler {
 	return func(c *apiCall) (object, error) {
-		if c.level < chat.Continuity {
-			return nil, refusedAs("access_denied", "this method needs feature level 9; an operator runs parleyd upgrade")
+		if c.level < level {
+			return nil, refusedAs("access_denied", fmt.Sprintf("this method needs feature level %d; an operator runs parleyd upgrade", level))
 		}
 		return run(c)
 	}
@@ -101,6 +114,7 @@ func isHarmless(name, value string) bool {
 		return true
 	case "team_id", "as_user", "unfurl_links", "unfurl_media", "current_draft_last_updated_ts", "snippet_type",
 		"include_all_metadata", "include_labels", "include_num_members", "return_im", "prevent_creation",
+		"include_count", "include_disabled",
 		"limit", "cursor", "count", "page":
 		return true
 	case "mrkdwn", "link_names":

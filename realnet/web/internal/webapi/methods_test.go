@@ -38,6 +38,16 @@ var slackArguments = map[string]string{
 	"pins.add":          "channel timestamp",
 	"pins.remove":       "channel timestamp",
 
+	"chat.scheduleMessage": `channel post_at text markdown_text blocks attachments thread_ts reply_broadcast !metadata
+		link_names=0 !parse=full parse=none ?as_user ?unfurl_links ?unfurl_media`,
+	"chat.scheduledMessages.list": "channel cursor latest limit oldest ?team_id",
+	"chat.deleteScheduledMessage": "channel scheduled_message_id ?as_user",
+
+	"usergroups.list":         "include_users ?include_count ?include_disabled ?team_id",
+	"usergroups.users.list":   "usergroup ?include_disabled ?team_id",
+	"usergroups.users.update": "usergroup users ?include_count !additional_channels !is_shared ?team_id",
+	"emoji.list":              "!include_categories",
+
 	"conversations.archive":  "channel",
 	"conversations.create":   "name is_private ?team_id",
 	"conversations.history":  "channel cursor inclusive latest limit oldest ?include_all_metadata",
@@ -72,6 +82,8 @@ var whyHarmless = map[string]string{
 	"include_all_metadata": "no message has any, and who posts some is warned",
 	"include_labels":       "profiles have no custom fields",
 	"include_num_members":  "the answer for a room or group always has the number",
+	"include_count":        "the answer for a user group always has the number",
+	"include_disabled":     "no user group is disabled",
 	"return_im":            "the answer always has the whole conversation",
 	"prevent_creation":     "the method never creates one, and already_open says whether it exists",
 	"cursor":               "a file has no comments to page through",

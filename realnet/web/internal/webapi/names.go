@@ -177,8 +177,14 @@ func (v botView) nameOf(number uint64) string {
 	return ""
 }
 
-// idOf returns the id for "ada" or "#ops", or nothing.
+// idOf returns the id for the account "ada", the room "#ops" or the user group "@oncall", or nothing.
 func (v botView) idOf(name string) string {
+	if handle, isGroup := strings.CutPrefix(name, "@"); isGroup {
+		if g, found := v.state.FindUserGroup(v.bot, 0, handle); found {
+			return v.api.userGroupID(g.ID)
+		}
+		return ""
+	}
 	if p, ok := v.state.Person(v.bot, name); ok {
 		return v.api.userID(p.UID)
 	}

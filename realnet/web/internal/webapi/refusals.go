@@ -16,7 +16,7 @@ var optionalMethods = []string{
 	"chat.startStream", "chat.appendStream", "chat.stopStream", "assistant.", "agents.", // an answer that is being written
 	"chat.unfurl", "views.publish", "conversations.mark", "conversations.setPurpose", "bookmarks.", // decorations
 	"users.setPresence", "users.setActive", "users.getPresence", "users.profile.set", "dnd.", // presence and status
-	"emoji.list", "usergroups.list", "usergroups.users.list", "team.profile.get", "team.preferences.list", // lists to cache
+	"team.profile.get", "team.preferences.list", // lists to cache
 	"auth.teams.list", "apps.event.authorizations.list", "apps.permissions.", // where an app is installed
 }
 

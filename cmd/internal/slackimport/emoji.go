@@ -1,0 +1,86 @@
+package slackimport
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"parley/cmd/internal/slackarchive"
+	"parley/core/chat"
+	"parley/internal/emojiname"
+	"parley/realnet"
+	"parley/realnet/progress"
+)
+
+// bringEmoji adds the custom emoji of an export. Each is added once, so one that was removed here does not come back.
+func (r *run) bringEmoji() error {
+	pictures := r.archive.Emoji()
+	if len(pictures) == 0 {
+		return nil
+	}
+	line := progress.From(r.ctx)
+	defer line.Start("adding emoji", int64(len(pictures)), progress.Items)()
+	lacking := 0
+	for _, f := range pictures {
+		whyNot, err := r.bringOneEmoji(emojiname.OfFile(path.Base(f.Name)), f)
+		line.Add(1)
+		if err != nil {
+			return fmt.Errorf("add the emoji %q: %w", f.Name, err)
+		}
+		if whyNot == "" {
+			r.report.Emoji++
+			continue
+		}
+		lacking++
+		r.report.adapt("emoji", "the emoji %q is not imported: %s", f.Name, whyNot)
+	}
+	if lacking > 0 {
+		r.unread = append(r.unread, fmt.Sprint(lacking, " emoji"))
+	}
+	return nil
+}
+
+func (r *run) bringOneEmoji(name string, f *slackarchive.File) (whyNot string, err error) {
+	key := "emoji " + name
+	switch badName := emojiname.Check(name); {
+	case badName != nil:
+		return badName.Error(), nil
+	case r.notes[key] != "" || slices.Contains(r.site.Emoji, name):
+		return "", r.writeNote(key, true)
+	case r.site.Level < chat.Everyday:
+		return needsEveryday, nil
+	case f.Size == 0 || f.Size > chat.MaxEmojiBytes:
+		return fmt.Sprintf("it is empty, or larger than %d KiB", chat.MaxEmojiBytes>>10), nil
+	case r.mode == verifying:
+		r.report.Outdated++
+		return notInCluster, nil
+	case r.mode == planning:
+		return "", nil
+	}
+	stored, err := r.uploadEmoji(name, f)
+	if err == nil {
+		_, err = r.operate(chat.AddEmoji{Name: name, File: stored.ID})
+	}
+	if _, isRefused := errors.AsType[*realnet.RefusedError](err); isRefused {
+		return err.Error(), nil
+	} else if err != nil {
+		return "", err
+	}
+	return "", r.writeNote(key, true)
+}
+
+func (r *run) uploadEmoji(name string, f *slackarchive.File) (chat.File, error) {
+	body, err := f.Open()
+	if err != nil {
+		return chat.File{}, err
+	}
+	defer body.Close()
+	ctx, stop := context.WithTimeout(r.ctx, callTime)
+	defer stop()
+	sum := sha256.Sum256([]byte(f.Name))
+	return r.to.UploadEmoji(ctx, binary.BigEndian.Uint64(sum[:]), name, f.Size, body)
+}

@@ -1,0 +1,150 @@
+package slackimport
+
+// Parley's exports have user groups, and an operator can add those of Slack to its export. Each is made once: what people
+// change or delete here stays so. Its note leads from Slack's id to the group, for the programs that mention it.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/cmd/internal/slackarchive"
+	"parley/core/chat"
+)
+
+// readUserGroups does not refuse the export for a list that it cannot read, because the messages do not depend on it.
+func (x *Export) readUserGroups() {
+	list := x.archive.List(slackarchive.UserGroups)
+	err := decodeAll(list, func(g *slackarchive.UserGroup) {
+		if g.ID != "" && g.Handle != "" {
+			x.userGroups = append(x.userGroups, g)
+		}
+	})
+	if err != nil && !list.IsBlank() {
+		x.userGroups = nil
+		x.report.adapt("unread", "%s is not imported, and cannot be read: %v", slackarchive.UserGroups, err)
+		x.unread = append(x.unread, slackarchive.UserGroups)
+	}
+}
+
+// handleOf returns the name that the user group with an id has in the export, or nothing.
+func (x *Export) handleOf(id string) string {
+	for _, g := range x.userGroups {
+		if string(g.ID) == id && chat.ValidName(string(g.Handle)) {
+			return string(g.Handle)
+		}
+	}
+	return ""
+}
+
+func (p *plan) userGroupCalled(name string) chat.UserGroupID {
+	for _, g := range p.site.UserGroups {
+		if chat.Key(g.Name) == chat.Key(name) {
+			return g.ID
+		}
+	}
+	return 0
+}
+
+func (r *run) bringUserGroups() error {
+	lacking := 0
+	for _, g := range r.userGroups {
+		if g.Disabled.Number() != 0 {
+			continue
+		}
+		whyNot, err := r.bringUserGroup(g)
+		if err != nil {
+			return fmt.Errorf("make the user group %q: %w", g.Handle, err)
+		}
+		if whyNot == "" {
+			r.report.UserGroups++
+			continue
+		}
+		lacking++
+		r.report.adapt("usergroup", "the user group %q is not imported: %s", g.Handle, whyNot)
+	}
+	r.unread = appendCount(r.unread, lacking, "user group", "")
+	return nil
+}
+
+// The causes that user groups and emoji have in common.
+const (
+	needsEveryday = "that needs feature level 10. Run parleyd upgrade, and import again"
+	notInCluster  = "it is not in the cluster"
+)
+
+// bringUserGroup takes a group of the same name for this one, and leaves it as it is. The note is 0 while a group is being made.
+func (r *run) bringUserGroup(g *slackarchive.UserGroup) (whyNot string, err error) {
+	key := chat.UserGroupNote + r.people.source(string(g.ID))
+	name := string(g.Handle)
+	var noted chat.UserGroupID
+	wasBegun := r.readNote(key, &noted)
+	id := r.userGroupCalled(name)
+	members := r.livingNames(g.Users)
+	switch {
+	case noted != 0:
+		return "", nil
+	case id != 0 && !wasBegun:
+		return "", r.writeNote(key, id)
+	case r.site.Level < chat.Everyday:
+		return needsEveryday, nil
+	case !chat.ValidName(name) || chat.ReachOf("@"+name) != chat.ReachesNamed:
+		return "its name is not allowed here", nil
+	case r.isAccount(name):
+		return "an account has its name", nil
+	case len(members) > chat.MaxUserGroupMembers:
+		return fmt.Sprintf("it has more than %d members", chat.MaxUserGroupMembers), nil
+	case r.mode == verifying:
+		r.report.Outdated++
+		return notInCluster, nil
+	case r.mode == planning:
+		return "", nil
+	}
+	if err := r.writeNote(key, 0); err != nil {
+		return "", err
+	}
+	if id == 0 {
+		did, err := r.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: name, People: strings.Join(members, ","),
+			Description: cleanLine(string(g.Description), chat.MaxUserGroupDescription)})
+		if slices.Contains([]chat.Code{chat.NameTaken, chat.BadName, chat.TooManyUserGroups}, did.Code) {
+			return err.Error(), nil
+		} else if err != nil {
+			return "", err
+		}
+		id = chat.UserGroupID(did.Seq)
+	}
+	if err := r.setManagers(id, g); err != nil {
+		return "", err
+	}
+	return "", r.writeNote(key, id)
+}
+
+// setManagers leaves a group to the administrators if the cluster refuses its managers, as it does a guest.
+func (r *run) setManagers(id chat.UserGroupID, g *slackarchive.UserGroup) error {
+	if !g.Parley.Present {
+		return nil
+	}
+	did, err := r.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, ID: id,
+		People: strings.Join(r.livingNames(g.Parley.Is.Managers), ","), MembersManage: bool(g.Parley.Is.MembersManage)})
+	if did.Code == chat.NotAllowed || did.Code == chat.UserGroupFull {
+		r.report.adapt("usergroup", "only administrators can change the user group %q: %v", g.Handle, err)
+		return nil
+	}
+	return err
+}
+
+func (p *plan) livingNames(ids []slackarchive.String) (names []string) {
+	for _, id := range ids {
+		if who := p.people.find(id); who != nil && who.role.Lives() {
+			names = append(names, who.name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (p *plan) isAccount(name string) bool {
+	key := chat.Key(name)
+	return slices.ContainsFunc(p.site.Living, func(a chat.Account) bool { return chat.Key(a.Name) == key }) ||
+		slices.ContainsFunc(p.people.all, func(who *person) bool { return who.role.Lives() && chat.Key(who.name) == key })
+}

@@ -1,0 +1,67 @@
+package verbs
+
+import (
+	"slices"
+
+	"parley/cmd/internal/slackexport"
+	"parley/core/replica"
+)
+
+// readAdditions reads what an export has beside people and conversations. An older cluster has none of it.
+func (r *exportReader) readAdditions(from *slackexport.Source) error {
+	from.Owner = r.me
+	for _, read := range []func(*slackexport.Source) (replica.Reply, bool, error){r.moreUserGroups, r.moreEmoji, r.moreScheduled} {
+		for more := true; more; {
+			reply, hasMore, err := read(from)
+			if err != nil && reply.Code != string(replica.OlderServer) {
+				return err
+			}
+			more = hasMore
+		}
+	}
+	return nil
+}
+
+func (r *exportReader) moreUserGroups(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
+	var q replica.ListUserGroups
+	if n := len(from.UserGroups); n > 0 {
+		q.After = from.UserGroups[n-1].Name
+	}
+	reply, err := r.s.Ask(r.ctx, q)
+	if err != nil || reply.UserGroups == nil {
+		return reply, false, err
+	}
+	for _, g := range reply.UserGroups.List {
+		for _, who := range slices.Concat(g.Members, g.Managers) {
+			r.note(who.UID, who.Name)
+		}
+		from.UserGroups = append(from.UserGroups, g)
+	}
+	return reply, reply.UserGroups.More, nil
+}
+
+func (r *exportReader) moreEmoji(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
+	var q replica.ListEmoji
+	if n := len(from.Emoji); n > 0 {
+		q.After = from.Emoji[n-1].Name
+	}
+	reply, err := r.s.Ask(r.ctx, q)
+	if err != nil || reply.Emoji == nil {
+		return reply, false, err
+	}
+	from.Emoji = append(from.Emoji, reply.Emoji.List...)
+	return reply, reply.Emoji.More, nil
+}
+
+func (r *exportReader) moreScheduled(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
+	var q replica.ListScheduled
+	if n := len(from.Scheduled); n > 0 {
+		q.After = from.Scheduled[n-1].ID
+	}
+	reply, err := r.s.Ask(r.ctx, q)
+	if err != nil || reply.Scheduled == nil {
+		return reply, false, err
+	}
+	from.Scheduled = append(from.Scheduled, reply.Scheduled.List...)
+	return reply, reply.Scheduled.More, nil
+}

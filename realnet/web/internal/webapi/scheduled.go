@@ -1,0 +1,168 @@
+package webapi
+
+// The methods for messages that are sent later.
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"parley/core/chat"
+)
+
+func (a *API) scheduledID(id chat.ScheduledID) string { return a.ids.ID('Q', uint64(id)) }
+
+// dateArgument reads seconds since 1970, which may have a fraction, and returns milliseconds.
+func dateArgument(text string) (dateMs int64, ok bool) {
+	seconds, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+	if err != nil || !(seconds >= 0 && seconds < 1e15) {
+		return 0, false
+	}
+	return int64(math.Round(seconds * 1000)), true
+}
+
+func (c *apiCall) scheduleMessage() (object, error) {
+	c.sendsLater = true
+	d, err := c.draftOfCall(c.args["channel"], c.args["thread_ts"], "")
+	due, wellFormed := dateArgument(c.args["post_at"])
+	if err == nil && !wellFormed {
+		err = refusedAs("invalid_time", "post_at takes seconds since 1970")
+	}
+	send := d.send
+	r, err := c.give(c.callersKey(), chat.Schedule{Kind: chat.ScheduledMessage, Due: due, To: send.To, ToUID: send.ToUID,
+		Body: send.Body, ReplyTo: send.ReplyTo, Placement: send.Placement, Files: send.Files}, err)
+	if r.Result.Label != "past" {
+		err = reword(err, "time_in_past", "time_too_far")
+	}
+	if err != nil {
+		return nil, err
+	}
+	bot := c.userID(c.bot)
+	message := object{"type": "delayed_message", "user": bot, "bot_id": bot, "team": c.teamID(),
+		"text": chat.CutText(c.args["text"], c.maxBody)}
+	return object{"channel": c.channelID(d.in), "scheduled_message_id": c.scheduledID(chat.ScheduledID(r.Result.Seq)),
+		"post_at": due / 1000, "message": message}, nil
+}
+
+// deleteScheduledMessage goes by the id alone, so that a bot can delete what waits for a room that it has lost.
+func (c *apiCall) deleteScheduledMessage() (object, error) {
+	var refusal error
+	text := chat.CutText(c.args["scheduled_message_id"], maxNameBytes)
+	id := chat.ScheduledID(c.ids.Number(text))
+	if text != c.scheduledID(id) {
+		refusal = refusedAs("invalid_scheduled_message_id", "")
+	}
+	_, err := c.give(c.callersKey(), chat.ManageScheduled{ID: id, Op: chat.CancelScheduled}, refusal)
+	return object{}, err
+}
+
+// scheduledFilter says which messages a call of chat.scheduledMessages.list asks for.
+type scheduledFilter struct {
+	channel        string // its id; empty: any
+	oldest, latest int64
+}
+
+func (c *apiCall) scheduledFilter() (scheduledFilter, error) {
+	oldest, oldestOK := dateArgument(cmp.Or(c.args["oldest"], "0"))
+	latest, latestOK := dateArgument(cmp.Or(c.args["latest"], "0"))
+	if !oldestOK || !latestOK {
+		return scheduledFilter{}, refusedAs("invalid_arguments", "oldest and latest take seconds since 1970")
+	}
+	f := scheduledFilter{oldest: oldest, latest: cmp.Or(latest, math.MaxInt64)}
+	if c.args["channel"] == "" {
+		return f, nil
+	}
+	in, err := c.channel(c.args["channel"])
+	f.channel = c.channelID(in)
+	return f, reword(err, "channel_not_found", "invalid_channel")
+}
+
+// listedMessage is a scheduled message with the id of its conversation.
+type listedMessage struct {
+	chat.Scheduled
+	channel string
+}
+
+// date is when the message is to be sent, or when it should have been.
+func (m listedMessage) date() int64 { return cmp.Or(m.Due, m.LastDue) }
+
+func (f scheduledFilter) keeps(m listedMessage) bool {
+	inChannel := f.channel == "" || f.channel == m.channel
+	return m.Kind == chat.ScheduledMessage && inChannel && f.oldest <= m.date() && m.date() <= f.latest
+}
+
+func (c *apiCall) listScheduledMessages() (object, error) {
+	page, badPage := c.args.page(c.method, 100)
+	filter, err := c.scheduledFilter()
+	if err := cmp.Or(badPage, err); err != nil {
+		return nil, err
+	}
+	after, err := strconv.ParseUint(cmp.Or(page.after, "0"), 10, 63)
+	if err != nil {
+		return nil, errBadCursor
+	}
+	list, err := c.findScheduled(filter, chat.ScheduledID(after), page.limit+1)
+	if err != nil {
+		return nil, err
+	}
+	next := ""
+	if len(list) > page.limit {
+		list = list[:page.limit]
+		next = fmt.Sprint(uint64(list[page.limit-1].ID))
+	}
+	shown, err := c.showScheduled(list)
+	return page.answer("scheduled_messages", shown, next), err
+}
+
+// findScheduled reads in small steps until it has enough, so that it never holds up the server's loop for long.
+func (c *apiCall) findScheduled(filter scheduledFilter, after chat.ScheduledID, enough int) (list []listedMessage, err error) {
+	const step = 200
+	for more := true; more && len(list) < enough && err == nil; {
+		err = c.look(func(v botView) {
+			var items []chat.Scheduled
+			items, more = v.state.ScheduledOf(v.bot, after, step)
+			for _, item := range items {
+				after = item.ID
+				if m := (listedMessage{item, v.channelOfScheduled(item)}); filter.keeps(m) {
+					c.held.Add(len(m.Body))
+					list = append(list, m)
+				}
+			}
+		})
+	}
+	return list, err
+}
+
+// channelOfScheduled also has an id for a conversation that the bot has lost.
+func (v botView) channelOfScheduled(item chat.Scheduled) string {
+	in, err := v.numbered(uint64(item.ToUID))
+	if item.ToUID == 0 {
+		in, err = v.channel(item.To)
+	}
+	if err != nil {
+		return v.api.ids.ID('C', uint64(item.ToUID))
+	}
+	return v.api.channelID(in)
+}
+
+func (c *apiCall) showScheduled(list []listedMessage) ([]object, error) {
+	drafts := make([]chat.Message, len(list))
+	for i, m := range list {
+		drafts[i] = chat.Message{Author: c.bot, Body: m.Body, Files: m.Files}
+	}
+	converted, err := c.show(apiChannel{}, drafts...)
+	shown := make([]object, len(converted))
+	for i, m := range list[:len(converted)] {
+		shown[i] = object{"id": c.scheduledID(m.ID), "channel_id": m.channel, "post_at": m.date() / 1000,
+			"date_created": m.Created / 1000, "text": converted[i].Text}
+		switch m.State {
+		case chat.Failed:
+			shown[i]["error"] = wordFor(m.Cause)
+		case chat.Held:
+			shown[i]["error"] = "held_after_restore"
+		}
+	}
+	return shown, err
+}

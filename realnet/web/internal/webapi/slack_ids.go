@@ -1,0 +1,61 @@
+package webapi
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"parley/realnet/slack"
+)
+
+// slackIDs are the ids that a text has. A first conversion collects them, the server's loop looks them up, and a
+// second conversion uses their names.
+type slackIDs struct {
+	wanted map[string]bool // of people and channels
+	groups []string        // the ids of user groups, and behind an @ the labels of people that might name one
+	known  map[string]string
+}
+
+// maxGroupsAsked is well above what one text can mention.
+const maxGroupsAsked = 100
+
+var slackID = regexp.MustCompile(`^[UWCG][A-Z0-9]+$`)
+
+func (ids *slackIDs) isEmpty() bool { return len(ids.wanted) == 0 && len(ids.groups) == 0 }
+
+func (ids *slackIDs) names() slack.Names {
+	return slack.Names{
+		User:    func(id string) string { return ids.find(id, false) },
+		Channel: func(id string) string { return ids.find(id, true) },
+		Group:   ids.group,
+		IsGroup: func(name string) bool { return ids.group("@"+name) != "" },
+	}
+}
+
+func (ids *slackIDs) find(id string, room bool) string {
+	if !slackID.MatchString(id) {
+		return ""
+	}
+	ids.wanted[id] = true
+	if name, isRoom := strings.CutPrefix(ids.known[id], "#"); isRoom == room {
+		return name
+	}
+	return ""
+}
+
+func (ids *slackIDs) group(text string) string {
+	if len(ids.groups) < maxGroupsAsked && len(text) <= maxNameBytes && !slices.Contains(ids.groups, text) {
+		ids.groups = append(ids.groups, text)
+	}
+	return ids.known[text]
+}
+
+// unreached returns the first id that names no user group, or nothing.
+func (ids *slackIDs) unreached() string {
+	for _, text := range ids.groups {
+		if ids.known[text] == "" && !strings.HasPrefix(text, "@") {
+			return text
+		}
+	}
+	return ""
+}

@@ -1,0 +1,155 @@
+package webapi
+
+// The methods for user groups and custom emoji, and the user groups in a text.
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+func (a *API) userGroupID(id chat.UserGroupID) string { return a.ids.ID('S', uint64(id)) }
+
+// findUserGroup reads an id of the cluster, of its export, or of an import. The viewer 0 sees all.
+func (a *API) findUserGroup(s *chat.State, viewer chat.UID, id string) (chat.UserGroup, bool) {
+	if !strings.HasPrefix(id, "S") || len(id) > maxNameBytes {
+		return chat.UserGroup{}, false
+	}
+	number := cmp.Or(a.ids.Number(id), a.exportIDs.Number(id))
+	if number == 0 {
+		number = s.ImportedNumbers(map[string]bool{id: true})[id]
+	}
+	return s.FindUserGroup(viewer, chat.UserGroupID(number), "")
+}
+
+// addUserGroups puts what the ids of a text want to know of user groups into known.
+func (a *API) addUserGroups(s *chat.State, viewer chat.UID, ids *slackIDs, known map[string]string) {
+	for _, text := range ids.groups {
+		name, isName := strings.CutPrefix(text, "@")
+		g, found := a.findUserGroup(s, viewer, text)
+		if isName {
+			g, found = s.FindUserGroup(viewer, 0, name)
+		}
+		if found {
+			known[text] = g.Name
+		}
+	}
+}
+
+// userGroup finds the one that the argument usergroup names, by its id or its handle.
+func (c *apiCall) userGroup() (g chat.UserGroup, _ error) {
+	text := chat.CutText(strings.TrimSpace(c.args["usergroup"]), maxNameBytes)
+	var found bool
+	err := c.look(func(v botView) {
+		g, found = c.findUserGroup(v.state, v.bot, text)
+		if !found {
+			g, found = v.state.FindUserGroup(v.bot, 0, strings.TrimPrefix(text, "@"))
+		}
+	})
+	if !found {
+		return g, cmp.Or(err, refusedAs("no_such_subteam", ""))
+	}
+	return g, nil
+}
+
+func (c *apiCall) memberIDs(g chat.UserGroup) []string {
+	ids := make([]string, len(g.Members))
+	for i, m := range g.Members {
+		ids[i] = c.userID(m.UID)
+	}
+	return ids
+}
+
+func (c *apiCall) showUserGroup(g chat.UserGroup, withUsers bool) object {
+	shown := object{"id": c.userGroupID(g.ID), "team_id": c.teamID(), "name": g.Name, "handle": g.Name,
+		"description": g.Description, "user_count": len(g.Members), "date_create": g.Created / 1000, "date_update": g.Updated / 1000,
+		"is_usergroup": true, "is_subteam": true, "is_external": false, "date_delete": 0, "created_by": "", "updated_by": "",
+		"prefs": object{"channels": []string{}, "groups": []string{}}}
+	if withUsers {
+		shown["users"] = c.memberIDs(g)
+	}
+	return shown
+}
+
+func (c *apiCall) listUserGroups() (object, error) {
+	shown := []object{}
+	for q := (replica.ListUserGroups{}); c.level >= chat.Everyday; {
+		r, err := c.ask(q)
+		if err != nil {
+			return nil, err
+		}
+		for _, g := range r.UserGroups.List {
+			shown = append(shown, c.showUserGroup(g, c.args.flag("include_users")))
+			q.After = g.Name
+		}
+		if !r.UserGroups.More {
+			break
+		}
+	}
+	return object{"usergroups": shown}, nil
+}
+
+func (c *apiCall) userGroupMembers() (object, error) {
+	g, err := c.userGroup()
+	return object{"users": c.memberIDs(g)}, err
+}
+
+func (c *apiCall) setUserGroupMembers() (object, error) {
+	g, err := c.userGroup()
+	var names []string
+	if err == nil {
+		names, err = c.namesOfUsers(c.args["users"])
+	}
+	change := chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, ID: g.ID, People: strings.Join(names, ",")}
+	r, err := c.give(c.callersKey(), change, err)
+	if chat.Code(r.Code) == chat.NoSuchUser {
+		return nil, refusedAs("invalid_users", describePassing(r))
+	}
+	if err != nil {
+		return nil, reword(err, "restricted_action", "permission_denied")
+	}
+	g, err = c.userGroup()
+	return object{"usergroup": c.showUserGroup(g, true)}, err
+}
+
+// namesOfUsers reads a list of ids. It refuses an empty one, as Slack does: a broken schedule must not leave nobody on call.
+func (c *apiCall) namesOfUsers(list string) (names []string, refusal error) {
+	ids := strings.FieldsFunc(list, isListSeparator)
+	switch {
+	case len(ids) == 0:
+		return nil, refusedAs("no_users_provided", "")
+	case len(ids) > chat.MaxUserGroupMembers:
+		return nil, refusedAs("subteam_max_users_exceeded", "")
+	}
+	err := c.look(func(v botView) {
+		for i, number := range v.numbers(ids...) {
+			p, found := v.person(number)
+			if !found {
+				refusal = refusedAs("invalid_users", "nobody has the id "+chat.CutText(ids[i], 40))
+			}
+			names = append(names, p.Name)
+		}
+	})
+	slices.Sort(names)
+	return names, cmp.Or(err, refusal)
+}
+
+// listEmoji gives addresses that need the bot's token, as those of files do.
+func (c *apiCall) listEmoji() (object, error) {
+	urls := map[string]string{}
+	for q, more := (replica.ListEmoji{}), true; more; {
+		r, err := c.ask(q)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range r.Emoji.List {
+			urls[e.Name] = c.cfg.BaseURL(c.r) + FilesPath + e.File.Key().String()
+			q.After = e.Name
+		}
+		more = r.Emoji.More
+	}
+	return object{"emoji": urls}, nil
+}
