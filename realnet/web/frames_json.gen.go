@@ -110,6 +110,7 @@ func appendPushJSON(b []byte, m *wire.Push) []byte {
 	}
 	b = append(strconv.AppendBool(append(b, `"notifyChanged":`...), m.GetNotifyChanged()), ',')
 	b = append(strconv.AppendBool(append(b, `"erased":`...), m.GetErased()), ',')
+	b = append(strconv.AppendBool(append(b, `"userGroupsChanged":`...), m.GetUserGroupsChanged()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -194,6 +195,12 @@ func appendReplyJSON(b []byte, m *wire.Reply) []byte {
 	if v := m.GetScheduled(); v != nil {
 		b = append(appendScheduledListJSON(append(b, `"scheduled":`...), v), ',')
 	}
+	if v := m.GetUserGroups(); v != nil {
+		b = append(appendUserGroupListJSON(append(b, `"userGroups":`...), v), ',')
+	}
+	if v := m.GetEmoji(); v != nil {
+		b = append(appendEmojiListJSON(append(b, `"emoji":`...), v), ',')
+	}
 	return closeJSON(b, '}')
 }
 
@@ -246,6 +253,7 @@ func appendPolicyJSON(b []byte, m *wire.Policy) []byte {
 	b = append(appendText(append(b, `"providerName":`...), m.GetProviderName()), ',')
 	b = append(strconv.AppendBool(append(b, `"providerRequired":`...), m.GetProviderRequired()), ',')
 	b = append(strconv.AppendUint(append(b, `"maxQueue":`...), m.GetMaxQueue(), 10), ',')
+	b = append(appendBase64(append(b, `"emojiVersion":`...), m.GetEmojiVersion()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -295,6 +303,8 @@ func appendMessageJSON(b []byte, m *wire.Message) []byte {
 	b = append(appendText(append(b, `"removedBy":`...), m.GetRemovedBy()), ',')
 	b = append(strconv.AppendBool(append(b, `"authorErased":`...), m.GetAuthorErased()), ',')
 	b = append(strconv.AppendBool(append(b, `"program":`...), m.GetProgram()), ',')
+	b = append(appendEnum(append(b, `"mention":`...), m.GetMention()), ',')
+	b = append(appendText(append(b, `"mentionedAs":`...), m.GetMentionedAs()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -365,6 +375,8 @@ func appendResultJSON(b []byte, m *wire.Result) []byte {
 	b = append(appendBase64(append(b, `"chain":`...), m.GetChain()), ',')
 	b = append(strconv.AppendBool(append(b, `"sent":`...), m.GetSent()), ',')
 	b = append(strconv.AppendUint(append(b, `"discarded":`...), m.GetDiscarded(), 10), ',')
+	b = append(appendText(append(b, `"unreached":`...), m.GetUnreached()), ',')
+	b = append(strconv.AppendUint(append(b, `"unreachedCount":`...), m.GetUnreachedCount(), 10), ',')
 	return closeJSON(b, '}')
 }
 
@@ -683,6 +695,11 @@ func appendBelongingsJSON(b []byte, m *wire.Belongings) []byte {
 		b = append(appendText(b, v), ',')
 	}
 	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"userGroups":[`...)
+	for _, v := range m.GetUserGroups() {
+		b = append(appendText(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
 	return closeJSON(b, '}')
 }
 
@@ -694,6 +711,29 @@ func appendScheduledListJSON(b []byte, m *wire.ScheduledList) []byte {
 	}
 	b = append(closeJSON(b, ']'), ',')
 	b = append(strconv.AppendBool(append(b, `"more":`...), m.GetMore()), ',')
+	return closeJSON(b, '}')
+}
+
+func appendUserGroupListJSON(b []byte, m *wire.UserGroupList) []byte {
+	b = append(b, '{')
+	b = append(b, `"list":[`...)
+	for _, v := range m.GetList() {
+		b = append(appendUserGroupJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(strconv.AppendBool(append(b, `"more":`...), m.GetMore()), ',')
+	return closeJSON(b, '}')
+}
+
+func appendEmojiListJSON(b []byte, m *wire.EmojiList) []byte {
+	b = append(b, '{')
+	b = append(b, `"list":[`...)
+	for _, v := range m.GetList() {
+		b = append(appendCustomEmojiJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(strconv.AppendBool(append(b, `"more":`...), m.GetMore()), ',')
+	b = append(strconv.AppendBool(append(b, `"mayAdd":`...), m.GetMayAdd()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -976,6 +1016,40 @@ func appendScheduledJSON(b []byte, m *wire.Scheduled) []byte {
 	return closeJSON(b, '}')
 }
 
+func appendUserGroupJSON(b []byte, m *wire.UserGroup) []byte {
+	b = append(b, '{')
+	b = append(strconv.AppendUint(append(b, `"id":`...), m.GetId(), 10), ',')
+	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
+	b = append(appendText(append(b, `"description":`...), m.GetDescription()), ',')
+	b = append(b, `"members":[`...)
+	for _, v := range m.GetMembers() {
+		b = append(appendUserGroupMemberJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"managers":[`...)
+	for _, v := range m.GetManagers() {
+		b = append(appendUserGroupMemberJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(strconv.AppendBool(append(b, `"membersManage":`...), m.GetMembersManage()), ',')
+	b = append(strconv.AppendBool(append(b, `"mayChange":`...), m.GetMayChange()), ',')
+	b = append(strconv.AppendUint(append(b, `"changed":`...), m.GetChanged(), 10), ',')
+	b = append(strconv.AppendInt(append(b, `"created":`...), m.GetCreated(), 10), ',')
+	b = append(strconv.AppendInt(append(b, `"updated":`...), m.GetUpdated(), 10), ',')
+	return closeJSON(b, '}')
+}
+
+func appendCustomEmojiJSON(b []byte, m *wire.CustomEmoji) []byte {
+	b = append(b, '{')
+	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
+	if v := m.GetFile(); v != nil {
+		b = append(appendFileJSON(append(b, `"file":`...), v), ',')
+	}
+	b = append(appendText(append(b, `"by":`...), m.GetBy()), ',')
+	b = append(strconv.AppendBool(append(b, `"mayRemove":`...), m.GetMayRemove()), ',')
+	return closeJSON(b, '}')
+}
+
 func appendReactionJSON(b []byte, m *wire.Reaction) []byte {
 	b = append(b, '{')
 	b = append(appendText(append(b, `"emoji":`...), m.GetEmoji()), ',')
@@ -1021,5 +1095,13 @@ func appendWhereJSON(b []byte, m *wire.Where) []byte {
 	b = append(b, '{')
 	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
 	b = append(strconv.AppendUint(append(b, `"id":`...), m.GetId(), 10), ',')
+	return closeJSON(b, '}')
+}
+
+func appendUserGroupMemberJSON(b []byte, m *wire.UserGroupMember) []byte {
+	b = append(b, '{')
+	b = append(strconv.AppendUint(append(b, `"uid":`...), m.GetUid(), 10), ',')
+	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
+	b = append(strconv.AppendBool(append(b, `"suspended":`...), m.GetSuspended()), ',')
 	return closeJSON(b, '}')
 }

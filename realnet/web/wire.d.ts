@@ -104,6 +104,9 @@ declare namespace Sent {
     listChoices: ListChoices;
     dropFile: DropFile;
     setPhoto: SetPhoto;
+    addEmoji: AddEmoji;
+    removeEmoji: RemoveEmoji;
+    listEmoji: ListEmoji;
     setNotify: SetNotify;
     setNotifyLevel: SetNotifyLevel;
     askPushKey: AskPushKey;
@@ -135,6 +138,8 @@ declare namespace Sent {
     changeScheduled: ChangeScheduled;
     manageScheduled: ManageScheduled;
     listScheduled: ListScheduled;
+    changeUserGroup: ChangeUserGroup;
+    listUserGroups: ListUserGroups;
   };
 
   type Way =
@@ -502,6 +507,21 @@ declare namespace Sent {
     file?: number | `${bigint}`;
   };
 
+  type AddEmoji = {
+    name?: string;
+    file?: number | `${bigint}`;
+  };
+
+  type RemoveEmoji = {
+    name?: string;
+  };
+
+  type ListEmoji = {
+    after?: string;
+    only?: string;
+    limit?: number;
+  };
+
   type SetNotify = {
     parts?: number;
     settings?: NotifySettings;
@@ -710,6 +730,32 @@ declare namespace Sent {
     limit?: number;
   };
 
+  type ChangeUserGroup = {
+    op?: UserGroupOp;
+    name?: string;
+    id?: number | `${bigint}`;
+    newName?: string;
+    description?: string;
+    people?: string;
+    membersManage?: boolean;
+  };
+
+  type UserGroupOp =
+    | 'USER_GROUP_OP_UNSPECIFIED'
+    | 'USER_GROUP_OP_CREATE'
+    | 'USER_GROUP_OP_RENAME'
+    | 'USER_GROUP_OP_DESCRIBE'
+    | 'USER_GROUP_OP_DELETE'
+    | 'USER_GROUP_OP_MANAGERS'
+    | 'USER_GROUP_OP_ADD'
+    | 'USER_GROUP_OP_REMOVE'
+    | 'USER_GROUP_OP_MEMBERS';
+
+  type ListUserGroups = {
+    after?: string;
+    only?: string;
+  };
+
   type Attach = {
     sub?: number | `${bigint}`;
     device?: Base64;
@@ -801,6 +847,7 @@ declare namespace Received {
     providerName: string;
     providerRequired: boolean;
     maxQueue: number;
+    emojiVersion: Base64 | null;
   };
 
   type Ancestor = {
@@ -837,6 +884,7 @@ declare namespace Received {
     typist?: Typist;
     notifyChanged: boolean;
     erased: boolean;
+    userGroupsChanged: boolean;
   };
 
   type Event = {
@@ -882,6 +930,8 @@ declare namespace Received {
     removedBy: string;
     authorErased: boolean;
     program: boolean;
+    mention: Mention;
+    mentionedAs: string;
   };
 
   type Placement =
@@ -918,6 +968,11 @@ declare namespace Received {
     height: number;
     lost: boolean;
   };
+
+  type Mention =
+    | 'MENTION_UNTOLD'
+    | 'MENTION_NO'
+    | 'MENTION_YES' | number;
 
   type Summary = {
     id: number;
@@ -996,6 +1051,8 @@ declare namespace Received {
     hooks?: HookList;
     belongings?: Belongings;
     scheduled?: ScheduledList;
+    userGroups?: UserGroupList;
+    emoji?: EmojiList;
   };
 
   type Class =
@@ -1021,6 +1078,8 @@ declare namespace Received {
     chain: Base64 | null;
     sent: boolean;
     discarded: number;
+    unreached: string;
+    unreachedCount: number;
   };
 
   type Page = {
@@ -1362,6 +1421,7 @@ declare namespace Received {
     reports: number;
     withTo: Array<string>;
     withoutTo: Array<string>;
+    userGroups: Array<string>;
   };
 
   type ScheduledList = {
@@ -1415,6 +1475,43 @@ declare namespace Received {
   type Where = {
     name: string;
     id: number;
+  };
+
+  type UserGroupList = {
+    list: Array<UserGroup>;
+    more: boolean;
+  };
+
+  type UserGroup = {
+    id: number;
+    name: string;
+    description: string;
+    members: Array<UserGroupMember>;
+    managers: Array<UserGroupMember>;
+    membersManage: boolean;
+    mayChange: boolean;
+    changed: number;
+    created: number;
+    updated: number;
+  };
+
+  type UserGroupMember = {
+    uid: number;
+    name: string;
+    suspended: boolean;
+  };
+
+  type EmojiList = {
+    list: Array<CustomEmoji>;
+    more: boolean;
+    mayAdd: boolean;
+  };
+
+  type CustomEmoji = {
+    name: string;
+    file?: File;
+    by: string;
+    mayRemove: boolean;
   };
 
   type Closing = {
