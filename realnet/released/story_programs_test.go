@@ -246,6 +246,25 @@ var webAPIChapter = chapter{"api", "0.4", storyOpeningWithBot + `
 	echo chat.postMessage: channel=ops&text=before+@channel&link_names=false
 	bob history: #ops --limit 1
 
+	echo chat.scheduleMessage: channel=ops&text=later&post_at=1000 => time_in_past
+	echo chat.scheduleMessage: channel=ops&text=later&post_at=$TOMORROW
+	! keep LATER "scheduled_message_id":"(\w+)"
+	echo chat.scheduledMessages.list: channel=ops
+	echo chat.deleteScheduledMessage: channel=ops&scheduled_message_id=$LATER
+	echo chat.deleteScheduledMessage: channel=ops&scheduled_message_id=$LATER => invalid_scheduled_message_id
+	ada usergroup create: oncall ada
+	echo usergroups.list: include_users=true
+	! keep ONCALL "id":"(S\w+)"
+	echo usergroups.users.update: usergroup=$ONCALL&users=$BOB => permission_denied
+	ada usergroup managers: oncall echo
+	echo usergroups.users.update: usergroup=$ONCALL&users=$BOB
+	echo usergroups.users.list: usergroup=$ONCALL
+	echo usergroups.users.list: usergroup=S0 => no_such_subteam
+	echo chat.postMessage: {"channel":"ops","text":"<!subteam^$ONCALL> look"}
+	bob mentions: --limit 1
+	ada emoji add: dot dot.png
+	echo emoji.list
+
 	since 0.4
 	ada user suspend: echo
 	echo auth.test => account_inactive

@@ -66,7 +66,9 @@ type apiJSON struct {
 
 func parseAPIJSON(t testing.TB, text string) apiJSON {
 	j := apiJSON{t: t}
-	check(t, json.Unmarshal([]byte(text), &j.value))
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber() // so that a date is not shown as 1.8e+09
+	check(t, decoder.Decode(&j.value))
 	return j
 }
 
