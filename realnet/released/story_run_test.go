@@ -117,7 +117,8 @@ func (s *storyRun) prepare(t *testing.T) {
 	s.dir = t.TempDir()
 	s.header = http.Header{}
 	s.results = map[int]proctest.Result{}
-	s.variables = map[string]string{"anybody": ""}
+	midnight := time.Now().Add(48 * time.Hour).Truncate(24 * time.Hour)
+	s.variables = map[string]string{"anybody": "", "TOMORROW": fmt.Sprint(midnight.Unix())}
 	check(t, os.CopyFS(s.dir, storyFiles()))
 
 	addresses := realnettest.FreeAddresses(t, 5)

@@ -22,7 +22,8 @@ package released
 //	since 0.3                   what follows is for that release and later ones; a new command names the next
 //	today after 0.4             what follows is for today's programs alone, when they are compared with that release
 //
-// $NAME is a variable. $N1 to $N4 and $PAGE are free addresses, and the action "keep" sets others.
+// $NAME is a variable. $N1 to $N4 and $PAGE are free addresses, $TOMORROW is a time ahead in seconds since 1970, and the action "keep"
+// sets others.
 
 import (
 	"regexp"
