@@ -264,6 +264,9 @@ var webAPIChapter = chapter{"api", "0.4", storyOpeningWithBot + `
 	bob mentions: --limit 1
 	ada emoji add: dot dot.png
 	echo emoji.list
+	anybody emoji.list => not_authed
+	anybody usergroups.list => not_authed
+	echo chat.scheduledMessages.list: channel=nowhere => invalid_channel
 
 	since 0.4
 	ada user suspend: echo
