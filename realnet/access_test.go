@@ -79,6 +79,9 @@ var everyCall = map[string]struct {
 	"list_people":    {query: replica.ListPeople{}},
 	"drop_file":      {command: chat.DropFile{File: 1}},
 	"set_photo":      {command: chat.SetPhoto{}},
+	"add_emoji":      {command: chat.AddEmoji{Name: "party", File: 1}},
+	"remove_emoji":   {command: chat.RemoveEmoji{Name: "party"}},
+	"list_emoji":     {query: replica.ListEmoji{}},
 	"typing":         {query: replica.Typing{In: chat.Where{Name: chat.General}}},
 
 	"set_notify":       {command: chat.SetNotify{Parts: chat.NotifyText}},
@@ -111,6 +114,9 @@ var everyCall = map[string]struct {
 	"preview_erasure": {query: replica.PreviewErasure{Kind: replica.PreviewAccount, Name: "victim"}, admin: true},
 	"list_reports":    {query: replica.ListReports{}, admin: true},
 	"list_actions":    {query: replica.ListActions{}, admin: true},
+
+	"change_user_group": {command: chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall"}, admin: true},
+	"list_user_groups":  {query: replica.ListUserGroups{}},
 
 	"offboard":        {command: chat.Offboard{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
 	"take_hook":       {command: chat.TakeHook{ID: 1}},

@@ -99,6 +99,7 @@ func countMet(met map[string]int, m *chatmodel.Model, r *Result) {
 
 // beyondTheCrowd are the commands that need uploads, a certificate authority, a restore or months. Other worlds have those.
 var beyondTheCrowd = strings.Fields(`ReserveFile StoreFiles LoseFiles ExpireFiles DropFile SetPhoto SetBucket
+	AddEmoji RemoveEmoji
 	SetDomain BeginOrder UpdateOrder RenewCertificates ConfirmRestore CloseIdle`)
 
 // wantedRefusals are those that the crowd must meet, by command.
@@ -109,6 +110,8 @@ var wantedRefusals = map[string][]chat.Code{
 	"ConfigureRoom": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed, chat.BadName, chat.NameTaken},
 	"SetRoomOption": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed},
 	"SetChoice":     {chat.BadChoice},
+	"AddEmoji":      {chat.NotAllowed, chat.BadEmojiName, chat.NoSuchFile},
+	"RemoveEmoji":   {chat.NoSuchEmoji},
 	"React":         {chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NoSuchMessage, chat.Blocked, chat.BadEmoji, chat.TooManyReactions, chat.Unsent},
 	"Pin":           {chat.NoSuchRoom, chat.NoSuchMessage},
 	"Follow":        {chat.NoSuchMessage, chat.IsReply},
@@ -140,6 +143,9 @@ var wantedRefusals = map[string][]chat.Code{
 	"AdjustImport":  {chat.NoSuchRoom},
 	"RematchImport": {chat.NoSuchUser, chat.NotAllowed},
 	"FinishImport":  {chat.NoSuchRoom, chat.NameTaken, chat.Empty, chat.BadGroup},
+
+	"ChangeUserGroup": {chat.NotAdmin, chat.NotAllowed, chat.NoSuchUserGroup, chat.BadName, chat.NameTaken, chat.TooLarge, chat.BadText,
+		chat.NoSuchUser},
 
 	"Signup":        {chat.FactorNeeded, chat.CompanySignIn},
 	"Login":         {chat.CodeNeeded, chat.FactorNeeded, chat.BadCode, chat.CodeUsed, chat.BadProof},
@@ -175,7 +181,7 @@ func unmet(met map[string]int) []string {
 		"repeated post answered as the first", coverage.RoomImported, coverage.GroupImported, coverage.DirectImported} {
 		wanted = append(wanted, string(mark))
 	}
-	for _, mark := range coverage.SignInMarks() {
+	for _, mark := range append(coverage.SignInMarks(), coverage.UserGroupMarks()...) {
 		wanted = append(wanted, string(mark))
 	}
 	return slices.DeleteFunc(wanted, func(what string) bool { return met[what] > 0 })

@@ -26,9 +26,11 @@ var queries = []Query{
 	ListMessages{}, ListPeople{}, Typing{}, ShowNotify{}, TryNotify{}, ListChoices{},
 	ListScheduled{},
 	ListErased{}, PreviewErasure{}, PreviewForOperator{}, ListReports{}, ListActions{},
+	ListUserGroups{},
 	ListHooks{}, Post{}, ImportMessages{}, FindAttachments{},
 	Barrier{}, Require{}, Operate{}, Change{},
 	MayUpload{}, Upload{}, OpenFile{}, SurveyFiles{},
+	ListEmoji{},
 }
 
 // Queries gives the zero value of each type of query.
@@ -58,7 +60,7 @@ func forPerson(q Query) bool {
 // forBots says that a bot may ask a query with its token alone.
 func forBots(q Query) bool {
 	switch q := q.(type) {
-	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListScheduled:
+	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListScheduled, ListUserGroups, ListEmoji:
 		return true
 	case ListMessages:
 		return q.Kind == Pins
