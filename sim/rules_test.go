@@ -141,6 +141,12 @@ var wantedRefusals = map[string][]chat.Code{
 	"RematchImport": {chat.NoSuchUser, chat.NotAllowed},
 	"FinishImport":  {chat.NoSuchRoom, chat.NameTaken, chat.Empty, chat.BadGroup},
 
+	"Schedule": {chat.BadSchedule, chat.BadTime, chat.TooManyScheduled, chat.NoSuchUser, chat.NoSuchRoom, chat.NoSuchMessage, chat.Empty,
+		chat.TooLarge},
+	"ChangeScheduled": {chat.Gone, chat.BadSchedule, chat.BadTime},
+	"ManageScheduled": {chat.Gone, chat.BadSchedule, chat.NoSuchRoom},
+	"Fire":            {chat.Suspended, chat.NoSuchUser, chat.NoSuchRoom, chat.Blocked, chat.NotAllowed},
+
 	"Signup":        {chat.FactorNeeded, chat.CompanySignIn},
 	"Login":         {chat.CodeNeeded, chat.FactorNeeded, chat.BadCode, chat.CodeUsed, chat.BadProof},
 	"UseReset":      {chat.CodeNeeded},
@@ -154,7 +160,7 @@ var wantedRefusals = map[string][]chat.Code{
 // unmet lists what some world must meet, and none has.
 func unmet(met map[string]int) []string {
 	wanted := strings.Fields(`daily-bytes max-rooms max-created max-joined max-added max-added-person max-added-room max-members
-		cluster-rooms cluster-memberships`)
+		cluster-rooms cluster-memberships max-scheduled cluster-scheduled scheduled-bytes max-ahead reminder`)
 	for _, cmd := range chat.Commands() {
 		name := reflect.TypeOf(cmd).Name()
 		if !slices.Contains(beyondTheCrowd, name) {
@@ -172,7 +178,9 @@ func unmet(met map[string]int) []string {
 	for _, mark := range []Mark{coverage.AlertRead, coverage.AlertTakenBack, coverage.HookPosted, coverage.BotPosted, coverage.BotCommanded, coverage.BotLoggedIn,
 		coverage.RoomHandedOver, coverage.HookHandedOver, coverage.LeaversTokenRevoked, coverage.BotRead, coverage.ManyMentioned,
 		coverage.IdlestDeviceReplaced, coverage.GuestRemovedByInviter, coverage.LateImported, coverage.ImportAmended, coverage.WarningsRepeated,
-		"repeated post answered as the first", coverage.RoomImported, coverage.GroupImported, coverage.DirectImported} {
+		"repeated post answered as the first", coverage.RoomImported, coverage.GroupImported, coverage.DirectImported,
+		coverage.ItemScheduledByBot, coverage.ItemSentToThread, coverage.ItemSentLate, coverage.ReminderRepeated, coverage.ReminderHidesTarget,
+		coverage.StatusEnded} {
 		wanted = append(wanted, string(mark))
 	}
 	for _, mark := range coverage.SignInMarks() {

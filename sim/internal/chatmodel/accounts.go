@@ -273,6 +273,7 @@ func (m *Model) deleteAccount(a *Account) chat.Result {
 		m.endMembership(member)
 	}
 	m.archiveExcess(a)
+	m.endItemsOf(a)
 	m.removeFiles(func(f *File) bool { return f.Owner == a && f.Message == nil })
 	return chat.Result{Discarded: a.Waiting()}
 }

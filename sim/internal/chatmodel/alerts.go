@@ -210,6 +210,9 @@ func (m *Model) endAlerts(a *Account, mark plan.Mark, ends func(*Alert) bool) {
 func (m *Model) Content(alert *Alert, pos uint64) replica.Content {
 	c := replica.Content{Kind: replica.OfMessage, Conversation: alert.Conversation, Seq: alert.Seq, Index: alert.Index,
 		Root: when(alert.Placement == chat.InThread, alert.ReplyTo), Room: alert.Member.In.name.at(pos), Author: m.authorName(alert.Author, pos)}
+	if alert.Author == 0 && alert.Member.In.IsDirect() {
+		c.Author = "Parley"
+	}
 	if author := m.Account(alert.Author); author != nil && author.has(pos) && author.profile.at(pos).displayName != "" {
 		chosen := author.profile.at(pos).displayName
 		c.Author = chosen + when(lower(chosen) != author.key, " (@"+author.Name+")")

@@ -28,6 +28,7 @@ type answer struct {
 	factors  *chat.FactorList
 
 	belongings *chat.Belongings
+	scheduled  *replica.ScheduledList
 }
 
 type identity struct {
@@ -66,6 +67,8 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 		return answer{people: m.listPeople(a, q, pos)}, true
 	case replica.ListChoices:
 		return answer{choices: &replica.ChoiceList{List: a.choicesAt(pos)}}, true
+	case replica.ListScheduled:
+		return answer{scheduled: m.listScheduled(a, q, pos)}, true
 	case replica.ListMessages:
 		return answer{code: m.listMessagesRefusal(a, q, pos)}, true
 	case replica.Typing: // it is never refused

@@ -36,6 +36,10 @@ func mayBeCarried(cmd chat.Command, level uint8) bool {
 	switch c := cmd.(type) {
 	case chat.Send, chat.Edit, chat.Unsend, chat.React:
 		return true
+	case chat.Schedule:
+		return c.Kind == chat.ScheduledMessage
+	case chat.ChangeScheduled, chat.ManageScheduled:
+		return true
 	case chat.Pin:
 		return level >= chat.Continuity
 	case chat.ChangeRoom:
@@ -80,7 +84,7 @@ func (s *Server) answerToToken(c Call, r *replica.Reply) {
 	want := chat.Code(session.NoSession)
 	switch c.Query.(type) {
 	case replica.History, replica.ListConversations, replica.ListRooms, replica.ListMembers, replica.ListPeople,
-		replica.FindAttachments:
+		replica.FindAttachments, replica.ListScheduled:
 		switch p := m.Holder(token, pos); {
 		case p == nil || p.Room != nil:
 			want = chat.NoSuchHook

@@ -69,6 +69,7 @@ type Message struct {
 	Edits []Edit
 
 	files    []*File
+	item     *Item // that was scheduled, and has become this message
 	layout   past[layout]
 	activity past[*activity]
 	stored   []string // core's bytes of the newest activity, and what sweeps have made of them. The next evidence must be one of these
@@ -275,6 +276,7 @@ func (m *Model) write(v *Conversation, by *Account, msg chat.Message) chat.Resul
 	link := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(msg.Chain[:], msg.Seq), uint64(by.UID))
 	msg.Chain = checksum.Of(append(link, msg.Body...)).Bytes()
 	m.want.message = &Message{Message: msg, hidden: v.hiddenUpTo(v.Last()) + when(msg.Placement == chat.InThread, uint64(1))}
+	m.want.message.item = m.want.delivers
 	v.Messages = append(v.Messages, m.want.message)
 	if member := v.Member(by, Now); member != nil && m.Level() >= chat.Rooms {
 		m.wrote(member)
@@ -307,8 +309,8 @@ func (m *Model) send(e *Entry, by *Account, c chat.Send) chat.Result {
 	return m.sendDirect(by, c)
 }
 
-func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
-	to := m.seen(by, c.To, Now)
+// refuseDirect has all refusals of a direct message but that of a full queue. to is nil if the sender sees no such account.
+func (m *Model) refuseDirect(by, to *Account, c chat.Send) chat.Result {
 	switch {
 	case to == nil:
 		return refusal(chat.NoSuchUser)
@@ -321,9 +323,16 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 	}
 	v := direct(by, to, Now)
 	quotesMissing := c.ReplyTo != 0 && (v == nil || c.ReplyTo > v.Last() || c.ReplyTo <= v.Erased(Now))
+	return refusal(when(m.at.Level >= chat.InboxIsKept && quotesMissing, chat.NoSuchMessage))
+}
+
+func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
+	to := m.seen(by, c.To, Now)
+	if r := m.refuseDirect(by, to, c); r.Code != chat.OK {
+		return r
+	}
+	v := direct(by, to, Now)
 	switch {
-	case m.at.Level >= chat.InboxIsKept && quotesMissing:
-		return refusal(chat.NoSuchMessage)
 	case to.Waiting() >= m.placesFor(v, to):
 		return refusal(chat.QueueFull)
 	case v == nil:

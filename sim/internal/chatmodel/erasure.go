@@ -28,7 +28,7 @@ func (a *Account) Erased(pos uint64) bool { return a != nil && a.erased != 0 && 
 
 // IsErased says that a message has gone at a position, with the beginning of its conversation or with its author.
 func (m *Model) IsErased(msg *Message, pos uint64) bool {
-	return msg.Seq <= m.Conversation(msg.Conversation).Erased(pos) || m.Account(msg.Author).Erased(pos)
+	return msg.Seq <= m.Conversation(msg.Conversation).Erased(pos) || m.ownerOf(msg).Erased(pos)
 }
 
 // Retention is the one in force in a conversation at a position. 0: none.
@@ -173,13 +173,13 @@ func (m *Model) eraseAccount(a *Account) {
 	a.erased = m.at.Index
 	m.setToken(a.program, chat.InviteHash{})
 	for _, v := range m.conversations {
-		for _, msg := range filter(v.Messages, func(msg *Message) bool { return msg.Author == a.UID }) {
+		for _, msg := range filter(v.Messages, func(msg *Message) bool { return m.ownerOf(msg) == a }) {
 			msg.Edits = append(msg.Edits, Edit{Index: m.at.Index, authorErased: true})
 		}
 	}
 	for _, msg := range m.active {
 		t := *msg.activityAt(Now)
-		own := msg.Author == a.UID
+		own := m.ownerOf(msg) == a
 		left := slices.DeleteFunc(slices.Clone(t.reactions), func(r reaction) bool { return own || r.by == a })
 		if len(left) < len(t.reactions) || (own && t.pinnedBy != nil) {
 			m.metIf(!own, coverage.ReactionErased)
@@ -218,7 +218,7 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 	for _, b := range when(got.Swept, c.Messages) {
 		switch msg := m.MessageOf(b.Message.Index); {
 		case !b.Text || msg.Seq <= m.Conversation(msg.Conversation).Erased(Now):
-		case m.Account(msg.Author).Erased(Now):
+		case m.ownerOf(msg).Erased(Now):
 			m.observer.Met(coverage.TextBlanked)
 			m.sweepText(msg)
 		case len(msg.Edits) == 0 && msg.Edited == 0: // an imported edit has a row of its own, too
@@ -249,7 +249,7 @@ func (m *Model) Unblanked(hot []row.Row) *Message {
 	}
 	for _, v := range m.conversations {
 		for _, msg := range v.Messages[v.Erased(Now):] {
-			author := m.Account(msg.Author)
+			author := m.ownerOf(msg)
 			hasText := author.Erased(Now) && msg.swept == 0 && msg.At(author.erased-1).Body != ""
 			if hasText || (msg.unpruned != "" && msg.unpruned == msg.stored[len(msg.stored)-1]) {
 				return msg
@@ -287,7 +287,7 @@ func (m *Model) ErasedTexts() (list []ErasedText) {
 			}
 		}
 	}
-	return list
+	return append(list, m.erasedItemTexts()...)
 }
 
 // versions are the first text and all later ones.

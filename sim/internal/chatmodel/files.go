@@ -24,6 +24,7 @@ type File struct {
 	span
 	file    chat.File // without its state
 	upload  chat.Upload
+	item    *Item // the scheduled message that has named it; nil: none has
 	state   past[chat.FileState]
 	bucket  past[uint64] // Since of the last one that has acknowledged it
 	named   uint64       // by this entry, for a message or as a photo; 0: it waits
@@ -226,7 +227,9 @@ func (f *File) MayName(a *Account) bool {
 	return f.State(Now) == chat.FileStored && f.Owner == a && f.Waits(Now)
 }
 
-func (f *File) isPhoto(pos uint64) bool { return f.has(pos) && !f.Waits(pos) && f.Message == nil }
+func (f *File) isPhoto(pos uint64) bool {
+	return f.has(pos) && !f.Waits(pos) && f.Message == nil && f.item == nil
+}
 
 func (m *Model) setPhoto(by *Account, c chat.SetPhoto) chat.Result {
 	f := m.File(c.File)
@@ -253,24 +256,31 @@ func (m *Model) photoOf(a *Account, pos uint64) chat.FileKey {
 	return chat.FileKey{}
 }
 
-// sendFiles is a Send that names files.
-func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) chat.Result {
+// filesOf finds the files that a Send names. They may be those of a scheduled item, unless that is nil.
+func (m *Model) filesOf(by *Account, c chat.Send, it *Item) ([]*File, chat.Code) {
 	ids := c.Files.List()
 	list := []*File{}
 	lines := ""
 	if len(ids) > 10 {
-		return refusal(chat.BadFile)
+		return nil, chat.BadFile
 	}
 	for _, id := range ids {
 		f := m.File(id)
-		if !f.MayName(d.Account) || slices.Contains(list, f) {
-			return refusal(chat.NoSuchFile)
+		isHeld := it != nil && f.State(Now) != 0 && f.item == it
+		if (!isHeld && !f.MayName(by)) || slices.Contains(list, f) {
+			return nil, chat.NoSuchFile
 		}
 		list = append(list, f)
 		lines = lines + "\n[file: " + strings.ReplaceAll(strings.ReplaceAll(f.file.Name, "@", "＠"), "`", "'") + "]"
 	}
-	if !strings.HasSuffix("\n"+c.Body, lines) {
-		return refusal(chat.BadFile)
+	return list, when(!strings.HasSuffix("\n"+c.Body, lines), chat.BadFile)
+}
+
+// sendFiles is a Send that names files.
+func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) chat.Result {
+	list, code := m.filesOf(d.Account, c, m.want.delivers)
+	if code != chat.OK {
+		return refusal(code)
 	}
 	c.Files = ""
 	r := m.execute(e, d, c, got)
@@ -281,7 +291,7 @@ func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) c
 	msg.files = list
 	for _, f := range list {
 		f.Message = msg
-		f.named = m.at.Index
+		f.named = cmp.Or(f.named, m.at.Index)
 		m.touchFile(f)
 	}
 	m.observer.Met(coverage.FileSent)
@@ -331,7 +341,7 @@ func (m *Model) compareFiles(got *chat.Outcome) {
 // MayReadFile gives a file the rights of its message, or of seeing whose photo it is. Before that only its uploader has any.
 func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 	switch {
-	case f.Waits(pos):
+	case f.Waits(pos), f.item != nil && (f.Message == nil || pos < f.Message.Index):
 		return f.ownerAt(pos) == a
 	case f.Message == nil:
 		return m.sees(a, f.Owner, pos)

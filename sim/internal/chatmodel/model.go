@@ -38,6 +38,7 @@ type Model struct {
 	files         []*File         // by id
 	buckets       []chat.Bucket   // all that were set
 	push          webPush
+	later         schedule
 	olderRooms    bool  // below level Teams somebody joined a room, or a creator left
 	olderTokens   bool  // below level Upkeep an administrator got the token of a bot
 	commandLevel  uint8 // of the last command of a device: none of a lower level can follow
@@ -77,6 +78,7 @@ const (
 	ofErasure  = "erasure"
 	ofImports  = "imports"
 	ofPrograms = "programs"
+	ofLater    = "later"
 )
 
 // New makes the model of a cluster that is founded with these settings.
@@ -120,6 +122,9 @@ type entry struct {
 
 	device chat.DeviceID   // that gave it
 	invite chat.InviteHash // that came with it
+
+	delivers     *Item    // the scheduled item that it sends, or tries to
+	itemsChanged *Account // whose scheduled items it has changed
 }
 
 // counter names the unread count of an account in a conversation.
@@ -300,6 +305,9 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		m.setBucket(c)
 	case chat.ConfirmRestore:
 		m.confirmRestore(c)
+		m.confirmItems(c.Epoch)
+	case chat.Schedule, chat.ChangeScheduled, chat.ManageScheduled, chat.Fire, chat.TellWriter:
+		return m.laterCommand(e, by, c, got)
 	case chat.SetNotify, chat.SetNotifyLevel, chat.AskPushKey, chat.SetPushKey, chat.Subscribe, chat.Unsubscribe, chat.Notified:
 		return m.notifyCommand(d, c)
 	case chat.ConfigureRoom:

@@ -47,6 +47,9 @@ func (m *Model) setProfile(by *Account, c chat.SetProfile) chat.Result {
 	if r.Code == chat.OK {
 		by.profile.set(m.at.Index, p)
 	}
+	if r.Code == chat.OK && c.Parts&chat.ProfileStatus != 0 {
+		m.dropStatusEnd(by)
+	}
 	return r
 }
 
@@ -147,12 +150,16 @@ func (m *Model) refuseGroup(by *Account, people []*Account, c chat.Send) chat.Re
 	return r
 }
 
-func (m *Model) openGroup(by *Account, people []*Account) *Conversation {
+func groupName(people []*Account) string {
 	var names []string
 	for _, a := range people {
 		names = append(names, a.Name)
 	}
-	v := m.openRoom(strings.Join(names, ","), true)
+	return strings.Join(names, ",")
+}
+
+func (m *Model) openGroup(by *Account, people []*Account) *Conversation {
+	v := m.openRoom(groupName(people), true)
 	v.Creator = by
 	for _, a := range people {
 		m.admit(v, a).maker = by

@@ -301,7 +301,7 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 // PostResult is that of a post that is stored, and of all its repeats.
 func (m *Model) PostResult(msg *Message) chat.Result {
 	r := chat.Result{UID: msg.Author, Conversation: msg.Conversation, Seq: msg.Seq}
-	if v := m.Conversation(msg.Conversation); v.IsDirect() {
+	if v := m.Conversation(msg.Conversation); v != nil && v.IsDirect() {
 		r.Members = v.pair()
 	}
 	return r

@@ -220,7 +220,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		(r.Notify != nil) != (granted && asks[replica.ShowNotify](c)), (r.Page == nil) != (want.page == nil), (r.Thread == nil) != (want.thread == nil),
 		(r.Erased != nil) != (granted && asks[replica.ListErased](c)), (r.Reports != nil) != (granted && asks[replica.ListReports](c)),
 		(r.Actions != nil) != (granted && asks[replica.ListActions](c)), r.Preview != nil, (r.Hooks == nil) != (want.hooks == nil),
-		(r.Factors == nil) != (want.factors == nil),
+		(r.Factors == nil) != (want.factors == nil), (r.Scheduled == nil) != (want.scheduled == nil),
 		(r.Listing == nil) != (want.listing == nil), (r.Belongings == nil) != (want.belongings == nil), (r.Identity == nil) != (want.identity == nil):
 		return &difference{"another kind of answer", "the one that belongs to the query"}
 	case r.Page != nil:
@@ -235,6 +235,8 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 			listsDiffer(r.Listing.OldNames, want.listing.OldNames, func(name *string) string { return "the old name " + *name }))
 	case r.Factors != nil:
 		return contentsDiffer(r.Factors, want.factors)
+	case r.Scheduled != nil:
+		return m.scheduledDifference(r.Scheduled, want.scheduled)
 	case r.Hooks != nil:
 		return listsDiffer(r.Hooks.Hooks, want.hooks.Hooks, fields)
 	case r.Choices != nil:

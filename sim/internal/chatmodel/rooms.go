@@ -95,8 +95,8 @@ func (m *Model) joinIfOpen(v *Conversation, a *Account) {
 	}
 }
 
-// sendToRoom sends to a room or a group. v is nil if there is none.
-func (m *Model) sendToRoom(e *Entry, by *Account, v *Conversation, c chat.Send) chat.Result {
+// refuseInRoom is for a message to a room or a group. v is nil if there is none.
+func (m *Model) refuseInRoom(by *Account, v *Conversation, c chat.Send) chat.Result {
 	switch {
 	case !v.readableBy(by, Now), c.ToUID != 0 && uint64(c.ToUID) != uint64(v.ID):
 		return refusal(chat.NoSuchRoom)
@@ -108,6 +108,14 @@ func (m *Model) sendToRoom(e *Entry, by *Account, v *Conversation, c chat.Send) 
 		return refusal(chat.NoSuchMessage)
 	case v.repliesOnly(by, Now) && c.Placement != chat.InThread:
 		return chat.Result{Code: chat.NotAllowed, Label: "owners-only"}
+	}
+	return chat.Result{}
+}
+
+// sendToRoom sends to a room or a group. v is nil if there is none.
+func (m *Model) sendToRoom(e *Entry, by *Account, v *Conversation, c chat.Send) chat.Result {
+	if r := m.refuseInRoom(by, v, c); r.Code != chat.OK {
+		return r
 	}
 	r := m.post(v, by, chat.Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
 	m.countMentions(v, by, m.want.message, m.quotedAuthor(e, v.Member(by, Now), c))

@@ -244,6 +244,7 @@ func (s *Server) goesOn(f *subscription) {
 	}
 	s.toldActivities(f)
 	s.toldNotifyChanges(f)
+	s.toldItemChanges(f)
 	s.toldErasures(f)
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Reads; pos++ {
 		for _, c := range cmp.Or(s.model.entry(pos), &entry{}).changed {

@@ -35,6 +35,7 @@ func newSettings(founded chat.Settings) settings {
 			"daily-bytes": 64 << 20, "max-rooms": 1000, "max-created": 10_000, "max-joined": 1000, "max-added": 100_000,
 			"max-added-person": 1000, "max-added-room": 500, "max-members": 1000, "max-invites": 200, "max-blocked": 1000,
 			"max-logins": 1000, "cluster-rooms": 100_000, "cluster-memberships": 1_000_000, "max-reactions": 50,
+			"max-scheduled": 1000, "cluster-scheduled": 200_000,
 		},
 	}
 	s.texts = map[string]past[string]{"contact": nil, "team-name": nil}
@@ -231,6 +232,10 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 	case chat.Send:
 		text = c.Body
 	case chat.Edit:
+		text = c.Body
+	case chat.Schedule:
+		text = c.Body
+	case chat.ChangeScheduled:
 		text = c.Body
 	case chat.Subscribe:
 		text = c.Endpoint + c.PublicKey + c.Auth + c.ServerKey + c.Page

@@ -33,5 +33,6 @@ func withDefaults(z chat.Sizes) chat.Sizes {
 		Reports:       cmp.Or(z.Reports, 1000),
 		Warnings:      cmp.Or(z.Warnings, 100),
 		WaitingFiles:  cmp.Or(z.WaitingFiles, 100),
+		LateAfterMs:   cmp.Or(z.LateAfterMs, 60_000),
 	}
 }

@@ -118,6 +118,10 @@ func textOf(cmd chat.Command) string {
 		return c.Body
 	case chat.Edit:
 		return c.Body
+	case chat.Schedule:
+		return c.Body
+	case chat.ChangeScheduled:
+		return c.Body
 	case chat.Post:
 		return c.Body + textOf(c.Carried())
 	case chat.ImportMessage:

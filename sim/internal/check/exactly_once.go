@@ -66,6 +66,9 @@ func (k *Checks) written(s *view.Server, r row.Row) {
 	if msg := k.Ledger.Model.MessageOf(uint64(id >> 16)); msg != nil && k.Ledger.Model.Relayed(msg) { // see the checkers "imports" and "programs"
 		return
 	}
+	if msg := k.Ledger.Model.MessageOf(uint64(id >> 16)); msg != nil && msg.MayRepeat(k.w.Fork()) {
+		return
+	}
 	if first, ok := k.once.messages[body]; ok && first != id {
 		k.fail(ofExactlyOnce, "n%d has %q as message %x; it is message %x already", s.ID, body, id, first)
 	}

@@ -48,6 +48,7 @@ var checkers = [...]func() Checker{
 	porcupineChecker,
 	signInChecker,
 	availabilityChecker,
+	laterChecker,
 }
 
 // Evaluations counts how often each checker has looked: one that never looks is blind.

@@ -14,7 +14,8 @@ import (
 // Marks returns the marks of this package. Features and checkers list further ones themselves.
 func Marks() []plan.Mark {
 	return slices.Concat(accountMarks, clientMarks, conversationMarks, diskMarks, electionMarks, erasureMarks, feedMarks, fileMarks, liveMarks, logMarks,
-		memberMarks, momentMarks, networkMarks, notificationMarks, programMarks, readMarks, roomMarks, sessionMarks, snapshotMarks, SignInMarks())
+		memberMarks, momentMarks, networkMarks, notificationMarks, programMarks, readMarks, roomMarks, sessionMarks, snapshotMarks, SignInMarks(),
+		laterMarks)
 }
 
 // IsRare says that a sweep of ten thousand seeds may miss a mark.

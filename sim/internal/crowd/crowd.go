@@ -35,6 +35,10 @@ type Cluster interface {
 	CatchUp(erase func())
 	// Leap moves cluster time on.
 	Leap(time.Duration)
+	// Date is what the wall clock of a server shows.
+	Date() int64
+	// AwaitDate lets time pass until a date, and demands that all scheduled items which are due then are dealt with.
+	AwaitDate(int64)
 	// SubscriptionAt makes a valid subscription whose endpoint has a path.
 	SubscriptionAt(path string) chat.Subscribe
 	// Recalls says that people show old values again.
@@ -82,6 +86,7 @@ type crowd struct {
 type Interests struct {
 	Conversation bool // core/chat/rules/conversations.md
 	Erasure      bool // core/chat/rules/erasure.md
+	Later        bool // core/chat/rules/later.md
 	All          bool // also the features of furtherMoves
 }
 
@@ -106,6 +111,8 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 		case c.all && model.Level() >= chat.Teams && !c.oneIn(4):
 			pick(c, c.furtherMoves()...)(c.somebody())
 			c.mingle(4)
+		case in.Later && c.oneIn(4):
+			c.useLater(c.somebody())
 		case c.erases() && c.oneIn(3):
 			c.tellErasureStory()
 		case c.converses() && c.oneIn(2):
@@ -137,6 +144,7 @@ func (c *crowd) furtherMoves() []func(name string) {
 		c.signInOften, c.addGuest,
 		c.changeSubscription, c.chooseNotifications, c.answerAlert,
 		c.useOptions, c.useOptions,
+		c.useLater, c.useLater, c.useLater,
 		c.useHook, c.useBot, c.depart, c.cleanUpReaders,
 		c.importAccounts, c.importConversation, c.importConversation, c.ageImports, c.restoreRoom,
 	}

@@ -52,6 +52,8 @@ func Command(c chat.Command) string {
 	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport,
 		chat.UpdateImport, chat.NoteImport, chat.AdjustImport, chat.RematchImport, chat.FinishRestore:
 		return importCommand(c)
+	case chat.Schedule, chat.ChangeScheduled, chat.ManageScheduled, chat.Fire, chat.TellWriter:
+		return laterCommand(c)
 	case chat.SetProfile:
 		return fmt.Sprintf("set %s of the profile, from %.30q", Value(c.Parts), []string{c.DisplayName, c.Title, c.Status})
 	case chat.ChangeRoom, chat.Edit, chat.Unsend, chat.MarkRead, chat.CleanRooms, chat.LeaveRooms:
@@ -349,6 +351,8 @@ func Query(q replica.Query) string {
 		return fmt.Sprintf("preview an erasure of %q", q.Name)
 	case replica.PreviewForOperator:
 		return "an operator: " + Query(q.PreviewErasure)
+	case replica.ListScheduled:
+		return "list its scheduled messages and reminders"
 	case replica.ListChoices:
 		return "list its choices"
 	case replica.ListReports:

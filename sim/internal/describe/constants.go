@@ -33,6 +33,14 @@ func constantNames(t reflect.Type) []string {
 	case reflect.TypeFor[chat.BotOption]():
 		return []string{chat.BotRepeatWindow: "repeat window", chat.BotBacklog: "backlog", chat.BotEditEvents: "edit events",
 			chat.BotLegacyAPI: "legacy API", chat.BotEvents: "events", chat.BotRetryForever: "retry forever"}
+	case reflect.TypeFor[chat.ScheduledKind]():
+		return []string{chat.ScheduledMessage: "message", chat.Reminder: "reminder", chat.StatusEnd: "status end"}
+	case reflect.TypeFor[chat.ScheduledState]():
+		return []string{chat.Pending: "pending", chat.Failed: "failed", chat.Held: "held", chat.Reminded: "reminded", chat.SentLate: "sent late"}
+	case reflect.TypeFor[chat.ScheduledOp]():
+		return []string{chat.CancelScheduled: "cancel", chat.SendScheduledNow: "send now", chat.PutOffReminder: "put off", chat.ReminderDone: "done"}
+	case reflect.TypeFor[chat.ScheduledParts]():
+		return combinations("text", "time")
 	case reflect.TypeFor[chat.Reach]():
 		return []string{chat.ReachesNamed: "named", chat.ReachesOnline: "online", chat.ReachesEveryone: "everyone"}
 	case reflect.TypeFor[chat.NotifyLevel]():

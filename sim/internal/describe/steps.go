@@ -251,6 +251,8 @@ func Remark(m *replica.PeerMessage) string {
 		return " (they are compacted away)"
 	case m.Files != nil && len(m.Files.Lacks)+len(m.Files.Holds)+len(m.Files.Put) > 0:
 		return fmt.Sprintf(" (lacks %d, holds new %d, has put %d)", m.Files.Lacks, m.Files.Holds, m.Files.Put)
+	case m.Clock != nil:
+		return either(m.Clock.Answer, " (its wall clock shows "+date(m.Clock.Date)+")", " (asks for the wall clock)")
 	case m.Raft != nil && m.Raft.Kind == raft.Vote && m.Raft.Transfer:
 		return " (was told to stand)"
 	}

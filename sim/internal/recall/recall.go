@@ -74,7 +74,8 @@ const text = "text"
 // kindOf returns a name that all fields share whose values fit each other. It is empty for a field that names nothing.
 func kindOf(in reflect.Type, f reflect.StructField) string {
 	switch reflect.Zero(f.Type).Interface().(type) {
-	case chat.InviteHash, chat.DeviceID, chat.UID, chat.ConversationID, chat.Where, chat.FileID, chat.FileIDs, chat.Approval:
+	case chat.InviteHash, chat.DeviceID, chat.UID, chat.ConversationID, chat.Where, chat.FileID, chat.FileIDs, chat.Approval,
+		chat.ScheduledID:
 		return f.Type.Name()
 	}
 	switch f.Name {

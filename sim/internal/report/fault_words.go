@@ -39,6 +39,7 @@ var faultFamilies = []faultFamily{
 		"kill-winners":    "Whoever wins an election crashes soon after.",
 		"rolling":         "The servers restart, one after the other.",
 		"power-cut":       "All servers lose power. Only what their disks have synced is left.",
+		"long-outage":     "All servers lose power for hours or days.",
 		"pause":           "@ is paused. It wakes to all that has arrived meanwhile.",
 		"pause-leader":    "The leader, @, is paused, and wakes believing that it still leads.",
 		"pause-when":      "@ is paused in the middle of its work.",

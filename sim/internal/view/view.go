@@ -18,6 +18,7 @@ type World interface {
 	Clients() int  // how many there are, with the probes of the liveness phases
 	Healed() bool  // the faults of the plan are over
 	Epoch() uint64 // of the cluster: a restore raises it
+	Fork() uint64  // the last entry that the cluster has from a backup; 0: it was not restored
 
 	Servers() []*Server // by id, from 1 on; also spares that have not joined, and removed servers
 	Members() []*Server // those of the committed configuration
@@ -44,6 +45,7 @@ type World interface {
 	Config(*Server) replica.Config              // what its replica runs with
 	FirstDisk() *disk.Disk                      // a new copy of what the founders began with in this epoch
 	LocalTime(*Server) time.Duration            // on its monotonic clock
+	Date(*Server) int64                         // on its wall clock, in Unix milliseconds
 	Password(s *Server, c *replica.Call) string // that came with a call
 }
 

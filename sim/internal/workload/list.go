@@ -57,6 +57,8 @@ func Features() []world.Feature {
 		world.ErasureFaults(),
 		importsFeature(),
 		programsFeature(),
+		laterFeature(),
+		world.LaterFaults(),
 		world.Successors(),
 		world.Collisions(),
 		jobsFeature(),

@@ -36,5 +36,7 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 		OwnReports: limit(2), Reports: limit(3), Warnings: limit(1), WaitingFiles: limit(4),
 	}
 	z.KeptMentions = z.KeptNumbers * (1 + r.UpTo(2))
+	z.LateAfterMs = pick(r, 0, 150, 600)
+	z.FiredAtOnce = tiny(3)
 	return z
 }

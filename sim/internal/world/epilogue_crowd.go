@@ -31,7 +31,8 @@ type crowdCluster struct {
 func (w *World) RunCrowd(commands int) {
 	w.withCrowd("a crowd tries the rules of the chat", func() {
 		crowd.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands,
-			crowd.Interests{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(), All: w.Plan.AllRules})
+			crowd.Interests{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(), All: w.Plan.AllRules,
+				Later: HasLater(&w.Plan)})
 		if w.Plan.HasErasure() && w.failure == nil { // a server with rows from a snapshot deletes no files until enough others confirm these
 			for _, s := range w.standing() {
 				s.start()

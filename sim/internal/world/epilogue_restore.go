@@ -78,6 +78,7 @@ func (w *World) restore() {
 	w.confirmBucket()
 	w.confirmNotifications()
 	w.confirmProvider()
+	w.outliveRestore()
 }
 
 // restoredDisk is that of a founder.
@@ -98,7 +99,7 @@ func (c *Client) comeBack(r *plan.Roll, away time.Duration) {
 	c.script = slices.Clip(c.script[:c.item])
 	for _, op := range plan.DrawOps(r, c.Number, 1+opsAfterRestore/len(c.World.Clients), len(c.World.Clients)) {
 		op.ID |= 1<<31 | c.returns<<28
-		c.script = append(c.script, c.World.withNotifications(c.World.withFiles(op)))
+		c.script = append(c.script, c.World.withLater(c.World.withNotifications(c.World.withFiles(op))))
 	}
 	first := plan.Op{ID: 1<<30 | c.returns<<28}
 	c.returns++

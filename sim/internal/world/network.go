@@ -256,6 +256,8 @@ func copyMessage(msg *replica.PeerMessage) *replica.PeerMessage {
 		c.Operator = &o
 	case msg.Typist != nil:
 		c.Typist = new(*msg.Typist)
+	case msg.Clock != nil:
+		c.Clock = new(*msg.Clock)
 	case msg.Files != nil:
 		r := *msg.Files
 		r.Lacks, r.Holds, r.Put = slices.Clone(r.Lacks), slices.Clone(r.Holds), slices.Clone(r.Put)

@@ -181,13 +181,7 @@ func (s *Server) notifications(out *replica.Output) {
 	}
 	if q := out.Clock; q != nil {
 		s.later(s.shellDelay(), "clock-read", func() {
-			read := replica.ClockRead{Date: s.date()}
-			for _, zone := range q.Zones {
-				if minutes, known := chatmodel.ZoneOffset(zone); known {
-					read.Offsets = append(read.Offsets, replica.ZoneOffset{Zone: zone, Minutes: minutes})
-				}
-			}
-			s.take(read)
+			s.take(replica.ClockRead{Date: s.date(), Offsets: s.zoneOffsets(q)})
 		})
 	}
 }
@@ -245,7 +239,7 @@ func (w *World) Subscription(host, path string) chat.Subscribe {
 
 // Date is what a wall clock shows that no fault has touched, in Unix milliseconds.
 func (w *World) Date() int64 {
-	return timing.WallClockStart + w.now.Milliseconds() + int64(bit(w.push.on))*notifyDateShift.Milliseconds()
+	return timing.WallClockStart + w.now.Milliseconds() + int64(bit(w.push.on))*notifyDateShift.Milliseconds() + w.skippedMs
 }
 
 // withNotifications turns a third of the operations of an epilogue into those with notifications, in a world that has them.

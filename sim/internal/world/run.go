@@ -131,6 +131,7 @@ func (w *World) recover() {
 	}
 	w.settleImports()
 	w.settleSignIns()
+	w.settleItems()
 	if !w.runUntil(60*time.Second, func() bool { return w.behind() == "" }) {
 		w.fail("liveness", "a minute after the last command: %s", w.behind())
 		return

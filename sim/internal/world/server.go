@@ -161,7 +161,7 @@ func (w *World) config(s *Server) replica.Config {
 			Joined: s.Joined != nil, Prefer: w.Plan.Prefer && !s.Older,
 		},
 		Self: s.Self, Moved: s.Moved && s.Joined == nil,
-		Epoch: w.epoch, KeepEntries: w.Plan.Knobs.KeepEntries, EffectDelay: time.Duration(w.Plan.Knobs.Effects),
+		Epoch: w.epoch, Fork: w.fork(), KeepEntries: w.Plan.Knobs.KeepEntries, EffectDelay: time.Duration(w.Plan.Knobs.Effects),
 		Chunk: w.Plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
 		DigestEvery: w.Plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(), CutWithRows: w.Plan.Knobs.CutWithRows && !s.Older,
 		OpenCalls: openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
@@ -253,6 +253,7 @@ func (s *Server) step(in replica.Input) {
 	if w.noMachineFor(s, in) {
 		return
 	}
+	s.flagUnknownZones(in)
 	s.Out.Reset()
 	s.steps++
 	applied := s.Status.Applied

@@ -98,6 +98,9 @@ func (t *trace) message(p *replica.PeerMessage) {
 	if y := p.Typist; y != nil {
 		t.add(uint64(y.Conversation), y.Root, uint64(y.UID))
 	}
+	if c := p.Clock; c != nil {
+		t.add(c.Round, uint64(c.Date), bit(c.Answer))
+	}
 	if r := p.Files; r != nil {
 		t.add(r.Boot, r.Seq, uint64(r.Applied), uint64(len(r.Lacks)), uint64(len(r.Holds)), uint64(len(r.Put)))
 	}

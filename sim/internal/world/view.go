@@ -35,7 +35,9 @@ func (o observed) WrongRows() []row.Row                   { return o.w.astray }
 func (o observed) Config(s *view.Server) replica.Config   { return o.w.config(o.server(s)) }
 func (o observed) LocalTime(s *view.Server) time.Duration { return o.server(s).clock.local(o.w.now) }
 
-func (o observed) Leapt() time.Duration { return o.w.leapt }
+func (o observed) Leapt() time.Duration      { return o.w.leapt }
+func (o observed) Fork() uint64              { return o.w.fork() }
+func (o observed) Date(s *view.Server) int64 { return o.server(s).date() }
 
 func (o observed) Exports(s *view.Server) (list []*replica.Held) {
 	spools := o.server(s).spools

@@ -10,6 +10,7 @@
 //	sign_in.go                    proofs and refreshes in shells, outages of the company's provider, and the deadline of removals
 //	uneven*.go                    outages of those three services that hit only some, and end for each at another time
 //	erasure.go                    purges, what goes wrong with them, and the deadline of erasure
+//	later*.go                     time zones, what goes wrong while scheduled items wait, and their deadlines
 //	imports.go, posts.go          an importer that is killed and begins again, and the senders of webhooks and bots
 //	clocks.go, dice.go            time and random values; identifiers.go has the pool that callers share
 //	faults*.go                    what each fault does; damage_atlas.go keeps damage within what is survived
@@ -127,6 +128,7 @@ type World struct {
 	backup      *replica.Held // the last one; nil: none
 	aged        time.Duration // by DaysPass
 	leapt       time.Duration // all leaps of clocks together
+	skippedMs   int64         // by which long outages have moved all wall clocks on
 	calls       uint64        // made by server.ask
 	greedyUntil time.Duration // so long greedy connections may have reads waiting
 

@@ -1,0 +1,131 @@
+package chatmodel
+
+import (
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// The time zones of simulated servers, and when a repeating reminder is due in them. Dates are Unix milliseconds.
+
+const (
+	minuteMs = 60_000
+	hourMs   = 60 * minuteMs
+	dayMs    = 24 * hourMs
+)
+
+// newZone is a zone that only the servers with odd ids know, as if the others had an older database.
+const newZone = "Sim/New"
+
+// A changingZone goes back and forth between two offsets, so often that every world is near a change.
+type changingZone struct {
+	name           string
+	winter, summer int64 // east of UTC
+	at             int64 // the time of day at which the offset changes, in winter time
+	days           int64 // between two changes
+}
+
+func changingZones() []changingZone {
+	return []changingZone{
+		{"Sim/Berlin", hourMs, 2 * hourMs, 2 * hourMs, 3},
+		{"Sim/Lord_Howe", 10*hourMs + 30*minuteMs, 11 * hourMs, 2 * hourMs, 3},
+		{"Sim/Havana", -5 * hourMs, -4 * hourMs, 0, 4},
+		{"Sim/Apia", -10 * hourMs, 14 * hourMs, 0, 9}, // it skips a whole day, and has another twice
+		{newZone, 0, hourMs, 2 * hourMs, 5},
+	}
+}
+
+// KnowsZone says that the server with an id knows a zone.
+func KnowsZone(server uint64, zone string) bool {
+	return ZoneSpans(zone, 0, 0) != nil && (zone != newZone || server%2 == 1)
+}
+
+// ZoneSpans gives the offsets of a zone from one date to another, or nil if no server knows it.
+func ZoneSpans(zone string, from, to int64) (spans []replica.ZoneSpan) {
+	if minutes, fixed := ZoneOffset(zone); fixed {
+		return []replica.ZoneSpan{{From: from, Seconds: 60 * minutes}}
+	}
+	i := slices.IndexFunc(changingZones(), func(z changingZone) bool { return z.name == zone })
+	if i < 0 {
+		return nil
+	}
+	z := changingZones()[i]
+	firstChange := z.at - z.winter
+	season := z.days * dayMs
+	for n := (from - firstChange) / season; spans == nil || firstChange+n*season <= to; n++ {
+		offset := z.winter + n%2*(z.summer-z.winter)
+		spans = append(spans, replica.ZoneSpan{From: firstChange + n*season, Seconds: int(offset / 1000)})
+	}
+	return spans
+}
+
+// Occurrence is one of the times of a repeating reminder.
+type Occurrence struct {
+	Date    int64
+	Skipped bool // the zone's clocks never show that time on that day
+	Doubled bool // they show it twice
+}
+
+// NextOccurrence gives the first one after a date. On each chosen day, it is the first moment at which the zone's clocks show
+// that time or a later one. That one rule covers a skipped and a doubled hour. The zone must be known.
+func NextOccurrence(r chat.Repeat, after int64) Occurrence {
+	for day := after/dayMs - 2; ; day++ {
+		if o := firstShowing(r.Zone, day*dayMs+int64(r.Minute)*minuteMs); isChosenDay(r, day) && o.Date > after {
+			return o
+		}
+	}
+}
+
+// firstShowing finds when the clocks of a zone first reach a local time.
+func firstShowing(zone string, local int64) (o Occurrence) {
+	spans := ZoneSpans(zone, local-2*dayMs, local+2*dayMs)
+	for i, span := range spans {
+		date := local - 1000*int64(span.Seconds)
+		switch {
+		case i+1 < len(spans) && date >= spans[i+1].From:
+		case o.Date == 0:
+			o.Date = max(date, span.From)
+			o.Skipped = date < span.From
+		case date >= span.From:
+			o.Doubled = true
+		}
+	}
+	return o
+}
+
+// isChosenDay takes the number of a day since 1 January 1970, which was a Thursday.
+func isChosenDay(r chat.Repeat, day int64) bool {
+	if r.MonthDay == 0 {
+		return r.Days&(1<<((day+4)%7)) != 0
+	}
+	for month := 0; ; month++ {
+		length := [...]int64{31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31}[month%12]
+		if year := 1970 + month/12; month%12 == 1 && year%4 == 0 { // no world reaches 2100
+			length++
+		}
+		if day < length {
+			return day+1 == min(int64(r.MonthDay), length)
+		}
+		day -= length
+	}
+}
+
+// DrawRepeat makes a valid Repeat from random numbers below n. It mostly has a time of day that its zone skips or doubles.
+func DrawRepeat(upTo func(n int) int) chat.Repeat {
+	zones := changingZones()
+	z := zones[upTo(len(zones))]
+	r := chat.Repeat{Zone: z.name, Minute: int(z.at/minuteMs) + []int{0, 15, 15, 30, 60, 9 * 60, 21*60 + 59}[upTo(7)]}
+	switch upTo(8) {
+	case 0:
+		r.MonthDay = []int{1, 29, 30, 31}[upTo(4)]
+	case 1:
+		r.Days = chat.Weekdays(1 + upTo(127))
+	case 2:
+		r.Days = chat.WorkDays
+		r.Zone = []string{z.name, "Asia/Kathmandu"}[upTo(2)]
+	default:
+		r.Days = chat.EveryDay
+	}
+	return r
+}

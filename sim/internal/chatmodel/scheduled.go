@@ -1,0 +1,401 @@
+package chatmodel
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// What writers do with scheduled messages, reminders and the ends of statuses, by core/chat/rules/later.md. All three are items.
+// scheduled_delivery.go has what happens when one is due, and scheduled_answers.go what its writer sees.
+
+// Item is a scheduled message, a reminder or the end of a status, also after it has gone.
+type Item struct {
+	ID     chat.ScheduledID
+	Kind   chat.ScheduledKind
+	Writer *Account
+
+	// It goes to one of these. One's own reminder and a status have none.
+	Room    *Conversation // or a group
+	Partner *Account
+	people  []*Account // of a group that did not exist when it was scheduled
+
+	span
+	to        string // the target's name at that time
+	replyTo   uint64
+	placement chat.Placement
+	about     *Conversation
+	aboutSeq  uint64
+	created   int64
+	terms     past[Terms]
+	untold    news     // what its writer is yet to be told
+	sentTexts []string // that have become messages
+}
+
+// Terms are the parts of an item that change.
+type Terms struct {
+	State   chat.ScheduledState
+	Due     int64
+	Repeat  chat.Repeat
+	Body    string
+	Files   chat.FileIDs
+	Version uint64 // the entry of its writer's last change
+
+	cause   chat.Code
+	label   string
+	lastDue int64
+	sentIn  chat.ConversationID
+	sentSeq uint64
+}
+
+// schedule is the cluster's part of scheduled items.
+type schedule struct {
+	items []*Item // by id
+
+	confirmedAt    uint64 // the entry of the last restore's confirmation …
+	confirmedDate  int64  // … its date …
+	confirmedEpoch uint64 // … and the epoch that it names
+}
+
+const (
+	longestReminder = 4000
+	furthestAhead   = 366 * dayMs
+	bytesPerItem    = 4096 // that an account's texts may have on average, at its limit
+	reminderPrefix  = "Reminder: "
+)
+
+// Items lists those that exist, by id.
+func (m *Model) Items() []*Item { return filter(m.later.items, (*Item).exists) }
+
+// EverItems lists all that ever were, by id.
+func (m *Model) EverItems() []*Item { return m.later.items }
+
+// Item finds one that is or was, or gives nil.
+func (m *Model) Item(id chat.ScheduledID) *Item {
+	return first(m.later.items, func(it *Item) bool { return it.ID == id })
+}
+
+func (m *Model) itemsOf(a *Account, pos uint64) []*Item {
+	return filter(m.later.items, func(it *Item) bool { return it.Writer == a && it.has(pos) })
+}
+
+// At gives the item's terms at a position.
+func (it *Item) At(pos uint64) Terms { return it.terms.at(pos) }
+
+// IsOwnReminder says that the item reminds only its writer.
+func (it *Item) IsOwnReminder() bool { return it.Kind == chat.Reminder && it.to == "" }
+
+func (it *Item) exists() bool { return it != nil && it.until == 0 }
+
+// Repeats says that the item has more than one time.
+func (t Terms) Repeats() bool { return t.Repeat != chat.Repeat{} }
+
+// isOver says that a single own reminder has been sent, and waits to be put off or marked done.
+func (t Terms) isOver() bool { return t.State == chat.Reminded && t.Due == 0 }
+
+func (m *Model) setTerms(it *Item, t Terms) {
+	it.terms.set(m.at.Index, t)
+	m.want.itemsChanged = it.Writer
+}
+
+// endItem also removes the files that no message has got.
+func (m *Model) endItem(it *Item) {
+	it.until = m.at.Index
+	m.want.itemsChanged = it.Writer
+	m.removeFiles(func(f *File) bool { return f.item == it && f.Message == nil })
+}
+
+// endItemsOf follows the deletion of an account.
+func (m *Model) endItemsOf(a *Account) {
+	for _, it := range m.itemsOf(a, Now) {
+		m.observer.Met(coverage.ItemErased)
+		it.until = m.at.Index
+		m.want.itemsChanged = a
+	}
+}
+
+// statusEnd finds the end of an account's status, or gives nil.
+func (m *Model) statusEnd(a *Account) *Item {
+	return first(m.itemsOf(a, Now), func(it *Item) bool { return it.Kind == chat.StatusEnd })
+}
+
+// dropStatusEnd follows a new status.
+func (m *Model) dropStatusEnd(a *Account) {
+	if it := m.statusEnd(a); it != nil {
+		m.endItem(it)
+	}
+}
+
+// laterCommand runs a command about scheduled items. by is nil for the leader.
+func (m *Model) laterCommand(e *Entry, by *Account, cmd chat.Command, got *chat.Outcome) chat.Result {
+	m.want.checker = ofLater
+	switch c := cmd.(type) {
+	case chat.Schedule:
+		return m.scheduleItem(e, by, c)
+	case chat.ChangeScheduled:
+		return m.changeItem(e, by, c)
+	case chat.ManageScheduled:
+		return m.manageItem(e, by, c, got)
+	case chat.Fire:
+		return m.fire(e, c, got)
+	case chat.TellWriter:
+		m.tellWriter(m.Account(c.Account), got)
+	}
+	return chat.Result{}
+}
+
+// fitsKind says that a command has only the fields that its kind takes.
+func fitsKind(c chat.Schedule) bool {
+	hasTarget := c.To != "" || c.ToUID != 0
+	isAbout := c.About != chat.Where{}
+	isPlain := c.ReplyTo == 0 && c.Placement == chat.InConversation && c.Files == ""
+	if isAbout != (c.AboutSeq != 0) || c.Placement > chat.InBoth {
+		return false
+	}
+	switch c.Kind {
+	case chat.ScheduledMessage:
+		return !isAbout
+	case chat.Reminder:
+		return isPlain && (!hasTarget || (c.To != "" && !isAbout))
+	}
+	return c.Kind == chat.StatusEnd && isPlain && !hasTarget && !isAbout
+}
+
+func isRepeat(r chat.Repeat) bool {
+	isZoneName := r.Zone != "" && len(r.Zone) <= 64 && !strings.ContainsFunc(r.Zone, func(c rune) bool { return c < ' ' || c > '~' })
+	byWeek := r.Days >= 1 && r.Days <= 127 && r.MonthDay == 0
+	byMonth := r.Days == 0 && r.MonthDay >= 1 && r.MonthDay <= 31
+	return isZoneName && r.Minute >= 0 && r.Minute < minutesOfDay && (byWeek || byMonth)
+}
+
+// refuseTime takes the leader's word only for the zone that some servers lack.
+func (m *Model) refuseTime(e *Entry, kind chat.ScheduledKind, due int64, r chat.Repeat) chat.Result {
+	repeats := r != chat.Repeat{}
+	isUnknown := ZoneSpans(r.Zone, 0, 0) == nil || (r.Zone == newZone && e.Evidence.UnknownZone)
+	label := cmp.Or(when(repeats && (kind != chat.Reminder || !isRepeat(r)), "repeat"), when(repeats && isUnknown, "zone"),
+		when(due <= m.at.Date, "past"), when(due > m.at.Date+furthestAhead, "max-ahead=366d"))
+	return when(label != "", chat.Result{Code: chat.BadTime, Label: label, Date: m.at.Date})
+}
+
+// refuseItemText is for the text of a message or a reminder.
+func (m *Model) refuseItemText(it *Item, body string) chat.Result {
+	switch {
+	case it.Kind == chat.ScheduledMessage || (body == "" && it.about == nil):
+		return refusal(m.refuseBody(body))
+	case !it.IsOwnReminder():
+		return refusal(m.refuseBody(reminderPrefix + body))
+	case isText(body) && len(body) > longestReminder && len(body) <= m.settings.maxBody:
+		return chat.Result{Code: chat.TooLarge, Label: "reminder=4000"}
+	}
+	return refusal(when(body != "", m.refuseBody(body)))
+}
+
+// refuseMore refuses one more item of an account, with a text of a length.
+func (m *Model) refuseMore(a *Account, length int) chat.Result {
+	exceeds := func(limit string, have []*Item) chat.Result {
+		return when(m.settings.reached(limit, len(have)), m.settings.refusalBy(limit, chat.TooManyScheduled))
+	}
+	return cmp.Or(exceeds("max-scheduled", m.itemsOf(a, Now)), exceeds("cluster-scheduled", m.Items()), m.refuseBytes(a, length))
+}
+
+// refuseBytes refuses so many more bytes in an account's items.
+func (m *Model) refuseBytes(a *Account, more int) chat.Result {
+	most := bytesPerItem * m.settings.limits["max-scheduled"]
+	for _, it := range m.itemsOf(a, Now) {
+		more += len(it.At(Now).Body)
+	}
+	return when(more > most, chat.Result{Code: chat.TooManyScheduled, Label: unlessZero("scheduled-bytes=%d", most)})
+}
+
+func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result {
+	if !fitsKind(c) {
+		return refusal(chat.BadSchedule)
+	}
+	if r := m.refuseTime(e, c.Kind, c.Due, c.Repeat); r.Code != chat.OK {
+		return r
+	}
+	it := &Item{ID: chat.ScheduledID(m.at.Index), Kind: c.Kind, Writer: by, span: span{since: m.at.Index}, created: m.at.Date,
+		replyTo: c.ReplyTo, placement: c.Placement}
+	r := m.bindItem(e, it, c)
+	if replaces := c.Kind == chat.StatusEnd && m.statusEnd(by) != nil; r.Code == chat.OK && !replaces {
+		r = m.refuseMore(by, len(c.Body))
+	}
+	if r.Code != chat.OK {
+		return r
+	}
+	if c.Kind == chat.StatusEnd {
+		m.setProfile(by, chat.SetProfile{Parts: chat.ProfileStatus, Status: c.Body})
+	}
+	m.observer.Met(coverage.ItemScheduled)
+	m.metIf(by.IsProgram(), coverage.ItemScheduledByBot)
+	m.later.items = append(m.later.items, it)
+	m.holdFiles(it, c.Files)
+	m.setTerms(it, Terms{State: chat.Pending, Due: c.Due, Repeat: c.Repeat, Body: c.Body, Files: c.Files, Version: m.at.Index})
+	return chat.Result{Seq: uint64(it.ID), Date: c.Due}
+}
+
+// bindItem finds what a new item names, or refuses it.
+func (m *Model) bindItem(e *Entry, it *Item, c chat.Schedule) chat.Result {
+	switch {
+	case c.Kind == chat.StatusEnd:
+		return cmp.Or(refusal(when(c.Body == "", chat.Empty)), refuseLine("status", c.Body, 140))
+	case c.Kind == chat.ScheduledMessage || c.To != "":
+		return m.bindTarget(e, it, it.asSend(chat.Send{To: c.To, ToUID: c.ToUID}, c.Body, c.Files))
+	case c.AboutSeq != 0:
+		v, code := m.Find(it.Writer, c.About, Now)
+		if code != chat.OK {
+			return refusal(code)
+		}
+		it.about = v
+		it.aboutSeq = c.AboutSeq
+		if it.aboutName(Now) == "" {
+			return refusal(chat.NoSuchMessage)
+		}
+	}
+	return m.refuseItemText(it, c.Body)
+}
+
+// asSend adds the item's content to a Send that names its target.
+func (it *Item) asSend(c chat.Send, body string, files chat.FileIDs) chat.Send {
+	c.Body = when(it.Kind == chat.Reminder && body != "", reminderPrefix) + body
+	c.ReplyTo = it.replyTo
+	c.Placement = it.placement
+	c.Files = files
+	return c
+}
+
+// bindTarget refuses what a Send would be refused now, but for a full queue.
+func (m *Model) bindTarget(e *Entry, it *Item, c chat.Send) chat.Result {
+	by := it.Writer
+	if _, code := m.filesOf(by, c, nil); code != chat.OK {
+		return refusal(code)
+	}
+	if c.Placement != chat.InConversation {
+		if _, r := m.root(e, by, chat.Where{Name: c.To}, c.ReplyTo); r.Code != chat.OK {
+			return r
+		}
+	}
+	switch {
+	case isRoomName(c.To):
+		it.Room = m.room(chat.Where{Name: c.To}, Now)
+	case !isGroupName(c.To):
+		it.Partner = m.seen(by, c.To, Now)
+		it.to = cmp.Or(it.Partner, &Account{}).Name
+		return m.refuseDirect(by, it.Partner, c)
+	default:
+		people, v, code := m.group(by, c.To, Now)
+		if code != chat.OK {
+			return refusal(code)
+		}
+		if it.Room = v; v == nil {
+			it.people = people
+			it.to = groupName(people)
+			return m.refuseGroup(by, people, c)
+		}
+	}
+	it.to = cmp.Or(it.Room, &Conversation{}).Name
+	return m.refuseInRoom(by, it.Room, c)
+}
+
+// holdFiles gives an item these files, and removes its others.
+func (m *Model) holdFiles(it *Item, files chat.FileIDs) {
+	m.removeFiles(func(f *File) bool { return f.item == it && !slices.Contains(files.List(), f.file.ID) })
+	for _, id := range files.List() {
+		if f := m.File(id); f.item == nil {
+			f.item = it
+			f.named = m.at.Index
+			m.touchFile(f)
+		}
+	}
+}
+
+// ownItem finds an item on which its writer can still act, or gives nil.
+func (m *Model) ownItem(by *Account, id chat.ScheduledID) *Item {
+	it := m.Item(id)
+	if it == nil || it.Writer != by {
+		return nil
+	}
+	isGone := !it.exists() || it.At(Now).State == chat.SentLate
+	m.metIf(isGone && it.sentTexts != nil, coverage.ItemGone)
+	return when(!isGone, it)
+}
+
+func (m *Model) changeItem(e *Entry, by *Account, c chat.ChangeScheduled) (r chat.Result) {
+	it := m.ownItem(by, c.ID)
+	if it == nil || it.At(Now).isOver() {
+		return refusal(chat.Gone)
+	}
+	t := it.At(Now)
+	newText := c.Parts&chat.ScheduledText != 0
+	if c.Parts == 0 || c.Parts > 3 || (newText && it.Kind == chat.StatusEnd) || (c.Files != "" && it.Kind != chat.ScheduledMessage) {
+		return refusal(chat.BadSchedule)
+	}
+	if c.Parts&chat.ScheduledTime != 0 {
+		r = m.refuseTime(e, it.Kind, c.Due, c.Repeat)
+		t = t.pendingAt(c.Due)
+		t.Repeat = c.Repeat
+	}
+	if newText {
+		_, code := m.filesOf(by, chat.Send{Body: c.Body, Files: c.Files}, it)
+		grown := len(c.Body) - len(t.Body)
+		r = cmp.Or(r, refusal(code), m.refuseItemText(it, c.Body), when(grown > 0, m.refuseBytes(by, grown)))
+		t.Body = c.Body
+		t.Files = c.Files
+	}
+	if r.Code != chat.OK {
+		return r
+	}
+	m.observer.Met(coverage.ItemChanged)
+	m.holdFiles(it, t.Files)
+	return m.reschedule(it, t)
+}
+
+func (t Terms) pendingAt(due int64) Terms {
+	t.State = chat.Pending
+	t.Due = due
+	t.cause = chat.OK
+	t.label = ""
+	return t
+}
+
+// reschedule gives an item the terms that its writer has chosen. An entry that the leader has made for the old ones then does nothing.
+func (m *Model) reschedule(it *Item, t Terms) chat.Result {
+	t.Version = m.at.Index
+	it.untold = ""
+	m.setTerms(it, t)
+	return chat.Result{Seq: uint64(it.ID), Date: t.Due}
+}
+
+func (m *Model) manageItem(e *Entry, by *Account, c chat.ManageScheduled, got *chat.Outcome) chat.Result {
+	it := m.ownItem(by, c.ID)
+	if it == nil {
+		return refusal(chat.Gone)
+	}
+	switch t := it.At(Now); {
+	case t.isOver() && (c.Op == chat.CancelScheduled || c.Op == chat.SendScheduledNow):
+		return refusal(chat.Gone)
+	case c.Op == chat.CancelScheduled:
+		m.observer.Met(coverage.ItemCancelled)
+		m.endItem(it)
+	case c.Op == chat.SendScheduledNow && it.Kind != chat.StatusEnd:
+		return m.sendNow(e, it, got)
+	case c.Op == chat.PutOffReminder && it.IsOwnReminder():
+		if r := m.refuseTime(e, it.Kind, c.Due, chat.Repeat{}); r.Code != chat.OK {
+			return r
+		}
+		m.observer.Met(coverage.ReminderPutOff)
+		return m.reschedule(it, t.pendingAt(c.Due))
+	case c.Op != chat.ReminderDone || (!it.IsOwnReminder() && !t.Repeats()):
+		return refusal(chat.BadSchedule)
+	case t.Due == 0 || !t.Repeats():
+		m.observer.Met(coverage.ReminderDone)
+		m.endItem(it)
+	default:
+		it.untold = ""
+		m.setTerms(it, t.pendingAt(t.Due))
+	}
+	return chat.Result{Seq: uint64(it.ID)}
+}

@@ -1,0 +1,116 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+)
+
+// What a writer sees of scheduled items, and which of their texts must be gone. Nobody else sees anything of them.
+
+// listScheduled leaves out the limit on a page's bytes, which no world reaches.
+func (m *Model) listScheduled(a *Account, q replica.ListScheduled, pos uint64) *replica.ScheduledList {
+	items, more := pageOf(filter(m.itemsOf(a, pos), func(it *Item) bool { return it.ID > q.After }), q.Limit, 100, 500)
+	list := &replica.ScheduledList{More: more}
+	for _, it := range items {
+		list.List = append(list.List, m.shownItem(it, pos))
+	}
+	return list
+}
+
+func (m *Model) shownItem(it *Item, pos uint64) chat.Scheduled {
+	t := it.At(pos)
+	s := chat.Scheduled{ID: it.ID, Kind: it.Kind, State: t.State, Due: t.Due, Repeat: t.Repeat, Created: it.created, To: it.to,
+		ToUID: it.Partner.uid(), Body: t.Body, ReplyTo: it.replyTo, Placement: it.placement, Cause: t.cause, Label: t.label,
+		LastDue: t.lastDue, SentIn: t.sentIn, SentSeq: t.sentSeq}
+	if v := it.Room; v != nil {
+		s.To = cmp.Or(when(v.readableBy(it.Writer, pos), v.name.at(pos)), it.to)
+		s.ToUID = chat.UID(v.ID)
+	}
+	if it.about != nil {
+		s.About = chat.Where{ID: it.about.ID, Name: it.aboutName(pos)}
+		s.AboutSeq = it.aboutSeq
+	}
+	for _, id := range t.Files.List() {
+		s.Files = cmp.Or(s.Files, &chat.Attachments{})
+		s.Files.List = append(s.Files.List, m.File(id).At(pos))
+	}
+	return s
+}
+
+// aboutName names the conversation of the message that a reminder is about. It is empty if the writer may not read that message.
+func (it *Item) aboutName(pos uint64) string {
+	v := it.about
+	switch {
+	case !v.readableBy(it.Writer, pos), it.aboutSeq < v.FirstFor(it.Writer, pos), it.aboutSeq > v.lastAt(pos):
+		return ""
+	case v.IsDirect():
+		return v.Partner(it.Writer).shownName(pos)
+	}
+	return v.name.at(pos)
+}
+
+func sameItem(a, b chat.Scheduled) bool {
+	sameFiles := slices.Equal(cmp.Or(a.Files, &chat.Attachments{}).List, cmp.Or(b.Files, &chat.Attachments{}).List)
+	a.Files = b.Files
+	return sameFiles && a == b
+}
+
+func (m *Model) scheduledDifference(got, want *replica.ScheduledList) *difference {
+	m.metIf(len(want.List) > 0, coverage.ItemListed)
+	return cmp.Or(listsDifferBy(sameItem, got.List, want.List, fields), differ(got.More, want.More, moreText))
+}
+
+// CompareItems says whether the last entry has changed the items of an account. If so, it demands that a state has the same.
+// A list shows a wrong item only if somebody asks in time.
+func (m *Model) CompareItems(s *chat.State) bool {
+	const page = 500
+	a := m.want.itemsChanged
+	if a == nil {
+		return false
+	}
+	got, _ := s.ScheduledOf(a.UID, 0, page)
+	want := m.listScheduled(a, replica.ListScheduled{Limit: page}, Now).List
+	if diff := listsDifferBy(sameItem, got, want, fields); diff != nil {
+		m.broken(ofLater, "an entry leaves other scheduled items than it should", "entry", m.entryText(m.at.Index),
+			"account", m.accountText(a.UID), "got", diff.got, "expected", diff.want)
+	}
+	return true
+}
+
+// toldItemChanges demands that a feed hears of each entry of the present step that changes its account's items.
+func (s *Server) toldItemChanges(f *subscription) {
+	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
+		tells := func(p *replica.Push) bool { return p.NotifyChanged && uint64(p.Pos.Index) == pos }
+		if e := s.model.entry(pos); e != nil && e.itemsChanged == f.device.Account && !s.pushes(f, tells) {
+			s.wrongFeed(f, "does not tell a device that its account's scheduled items have changed", pos, "nothing", "a push")
+		}
+	}
+}
+
+// erasedItemTexts lists the texts that were replaced, cancelled or deleted with their account, and never became a message.
+func (m *Model) erasedItemTexts() (list []ErasedText) {
+	for _, it := range filter(m.later.items, func(it *Item) bool { return it.Kind != chat.StatusEnd }) {
+		for i, t := range it.terms {
+			gone := it.until
+			if i+1 < len(it.terms) {
+				gone = when(it.terms[i+1].value.Body != t.value.Body, it.terms[i+1].since)
+			}
+			if gone != 0 && t.value.Body != "" && !slices.Contains(it.sentTexts, t.value.Body) {
+				list = append(list, ErasedText{t.value.Body, gone})
+			}
+		}
+	}
+	return list
+}
+
+// ItemText says in words what an item is, and how it stands.
+func (m *Model) ItemText(it *Item) string {
+	t := it.At(Now)
+	return join(fmt.Sprintf("%d, a %s of %s", it.ID, fields(&it.Kind), m.accountText(it.Writer.UID)), unlessZero("to %q", it.to),
+		fields(&t.State), unlessZero("due at %d", t.Due), unlessZero("with its writer yet to be told that it %s", it.untold))
+}

@@ -1,0 +1,279 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// What happens to a scheduled item when it is due: it is sent, fails or is held, and its writer is told. The model takes the date
+// and the next time from the leader's entry. The checker "later" compares those with the servers' clocks and with the calendar.
+
+// news is what a notice must say of an item.
+type news string
+
+const (
+	wasLate    news = "was sent late"
+	wasNotSent news = "was not sent"
+	isHeld     news = "is held"
+)
+
+// linesInNotice is how many items a notice names.
+const linesInNotice = 5
+
+// Awaiting gives the first item on which the leader has to act at a date, or nil: it is due, or its writer is yet to be told of it.
+func (m *Model) Awaiting(date int64) (next *Item) {
+	since := func(it *Item) int64 { return cmp.Or(when[int64](it.untold != "", -1), it.At(Now).Due) }
+	for _, it := range m.later.items {
+		if it.exists() && since(it) != 0 && since(it) <= date && (next == nil || since(it) < since(next)) {
+			next = it
+		}
+	}
+	return next
+}
+
+// SendRate is how many of one account's items may be sent in a second. 0: any number.
+func (m *Model) SendRate() int { return m.settings.sendRate }
+
+// confirmItems follows a ConfirmRestore.
+func (m *Model) confirmItems(epoch uint64) {
+	if len(m.Items()) > 0 && epoch != m.later.confirmedEpoch {
+		m.later.confirmedAt = m.at.Index
+		m.later.confirmedDate = m.at.Date
+		m.later.confirmedEpoch = epoch
+	}
+}
+
+func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
+	it := m.Item(c.ID)
+	if it == nil || it.Writer.UID != c.Account {
+		return r
+	}
+	t := it.At(Now)
+	if !it.exists() || t.Version != c.Version || t.Due != c.Due || t.Due == 0 || m.at.Date < t.Due {
+		m.metIf(t.Version != c.Version || (!it.exists() && it.sentTexts == nil), coverage.ItemOvertaken)
+		return r
+	}
+	if it.Kind == chat.StatusEnd {
+		m.observer.Met(coverage.StatusEnded)
+		return m.setProfile(it.Writer, chat.SetProfile{Parts: chat.ProfileStatus})
+	}
+	inherited := t.Version <= c.Fork
+	released := m.later.confirmedAt > c.Fork && t.Due > m.later.confirmedDate
+	after := t.pendingAt(when(t.Repeats(), c.Next))
+	after.lastDue = t.Due
+	e.Evidence, _ = chat.DecodeEvidence([]byte(c.Evidence))
+	switch {
+	case t.Repeats() && c.Next <= m.at.Date:
+		r = chat.Result{Code: chat.BadTime, Label: "zone"}
+	case inherited && !released:
+		m.observer.Met(coverage.ItemHeld)
+		after.State = chat.Held
+		m.setTerms(it, after)
+		it.report(isHeld)
+		return r
+	default:
+		r = m.refuseLeaver(it.Writer)
+		m.metIf(r.Code != chat.OK, coverage.ItemOfLeaver)
+	}
+	if r.Code == chat.OK {
+		r = m.deliver(e, it, got)
+	}
+	switch r.Code {
+	case chat.Retry:
+	case chat.OK:
+		m.observer.Met(coverage.ItemSent)
+		m.metIf(inherited, coverage.InheritedItemSent)
+		m.metIf(t.Repeats() && t.sentSeq != 0, coverage.ReminderRepeated)
+		m.sent(it, after, r, m.at.Date-t.Due > int64(m.sizes.LateAfterMs))
+	default:
+		m.failed(it, after, r)
+	}
+	return r
+}
+
+// refuseLeaver refuses to send in the name of an account that may not act any more.
+func (m *Model) refuseLeaver(a *Account) chat.Result {
+	switch {
+	case a.Suspended:
+		return refusal(chat.Suspended)
+	case a.link.now().removed:
+		return chat.Result{Code: chat.Suspended, Label: "provider"}
+	case a.IsProgram() && !a.HasToken(Now):
+		return chat.Result{Code: chat.Suspended, Label: "token"}
+	}
+	return chat.Result{}
+}
+
+// report notes what the writer is to be told. A bot is told nothing.
+func (it *Item) report(what news) { it.untold = when(!it.Writer.IsProgram(), what) }
+
+func (m *Model) failed(it *Item, t Terms, r chat.Result) {
+	m.observer.Met(coverage.ItemFailed)
+	t.State = chat.Failed
+	t.Due = 0
+	t.cause = r.Code
+	t.label = r.Label
+	m.setTerms(it, t)
+	it.report(wasNotSent)
+}
+
+// sent follows a delivery with a result. t has the terms for the next time.
+func (m *Model) sent(it *Item, t Terms, r chat.Result, late bool) {
+	it.sentTexts = append(it.sentTexts, t.Body)
+	t.sentIn = r.Conversation
+	t.sentSeq = r.Seq
+	if late {
+		m.observer.Met(coverage.ItemSentLate)
+		it.report(wasLate)
+	}
+	switch {
+	case it.IsOwnReminder():
+		t.State = chat.Reminded
+	case t.Repeats():
+	case it.untold == wasLate:
+		t.State = chat.SentLate
+		t.Body = ""
+		t.Files = ""
+	default:
+		m.endItem(it)
+	}
+	m.setTerms(it, t)
+}
+
+func (m *Model) sendNow(e *Entry, it *Item, got *chat.Outcome) chat.Result {
+	r := m.deliver(e, it, got)
+	if m.want.knowable != 0 { // only a leader that has applied the item knows what to read
+		m.want.knowable = max(m.want.knowable, it.since)
+	}
+	if r.Code != chat.OK {
+		return r
+	}
+	m.observer.Met(coverage.ItemSentNow)
+	t := it.At(Now)
+	if staysFailed := t.Repeats() && t.Due == 0 && !it.IsOwnReminder(); !staysFailed {
+		t = t.pendingAt(when(t.Repeats(), t.Due))
+	}
+	it.untold = ""
+	m.sent(it, t, r, false)
+	return r
+}
+
+// deliver makes the item's message, by the rules for a Send of its writer.
+func (m *Model) deliver(e *Entry, it *Item, got *chat.Outcome) chat.Result {
+	t := it.At(Now)
+	if it.IsOwnReminder() {
+		return m.remind(it, t.Body)
+	}
+	target, code := it.target()
+	for _, id := range t.Files.List() {
+		state := m.File(id).State(Now)
+		code = cmp.Or(code, when(state == 0, chat.NoSuchFile), when(state == chat.FileLost, chat.LostFile))
+	}
+	if code != chat.OK {
+		return refusal(code)
+	}
+	d := &Device{Account: it.Writer}
+	c := it.asSend(target, t.Body, t.Files)
+	m.want.caller = it.Writer
+	m.want.actor = it.Writer
+	m.want.delivers = it
+	r := m.withinDay(d, c, func() chat.Result { return m.execute(e, d, c, got) })
+	if r.Code == chat.OK {
+		m.metIf(c.Placement != chat.InConversation, coverage.ItemSentToThread)
+		m.metIf(c.Files != "", coverage.ItemSentWithFiles)
+		r.Label = m.suspendedIn(m.Conversation(r.Conversation))
+	}
+	return r
+}
+
+// target gives a Send the present name of what the item was bound to. Whoever has got the old name since is not meant.
+func (it *Item) target() (chat.Send, chat.Code) {
+	if v := it.Room; v != nil {
+		return chat.Send{To: v.Name}, when(!v.Active(Now) || !v.readableBy(it.Writer, Now), chat.NoSuchRoom)
+	}
+	isDeleted := func(a *Account) bool { return a != nil && !a.Lives() }
+	return chat.Send{To: it.to}, when(isDeleted(it.Partner) || slices.ContainsFunc(it.people, isDeleted), chat.NoSuchUser)
+}
+
+// remind sends one's own reminder. It names the message that it is about, and has none of that message's text.
+func (m *Model) remind(it *Item, body string) chat.Result {
+	if it.Writer.Waiting() >= uint64(m.settings.maxQueue) {
+		return refusal(chat.QueueFull)
+	}
+	text := "Reminder"
+	switch name := it.aboutName(Now); {
+	case it.about == nil:
+	case name == "":
+		m.observer.Met(coverage.ReminderHidesTarget)
+		text += " about a message that you cannot read any more"
+	case isRoomName(name):
+		text += fmt.Sprintf(" about message %d in %s", it.aboutSeq, name)
+	default:
+		text += fmt.Sprintf(" about message %d with %s", it.aboutSeq, name)
+	}
+	m.observer.Met(coverage.OwnReminderSent)
+	return m.writeToSelf(it.Writer, text+unlessZero(": %s", body))
+}
+
+// writeToSelf puts a message of the servers into an account's conversation with itself.
+func (m *Model) writeToSelf(a *Account, text string) chat.Result {
+	v := direct(a, a, Now)
+	if v == nil {
+		v = &Conversation{ID: chat.ConversationID(m.at.Index)}
+		m.conversations = append(m.conversations, v)
+		m.admit(v, a)
+	}
+	r := m.write(v, &Account{}, chat.Message{Body: text})
+	v.Member(a, Now).fed = r.Seq
+	m.tell(a, v, chat.MessageEvent, r.Seq, r.Seq)
+	r.Members = v.pair()
+	r.Sent = false
+	return r
+}
+
+// ownerOf is the account with which a message is erased: its author, or whom it reminds. It is nil for a warning.
+func (m *Model) ownerOf(msg *Message) *Account {
+	if v := m.Conversation(msg.Conversation); msg.Author == 0 && v.IsDirect() {
+		return v.Members[0].Account
+	}
+	return m.Account(msg.Author)
+}
+
+// tellWriter takes the words of a notice from core, if they say all that they must.
+func (m *Model) tellWriter(a *Account, got *chat.Outcome) {
+	untold := filter(m.itemsOf(a, Now), func(it *Item) bool { return it.untold != "" })
+	if len(untold) == 0 {
+		return
+	}
+	m.observer.Met(coverage.WriterTold)
+	text := cmp.Or(got.Message, &chat.Message{}).Body
+	lines := strings.Split(text, "\n")
+	for i, it := range untold {
+		want := fmt.Sprintf("Scheduled %s %d", cmp.Or(when(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)
+		isTold := i < len(lines) && strings.HasPrefix(lines[i], want) && strings.Contains(lines[i], string(it.untold))
+		if i == linesInNotice {
+			want = fmt.Sprintf("And %d more.", len(untold)-i)
+			isTold = slices.Contains(lines, want)
+		}
+		if i <= linesInNotice && !isTold {
+			m.broken(ofLater, "a writer is not told what has become of a scheduled item", "entry", m.entryText(m.at.Index),
+				"item", m.ItemText(it), "got", fmt.Sprintf("%q", text), "expected", fmt.Sprintf("a line that begins with %q", want))
+		}
+		it.untold = ""
+		if it.At(Now).State == chat.SentLate {
+			m.endItem(it)
+		}
+	}
+	m.writeToSelf(a, text)
+}
+
+// MayRepeat says that another message may have the same text: this one is a reminder, or was scheduled before a restore.
+// The model sees to it that each time of an item makes one message.
+func (msg *Message) MayRepeat(fork uint64) bool {
+	return msg.item != nil && (msg.item.Kind == chat.Reminder || msg.item.since <= fork)
+}

@@ -1,0 +1,303 @@
+package check
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/timing"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// The checker "later" is guarantee G23. Package chatmodel has the rules that the log alone decides: an item is sent once, or fails, or
+// is held; its writer is told; a change wins or is refused. This file has the rules about time. It compares each entry that a leader
+// proposes with the wall clocks of all servers, and with the calendar. It also limits how long a due item may wait.
+
+const ofLater = "later"
+
+// The moments at which worlds aim faults.
+const (
+	ItemComesDue plan.Mark = "leader reads its clock for a scheduled item that is due"
+	ItemProposed plan.Mark = "entry of a scheduled item proposed, and not committed yet"
+)
+
+const (
+	itemLeftToSuccessor plan.Mark = "scheduled item due under one leader, and sent by another"
+	itemProposedAgain   plan.Mark = "entry of a scheduled item proposed by two leaders"
+	fastClockOutvoted   plan.Mark = "scheduled item waits although the leader's clock has reached it"
+	slowClockOutvoted   plan.Mark = "scheduled item sent before the leader's clock has reached it"
+	reminderMadeUp      plan.Mark = "repeating reminder has missed several times"
+	reminderChangesTime plan.Mark = "repeating reminder crosses a change of offset"
+	reminderSkippedTime plan.Mark = "repeating reminder meets a skipped time"
+	reminderDoubledTime plan.Mark = "repeating reminder meets a doubled time"
+	reminderLacksZone   plan.Mark = "repeating reminder due under a leader that lacks its zone"
+)
+
+// What core/chat/rules/later.md promises, by the slowest clock. The numbers are not taken from core, where they could be wrong.
+const (
+	readingGoodFor = time.Second * slowestClock / 1_000_000
+	jumpNoticedIn  = 10 * time.Second * slowestClock / 1_000_000
+	slowestClock   = 1_000_000 + 2*timing.MaxDriftPpm
+
+	// ProposedWithin is how long a leader may take to propose an item that is due.
+	ProposedWithin = 400 * time.Millisecond * slowestClock / 1_000_000
+)
+
+func laterChecker() Checker {
+	return Checker{
+		Name:   ofLater,
+		Demand: "a scheduled message is sent once, not before its time and soon after it, or else its writer is told and keeps the text",
+		Marks: []plan.Mark{ItemComesDue, ItemProposed, itemLeftToSuccessor, itemProposedAgain, fastClockOutvoted, slowClockOutvoted,
+			reminderMadeUp, reminderChangesTime, reminderSkippedTime, reminderDoubledTime, reminderLacksZone},
+		Begin: func(k *Checks) Hooks {
+			l := &laterCheck{k: k, dueIn: map[itemTime]raft.Term{}, proposedIn: map[itemTime]raft.Term{}}
+			return Hooks{Output: l.noteReading, Stepped: l.stepped, Applied: l.applied, Replying: func(view.Step) { l.punctual() }}
+		},
+	}
+}
+
+type laterCheck struct {
+	k        *Checks
+	readings [plan.MaxMachines + 1][]wallReading // by server, the oldest first
+
+	dueIn, proposedIn map[itemTime]raft.Term // the first term in which that happened; looked up only
+
+	looked    time.Duration               // when punctual ran last
+	offsets   [plan.MaxMachines + 1]int64 // of the wall clocks from the world's time, then
+	irregular time.Duration               // when some clock last jumped, stood still or differed from another
+	waiting   wait
+}
+
+// wallReading is what a server has read on its wall clock, and when in the world's time.
+type wallReading struct {
+	date int64
+	at   time.Duration
+}
+
+// itemTime is one of the times of an item.
+type itemTime struct {
+	id  chat.ScheduledID
+	due int64
+}
+
+// wait says since when an item has been due under a healthy leader that has acted on no other item.
+type wait struct {
+	item  *chatmodel.Item
+	since time.Duration
+}
+
+func (l *laterCheck) noteReading(step view.Step) {
+	if in, ok := step.In.(replica.ClockRead); ok {
+		l.readings[step.Server.ID] = append(l.readings[step.Server.ID], wallReading{in.Date, step.Now})
+	}
+}
+
+// stepped looks at the entries that a leader has just added to its log.
+func (l *laterCheck) stepped(step view.Step) {
+	s := step.Server
+	if s.Leads() == 0 || len(l.k.Ledger.Model.EverItems()) == 0 {
+		return
+	}
+	if in, ok := step.In.(replica.ClockRead); ok {
+		l.markDue(s, in.Date)
+	}
+	for i := step.Was.Last.Index + 1; i <= s.Status.Raft.Last.Index; i++ {
+		list, _ := s.Machine.Raft().Entries(i, 0)
+		if len(list) == 0 || list[0].Kind != raft.Command || list[0].Term != s.Leads() {
+			continue
+		}
+		req, _ := replica.DecodeRequest(list[0].Data)
+		if c, ok := req.Command.(chat.Fire); ok {
+			l.proposed(s, c, stampOf(&list[0]).Date)
+		}
+	}
+}
+
+func (l *laterCheck) markDue(lead *view.Server, date int64) {
+	majority := l.k.MajorityDate()
+	for _, it := range l.k.Ledger.Model.Items() {
+		t := itemTime{it.ID, it.At(chatmodel.Now).Due}
+		l.k.markOn(majority < t.due && t.due <= date, fastClockOutvoted, lead.Name)
+		if t.due != 0 && t.due <= majority && l.dueIn[t] == 0 {
+			l.dueIn[t] = lead.Leads()
+			l.k.found.Mark(ItemComesDue, lead.Name)
+		}
+	}
+}
+
+// proposed checks what Apply has to take on trust: the entry's date, where the restored cluster began, and the next time.
+func (l *laterCheck) proposed(lead *view.Server, c chat.Fire, date int64) {
+	k := l.k
+	k.Looked(ofLater)
+	k.found.Mark(ItemProposed, lead.Name)
+	t := itemTime{c.ID, c.Due}
+	k.markIf(l.proposedIn[t] != 0 && l.proposedIn[t] != lead.Leads(), itemProposedAgain)
+	k.markIf(k.w.Date(lead) < c.Due, slowClockOutvoted)
+	l.proposedIn[t] = lead.Leads()
+	if shown := l.shownByMajority(lead); date > shown {
+		k.fail(ofLater, "n%d sends a scheduled item at a date that no majority of the clocks has just shown\n"+
+			"item %d is due at %d, and the entry has the date %d; a majority has read at most %d", lead.ID, c.ID, c.Due, date, shown)
+	}
+	if fork := k.w.Fork(); c.Fork != fork {
+		k.fail(ofLater, "n%d is wrong about which scheduled items come from a backup\nit says those up to entry %d, and not %d",
+			lead.ID, c.Fork, fork)
+	}
+	if it := k.Ledger.Model.Item(c.ID); it != nil && len(k.w.WrongRows()) == 0 && it.At(c.Version).Repeats() {
+		l.checkNext(lead, it.At(c.Version).Repeat, c, date)
+	}
+}
+
+// shownByMajority is the latest date that a majority of the voters has read in the last second, in any configuration of that time.
+// A leader that was paused, or whose disk was slow, may have taken the item up at any earlier time.
+func (l *laterCheck) shownByMajority(lead *view.Server) int64 {
+	k := l.k
+	from := k.w.Now() - readingGoodFor - k.answerLimit(&OpenCall{})
+	if lead.Troubled >= from {
+		from = 0
+	}
+	var latest [plan.MaxMachines + 1]int64
+	for id, list := range l.readings {
+		for i := len(list) - 1; i >= 0 && list[i].at >= from; i-- {
+			latest[id] = max(latest[id], list[i].date)
+		}
+	}
+	date := majorityDate(lead.InForce(), latest)
+	for _, c := range slices.Backward(k.Configs) {
+		date = max(date, majorityDate(c, latest))
+		if c.Index == 0 || (int(c.Index) <= len(k.CommittedAt) && k.CommittedAt[c.Index-1] < from) {
+			break
+		}
+	}
+	return date
+}
+
+// majorityDate is the latest date that a majority of a configuration has reached. dates are by server.
+func majorityDate(c *raft.Members, dates [plan.MaxMachines + 1]int64) (latest int64) {
+	for _, date := range dates {
+		var reached Group
+		for id := range dates {
+			reached |= Group(bit(dates[id] >= date)) << id
+		}
+		if reached.Decides(c) {
+			latest = max(latest, date)
+		}
+	}
+	return latest
+}
+
+// MajorityDate is the date that the wall clocks of a majority have reached, among the servers that are up.
+func (k *Checks) MajorityDate() int64 {
+	return k.majorityDateOf(k.Members(), func(s *view.Server) bool { return s.Up })
+}
+
+func (k *Checks) majorityDateOf(c *raft.Members, counts func(*view.Server) bool) int64 {
+	var dates [plan.MaxMachines + 1]int64
+	for _, s := range k.w.Servers() {
+		if counts(s) {
+			dates[s.ID] = k.w.Date(s)
+		}
+	}
+	return majorityDate(c, dates)
+}
+
+// checkNext demands the first time after the entry's date. So a reminder keeps its time of day, and makes up for one time only.
+func (l *laterCheck) checkNext(lead *view.Server, r chat.Repeat, c chat.Fire, date int64) {
+	k := l.k
+	var want chatmodel.Occurrence
+	if chatmodel.KnowsZone(uint64(lead.ID), r.Zone) {
+		want = chatmodel.NextOccurrence(r, date)
+		k.markIf(chatmodel.NextOccurrence(r, c.Due).Date <= date, reminderMadeUp)
+		k.markIf(len(chatmodel.ZoneSpans(r.Zone, date, want.Date)) > 1, reminderChangesTime)
+	}
+	k.markIf(want.Date == 0, reminderLacksZone)
+	k.markIf(want.Skipped, reminderSkippedTime)
+	k.markIf(want.Doubled, reminderDoubledTime)
+	if c.Next != want.Date {
+		k.fail(ofLater, "n%d gives a repeating reminder a wrong next time\nitem %d repeats as %+v; after %d comes %d, and it says %d",
+			lead.ID, c.ID, r, date, want.Date, c.Next)
+	}
+}
+
+// applied compares the items of the accounts that an entry has touched, and notes the leader's progress.
+func (l *laterCheck) applied(a Applied) {
+	k := l.k
+	m := k.Ledger.Model
+	if len(m.EverItems()) == 0 || k.found.Failed() {
+		return
+	}
+	k.Looked(ofLater)
+	if !m.CompareItems(k.Ledger.Chat) {
+		return
+	}
+	switch c := a.Command.(type) {
+	case chat.Fire:
+		term := l.dueIn[itemTime{c.ID, c.Due}]
+		k.markIf(term != 0 && term < a.Entry.Term && a.Outcome.Message != nil, itemLeftToSuccessor)
+		l.waiting = wait{}
+	case chat.TellWriter:
+		l.waiting = wait{}
+	}
+}
+
+// punctual demands that a healthy leader goes on with the items that are due, by the clocks of its healthy followers.
+func (l *laterCheck) punctual() {
+	k := l.k
+	now := k.w.Now()
+	last := l.looked
+	if now < last+latencyEvery {
+		return
+	}
+	l.looked = now
+	l.followClocks()
+	due := l.dueUnderHealthyLeader(last)
+	if due == nil || due != l.waiting.item {
+		l.waiting = wait{due, now}
+		return
+	}
+	k.Looked(ofLater)
+	began := l.waiting.since
+	if l.irregular != 0 { // the leader may be asleep until a time that it has worked out from other dates
+		began = max(began, min(began, l.irregular)+jumpNoticedIn)
+	}
+	if limit := l.limit(); now-began > limit {
+		k.fail(ofLater, "n%d leaves a scheduled item waiting that is due\nit has led a healthy majority for %v since then; the limit is %v\n"+
+			"the item is %s", k.w.Leader().ID, (now - began).Round(time.Millisecond), limit, k.Ledger.Model.ItemText(due))
+	}
+}
+
+// limit allows for a timer that is slow for a whole sleep, for the writer's rate, and for the commit.
+func (l *laterCheck) limit() time.Duration {
+	limit := ProposedWithin + (jumpNoticedIn - 10*time.Second) + l.k.answerLimit(&OpenCall{})
+	if rate := l.k.Ledger.Model.SendRate(); rate != 0 {
+		limit += readingGoodFor / time.Duration(rate)
+	}
+	return limit
+}
+
+func (l *laterCheck) followClocks() {
+	w := l.k.w
+	for _, s := range w.Servers() {
+		offset := w.Date(s) - w.Now().Milliseconds()
+		if was := l.offsets[s.ID]; was != 0 && (offset != was || offset != l.offsets[1]) {
+			l.irregular = w.Now()
+		}
+		l.offsets[s.ID] = offset
+	}
+}
+
+// dueUnderHealthyLeader gives the first item that is due, if nothing has been wrong with the leader and a majority since a time.
+func (l *laterCheck) dueUnderHealthyLeader(since time.Duration) *chatmodel.Item {
+	k := l.k
+	if len(k.Ledger.Model.EverItems()) == 0 || len(k.w.WrongRows()) > 0 {
+		return nil
+	}
+	lead, healthy := k.healthy(since)
+	if lead == nil || !healthy[lead.ID] || k.WritesStopped(lead.ID) {
+		return nil
+	}
+	return k.Ledger.Model.Awaiting(k.majorityDateOf(lead.InForce(), func(s *view.Server) bool { return healthy[s.ID] }))
+}

@@ -1,0 +1,37 @@
+package coverage
+
+import "parley/sim/plan"
+
+// The marks of scheduled messages and reminders in the chat.
+const (
+	ItemScheduled       plan.Mark = "message or reminder scheduled"
+	ItemScheduledByBot  plan.Mark = "message scheduled by a bot"
+	ItemChanged         plan.Mark = "scheduled item changed"
+	ItemCancelled       plan.Mark = "scheduled item cancelled"
+	ItemGone            plan.Mark = "command comes too late for a scheduled item"
+	ItemOvertaken       plan.Mark = "change or cancellation overtakes the entry of a scheduled item"
+	ItemSent            plan.Mark = "scheduled item sent when due"
+	ItemSentNow         plan.Mark = "scheduled item sent at its writer's request"
+	ItemSentToThread    plan.Mark = "scheduled reply sent"
+	ItemSentWithFiles   plan.Mark = "scheduled message sent with files"
+	ItemSentLate        plan.Mark = "scheduled item sent late"
+	ItemFailed          plan.Mark = "scheduled item refused when due"
+	ItemOfLeaver        plan.Mark = "scheduled item of a writer who is suspended or removed"
+	ItemHeld            plan.Mark = "scheduled item held after a restore"
+	InheritedItemSent   plan.Mark = "scheduled item of a backup sent after the restore is confirmed"
+	ItemErased          plan.Mark = "scheduled item ends with its account"
+	ItemListed          plan.Mark = "scheduled item listed"
+	WriterTold          plan.Mark = "writer told of a scheduled item"
+	OwnReminderSent     plan.Mark = "own reminder sent"
+	ReminderRepeated    plan.Mark = "repeating reminder sent again"
+	ReminderPutOff      plan.Mark = "reminder put off"
+	ReminderDone        plan.Mark = "reminder marked done"
+	ReminderHidesTarget plan.Mark = "reminder about a message that its owner may no longer read"
+	StatusEnded         plan.Mark = "status ends as scheduled"
+)
+
+var laterMarks = []plan.Mark{
+	ItemScheduled, ItemScheduledByBot, ItemChanged, ItemCancelled, ItemGone, ItemOvertaken, ItemSent, ItemSentNow, ItemSentToThread,
+	ItemSentWithFiles, ItemSentLate, ItemFailed, ItemOfLeaver, ItemHeld, InheritedItemSent, ItemErased, ItemListed, WriterTold,
+	OwnReminderSent, ReminderRepeated, ReminderPutOff, ReminderDone, ReminderHidesTarget, StatusEnded,
+}

@@ -1,0 +1,60 @@
+package describe
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/sim/internal/timing"
+)
+
+// laterCommand says what a command about a scheduled message, a reminder or the end of a status asks for.
+func laterCommand(cmd chat.Command) string {
+	switch c := cmd.(type) {
+	case chat.Schedule:
+		return schedule(c)
+	case chat.ChangeScheduled:
+		text := either(c.Parts&chat.ScheduledText != 0, fmt.Sprintf(", to the text %q", c.Body), "")
+		return fmt.Sprint("change scheduled item ", c.ID, text, either(c.Parts&chat.ScheduledTime != 0, ", to "+times(c.Due, c.Repeat), ""))
+	case chat.ManageScheduled:
+		forms := [...]string{chat.CancelScheduled: "cancel scheduled item %d", chat.SendScheduledNow: "send scheduled item %d now",
+			chat.PutOffReminder: "put reminder %d off until " + date(c.Due), chat.ReminderDone: "mark reminder %d as done"}
+		if c.Op != 0 && int(c.Op) < len(forms) {
+			return fmt.Sprintf(forms[c.Op], c.ID)
+		}
+	case chat.Fire:
+		next := either(c.Next == 0, "", ", and is next due at "+date(c.Next))
+		return fmt.Sprintf("send scheduled item %d, which is due at %s%s", c.ID, date(c.Due), next)
+	case chat.TellWriter:
+		return fmt.Sprintf("tell account %d of scheduled items that were late, have failed or are held", c.Account)
+	}
+	return Typed(cmd)
+}
+
+func schedule(c chat.Schedule) string {
+	at := times(c.Due, c.Repeat)
+	switch c.Kind {
+	case chat.ScheduledMessage:
+		send := chat.Send{To: c.To, Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement, Files: c.Files}
+		return Command(send) + ", later: at " + at
+	case chat.Reminder:
+		about := either(c.AboutSeq == 0, "", fmt.Sprintf(" about message %d of %s", c.AboutSeq, where(c.About)))
+		return fmt.Sprintf("remind %s%s with %q, at %s", either(c.To == "", "oneself", fmt.Sprintf("%q", c.To)), about, c.Body, at)
+	case chat.StatusEnd:
+		return fmt.Sprintf("set the status %.30q until %s", c.Body, at)
+	}
+	return Typed(c)
+}
+
+func times(first int64, r chat.Repeat) string {
+	if r == (chat.Repeat{}) {
+		return date(first)
+	}
+	days := either(r.MonthDay == 0, fmt.Sprintf("the weekdays %07b", r.Days), fmt.Sprint("day ", r.MonthDay, " of each month"))
+	return fmt.Sprintf("%s and then at %02d:%02d in %q on %s", date(first), r.Minute/60, r.Minute%60, r.Zone, days)
+}
+
+// date shows Unix milliseconds as the time since a world's wall clocks began.
+func date(ms int64) string {
+	return (time.Duration(ms-timing.WallClockStart) * time.Millisecond).String()
+}

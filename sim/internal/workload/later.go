@@ -1,0 +1,257 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// People and bots schedule messages and reminders, mostly for the next seconds. They come back to them, and lose the rights that
+// these need. Package world has the faults.
+
+func laterFeature() world.Feature {
+	return world.Feature{
+		Name: "later",
+		Mix:  addLater,
+		Ops: []world.Operation{
+			{Kind: world.DoSchedule, Do: atLevelEveryday(schedule)},
+			{Kind: world.DoRemind, Do: atLevelEveryday(remind)},
+			{Kind: world.DoRevisit, Do: atLevelEveryday(revisit)},
+			{Kind: world.DoLoseRight, Do: atLevelEveryday(loseRight)},
+		},
+		FinalReads: everyItem,
+	}
+}
+
+// addLater replaces a third of the ops, in two fifths of the plans that have rooms and no older servers.
+func addLater(p *plan.Plan, r *plan.Roll) {
+	if !p.HasRooms() || len(p.Older) > 0 || !r.Ppm(400_000) {
+		return
+	}
+	p.Newest = true
+	for i := range p.Ops {
+		if r.UpTo(3) == 0 && !isScarce(p.Ops[i]) {
+			p.Ops[i].Kind = pick(r, world.DoSchedule, world.DoSchedule, world.DoSchedule, world.DoRemind, world.DoRemind,
+				world.DoRevisit, world.DoRevisit, world.DoLoseRight)
+		}
+	}
+}
+
+// atLevelEveryday has an operation wait for its feature level. Now and then the command goes out too early, and must be refused.
+func atLevelEveryday(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client, *plan.Roll, plan.Op) {
+	return func(c *world.Client, r *plan.Roll, op plan.Op) {
+		switch w := c.World; {
+		case model(c).Level() >= chat.Everyday, len(w.Plan.Older) == 0 && r.UpTo(16) == 0:
+			do(c, r, op)
+		case r.UpTo(4) == 0:
+			askUpgrade(w, r)
+		default:
+			sendToRoom(c, r, op)
+		}
+	}
+}
+
+// drawDue is mostly within the next seconds, and often at a full second, so that several items are due at once.
+func drawDue(c *world.Client, r *plan.Roll) int64 {
+	const day = 24 * time.Hour
+	now := c.World.Date()
+	switch n := r.UpTo(40); {
+	case n == 0:
+		return now + pick(r, -time.Second, 400*day).Milliseconds()
+	case n < 5:
+		return now + r.Between(time.Hour, 5*day).Milliseconds()
+	case n < 15:
+		return (now/1000 + 2) * 1000
+	}
+	return now + r.Between(100*time.Millisecond, 2*time.Second).Milliseconds()
+}
+
+func scheduleOf(c *world.Client, r *plan.Roll, s chat.Send) chat.Schedule {
+	return chat.Schedule{Kind: chat.ScheduledMessage, Due: drawDue(c, r), To: s.To, Body: s.Body, ReplyTo: s.ReplyTo, Placement: s.Placement,
+		Files: s.Files}
+}
+
+// drawSend makes a message for a room, a thread, a group or one person. It may quote another.
+func drawSend(c *world.Client, r *plan.Roll, op plan.Op, i int) chat.Send {
+	v, root := meetingPlace(c, r)
+	cmd := chat.Send{To: address(c, r, v), Body: text(c, r, op, i)}
+	switch kind := r.UpTo(10); {
+	case kind < 4 && root != 0:
+		cmd.ReplyTo = root
+		cmd.Placement = pick(r, chat.InThread, chat.InThread, chat.InBoth, chat.InConversation)
+	case kind == 4:
+		cmd.To = drawGroup(c, r, op)
+	case kind < 7:
+		cmd.To = world.AccountName(op.To)
+	}
+	return cmd
+}
+
+func schedule(c *world.Client, r *plan.Roll, op plan.Op) {
+	switch kind := r.UpTo(8); {
+	case kind == 0:
+		scheduleAsBot(c, r, op)
+	case kind < 4 && c.World.HasFiles():
+		c.Upload(r, []world.Upload{drawUpload(c, r, op, 0), drawUpload(c, r, op, 1)}[:1+r.UpTo(2)], func(files []chat.File) {
+			if len(files) > 0 {
+				c.Send(scheduleOf(c, r, sendOf(c, r, op, files)))
+			}
+		})
+	default:
+		for i := range burst(c, r) {
+			c.Send(scheduleOf(c, r, drawSend(c, r, op, i)))
+		}
+	}
+}
+
+// scheduleAsBot has a bot schedule a message with its token, and perhaps come back to an earlier one.
+func scheduleAsBot(c *world.Client, r *plan.Roll, op plan.Op) {
+	name := world.AccountName(firstBot)
+	bot := model(c).Named(name, chatmodel.Now)
+	token := model(c).TokenOf(bot)
+	if token == (chat.InviteHash{}) {
+		c.World.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
+		return
+	}
+	send := chat.Send{To: world.AccountName(op.To), Body: fmt.Sprintf("p%d.%d.s;", c.Number, op.ID)}
+	c.Post(r, replica.Post{Hash: token, Command: scheduleOf(c, r, send)}, true)
+	if it := someItem(c, r, bot); it != nil && r.UpTo(2) == 0 {
+		c.Post(r, replica.Post{Hash: token, Command: drawRevision(c, r, it, "e"+send.Body)}, true)
+	}
+	if !c.World.Collides() && !c.World.Recalls() { // as in readByToken
+		c.AskByToken(r, token, replica.ListScheduled{})
+	}
+}
+
+func remind(c *world.Client, r *plan.Roll, op plan.Op) {
+	v, seq := meetingPlace(c, r)
+	cmd := chat.Schedule{Kind: chat.Reminder, Due: drawDue(c, r), Body: text(c, r, op, 0)}
+	if r.UpTo(5) < 2 {
+		cmd.Repeat = chatmodel.DrawRepeat(r.UpTo)
+	}
+	switch kind := r.UpTo(8); {
+	case kind == 0:
+		cmd.Kind = chat.StatusEnd
+		cmd.Repeat = chat.Repeat{}
+		c.AskAside(r, replica.ListPeople{})
+	case kind < 3:
+		cmd.To = address(c, r, v)
+	case kind < 6 && seq != 0:
+		cmd.About = where(c, r, v)
+		cmd.AboutSeq = seq
+		cmd.Body = pick(r, cmd.Body, "")
+	}
+	c.Send(cmd)
+}
+
+// someItem is mostly one of the newest that a writer still has, and now and then anybody's that may have gone. It may be nil.
+func someItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmodel.Item {
+	list := model(c).EverItems()
+	if r.UpTo(10) > 0 {
+		list = slices.DeleteFunc(model(c).Items(), func(it *chatmodel.Item) bool { return it.Writer != writer })
+	}
+	if len(list) == 0 {
+		return nil
+	}
+	return list[len(list)-r.LogUpTo(len(list))]
+}
+
+// drawRevision makes a command about an item. A new text keeps the item's first file, or none.
+func drawRevision(c *world.Client, r *plan.Roll, it *chatmodel.Item, text string) chat.Command {
+	t := it.At(chatmodel.Now)
+	change := chat.ChangeScheduled{ID: it.ID, Parts: pick(r, chat.ScheduledText, chat.ScheduledTime, chat.ScheduledText|chat.ScheduledTime)}
+	if change.Parts&chat.ScheduledTime != 0 {
+		change.Due = drawDue(c, r)
+		change.Repeat = pick(r, t.Repeat, t.Repeat, chat.Repeat{})
+	}
+	if change.Parts&chat.ScheduledText != 0 {
+		change.Body = text
+	}
+	if ids := t.Files.List(); len(ids) > 0 && change.Body != "" && r.UpTo(3) > 0 {
+		change.Files = chat.FileIDsOf(ids[0])
+		change.Body = chat.WithFiles(text, model(c).File(ids[0]).At(chatmodel.Now).Name)
+	}
+	switch kind := r.UpTo(8); {
+	case it.IsOwnReminder() && kind < 4:
+		return chat.ManageScheduled{ID: it.ID, Op: pick(r, chat.PutOffReminder, chat.PutOffReminder, chat.ReminderDone), Due: drawDue(c, r)}
+	case kind%2 == 0:
+		return chat.ManageScheduled{ID: it.ID, Op: pick(r, chat.CancelScheduled, chat.SendScheduledNow)}
+	}
+	return change
+}
+
+// revisit often waits until the item is due, so that the command and the leader's entry meet.
+func revisit(c *world.Client, r *plan.Roll, op plan.Op) {
+	const longestWaitMs = 700
+	it := someItem(c, r, account(c))
+	if it == nil {
+		pick(r, schedule, remind)(c, r, op)
+		return
+	}
+	t := it.At(chatmodel.Now)
+	cmd := drawRevision(c, r, it, text(c, r, op, 0))
+	c.AskAside(r, replica.ListScheduled{After: pick(r, 0, 0, it.ID-1), Limit: pick(r, 0, 0, 2)})
+	if ids := t.Files.List(); len(ids) > 0 {
+		c.Download(r, ids[0])
+	}
+	if t.Due < c.World.Date()+longestWaitMs {
+		c.SendAt(t.Due+int64(pick(r, -1, -1, 1)*r.LogUpTo(100)), cmd)
+	} else {
+		c.Send(cmd)
+	}
+}
+
+// loseRight takes from one of the person's items what it needs.
+func loseRight(c *world.Client, r *plan.Roll, op plan.Op) {
+	w := c.World
+	it := someItem(c, r, account(c))
+	switch kind := r.UpTo(12); {
+	case it == nil:
+		schedule(c, r, op)
+	case kind == 0:
+		w.AskServer(r, chat.Set{Name: pick(r, "max-scheduled", "cluster-scheduled"), Value: pick(r, "6", "1000", "1000")})
+	case kind == 1:
+		sendAway(c, r, it.Writer)
+	case kind == 2 && w.Plan.HasErasure():
+		w.AskServer(r, chat.EraseUser{Name: it.Writer.Name, UID: it.Writer.UID})
+	case kind == 3 && it.Partner != nil:
+		w.AskServer(r, chat.DeleteUser{Name: it.Partner.Name, UID: it.Partner.UID, Date: w.Date()})
+	case it.Partner != nil:
+		c.Send(pick[chat.Command](r, chat.Block{Name: it.Partner.Name}, chat.Unblock{Name: it.Partner.Name}))
+	case it.Room == nil || it.Room.IsGroup():
+		changeRoom(c, r, op)
+	case kind < 6 && w.Plan.HasErasure():
+		w.AskServer(r, chat.DeleteRoom{Room: it.Room.ID, Name: it.Room.Name})
+	case member(c, it.Room) != nil && member(c, it.Room).Owner():
+		in := chat.Where{ID: it.Room.ID}
+		c.Send(pick[chat.Command](r, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in}, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in},
+			chat.ConfigureRoom{Op: chat.RenameRoom, Room: in, Name: drawNewName(r)}))
+	case member(c, it.Room) != nil:
+		c.Send(chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: it.Room.ID}})
+	default:
+		c.Send(chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{ID: it.Room.ID}})
+	}
+}
+
+// sendAway has an operator suspend or offboard an account, and resume it a moment later.
+func sendAway(c *world.Client, r *plan.Roll, a *chatmodel.Account) {
+	w := c.World
+	w.AskServer(r, pick[chat.Command](r, chat.Suspend{Name: a.Name}, chat.Offboard{Name: a.Name, UID: a.UID, KeepTokens: true}))
+	w.After(r.Between(300*time.Millisecond, 1500*time.Millisecond), "resume", uint64(c.Number), func() {
+		w.AskServer(r, chat.Resume{Name: a.Name})
+	})
+}
+
+// everyItem lists the reads that show the person's items, and the reminders and notices that these have made.
+func everyItem(c *world.Client) []replica.Query {
+	if len(model(c).EverItems()) == 0 {
+		return nil
+	}
+	return []replica.Query{replica.ListScheduled{}, replica.History{Members: [2]chat.UID{c.UID(), c.UID()}, Limit: 100}}
+}

@@ -1,0 +1,163 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
+)
+
+// What the shell of a replica does for scheduled messages and reminders, and the faults that are aimed at them. later_drills.go has
+// the deadlines, and the scenarios at the end of a world.
+
+// The operations of people with scheduled items. Package workload has what they do.
+const (
+	DoSchedule  plan.OpKind = "schedule"   // a message to any conversation or thread, perhaps with files or by a bot
+	DoRemind    plan.OpKind = "remind"     // oneself or a room, once or repeating; or set a status that ends
+	DoRevisit   plan.OpKind = "revisit"    // change an item, cancel it, send it now, put it off or mark it done, often just when it is due
+	DoLoseRight plan.OpKind = "lose-right" // take away what an item needs to be sent, or lower a limit
+)
+
+// longOutage is a power cut during which Arg hours pass. With 0 they pass until just before the next time of a repeating reminder.
+const longOutage plan.FaultKind = "long-outage"
+
+// HasLater says that people schedule messages or reminders in a plan.
+func HasLater(p *plan.Plan) bool {
+	return slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == DoSchedule || op.Kind == DoRemind })
+}
+
+// LaterFaults is the feature of what goes wrong while scheduled items wait. Only plans with such items get these faults.
+func LaterFaults() Feature {
+	return Feature{Name: "later faults", Mix: addLaterFaults,
+		Faults:   []FaultType{{plan.FaultSpec{Kind: longOutage, Aim: nobody, ByHand: true, Mixed: true}, (*World).strikeLongOutage}},
+		Epilogue: &Epilogue{Due: func(w *World) bool { return HasLater(&w.Plan) }, Run: (*World).drillLater}}
+}
+
+// addLaterFaults aims at the moments of a delivery, and at the clocks. A delivery needs a leader that stays for a moment, so half of
+// the plans lose most other faults.
+func addLaterFaults(p *plan.Plan, r *plan.Roll) {
+	const firstID = 1<<26 + 1<<21
+	if !HasLater(p) {
+		return
+	}
+	if r.UpTo(2) == 0 {
+		dropMostFaults(p, r)
+	}
+	add := func(oneIn int, f plan.Fault) {
+		f.ID = firstID + uint64(len(p.Faults))
+		f.Nth = r.LogUpTo(16)
+		f.For = plan.Span(r.Between(20*time.Millisecond, 1500*time.Millisecond))
+		if r.UpTo(oneIn) == 0 && (f.Kind != plan.BackupRestore || !p.Has(f.Kind)) {
+			p.Faults = append(p.Faults, f)
+		}
+	}
+	for _, m := range []plan.Mark{check.ItemComesDue, check.ItemProposed, coverage.ItemSent} {
+		kinds := []plan.FaultKind{plan.CrashWhen, plan.CrashWhen, plan.IsolateWhen, plan.PauseWhen}
+		add(2, plan.Fault{Kind: kinds[r.UpTo(len(kinds))], On: plan.TheLeader, When: m})
+	}
+	for _, on := range []plan.Target{plan.TheLeader, plan.TheNext} {
+		jump := uint64(500+r.LogUpTo(3_000_000))<<2 | bit(r.UpTo(4) == 0)<<1 | bit(r.UpTo(3) == 0) // see aJump
+		add(2, plan.Fault{Kind: plan.ClockJump, On: on, When: coverage.ItemScheduled, Arg: jump})
+	}
+	add(4, plan.Fault{Kind: plan.PowerCut, When: check.ItemComesDue})
+	add(4, plan.Fault{Kind: longOutage, When: coverage.OwnReminderSent, Arg: uint64(r.UpTo(2) * r.LogUpTo(1000))})
+	add(3, plan.Fault{Kind: plan.BackupRestore, On: plan.TheLeader, When: coverage.ItemSent})
+}
+
+func (w *World) strikeLongOutage(f plan.Fault) {
+	for _, s := range w.Servers {
+		w.kill(s, time.Duration(f.For))
+	}
+	if f.Arg != 0 {
+		w.skipTo(w.Date() + int64(f.Arg%10_000)*time.Hour.Milliseconds())
+	} else if it := w.nextRepeating(); it != nil {
+		w.skipTo(it.At(chatmodel.Now).Due - (time.Duration(f.For) + time.Second).Milliseconds())
+	}
+}
+
+// nextRepeating is the repeating reminder that is due first, or nil.
+func (w *World) nextRepeating() (next *chatmodel.Item) {
+	for _, it := range w.model().Items() {
+		t := it.At(chatmodel.Now)
+		if t.Repeats() && t.Due > w.Date() && (next == nil || t.Due < next.At(chatmodel.Now).Due) {
+			next = it
+		}
+	}
+	return next
+}
+
+// skipTo moves all wall clocks on, unless the date is past.
+func (w *World) skipTo(date int64) { w.skippedMs += max(0, date-w.Date()) }
+
+// fork is the last entry that the cluster has from a backup, or 0.
+func (w *World) fork() uint64 {
+	if w.epoch == 1 {
+		return 0
+	}
+	return uint64(w.backup.Of.Mark.Index)
+}
+
+// zoneOffsets answers a question about time zones.
+func (s *Server) zoneOffsets(q *replica.ClockQuery) (list []replica.ZoneOffset) {
+	for _, zone := range q.Zones {
+		if !chatmodel.KnowsZone(uint64(s.ID), zone) {
+			continue
+		}
+		offset := replica.ZoneOffset{Zone: zone, Minutes: chatmodel.ZoneSpans(zone, s.date(), s.date())[0].Seconds / 60}
+		if q.Around != 0 {
+			offset.Spans = chatmodel.ZoneSpans(zone, q.Around-replica.ZonesBeforeMs, q.Around+replica.ZonesAfterMs)
+		}
+		list = append(list, offset)
+	}
+	return list
+}
+
+// flagUnknownZones marks the calls that name a time zone which the server lacks.
+func (s *Server) flagUnknownZones(in replica.Input) {
+	calls, _ := in.(replica.Calls)
+	for i := range calls.List {
+		if zone := chat.ZoneOf(calls.List[i].Command); zone != "" {
+			calls.List[i].UnknownZone = !chatmodel.KnowsZone(uint64(s.ID), zone)
+		}
+	}
+}
+
+// withLater turns a third of the operations of an epilogue into those with scheduled items, in a world that has them.
+func (w *World) withLater(op plan.Op) plan.Op {
+	if r := w.Roll("with later", op.ID<<8|uint64(op.Client)); HasLater(&w.Plan) && r.UpTo(3) == 0 {
+		op.Kind = []plan.OpKind{DoSchedule, DoRemind, DoRevisit, DoRevisit}[r.UpTo(4)]
+	}
+	return op
+}
+
+// SendAt is Send when a right wall clock shows a date. The client does nothing else until then.
+func (c *Client) SendAt(date int64, cmd chat.Command) {
+	c.rest(time.Duration(max(0, date-c.World.Date()))*time.Millisecond, func() {
+		c.Send(cmd)
+		c.next()
+	})
+}
+
+// HasFiles says that people upload files in this world.
+func (w *World) HasFiles() bool { return w.files.on }
+
+func (c *crowdCluster) Date() int64 { return c.running(0).date() }
+
+func (c *crowdCluster) AwaitDate(date int64) {
+	w := c.w
+	if !c.may("await date") {
+		return
+	}
+	c.slowReads = false
+	if ahead := date - w.Checks.MajorityDate(); ahead > time.Second.Milliseconds() && c.leader() != nil {
+		w.skipTo(w.Date() + ahead)
+		c.replace(c.leader()) // which would sleep for seconds
+	}
+	w.runUntil(time.Minute, func() bool { return w.Checks.MajorityDate() >= date })
+	w.awaitItems(0, settleLimit, "a crowd has begun to wait for it")
+}

@@ -1,0 +1,221 @@
+package world
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/check"
+	"parley/sim/internal/crowd"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// The deadlines of the checker "later" once all has healed, and the scenarios with which a world with scheduled items ends.
+
+const (
+	// settleLimit allows for a clock that has jumped, for the pause after a failure, and for an election.
+	settleLimit = 30 * time.Second
+	// plainLimit adds a commit on a plain network to the time in which a leader must propose.
+	plainLimit = check.ProposedWithin + 20*time.Millisecond
+	// failoverLimit also allows for an election, and a hand-over to a lower voter.
+	failoverLimit = 2*plainLimit + 3*timing.ElectionBase + timing.PreferWithin
+)
+
+// awaitItems lets the world go on until nothing is due within a time, and all writers are told. Each item has a limit from when it is
+// due and the one before it is done.
+func (w *World) awaitItems(within, limit time.Duration, since string) {
+	const pace = 20 * time.Millisecond
+	m := w.model()
+	var waits *chatmodel.Item
+	for began := w.now; w.failure == nil && !w.atlas.excused(); w.run(w.now + pace) {
+		w.Checks.Looked("later")
+		date := w.Checks.MajorityDate()
+		switch due := m.Awaiting(date); {
+		case m.Awaiting(date+within.Milliseconds()) == nil:
+			return
+		case due == nil || due != waits:
+			waits = due
+			began = w.now
+		case w.now-began > limit:
+			w.fail("later", "a scheduled item is due, and is neither sent nor told of\nthat is %v after %s\nthe item is %s",
+				limit, since, m.ItemText(due))
+		}
+	}
+}
+
+// settleItems comes before the final reads, which should see every message.
+func (w *World) settleItems() {
+	if len(w.model().EverItems()) > 0 && !w.Plan.Beyond {
+		w.awaitItems(3*time.Second, settleLimit, "all has healed")
+	}
+}
+
+// outliveRestore lets the items of a backup come due. In half of the worlds nobody confirms the restore for their sake, as in a drill.
+func (w *World) outliveRestore() {
+	r := w.Roll("items of a backup", 0)
+	if len(w.model().Items()) == 0 || !w.isWhole() {
+		return
+	}
+	w.dismiss()
+	if r.UpTo(2) == 0 {
+		w.announce("an operator confirms the restore")
+		w.commitForDrill([]crowd.Order{{Query: replica.Operate{Command: chat.ConfirmRestore{Epoch: w.epoch}}}})
+	}
+	w.stayDownUntil(w.Date() + r.Between(time.Hour, 10*check.Day).Milliseconds())
+	w.awaitItems(0, settleLimit, "the restored cluster is back")
+}
+
+func (w *World) isWhole() bool {
+	return w.failure == nil && !w.atlas.excused() && !slices.ContainsFunc(w.Servers, w.atlas.damaged)
+}
+
+// stayDownUntil restarts all servers at a later date, and waits for a leader.
+func (w *World) stayDownUntil(date int64) {
+	w.announce("all servers are down for %d hours", max(0, date-w.Date())/time.Hour.Milliseconds())
+	w.skipTo(date)
+	w.restartAll()
+	w.calm()
+}
+
+// laterDrill has one person schedule items, under conditions that are plain but for one trouble. So its deadlines can be short.
+type laterDrill struct {
+	*World
+	r      *plan.Roll
+	writer *chatmodel.Device
+}
+
+// drillLater plays two of four scenes.
+func (w *World) drillLater() {
+	d := laterDrill{World: w, r: w.Roll("later drill", 0)}
+	for _, open := range w.Checks.Ledger.Open(0) {
+		if device := w.model().Device(chat.DeviceID(open.ID)); device.MayRead(chatmodel.Now) {
+			d.writer = device
+		}
+	}
+	if d.writer == nil || w.Checks.Level() < chat.Everyday || !w.isWhole() {
+		return
+	}
+	saved := w.Plan
+	defer func() { w.Plan = saved }()
+	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Knobs = plainReplicas(&saved.Knobs)
+	w.Plan.Network.Streams = true
+	d.setClocksRight()
+	w.restartAll()
+	var orders []crowd.Order
+	for _, c := range []chat.Set{{Name: "max-scheduled", Value: "1000"}, {Name: "cluster-scheduled", Value: "1000"}, {Name: "send-rate", Value: "0"}} {
+		orders = append(orders, crowd.Order{Query: replica.Operate{Command: c}})
+	}
+	w.commitForDrill(orders)
+	w.awaitItems(0, settleLimit, "the clocks are set right")
+	scenes := []func(){d.killWhenDue, d.passSeasons, d.setMinorityWrong, d.changeWhenDue}
+	for i, first := 0, d.r.UpTo(len(scenes)); i < 2 && w.failure == nil; i++ {
+		scenes[(first+i)%len(scenes)]()
+	}
+}
+
+func (d laterDrill) setClocksRight() {
+	for _, s := range d.Servers {
+		s.wall.ahead = 0
+	}
+}
+
+// schedule has the writer schedule something for a moment ahead. It gives nil if that is refused.
+func (d laterDrill) schedule(c chat.Schedule) *chatmodel.Item {
+	const ahead = 200 * time.Millisecond
+	d.commitForDrill(nil)
+	before := len(d.model().EverItems())
+	d.calls++
+	c.Body = fmt.Sprint("d", d.calls)
+	c.Due = d.Date() + ahead.Milliseconds()
+	d.commitForDrill([]crowd.Order{{Device: d.writer.ID, Command: c}})
+	if all := d.model().EverItems(); len(all) > before && d.failure == nil {
+		return all[before]
+	}
+	return nil
+}
+
+func (d laterDrill) scheduleNote() *chatmodel.Item {
+	return d.schedule(chat.Schedule{Kind: chat.ScheduledMessage, To: d.writer.Account.Name})
+}
+
+// reach waits for the next mark of a kind, and says whether there is a leader then.
+func (d laterDrill) reach(m plan.Mark) bool {
+	made := d.stats.Marks[m]
+	return d.runUntil(time.Second, func() bool { return d.stats.Marks[m] > made }) && d.leader() != nil
+}
+
+// killWhenDue kills the leader before it proposes, just after that, or when a follower has the entry on its disk.
+func (d laterDrill) killWhenDue() {
+	moment := d.r.UpTo(3)
+	if d.scheduleNote() == nil || !d.reach([]plan.Mark{check.ItemComesDue, check.ItemProposed, check.ItemProposed}[moment]) {
+		return
+	}
+	lead := d.leader()
+	if last := lead.Status.Raft.Last.Index; moment == 2 {
+		d.runUntil(plainLimit, func() bool { return d.isSavedBeside(lead, last) })
+	}
+	d.announce("a scheduled message is due, and n%d dies", lead.ID)
+	d.kill(lead, 50*time.Millisecond)
+	d.awaitItems(time.Second, failoverLimit, "the leader has died")
+}
+
+func (d laterDrill) isSavedBeside(lead *Server, index raft.Index) bool {
+	return slices.ContainsFunc(d.members(), func(s *Server) bool { return s != lead && s.Disk.Last() >= index })
+}
+
+// passSeasons takes a repeating reminder through some of its times. The cluster is back just before one, or long after it.
+func (d laterDrill) passSeasons() {
+	it := d.schedule(chat.Schedule{Kind: chat.Reminder, Repeat: chatmodel.DrawRepeat(d.r.UpTo)})
+	for i := 0; i < 3 && it != nil && d.failure == nil; i++ {
+		d.awaitItems(time.Second, failoverLimit, "the cluster is back")
+		missed := time.Duration(d.r.UpTo(3)/2) * d.r.Between(0, 40*check.Day)
+		d.stayDownUntil(it.At(chatmodel.Now).Due + (missed - 500*time.Millisecond).Milliseconds())
+	}
+	d.awaitItems(time.Second, failoverLimit, "the cluster is back")
+}
+
+// setMinorityWrong sets as many clocks wrong as a majority can outvote: first with the leader's, and then others. That must delay
+// nothing, and the two minorities must not add up to a majority.
+func (d laterDrill) setMinorityWrong() {
+	voters := d.voting(d.standing())
+	minority := len(voters) - len(d.Checks.Members().Voters)/2 - 1
+	by := time.Duration(1-2*d.r.UpTo(2)) * d.r.Between(time.Second, 2*check.Day)
+	for turn := 0; turn < 2 && minority > 0; turn++ {
+		d.run(d.now + time.Duration(turn)*2*time.Second)
+		if d.scheduleNote() == nil {
+			return
+		}
+		d.announce("the clocks of a minority are wrong by %v", by.Round(time.Second))
+		first := max(0, slices.Index(voters, d.leader())) + turn*minority
+		for i := range minority {
+			voters[(first+i)%len(voters)].wall.ahead = by
+		}
+		d.awaitItems(time.Second, plainLimit, "a majority's clocks have reached it")
+		d.setClocksRight()
+	}
+}
+
+// changeWhenDue gives the leader a command about an item while it asks for the clocks, or just after it has proposed the item.
+func (d laterDrill) changeWhenDue() {
+	for range 3 {
+		it := d.scheduleNote()
+		if it == nil || !d.reach([]plan.Mark{check.ItemComesDue, check.ItemComesDue, check.ItemProposed}[d.r.UpTo(3)]) {
+			return
+		}
+		d.announce("a scheduled message is due, and its writer comes back to it")
+		commands := []chat.Command{
+			chat.ManageScheduled{ID: it.ID, Op: chat.CancelScheduled},
+			chat.ManageScheduled{ID: it.ID, Op: chat.SendScheduledNow},
+			chat.ChangeScheduled{ID: it.ID, Parts: chat.ScheduledText, Body: fmt.Sprint("e", d.calls)},
+			chat.ChangeScheduled{ID: it.ID, Parts: chat.ScheduledTime, Due: d.Date() + 300},
+		}
+		(&crowdCluster{w: d.World}).give(d.leader(), []crowd.Order{{Device: d.writer.ID, Command: commands[d.r.UpTo(len(commands))]}})
+		d.awaitItems(time.Second, plainLimit, "its writer has come back to it")
+	}
+}
