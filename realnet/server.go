@@ -138,6 +138,8 @@ type Server struct {
 	zones    timeZones
 	started  time.Time // the origin of the monotonic time the machine is given
 
+	emojiVersion emojiVersion
+
 	hasPasskeys atomic.Bool // some account has one
 	draining    atomic.Bool // see replica.Machine.Draining
 

@@ -57,6 +57,8 @@ type State struct {
 
 	agendas agendas // see Schedules
 
+	userGroups userGroups
+
 	programs programs
 	bots     rowSet[botRecord]
 

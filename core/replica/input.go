@@ -94,7 +94,7 @@ type (
 
 		Anchor session.Anchor // of the history in which After counts: rollback.go
 
-		Live bool // it wants Push.Activity, Push.Typist, Push.NotifyChanged and Push.Erased
+		Live bool // it wants Push.Activity, Push.Typist, Push.NotifyChanged, Push.Erased and Push.UserGroupsChanged
 	}
 
 	// Ack says that a device has stored its feed up to N, and the messages named by Marks.
@@ -293,6 +293,10 @@ type Reply struct {
 	Factors    *chat.FactorList // ListFactors
 
 	Scheduled *ScheduledList // ListScheduled
+
+	UserGroups *UserGroupList // ListUserGroups
+
+	Emoji *EmojiList // ListEmoji
 }
 
 // Page is a page of names in key order.
@@ -343,11 +347,13 @@ type Push struct {
 	Typist        *Typist
 	NotifyChanged bool // the answer to ShowNotify, ListChoices or ListScheduled has changed
 	Erased        bool // that to ListErased may have changed, or a retention has
+
+	UserGroupsChanged bool // the answer to ListUserGroups may have changed. Only for an Attach.Level that knows user groups
 }
 
 // IsEvent says whether p has a number in its feed.
 func (p *Push) IsEvent() bool {
-	return p.Read == nil && p.Activity == nil && p.Typist == nil && !p.NotifyChanged && !p.Erased
+	return p.Read == nil && p.Activity == nil && p.Typist == nil && !p.NotifyChanged && !p.Erased && !p.UserGroupsChanged
 }
 
 // Attached answers an Attach that was granted: events follow from After+1.

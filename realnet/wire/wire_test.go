@@ -263,6 +263,7 @@ func TestFeedRoundTrip(t *testing.T) {
 		{Sub: 1, Pos: at, Typist: &replica.Typist{Conversation: 3, Root: 1, UID: 2, Name: "bob"}},
 		{Sub: 1, Pos: at, NotifyChanged: true},
 		{Sub: 1, Pos: at, Erased: true},
+		{Sub: 1, Pos: at, UserGroupsChanged: true},
 		{Sub: 1, Room: "#ops", Event: chat.Event{Account: 1, N: 4, Kind: chat.ErasedEvent, Index: 5, Conversation: 3, From: 2, To: 2}},
 	}
 
@@ -286,7 +287,7 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 2, Class: session.Rejected, Code: string(chat.LoggedInElsewhere), Replayed: true, Pos: replica.Pos{Epoch: 1, Index: 5},
 			Result: chat.Result{Code: chat.LoggedInElsewhere, Label: "laptop", Since: 99}},
 		{ID: 3, Class: session.Applied, Result: chat.Result{UID: 1, Recreated: 2, Epoch: 3, Cursor: 4, Queued: 5, Conversation: 6,
-			Members: [2]chat.UID{7, 8}, Seq: 9, Date: 10, Chain: aChain, Sent: true, Discarded: 11}},
+			Members: [2]chat.UID{7, 8}, Seq: 9, Date: 10, Chain: aChain, Sent: true, Discarded: 11, Unreached: "ada,bob", UnreachedCount: 12}},
 		{ID: 4, Class: session.Applied, Page: &replica.Page{Names: []string{"ada", "bob"}, More: true}},
 		{ID: 5, Class: session.Applied, Thread: &replica.Thread{Conversation: 6, Members: [2]chat.UID{1, 2}, Names: [2]string{"a", "b"},
 			Messages: []chat.Message{{Seq: 1, Body: "x"}}, Last: 1}},
@@ -305,6 +306,8 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 15, Listing: &replica.Listing{OldNames: []string{"#old"}, Conversations: []chat.Summary{{UnreadReplies: 1, Group: true, SharedHistory: true}}}},
 		{ID: 40, Listing: &replica.Listing{Conversations: []chat.Summary{{OwnersOnly: true}, {AutoJoin: true}, {RepliesOnly: true}, {Added: true}}}},
 		{ID: 60, Factors: &chat.FactorList{List: []chat.Factor{{ID: 7, Passkey: true, Name: "phone", Host: "chat.test", Credential: "\xff", Added: 1, Used: 2}}, Recovery: 9}},
+		{ID: 95, Emoji: &replica.EmojiList{More: true, MayAdd: true, List: []chat.CustomEmoji{{Name: "了解", By: "zoe", MayRemove: true,
+			File: chat.File{ID: 7, Sum: [32]byte{1}, Size: 9, Type: "image/gif", Width: 2, Height: 3, State: chat.FileStored}}}}},
 		{ID: 41, Choices: &replica.ChoiceList{List: []chat.Choice{{Key: "star:7", Value: "1"}}}},
 		{ID: 16, People: &replica.People{More: true, List: []chat.Person{{
 			UID: 1, Name: "zoe", DisplayName: "Zoë", Title: "t", Status: "s", Online: true, Admin: true, Guest: true}}}},
@@ -328,7 +331,13 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 30, Hooks: &replica.HookList{Hooks: []chat.Hook{{ID: 1, Name: "alerts", Room: 2, RoomName: "#ops", Maker: "ada", Date: 3, LastDate: 4}}}},
 		{ID: 30, Belongings: &chat.Belongings{UID: 1, Name: "lea", Admin: true, LastAdmin: true, Suspended: true, Deleted: true, More: true,
 			Rooms: []chat.RoomOverview{{ID: 2}}, Hooks: []chat.Hook{{MakerSuspended: true}, {RoomArchived: true}}, Bots: []string{"a"}, OtherBots: []string{"b"},
-			Invites: []chat.OpenInvite{{Uses: 3}}, Devices: []chat.Device{{Label: "c"}}, ResetLinks: 4, Groups: 5, Reports: 6}},
+			Invites: []chat.OpenInvite{{Uses: 3}}, Devices: []chat.Device{{Label: "c"}}, ResetLinks: 4, Groups: 5, Reports: 6,
+			UserGroups: []string{"oncall"}}},
+		{ID: 93, UserGroups: &replica.UserGroupList{More: true, List: []chat.UserGroup{{MayChange: true}, {ID: 1, Name: "oncall", Description: "a",
+			Members: []chat.UserGroupMember{{UID: 2, Name: "b", Suspended: true}}, Managers: []chat.UserGroupMember{{UID: 3, Name: "c"}},
+			MembersManage: true, Changed: 4, Created: 5, Updated: 6}}}},
+		{ID: 94, Thread: &replica.Thread{Messages: []chat.Message{{Body: "@a", Mention: chat.Mentioned, MentionedAs: "a"},
+			{Body: "@b", Mention: chat.NotMentioned}}}},
 		{ID: 30, Scheduled: &replica.ScheduledList{More: true, List: []chat.Scheduled{{}, {
 			ID: 1, Kind: chat.Reminder, State: chat.Failed, Due: 2, Repeat: chat.Repeat{Zone: "UTC", Minute: 3, Days: 4, MonthDay: 5},
 			Created: 6, To: "#ops", ToUID: 7, Body: "hi", ReplyTo: 8, Placement: chat.InBoth,

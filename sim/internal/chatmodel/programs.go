@@ -217,7 +217,7 @@ func (m *Model) createBot(c chat.CreateBot) chat.Result {
 		return refusal(chat.BadName)
 	case holder != nil && holder.Account == bearer:
 		return chat.Result{UID: bearer.UID}
-	case bearer != nil:
+	case m.isTaken(c.Name):
 		return refusal(chat.NameTaken)
 	case !m.isFreeToken(c.Hash):
 		return refusal(chat.BadToken)

@@ -15,7 +15,7 @@ import (
 func Marks() []plan.Mark {
 	return slices.Concat(accountMarks, clientMarks, conversationMarks, diskMarks, electionMarks, erasureMarks, feedMarks, fileMarks, liveMarks, logMarks,
 		memberMarks, momentMarks, networkMarks, notificationMarks, programMarks, readMarks, roomMarks, sessionMarks, snapshotMarks, SignInMarks(),
-		laterMarks)
+		UserGroupMarks(), laterMarks)
 }
 
 // IsRare says that a sweep of ten thousand seeds may miss a mark.
@@ -26,6 +26,7 @@ func IsRare(m plan.Mark) bool {
 		SnapshotCuts, SnapshotHalf, SnapshotSpoiled, StoppedForDamage, VoteRepeated,
 		DoubtTooLong, SpareTookOver,
 		AddressRefused, AdmissionAnnounced, DemotedDismissed, LinkMoved, LeaverRefused, WarningsRepeated, // TestRules demands these
+		GroupLeft, GroupNameSpared, GroupMemberHidden, // and these
 	}, m)
 }
 

@@ -69,9 +69,11 @@ func Features() []world.Feature {
 		world.Stalls(),
 		world.OldValues(),
 		world.Focuses(),
+		userGroupsFeature(),
 		sizesFeature(),
 		world.Upgrades(),
 		world.UnevenOutages(),
+		emojiFeature(),
 	}
 }
 
