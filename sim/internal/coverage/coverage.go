@@ -15,7 +15,7 @@ import (
 func Marks() []plan.Mark {
 	return slices.Concat(accountMarks, clientMarks, conversationMarks, diskMarks, electionMarks, erasureMarks, feedMarks, fileMarks, liveMarks, logMarks,
 		memberMarks, momentMarks, networkMarks, notificationMarks, programMarks, readMarks, roomMarks, sessionMarks, snapshotMarks, SignInMarks(),
-		UserGroupMarks())
+		UserGroupMarks(), laterMarks)
 }
 
 // IsRare says that a sweep of ten thousand seeds may miss a mark.
