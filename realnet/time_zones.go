@@ -28,16 +28,19 @@ func (z *timeZones) read(q replica.ClockQuery, date func() int64) replica.ClockR
 	for i, zone := range zones {
 		if zone != nil {
 			_, seconds := time.UnixMilli(clock.Date).In(zone).Zone()
-			offset := replica.ZoneOffset{Zone: names[i], Minutes: seconds / 60, Spans: spansAround(q.Around, zone)}
+			offset := replica.ZoneOffset{Zone: names[i], Minutes: seconds / 60}
+			if q.Around != 0 {
+				offset.Rules = &replica.ZoneRules{Spans: spansAround(q.Around, zone)}
+			}
 			clock.Offsets = append(clock.Offsets, offset)
 		}
 	}
 	return clock
 }
 
-// spansAround lists the offsets that a zone has around a date. It is nil for the date 0.
+// spansAround lists the offsets that a zone has around a date.
 func spansAround(date int64, zone *time.Location) (spans []replica.ZoneSpan) {
-	for from := date - replica.ZonesBeforeMs; date != 0 && from <= date+replica.ZonesAfterMs; {
+	for from := date - replica.ZonesBeforeMs; from <= date+replica.ZonesAfterMs; {
 		local := time.UnixMilli(from).In(zone)
 		_, seconds := local.Zone()
 		spans = append(spans, replica.ZoneSpan{From: from, Seconds: seconds})

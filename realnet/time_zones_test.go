@@ -14,7 +14,7 @@ func TestZoneSpans(t *testing.T) {
 		for _, day := range []string{"2027-03-01", "2027-10-03", "2028-12-20", "2048-12-20"} {
 			around, _ := time.Parse(time.DateOnly, day)
 			q := replica.ClockQuery{Zones: []string{name}, Around: around.UnixMilli()}
-			spans := zones.read(q, func() int64 { return 1 }).Offsets[0].Spans
+			spans := zones.read(q, func() int64 { return 1 }).Offsets[0].Rules.Spans
 			for date := q.Around - replica.ZonesBeforeMs; date <= q.Around+replica.ZonesAfterMs; date += time.Hour.Milliseconds() {
 				for len(spans) > 1 && spans[1].From <= date {
 					spans = spans[1:]

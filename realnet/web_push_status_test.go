@@ -57,7 +57,7 @@ func TestTimeZones(t *testing.T) {
 	names := []string{"", "Europe/Berlin", "Local", "Mars/Olympus", "localtime", "America/St_Johns"}
 	for month, want := range map[time.Month][2]int{time.January: {60, -210}, time.July: {120, -150}} {
 		date := time.Date(2025, month, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
-		got := zones.read(names, func() int64 { return date })
+		got := zones.read(replica.ClockQuery{Zones: names}, func() int64 { return date })
 		if got.Date != date || !slices.Equal(got.Offsets, []replica.ZoneOffset{{Zone: names[1], Minutes: want[0]}, {Zone: names[5], Minutes: want[1]}}) {
 			t.Errorf("in %s: %+v", month, got)
 		}

@@ -18,10 +18,10 @@ import (
 // ClockQuery asks the shell for the wall clock, and about some time zones. One is out at a time.
 type ClockQuery struct {
 	Zones  []string
-	Around int64 // if it is not 0, the answer also has the zones' Spans around this date
+	Around int64 // if it is not 0, the answer also has the zones' Rules around this date
 }
 
-// ZonesBeforeMs and ZonesAfterMs say how far the Spans must reach from ClockQuery.Around. That covers a monthly repetition.
+// ZonesBeforeMs and ZonesAfterMs say how far ZoneRules must reach from ClockQuery.Around. That covers a monthly repetition.
 const (
 	ZonesBeforeMs int64 = 3 * dayMs
 	ZonesAfterMs  int64 = 40 * dayMs
@@ -42,7 +42,12 @@ type ZoneOffset struct {
 	Zone    string
 	Minutes int
 
-	Spans []ZoneSpan // in order. The first one also stands for all dates before it
+	Rules *ZoneRules // nil without ClockQuery.Around
+}
+
+// ZoneRules has the offsets of a zone over some time.
+type ZoneRules struct {
+	Spans []ZoneSpan // at least one, in order. The first also stands for all dates before it
 }
 
 // ZoneSpan says how many seconds a zone is east of UTC from a date on.
@@ -51,8 +56,8 @@ type ZoneSpan struct {
 	Seconds int
 }
 
-// offsetSec is for chat.Repeat.Next. z must have Spans.
-func (z ZoneOffset) offsetSec(date int64) int {
+// offsetSec is for chat.Repeat.Next.
+func (z *ZoneRules) offsetSec(date int64) int {
 	i := len(z.Spans) - 1
 	for i > 0 && z.Spans[i].From > date {
 		i--
@@ -79,7 +84,7 @@ type wallClock struct {
 type leaderClock struct {
 	local localTimes
 
-	rules       []ZoneOffset // without Spans: the shell does not know the zone
+	rules       []ZoneOffset // without Rules: the shell does not know the zone
 	rulesAround int64
 
 	round clockRound
@@ -206,12 +211,11 @@ func (c *wallClock) endLocalTimes() {
 	c.local.outdated = false
 }
 
-// zone returns the offsets of a zone around a date. It has no Spans if the shell does not know it. While known is false, the shell is
-// being asked.
-func (c *wallClock) zone(name string, date int64) (z ZoneOffset, known bool) {
+// zone returns the rules of a zone around a date, or nil if the shell does not know it. While known is false, the shell is being asked.
+func (c *wallClock) zone(name string, date int64) (rules *ZoneRules, known bool) {
 	isNear := max(date-c.rulesAround, c.rulesAround-date) < dayMs
 	if z, found := findZone(c.rules, name); found && isNear {
-		return z, true
+		return z.Rules, true
 	}
 	w := &c.wanted
 	if !slices.Contains(w.rules, name) && !slices.Contains(c.asked.rules, name) {
@@ -223,7 +227,7 @@ func (c *wallClock) zone(name string, date int64) (z ZoneOffset, known bool) {
 			w.around = c.rulesAround
 		}
 	}
-	return ZoneOffset{}, false
+	return nil, false
 }
 
 func (c *wallClock) keepRules(asked clockNeeds, in ClockRead) {
@@ -335,5 +339,5 @@ func (c *wallClock) summary() string {
 	if c.round.id == 0 && len(c.wanted.askers)+len(c.asked.askers) == 0 {
 		return ""
 	}
-	return fmt.Sprint(c.wanted, c.asked, c.out, c.rules, c.round)
+	return fmt.Sprint(c.wanted, c.asked, c.out, len(c.rules), c.rulesAround, c.round)
 }

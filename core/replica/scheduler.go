@@ -151,7 +151,7 @@ func (s *scheduler) fire(m *Machine, uid chat.UID, date int64, room *flightRoom)
 			if !known {
 				return
 			}
-			if len(zone.Spans) > 0 {
+			if zone != nil {
 				c.Next = due.Repeat.Next(date, zone.offsetSec)
 			}
 		}

@@ -43,7 +43,7 @@ func (c *scheduling) readClock(at int, q *replica.ClockQuery) replica.ClockRead 
 	read := replica.ClockRead{Date: c.date(c.ahead[at])}
 	if slices.Contains(q.Zones, "Summer") {
 		spans := []replica.ZoneSpan{{From: q.Around - replica.ZonesBeforeMs}, {From: newYear + 12*3600_000, Seconds: 3600}}
-		read.Offsets = []replica.ZoneOffset{{Zone: "Summer", Spans: spans}}
+		read.Offsets = []replica.ZoneOffset{{Zone: "Summer", Rules: &replica.ZoneRules{Spans: spans}}}
 	}
 	return read
 }

@@ -110,7 +110,8 @@ func (s *Server) zoneOffsets(q *replica.ClockQuery) (list []replica.ZoneOffset) 
 		}
 		offset := replica.ZoneOffset{Zone: zone, Minutes: chatmodel.ZoneSpans(zone, s.date(), s.date())[0].Seconds / 60}
 		if q.Around != 0 {
-			offset.Spans = chatmodel.ZoneSpans(zone, q.Around-replica.ZonesBeforeMs, q.Around+replica.ZonesAfterMs)
+			spans := chatmodel.ZoneSpans(zone, q.Around-replica.ZonesBeforeMs, q.Around+replica.ZonesAfterMs)
+			offset.Rules = &replica.ZoneRules{Spans: spans}
 		}
 		list = append(list, offset)
 	}
