@@ -120,7 +120,7 @@
 //
 // State: wall.
 //
-// Entry points: ask, read, hear, deposed, summary, localTime, endLocalTimes, zone, majorityDate, beginRound, nextRoundAt.
+// Entry points: ask, read, hear, deposed, summary, localTime, endLocalTimes, zone, offsetSec, majorityDate, beginRound, nextRoundAt.
 //
 // Uses: date, notifier, raft, role, scheduler.
 //
@@ -130,7 +130,7 @@
 //
 // State: scheduler.
 //
-// Entry points: tend, deadline, applied, deposed, status, clone, summary, clockRead, entryOf.
+// Entry points: tend, deadline, applied, deposed, status, clone, summary, clockRead, ownEntry, entryOf.
 //
 // Uses: date, door, room, store, wall.
 //

@@ -42,7 +42,7 @@ const (
 	firedWeight = 4096 // of all flights. The last one may exceed it
 	bytesPerRow = 256
 	tellAtLeast = 10 * time.Second
-	diskPause   = 20 * time.Millisecond // while the store is far behind
+	leastPause  = 20 * time.Millisecond // for a store that is far behind, or for send-rate
 )
 
 func (s *scheduler) deadline(m *Machine) time.Duration {
@@ -88,7 +88,7 @@ func (s *scheduler) nextRoundAt(m *Machine, date int64) time.Duration {
 // takeUp puts as many entries in line as there is room for.
 func (s *scheduler) takeUp(m *Machine, date int64) {
 	if m.applied > m.store.durable+maxBehind/2 { // the other half is for the people who chat
-		s.soon(m.now + diskPause)
+		s.soon(m.now + leastPause)
 		return
 	}
 	busy := map[chat.UID]bool{}
@@ -178,7 +178,7 @@ func (s *scheduler) pace(m *Machine, uid chat.UID, pause time.Duration) bool {
 		return m.door.spend(m.now, usage{uid, sendingLater}, time.Second/time.Duration(set.SendPerSec), set.SendBurst)
 	})
 	if after > 0 {
-		s.soon(m.now + max(after, roundsAtMost))
+		s.soon(m.now + max(after, leastPause))
 	}
 	return after == 0
 }

@@ -342,7 +342,7 @@ func TestReplyRoundTrip(t *testing.T) {
 			ID: 1, Kind: chat.Reminder, State: chat.Failed, Due: 2, Repeat: chat.Repeat{Zone: "UTC", Minute: 3, Days: 4, MonthDay: 5},
 			Created: 6, To: "#ops", ToUID: 7, Body: "hi", ReplyTo: 8, Placement: chat.InBoth,
 			About: chat.Where{Name: "bob", ID: 9}, AboutSeq: 10,
-			Files: &chat.Attachments{List: []chat.File{{ID: 11, Name: "a", State: chat.FileStored}}},
+			Files: &chat.Attachments{List: []chat.File{{ID: 11, Size: 1, Name: "a", State: chat.FileStored}}},
 			Cause: chat.Suspended, Label: "token", LastDue: 12, SentIn: 13, SentSeq: 14}}}},
 		{ID: 31, Hooks: &replica.HookList{Hooks: make([]chat.Hook, 2)}},
 		{ID: 32, Hooks: &replica.HookList{}},
