@@ -30,6 +30,7 @@ type answer struct {
 
 	belongings *chat.Belongings
 	userGroups *replica.UserGroupList
+	scheduled  *replica.ScheduledList
 }
 
 type identity struct {
@@ -72,6 +73,8 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 		return answer{emoji: m.listEmoji(a, q, pos)}, true
 	case replica.ListChoices:
 		return answer{choices: &replica.ChoiceList{List: a.choicesAt(pos)}}, true
+	case replica.ListScheduled:
+		return answer{scheduled: m.listScheduled(a, q, pos)}, true
 	case replica.ListMessages:
 		return answer{code: m.listMessagesRefusal(a, q, pos)}, true
 	case replica.Typing: // it is never refused

@@ -39,5 +39,7 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 	z.UserGroups = limit(2)
 	z.UserGroupMembers = 2 * limit(2)
 	z.CustomEmoji = limit(3)
+	z.LateAfterMs = pick(r, 0, 150, 600)
+	z.FiredAtOnce = tiny(3)
 	return z
 }
