@@ -89,8 +89,17 @@ type subject struct {
 	activity
 }
 
-// subject finds the message that a command of a member names.
+// subject is namedMessage for a command that changes the message's activity.
 func (m *Model) subject(e *Entry, by *Account, in chat.Where, seq uint64) (*subject, chat.Code) {
+	msg, code := m.namedMessage(e, by, in, seq)
+	if code != chat.OK {
+		return nil, code
+	}
+	return m.subjectOf(e, msg), chat.OK
+}
+
+// namedMessage finds the message that a command of a member names.
+func (m *Model) namedMessage(e *Entry, by *Account, in chat.Where, seq uint64) (*Message, chat.Code) {
 	member, code := m.membership(by, in)
 	switch {
 	case code != chat.OK:
@@ -102,7 +111,7 @@ func (m *Model) subject(e *Entry, by *Account, in chat.Where, seq uint64) (*subj
 	if !m.hasRead(e.Evidence.Message, member, msg) {
 		return nil, chat.Retry
 	}
-	return m.subjectOf(e, msg), chat.OK
+	return msg, chat.OK
 }
 
 // subjectOf begins with the message's newest activity, which the leader must have read.

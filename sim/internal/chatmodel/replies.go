@@ -82,6 +82,8 @@ func (m *Model) respelled(call Call, pos uint64) string {
 	switch c := call.Command.(type) {
 	case chat.Send:
 		asked = c.To
+	case chat.Schedule:
+		asked = c.To
 	case chat.Login:
 		asked = c.Name
 	case chat.UseReset:

@@ -274,8 +274,12 @@ func (m *Model) bindTarget(e *Entry, it *Item, c chat.Send) chat.Result {
 		return refusal(code)
 	}
 	if c.Placement != chat.InConversation {
-		if _, r := m.root(e, by, chat.Where{Name: c.To}, c.ReplyTo); r.Code != chat.OK {
-			return r
+		root, code := m.namedMessage(e, by, chat.Where{Name: c.To}, c.ReplyTo)
+		if code != chat.OK {
+			return refusal(code)
+		}
+		if root.Placement != chat.InConversation {
+			return chat.Result{Code: chat.IsReply, Seq: root.ReplyTo}
 		}
 	}
 	switch {

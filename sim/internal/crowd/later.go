@@ -53,6 +53,9 @@ func (c *crowd) anyRepeat() chat.Repeat {
 func (c *crowd) anySchedule(name string) chat.Schedule {
 	v := c.conversation(name, c.oneIn(3))
 	s := c.send(name, v)
+	if chatmodel.Lower(s.To) == chat.WarningRoom { // the judge does not know what is said there
+		s.To = chat.General
+	}
 	cmd := chat.Schedule{Kind: chat.Reminder, Due: c.anyDue(), Body: s.Body, Repeat: c.anyRepeat()}
 	switch c.upTo(8) {
 	case 0:
