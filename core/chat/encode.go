@@ -95,7 +95,8 @@ func AppendEvidence(b []byte, ev Evidence) []byte {
 	if m == nil {
 		return b
 	}
-	if b = appendMessage(b, m, ev.Unsent); ev.Activity+ev.Named+ev.UserGroups == "" {
+	b = appendMessage(b, m, ev.Unsent)
+	if ev.Activity+ev.Named+ev.UserGroups == "" {
 		return b
 	}
 	b = appendText(appendText(b, ev.Activity), ev.Named)

@@ -190,7 +190,8 @@ func TestMentionsReaderFallsBackOnTheText(t *testing.T) {
 		{Message{Body: "@ada @channel", Mention: NotMentioned}, false, false},
 		{Message{Body: "@oncall", Mention: Mentioned}, true, true},
 	} {
-		equal(t, fmt.Sprintf("%+v", c.msg), [2]bool{c.msg.MentionsReader(7, "ada", false), c.msg.MentionsReader(7, "ada", true)}, [2]bool{c.direct, c.inRoom})
+		equal(t, fmt.Sprintf("directly: %+v", c.msg), c.msg.MentionsReader(7, "ada", false), c.direct)
+		equal(t, fmt.Sprintf("in a room: %+v", c.msg), c.msg.MentionsReader(7, "ada", true), c.inRoom)
 	}
 	w := withLeaver(t, Continuity)
 	seq := w.send("bob", General, "@cy").Seq

@@ -174,7 +174,8 @@ func (g *generator) sweep(deleted map[*row.Table]bool) {
 			continue
 		}
 		goesWithText := slices.Contains([]*row.Table{pinTable, layoutTable, mentionedTable}, r.Table)
-		blanked := msg != nil && msg.AuthorErased && (goesWithText || r.Table == editTable || r.Table == editedTable)
+		isOfEdit := r.Table == editTable || r.Table == editedTable
+		blanked := msg != nil && msg.AuthorErased && (goesWithText || isOfEdit)
 		if !blanked || goesWithText {
 			g.want(key+" stays", stays, msg != nil && !blanked)
 		}

@@ -125,6 +125,8 @@ func (r *Reply) lines() int {
 		return len(r.Choices.List)
 	case r.Emoji != nil:
 		return len(r.Emoji.List)
+	case r.UserGroups != nil: // a group is as long as its people make it
+		return r.UserGroups.size()/perLine + 1
 	case r.Hooks != nil:
 		return len(r.Hooks.Hooks)
 	case r.Erased != nil:

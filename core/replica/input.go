@@ -353,7 +353,8 @@ type Push struct {
 
 // IsEvent says whether p has a number in its feed.
 func (p *Push) IsEvent() bool {
-	return p.Read == nil && p.Activity == nil && p.Typist == nil && !p.NotifyChanged && !p.Erased && !p.UserGroupsChanged
+	isSignal := p.NotifyChanged || p.Erased || p.UserGroupsChanged
+	return p.Read == nil && p.Activity == nil && p.Typist == nil && !isSignal
 }
 
 // Attached answers an Attach that was granted: events follow from After+1.

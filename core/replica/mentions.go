@@ -45,8 +45,10 @@ func (l mentions) told(uid chat.UID, msg chat.Message) chat.Message {
 	return msg
 }
 
+// of returns the revision of the message at a position, or nil.
 func (e edits) of(message uint64) *chat.Revision {
-	if i, found := slices.BinarySearchFunc(e, message, func(r chat.Revision, index uint64) int { return cmp.Compare(r.Message, index) }); found {
+	compare := func(r chat.Revision, index uint64) int { return cmp.Compare(r.Message, index) }
+	if i, found := slices.BinarySearchFunc(e, message, compare); found {
 		return &e[i]
 	}
 	return nil

@@ -20,7 +20,8 @@ func onDuty(t *testing.T) (a *alone, ada, bob *person) {
 }
 
 func (a *alone) changeOncall(op chat.UserGroupOp, people string) {
-	a.want(a.call(replica.Call{Query: replica.Operate{Command: chat.ChangeUserGroup{Op: op, Name: "oncall", People: people}}}), session.Applied, "")
+	cmd := chat.ChangeUserGroup{Op: op, Name: "oncall", People: people}
+	a.want(a.call(replica.Call{Query: replica.Operate{Command: cmd}}), session.Applied, "")
 }
 
 func told(msg *chat.Message) string {

@@ -411,9 +411,6 @@ func (r *Reply) size() int {
 	if r.Scheduled != nil {
 		n = r.Scheduled.size()
 	}
-	if r.UserGroups != nil {
-		n = r.UserGroups.size()
-	}
 	if r.People != nil {
 		n = r.People.size()
 	}

@@ -329,7 +329,8 @@ func (enc *PushEncoder) Encode(p *replica.Push) *Push {
 // DecodePush reads an event of a feed. With ErrUnknown it gives only its place: an event of kind 0, whose number is 0 too if the
 // push is no event.
 func DecodePush(w *Push) (replica.Push, error) {
-	if w.GetRead() != nil || w.GetActivity() != nil || w.GetTypist() != nil || w.GetNotifyChanged() || w.GetErased() || w.GetUserGroupsChanged() {
+	isSignal := w.GetNotifyChanged() || w.GetErased() || w.GetUserGroupsChanged()
+	if w.GetRead() != nil || w.GetActivity() != nil || w.GetTypist() != nil || isSignal {
 		return decodeLivePush(w)
 	}
 	e := w.GetEvent()

@@ -333,7 +333,8 @@ func TestReplyRoundTrip(t *testing.T) {
 			Rooms: []chat.RoomOverview{{ID: 2}}, Hooks: []chat.Hook{{MakerSuspended: true}, {RoomArchived: true}}, Bots: []string{"a"}, OtherBots: []string{"b"},
 			Invites: []chat.OpenInvite{{Uses: 3}}, Devices: []chat.Device{{Label: "c"}}, ResetLinks: 4, Groups: 5, Reports: 6,
 			UserGroups: []string{"oncall"}}},
-		{ID: 93, UserGroups: &replica.UserGroupList{More: true, List: []chat.UserGroup{{MayChange: true}, {ID: 1, Name: "oncall", Description: "a",
+		{ID: 93, UserGroups: &replica.UserGroupList{More: true, List: []chat.UserGroup{{MayChange: true}, {
+			ID: 1, Name: "oncall", Description: "a",
 			Members: []chat.UserGroupMember{{UID: 2, Name: "b", Suspended: true}}, Managers: []chat.UserGroupMember{{UID: 3, Name: "c"}},
 			MembersManage: true, Changed: 4, Created: 5, Updated: 6}}}},
 		{ID: 94, Thread: &replica.Thread{Messages: []chat.Message{{Body: "@a", Mention: chat.Mentioned, MentionedAs: "a"},

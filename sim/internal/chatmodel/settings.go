@@ -217,7 +217,8 @@ func (m *Model) reachedMembers(cmd chat.Command, r chat.Result) int {
 	case chat.Post:
 		text = c.Body
 	}
-	ofMany := slices.ContainsFunc(mentioned(prose(text), m.Level()), reachesMany) || (m.want.mentioned != nil && m.want.mentioned.groups != nil)
+	namesGroup := m.want.mentioned != nil && m.want.mentioned.groups != nil
+	ofMany := namesGroup || slices.ContainsFunc(mentioned(prose(text), m.Level()), reachesMany)
 	if v := m.Conversation(r.Conversation); ofMany && !v.IsDirect() {
 		return len(v.Members)
 	}

@@ -189,7 +189,8 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 	var gained, stayed, lost, quotedOnly []*Account
 	for _, member := range v.Members {
 		a := member.Account
-		byText := everybody || (here && a.leaseHolder() != nil) || slices.Contains(names, a.key) || reaches(groups, a)
+		byName := slices.Contains(names, a.key) || reaches(groups, a)
+		byText := everybody || (here && a.leaseHolder() != nil) || byName
 		named := a != by && (a == quoted || byText)
 		if here && !named && a != by {
 			m.observer.Met(coverage.AbsentSpared)

@@ -21,7 +21,10 @@ const (
 func userGroupsFeature() world.Feature {
 	return world.Feature{
 		Name: "user groups", Mix: addUserGroups,
-		Ops: []world.Operation{{Kind: doUserGroup, Do: withUserGroup(changeUserGroup)}, {Kind: doGroupMention, Do: withUserGroup(mentionUserGroup)}},
+		Ops: []world.Operation{
+			{Kind: doUserGroup, Do: withUserGroup(changeUserGroup)},
+			{Kind: doGroupMention, Do: withUserGroup(mentionUserGroup)},
+		},
 	}
 }
 
