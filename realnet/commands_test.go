@@ -233,6 +233,9 @@ func wantDecided(t *testing.T) {
 		case chat.EndDevices:
 			own.Name = member.Name
 			cmd = own
+		case chat.ChangeUserGroup: // or is only for administrators
+			own.Op = chat.AddToUserGroup
+			cmd = own
 		case chat.UseReset:
 			code, create := trust.NewReset(member.Name, time.Hour)
 			if _, err := realnet.Operate(ctx, c.Dir(0), create); err != nil {
