@@ -35,7 +35,8 @@ var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSu
 	AdminErase, AdminDeleteRoom, AdminRetention, AdminRoomRetention, AdminKeepForever, AdminRevokeHook, AdminCreateBot, AdminBotToken,
 	AdminImportMember, AdminImportGuest, AdminImportBot, AdminImportLabel, AdminImportBegin, AdminImportPrivate, AdminImportMessage,
 	AdminImportNotice, AdminImportFinish, AdminImportArchived, AdminOther, AdminAgeByDate, AdminAgeFromImport,
-	AdminOffboard, AdminTakeHook, AdminImportLate, AdminImportEdit, AdminLink, AdminUnlink, RoomAutoJoin, RoomNoAutoJoin}
+	AdminOffboard, AdminTakeHook, AdminImportLate, AdminImportEdit, AdminLink, AdminUnlink, RoomAutoJoin, RoomNoAutoJoin,
+	AdminCreateUserGroup, AdminRenameUserGroup, AdminDeleteUserGroup, AdminChangeUserGroup}
 
 // adminKindNo is a place in adminKinds, 0 for what is not there.
 func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKinds[:], kind))) }
@@ -63,6 +64,8 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		return sp.makeAccount(s, st, program{token: st.body, maker: sp.holder(s, st, st.account)})
 	case st.importsConversation():
 		return sp.importConversation(s, st)
+	case st.concernsUserGroup():
+		return sp.changeUserGroup(s, st)
 	}
 	switch st.adminKind() {
 	case AdminRevokeHook:
@@ -145,6 +148,9 @@ func (sp *spec) administer(s *state, st *step) outcome {
 func (o *operation) adminDeed() string {
 	if o.erasesInBulk() {
 		return o.erasureDeed()
+	}
+	if o.concernsUserGroup() {
+		return o.userGroupDeed()
 	}
 	if deed := cmp.Or(o.programDeed(), o.importDeed()); deed != "" {
 		return deed

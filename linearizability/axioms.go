@@ -14,6 +14,7 @@ import (
 func (ev *evidence) axioms(r *Report) {
 	ev.onePlace(r)
 	ev.noPhantom(r)
+	ev.onceAndAsWritten(r)
 	ev.denseRows(r)
 	ev.noHole(r)
 	ev.rising(r)
@@ -60,7 +61,7 @@ func (ev *evidence) noPhantom(r *Report) {
 		for o := range ev.sendersOf(s.body) {
 			uid := ev.deviceUID[o.device]
 			sent = true
-			foreign = foreign && uid != 0 && uid != s.from
+			foreign = foreign && uid != 0 && uid != s.from && !(o.unsigned && s.from == 0)
 			early = early && o.call > s.t
 		}
 		switch {
@@ -69,10 +70,15 @@ func (ev *evidence) noPhantom(r *Report) {
 			illegal(r, RulePhantom, s.pos, ids(s.op, o), "%v is %s, %s", ev.place(s), quoted(ev.words.at(s.body)), why)
 		case foreign:
 			illegal(r, RulePhantom, s.pos, ids(s.op), "%v is %s by %d, who never sent it", ev.place(s), quoted(ev.words.at(s.body)), s.from)
-		case !ev.convs[s.conv].has(s.from):
+		case !ev.mayWriteIn(ev.convs[s.conv], s.from):
 			illegal(r, RulePhantom, s.pos, ids(s.op), "%v is by %d, who is not in it", ev.place(s), s.from)
 		}
 	})
+}
+
+// mayWriteIn says that an author is in a direct conversation. The servers, whose uid is 0, write reminders into that with oneself.
+func (r *record) mayWriteIn(conv convID, author uint64) bool {
+	return conv.has(author) || (author == 0 && conv[1] == 0 && len(r.scheduled.list) > 0)
 }
 
 // denseRows: a page runs after+1, after+2, … and stops only at its limit or at the last message.
@@ -105,6 +111,9 @@ func (ev *evidence) noHole(r *Report) {
 		if o.op == opSend && o.unknown() && (seen.first[o.body].conv == 0 || ev.bodies[o.body]&sentAgain != 0) {
 			hidden[ev.deviceUID[o.device]]++
 		}
+	}
+	for _, o := range ev.scheduled.sends {
+		hidden[ev.deviceUID[o.device]] += uint64(bit(o.op == opSend))
 	}
 	convs := slices.SortedFunc(maps.Keys(seen.top), func(a, b convID) int { return slices.Compare(a[:], b[:]) })
 	for _, conv := range convs {

@@ -112,7 +112,7 @@ func (b *brute) search(n *naive, done []bool) bool {
 		}
 		done[i] = false
 	}
-	return false
+	return b.searchAfterDelivery(n, done)
 }
 
 // outcomes are the states in which the operation, done now, can leave a server that gave the
@@ -132,9 +132,11 @@ func (b *brute) outcomes(n *naive, o *bruteOp) []*naive {
 			uids = append(uids, b.uids...)
 		case o.call.Op == OpSignup && o.ans.UID != 0:
 			uids = []uint64{o.ans.UID}
+		case o.call.Kind == RoomSchedule:
+			uids = b.itemIDs(s, o)
 		}
 		for _, uid := range uids {
-			if s.users[uid] != nil {
+			if s.users[uid] != nil && o.call.Op == OpSignup {
 				continue
 			}
 			if next := s.clone(); next.accepts(o, uid) {

@@ -320,6 +320,7 @@ func (rec *record) vacuity(r *Report) {
 	r.Stats.Operations, r.Stats.Outside = rec.calls, rec.outside
 	for _, o := range rec.ops {
 		switch {
+		case o.source != nil: // no call of the history
 		case o.unknown():
 			r.Stats.Unknown++
 		case !o.outside():

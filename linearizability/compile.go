@@ -34,6 +34,7 @@ type spec struct {
 
 	rooms   roomFacts
 	roomNos map[roomKey]int32
+	itemNos map[uint64]int32 // by id of the call that makes the item
 
 	room []message // for those to come
 }
@@ -102,6 +103,7 @@ func (c *compiler) spec(r *record, lists ...[]*operation) *spec {
 		expiry:    r.meta.Rules.Expiry,
 		rooms:     r.rooms,
 		roomNos:   map[roomKey]int32{},
+		itemNos:   map[uint64]int32{},
 		accountOf: map[*operation]int32{},
 		owner:     map[uint64]int32{},
 		pairs:     map[[2]int32]int32{},

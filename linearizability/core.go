@@ -303,13 +303,13 @@ func compact(steps []*step) []*step {
 func (c *reduction) perTrial() int { return min(c.left/4, 64*len(c.rest)+reductionBudget/16) }
 
 // forgotten is the step without its answer: it may happen at any time after its call, or never.
-// A step that changes nothing is none at all, then. Whose a uid is stands in the answer to a signup,
+// A step that changes nothing is none at all, then. Whose a uid or an id is stands in the answer that gave it,
 // so that is kept.
 func (c *reduction) forgotten(st *step) *step {
 	switch {
 	case st.isRead() || c.sp.pure(st):
 		return nil
-	case st.asksForAccount() || st.beginsImport() || st.optional && st.ret == forever:
+	case st.asksForAccount(), st.beginsImport(), st.makesItem(), st.namesUserGroup(), st.optional && st.ret == forever:
 		return st
 	}
 	o := *st.operation

@@ -123,7 +123,7 @@ func (c *reduction) told(st *step, out outcome) *Event {
 		if st.makesAccount() {
 			e.UID = uid(st.account)
 		}
-		if st.makesAccount() && e.UID == 0 || st.beginsImport() {
+		if (st.makesAccount() && e.UID == 0) || st.beginsImport() {
 			return nil
 		}
 	case opLogin:
@@ -136,6 +136,9 @@ func (c *reduction) told(st *step, out outcome) *Event {
 			return nil
 		}
 	case opRoom:
+		if st.concernsItem() {
+			return nil
+		}
 		if *e = out.room.answer(); e.Room == 0 || out.room.concerned != nobody && e.UID == 0 {
 			return nil
 		}

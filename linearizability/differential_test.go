@@ -31,9 +31,10 @@ func TestDifferential(t *testing.T) {
 	for shard := range uint64(shards) {
 		t.Run(fmt.Sprint(shard), func(t *testing.T) {
 			t.Parallel()
-			var small, medium, large agreement
+			var small, medium, large, scheduled agreement
 			for seed := *histories0 + shard; seed < *histories0+uint64(*differential); seed += shards {
 				small.compare(t, seed, smallPlan(seed))
+				scheduled.compare(t, seed, scheduledPlan(seed))
 				if seed%20 < shards {
 					medium.compare(t, seed, mediumPlan(seed))
 				}
@@ -42,6 +43,7 @@ func TestDifferential(t *testing.T) {
 				}
 			}
 			t.Logf("small:  %v", small)
+			t.Logf("scheduled: %v", scheduled)
 			t.Logf("medium: %v", medium)
 			t.Logf("large:  %v", large)
 		})
@@ -69,6 +71,18 @@ func smallPlan(seed uint64) trial {
 		tr.plan.flaw = plantedServers[seed/5%uint64(len(plantedServers))].flaw
 	case 2, 3:
 		tr.changes = 1 + int(seed/5%4)
+	}
+	return tr
+}
+
+// scheduledPlan is a small one with scheduled messages and user groups. Its clients do not see the deliveries happen.
+func scheduledPlan(seed uint64) trial {
+	tr := smallPlan(seed)
+	tr.plan.scheduled = true
+	tr.plan.ops += 4
+	tr.plan.unknown /= 2
+	if tr.plan.flaw != "" {
+		tr.plan.flaw = scheduledFlaws[seed/5%uint64(len(scheduledFlaws))]
 	}
 	return tr
 }

@@ -63,6 +63,8 @@
 //	erasure_feed.go        removed messages, deleted rooms, erased accounts; what goes by age; both in feeds
 //	programs.go, imports.go   webhooks, bots and their posts; what an import brings
 //	import_updates.go         what a later export adds to it
+//	scheduled.go, deliveries.go   scheduled messages and reminders; their deliveries, for which clients record no call
+//	user_groups.go         the names of user groups
 //	certificate.go, entries.go   the claimed order verified
 //	feed.go                what a feed delivered and what was acknowledged, packed
 //	lease.go               when a lease may end

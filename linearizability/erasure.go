@@ -104,7 +104,7 @@ func (x *roomStep) moderate() string {
 	case st.verb == RoomRemoveMessage:
 		r.edit(st.seq, 0)
 		r.closeReports(st.seq)
-	case m.author == x.me.account:
+	case m.signer() == x.me.account:
 		return codeYourself
 	default:
 		r.addReport(report{st.seq, m.author, x.me.account})

@@ -69,6 +69,11 @@ func newEvidence(r *record) *evidence {
 			ev.sent(o)
 		}
 	}
+	for word := 0; len(r.scheduled.list) > 0 && word < len(ev.bodies); word++ {
+		if text := r.words.at(uint32(word)); isNoticeText(text) || len(r.scheduled.mayWord(text)) > 0 {
+			ev.bodies[word] |= sentOnce | sentAgain // see onceAndAsWritten
+		}
+	}
 	ev.noteTokens()
 	return ev
 }
@@ -105,6 +110,11 @@ func (ev *evidence) sendersOf(body uint32) iter.Seq[*operation] {
 		}
 	}
 	return func(yield func(*operation) bool) {
+		for _, o := range ev.scheduled.sends {
+			if o.op == opSend && o.said(body) && !yield(o) {
+				return
+			}
+		}
 		if o := ev.senders.first[body]; o == nil || !yield(o) {
 			return
 		}

@@ -21,6 +21,9 @@ func (o *operation) name() string {
 	case opList:
 		return fmt.Sprintf("%s's list of %q", o.who(), o.Prefix)
 	case opRoom:
+		if o.concernsItem() {
+			return fmt.Sprintf("the call in which %s %s", o.who(), o.itemDeed())
+		}
 		return fmt.Sprintf("%s's %s in %s", o.who(), o.verb, o.roomName())
 	}
 	return fmt.Sprintf("%s's %s", o.who(), ops[o.op])
@@ -134,6 +137,9 @@ func (sp *spec) expected(s *state, st *step, out outcome) string {
 		r := sp.edited(s, out.last)
 		return fmt.Sprintf("%s last %d%s", rowsText(rowsExpected(s, &r, max(st.After, r.erased))), out.last.count(), firstText(r.erased+1))
 	case opRoom:
+		if st.concernsItem() && (out.room != nil || out.last != nil) {
+			return st.roomAnswerText(out.itemAnswer())
+		}
 		if out.room != nil {
 			return st.roomAnswerText(out.room.answer())
 		}
@@ -157,7 +163,7 @@ func rowsExpected(s *state, r *room, after uint64) (rows []Row) {
 }
 
 func rowExpected(s *state, r *room, m *message) Row {
-	row := Row{Seq: m.count(), Pos: m.pos, From: s.author(m.author).uid, Body: m.op.text(), Root: m.op.root, Both: m.op.both}
+	row := Row{Seq: m.count(), Pos: m.pos, From: s.author(m.signer()).uid, Body: m.op.text(), Root: m.op.root, Both: m.op.both}
 	if r.hasNoText(s, m) {
 		row.Body, row.Edited = "", true
 	} else if e := r.edited(row.Seq); e != nil {

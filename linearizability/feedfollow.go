@@ -241,7 +241,7 @@ func (w *follower) agreement(f *feed, e *push, m *message) {
 		return
 	}
 	conv := f.conv(e)
-	if w.uid != 0 && !conv.has(w.uid) || !conv.has(e.From) {
+	if (w.uid != 0 && !conv.has(w.uid)) || !w.mayWriteIn(conv, e.From) {
 		w.add(Illegal, RuleFeedAgreement, f, e, "event %d is a message by %d in %v, shown to %d", e.N, e.From, conv.uids(), w.uid)
 		return
 	}
@@ -254,7 +254,7 @@ func (w *follower) agreement(f *feed, e *push, m *message) {
 	again := w.bodies[e.body]&sentAgain != 0 // by several, of which the log may have left this one out
 	switch {
 	case e.Edited: // see editShown
-	case w.l == nil && w.sent(e.conv, e.Seq) != nil && w.sent(e.conv, e.Seq).body != e.body:
+	case w.l == nil && w.sent(e.conv, e.Seq) != nil && !w.sent(e.conv, e.Seq).said(e.body):
 		o := w.sent(e.conv, e.Seq)
 		w.add(Illegal, RuleFeedAgreement, f, e, "event %d shows %s as message %d of %v, but that is %s",
 			e.N, quoted(f.body(e)), e.Seq, conv.uids(), quoted(o.text())).against(o)
@@ -271,7 +271,7 @@ func (w *follower) agreement(f *feed, e *push, m *message) {
 			w.add(Illegal, RuleFeedAgreement, f, e, "event %d: the log has no message %d of %v", e.N, e.Seq, conv.uids())
 			break
 		}
-	case m.op.body != e.body || w.l.from(m) != e.From:
+	case !m.op.said(e.body) || w.l.from(m) != e.From:
 		w.add(Illegal, RuleFeedAgreement, f, e, "event %d is %d:%s, in the log it is %d:%s", e.N, e.From, quoted(f.body(e)),
 			w.l.from(m), quoted(m.op.text())).against(m.op)
 	case m.pos != 0 && e.Pos != 0 && m.pos != e.Pos:
@@ -282,7 +282,7 @@ func (w *follower) agreement(f *feed, e *push, m *message) {
 // early demands that the send had begun.
 func (w *follower) early(f *feed, e *push, m *message) {
 	t := w.later(e.T)
-	if e.variant != pushMessage || e.Edited || m != nil && m.op.op == opSend && m.op.body == e.body && m.op.call <= t {
+	if e.variant != pushMessage || e.Edited || m != nil && m.op.op == opSend && m.op.said(e.body) && m.op.call <= t {
 		return
 	}
 	for o := range w.sendersOf(e.body) {
@@ -336,7 +336,8 @@ func (w *follower) missing(to, t uint64) *message {
 		if len(w.deferred) > 0 && w.nextDue(w.l.conv(m), uint64(m.seq)) != uint64(m.seq) {
 			continue
 		}
-		if m.op.call < t && !m.op.updatesImport() && !w.mayYetCome(m.op) {
+		isSent := m.op.call < t && (!m.op.later || m.op.ret < t) // a delivery may come long after its call
+		if isSent && !m.op.updatesImport() && !w.mayYetCome(m.op) {
 			return m
 		}
 	}

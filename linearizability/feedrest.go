@@ -78,7 +78,7 @@ func (w *follower) unshown(t uint64, underWay bool) (*operation, string) {
 		if at.round != w.round {
 			at.seq = 0
 		}
-		isSent := o.ret < t || (underWay && o.call < t)
+		isSent := o.ret < t || (underWay && o.call < t && !o.later)
 		isUnshown := o.ans.Seq > at.seq && (at.round == w.round || w.whole)
 		if isSent && isUnshown && !w.mayYetCome(o) && w.nextDue(w.convs[o.ans.conv], o.ans.Seq) == o.ans.Seq {
 			return o, quoted(o.text())
@@ -95,7 +95,7 @@ func (c *feedCheck) answered() {
 	c.messages = map[uint64][]*operation{}
 	c.places = map[placeNo]*operation{}
 	known, _ := c.resolve()
-	for _, o := range known {
+	for o := range each(known, c.scheduled.sends) {
 		if o.op == opSend && o.ok() {
 			c.places[placeNo{o.ans.conv, o.ans.Seq}] = o
 			for _, uid := range c.convs[o.ans.conv].uids() {

@@ -226,6 +226,8 @@ type Event struct {
 	First   uint64 // page, summary: the first number that the caller may read; 0 where none was given
 	Seconds uint64 // of a retention
 	Erase   bool   // delete: the account's messages lose their texts
+
+	Repeats bool // a reminder comes again and again
 }
 
 // A Row is one message of a page of history.

@@ -21,9 +21,11 @@ type session struct {
 }
 
 // from is the uid of a message's author.
-func (l *ledger) from(m *message) uint64 { return l.s.accounts[m.author].uid }
+func (l *ledger) from(m *message) uint64 { return l.s.author(m.signer()).uid }
 
-func (l *ledger) conv(m *message) convID { return convBetween(l.from(m), l.s.accounts[m.other].uid) }
+func (l *ledger) conv(m *message) convID {
+	return convBetween(l.s.accounts[m.author].uid, l.s.accounts[m.other].uid)
+}
 
 // ledger is what was noted when the certified order was replayed. With unknown commands in it, it
 // is replayed once more, from the start.
@@ -121,8 +123,8 @@ func (w *ledgerWriter) note(st *step, at uint64, account int32, out outcome) {
 		}
 	case opDelete:
 		w.end(account, nobody, at)
-	case opSend:
-		if out.last.pos != 0 {
+	case opSend, opRoom:
+		if out.last != nil && out.last.pos != 0 {
 			w.sent.add(out.last)
 		}
 	}

@@ -42,6 +42,10 @@ func (sp *spec) happen(s *state, st *step) (outcome, bool) {
 		out := sp.administer(s, st)
 		return out, st.optional || out.code == st.code()
 	}
+	if st.byServers() {
+		out := sp.handleItem(s, st)
+		return out, st.optional || sp.fits(s, st, out)
+	}
 	if st.posted {
 		out := sp.post(s, st)
 		return out, st.optional || sp.fits(s, st, out)
@@ -159,7 +163,7 @@ func (sp *spec) signup(s *state, st *step) outcome {
 	case s.devices[st.dev].life == alive:
 		sp.takeLease(s, st)
 		return outcome{code: codeDeviceInUse}
-	case s.names[st.key] != nobody:
+	case s.isTaken(st.key):
 		return sp.refuse(s, st, codeNameTaken)
 	}
 	uid, fresh := sp.newUID(s, st)
@@ -413,6 +417,9 @@ func (sp *spec) fits(s *state, st *step, out outcome) bool {
 		sp.noteExpired(s, st, &r, member{})
 		return r.firstFits(member{}, st.ans.First) && sp.rowsFit(s, st, &r, max(st.After, r.erased))
 	case opRoom:
+		if st.concernsItem() {
+			return sp.itemFits(s, st, out)
+		}
 		return out.room.fits()
 	case opList:
 		return sp.namesFit(s, st)
@@ -453,7 +460,7 @@ func (sp *spec) rowsFit(s *state, st *step, r *room, after uint64) bool {
 // rowFits says whether row i of an answer is message m. Older clients record no placement.
 func (sp *spec) rowFits(s *state, st *step, r *room, m *message, i int) bool {
 	row := &st.ans.Rows[i]
-	return row.Seq == uint64(m.seq) && r.shows(s, m, row, st.ans.words[i]) && sp.isUID(s, m.author, row.From) &&
+	return row.Seq == uint64(m.seq) && r.shows(s, m, row, st.ans.words[i]) && sp.isUID(s, m.signer(), row.From) &&
 		(st.at == 0 || row.Pos == 0 || m.pos == 0 || row.Pos == m.pos) &&
 		(row.placement() == placement{} || row.placement() == m.op.placement)
 }

@@ -97,6 +97,14 @@ var searchMutants = []mutant{
 		`if n.st.still {
 			if _, fits := e.sp.step(e.s, n.st); fits && len`, `if n.st.still {
 			if _, fits := e.sp.step(e.s, n.st); fits && n.st.code() != "" || len`},
+	{"an item that was found gone gets no delivery", "deliveries.go",
+		`deliveries := c.foundGone`, `deliveries := uint64(0)`},
+	{"a message is given to the first item with its text", "deliveries.go",
+		`inDoubt := len(items) > 1 ||`, `inDoubt := false ||`},
+	{"every item that waits is searched", "deliveries.go",
+		`for range min(deliveries, most, mostUnseen) {`, `for range min(deliveries+1, most, mostUnseen) {`},
+	{"the hash of an item forgets its text", "scheduled.go",
+		`.with(uint64(it.text)<<8 | flags)`, `.with(flags)`},
 }
 
 // The text that a mutant replaces stands in its file once.

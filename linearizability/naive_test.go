@@ -17,6 +17,8 @@ type naive struct {
 	users   map[uint64]*naiveUser
 	devices map[string]*naiveDevice
 	convs   map[convID][]Row
+	items   map[uint64]naiveItem
+	groups  map[string]bool
 }
 
 type naiveUser struct {
@@ -41,12 +43,15 @@ func newNaive(r Rules, flaw string) *naive {
 		login: r.Login, expiry: r.Expiry, flaw: flaw,
 		names: map[string]uint64{}, users: map[uint64]*naiveUser{},
 		devices: map[string]*naiveDevice{}, convs: map[convID][]Row{},
+		items: map[uint64]naiveItem{}, groups: map[string]bool{},
 	}
 }
 
 func (n *naive) clone() *naive {
 	c := *n
 	c.names = maps.Clone(n.names)
+	c.items = maps.Clone(n.items)
+	c.groups = maps.Clone(n.groups)
 	c.users, c.devices, c.convs = map[uint64]*naiveUser{}, map[string]*naiveDevice{}, map[convID][]Row{}
 	for k, v := range n.users {
 		u := *v
@@ -110,6 +115,10 @@ func (n *naive) execute(c *Event, d *naiveDevice, pos uint64) Event {
 		return n.doHistory(c, d)
 	case OpList:
 		return n.doList(c)
+	case OpRoom:
+		return n.doItem(c, d, pos)
+	case OpAdmin:
+		return n.doUserGroup(c)
 	}
 	return Event{E: OK}
 }
@@ -126,6 +135,9 @@ func (n *naive) doSignup(c *Event, d *naiveDevice, pos uint64) Event {
 		return refusedWith("E_DEVICE_IN_USE")
 	}
 	if _, taken := n.names[n.key(c.Name)]; taken && n.flaw != "a name taken twice" {
+		return refusedWith("E_NAME_TAKEN")
+	}
+	if n.groups[n.key(c.Name)] && n.flaw != "a user group takes no name" {
 		return refusedWith("E_NAME_TAKEN")
 	}
 	n.names[n.key(c.Name)] = pos

@@ -89,7 +89,7 @@ func (o *operation) event() Event {
 	e := Event{E: Inv, ID: o.ID, T: o.call, Op: ops[o.op], Dev: o.deviceName(), Dseq: o.Dseq, Name: o.userName(),
 		Body: o.text(), Takeover: o.Takeover, Conv: o.Conv, After: o.After, Prefix: o.Prefix, AfterKey: o.AfterKey,
 		Limit: o.Limit, CloseOthers: o.CloseOthers, Kind: o.adminKind(), Root: o.root, Both: o.both, Before: o.before,
-		Erase: o.erase, UID: o.uid, Seconds: o.seconds}
+		Erase: o.erase, UID: o.uid, Seconds: o.seconds, Repeats: o.repeats}
 	if o.op == opSend {
 		e.Name, e.To = "", e.Name
 	}
@@ -163,7 +163,8 @@ func (o *operation) outside() bool {
 		return o.ans.refused && o.ans.Code != codeNoSession && o.ans.Code != codeFenced
 	}
 	return o.ans.refused && !inTable(o.ans.Code) && !o.models(o.ans.Code) && !o.modelsLimit() && !o.modelsErasure() && !o.modelsProgram() &&
-		!o.modelsBlock() && !o.modelsSetting() && (o.ans.Code != codeTooMany || o.in.meta.MaxDevices == 0)
+		!o.modelsBlock() && !o.modelsSetting() && (o.ans.Code != codeTooMany || o.in.meta.MaxDevices == 0) &&
+		(o.ans.Code != codeNoSuchUserGroup || !o.concernsUserGroup())
 }
 
 // request names a command whatever became of it.
@@ -206,8 +207,9 @@ type record struct {
 
 	process map[*operation]uint64 // under a skew only: who called
 
-	rooms roomFacts
-	uses  map[string]deviceUse
+	rooms     roomFacts
+	scheduled scheduledFacts
+	uses      map[string]deviceUse
 
 	// See noteSetting.
 	loginChanges          bool
@@ -309,6 +311,7 @@ func newRecord(h *History) *record {
 	r.nameSignIns()
 	r.noteWritten()
 	r.rooms = newRoomFacts(r.ops)
+	r.noteScheduled()
 	r.rooms.warns = r.rooms.warns || r.rooms.used && slices.ContainsFunc(r.feeds, (*feed).hasWarning)
 	r.uses = r.deviceUses()
 	return r
@@ -359,6 +362,8 @@ func (w *recordWriter) add(l *line) {
 			w.r.drained, w.r.whole = l.T, true
 		case PhaseWhole:
 			w.r.whole = true
+		case PhaseClocksSet:
+			w.r.scheduled.clocksSet = true
 		}
 	case End:
 		w.r.ended = l.Lines
@@ -396,6 +401,7 @@ func (w *recordWriter) inv(l *line) {
 		o.user, o.key, o.body = l.no[cName], w.key(l.no[cName]), l.no[cTo]
 	case opAdmin:
 		o.user, o.key, o.kind = l.no[cName], w.key(l.no[cName]), adminKindNo(w.r.words.at(l.no[cKind]))
+		o.posted = o.concernsUserGroup() && strings.HasPrefix(o.deviceName(), TokenPrefix)
 		if o.body = l.no[cTo]; o.importsConversation() {
 			w.importCall(o, l)
 		} else if l.Room != 0 || l.UID != 0 || l.Seconds != 0 || l.no[cBody] != 0 {

@@ -41,6 +41,8 @@ type census struct {
 	suspended   map[int32]bool   // by key: somebody tried to suspend or offboard it
 	unanswered  bool             // a signup has no answer, so any uid may be its account's
 	firstPos    uint64           // of the first command that changed something
+
+	hasUserGroups bool // one may have been created
 }
 
 func newCensus(ev *evidence) *census {
@@ -62,10 +64,10 @@ func (c *census) add(o *operation) {
 	if o.isKind(AdminSuspend, AdminOffboard) {
 		c.suspended[o.key] = true
 	}
-	if o.op == opSignup || o.op == opLogin || o.byOperator() {
+	if o.op == opSignup || o.op == opLogin || o.byOperator() || o.byServers() {
 		c.opened[o.device] = true
 	}
-	if o.Dseq == 1 || o.byOperator() {
+	if o.Dseq == 1 || o.byOperator() || o.byServers() {
 		c.begun[o.device] = true
 	}
 	if o.makesAccount() && o.code() == "" {
@@ -74,6 +76,10 @@ func (c *census) add(o *operation) {
 		}
 		c.made[fold(o.userName())] = true
 		c.unanswered = c.unanswered || o.unknown()
+	}
+	if o.namesUserGroup() && o.code() == "" {
+		c.made[fold(o.userName())] = true
+		c.hasUserGroups = c.hasUserGroups || o.isKind(AdminCreateUserGroup)
 	}
 	if o.pos() != 0 && !o.changesNothing() {
 		c.firstPos = min(c.firstPos, o.pos())
@@ -103,12 +109,19 @@ func (c *census) missingInCall(o *operation) string {
 		return fmt.Sprintf("the name %s was taken by somebody %s", quoted(o.userName()), nobodyHere)
 	case o.ok() && !c.opened[o.device], partial && o.refusedInSession() && !c.begun[o.device]:
 		return fmt.Sprintf("device %s acts, but it never signed up or logged in here", o.who())
+	case partial && o.ok() && o.concernsUserGroup() && !c.mayHaveUserGroup(o):
+		return fmt.Sprintf("%s %s, which nobody created here", o.who(), o.deed())
 	case partial && c.findsUnknownSuspension(o):
 		return fmt.Sprintf("%s is suspended, and nobody here did that", quoted(o.userName()))
 	case o.ok():
 		return cmp.Or(c.missingNamed(o), c.missingShown(o))
 	}
 	return ""
+}
+
+// mayHaveUserGroup says whether the group of a command may be one of this history.
+func (c *census) mayHaveUserGroup(o *operation) bool {
+	return c.hasUserGroups && (o.text() == "" || c.signedUp(o.text()))
 }
 
 // findsNameTaken says that a refusal shows an account with the name in o. Rooms are refused with the same code.

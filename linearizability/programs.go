@@ -11,7 +11,7 @@ import (
 // do. A webhook is a label: an account that never lives, and only stands as the author of messages.
 //
 // A post is an OpSend or a RoomSend whose Dev names a token, and whose Dseq stands for its idempotency key. A webhook's post names no room.
-// A bot's may also be another command of OpRoom, such as an edit.
+// A bot's may also be another command of OpRoom, such as an edit, or one for a user group.
 
 // TokenPrefix begins the name of a token. No device has such a name.
 const TokenPrefix = "token-"
@@ -66,10 +66,10 @@ func (o *operation) joinsGeneral() bool {
 	return o.op == opSignup || o.adminKind() == AdminImportMember
 }
 
-// withoutDevice says that o is about accounts or messages that no device has made.
+// withoutDevice says that o is about accounts, names or messages that no device has made or holds.
 func (o *operation) withoutDevice() bool {
 	isImport := o.importsAccount() || o.importsConversation()
-	return o.posted || o.givesToken() || o.isKind(AdminRevokeHook, AdminOffboard) || isImport
+	return o.posted || o.givesToken() || o.isKind(AdminRevokeHook, AdminOffboard) || isImport || o.concernsItem() || o.concernsUserGroup()
 }
 
 // modelsProgram says that o was refused with a code about programs. The specification knows when it is.
@@ -86,7 +86,7 @@ func (sp *spec) makeAccount(s *state, st *step, p program) outcome {
 	switch {
 	case !st.makesAccount() && (again || st.importsAccount()), again && st.unknown():
 		return outcome{}
-	case bearer != nobody && !st.makesLabel():
+	case s.isTaken(st.key) && !st.makesLabel():
 		return outcome{code: codeNameTaken}
 	case !st.makesAccount() || (st.ok() && st.at != 0 && st.at != st.ans.UID):
 		return outcome{code: "a new uid, which is its position"}
@@ -185,8 +185,11 @@ func (sp *spec) post(s *state, st *step) outcome {
 	}
 	s.setDevice(st.dev, device{account: acct})
 	defer s.setDevice(st.dev, device{})
-	if st.op == opSend {
+	switch st.op {
+	case opSend:
 		return sp.send(s, st)
+	case opAdmin:
+		return sp.changeUserGroup(s, st)
 	}
 	return sp.inRoom(s, st)
 }

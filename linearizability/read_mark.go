@@ -110,7 +110,7 @@ func (x *roomStep) keptMark() (mark, unread uint64) {
 // own lists the caller's messages behind the mark and the join, newest first, up to one more than keptOwn.
 func (x *roomStep) own() (list []uint64) {
 	for m := x.room.last; m.count() > max(x.me.mark, x.me.passedKept, x.me.joined) && len(list) <= x.keptOwn(); m = m.prev {
-		if m.author == x.me.account {
+		if m.signer() == x.me.account {
 			list = append(list, m.count())
 		}
 	}
@@ -120,7 +120,7 @@ func (x *roomStep) own() (list []uint64) {
 // allOwn counts the caller's messages behind the mark.
 func (x *roomStep) allOwn() (n uint64) {
 	for m := x.room.last; m.count() > x.me.mark; m = m.prev {
-		if m.author == x.me.account {
+		if m.signer() == x.me.account {
 			n++
 		}
 	}

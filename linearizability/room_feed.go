@@ -37,7 +37,7 @@ func (ev *evidence) roomCommands() roomCommands {
 	if !ev.rooms.used {
 		return c
 	}
-	for _, o := range ev.ops {
+	for o := range each(ev.ops, ev.scheduled.sends) {
 		if o.code() == "" {
 			c.addSetting(ev, o)
 			c.addEffect(ev, o)

@@ -51,7 +51,9 @@ var roomKinds = []string{RoomCreate, RoomCreatePrivate, RoomTopic, RoomArchive, 
 	RoomPromote, RoomDemote, RoomMembers, RoomEdit, RoomUnsend, RoomMarkRead, RoomMarkUnread, RoomMessages, RoomSummary,
 	RoomRename, RoomFreeName, RoomUnarchive, RoomShare, RoomHide, RoomOwnersOnly, RoomAllWrite, RoomAutoJoin, RoomNoAutoJoin,
 	RoomThread, RoomWithoutReplies, RoomReact, RoomUnreact, RoomPin, RoomUnpin, RoomFollow, RoomUnfollow, RoomMarkThread, RoomNotifyLevel,
-	RoomRemoveMessage, RoomReport, RoomDismiss, RoomCreateHook}
+	RoomRemoveMessage, RoomReport, RoomDismiss, RoomCreateHook,
+	RoomSchedule, RoomRemind, RoomRemindMe, RoomEndStatus, RoomChangeText, RoomChangeTime, RoomChangeBoth, RoomCancel, RoomPutOff, RoomDone,
+	RoomSendNow, RoomDeliver, RoomTell}
 
 // The kinds of pushes about rooms and edits.
 const (
@@ -81,6 +83,14 @@ type roomCall struct {
 	placement
 	before uint64
 	spelt  string // the name that it gives to a room or frees, in its normal form
+
+	repeats bool
+	source  *scheduled // of a delivery that the history does not record
+
+	// These are for a send that stands for a delivery.
+	later    bool
+	unsigned bool              // its message has the author 0
+	says     func(string) bool // which texts its message may have; nil: that of the call
 }
 
 func (c roomCall) is(verbs ...string) bool { return slices.Contains(verbs, c.verb) }
@@ -134,6 +144,8 @@ func (c roomCall) models(code string) bool {
 		return c.worksInDirect() || c.replies()
 	case codeNoSuchReport:
 		return c.verb == RoomDismiss
+	case codeGone:
+		return c.namesItem()
 	case codeIsReply:
 		return c.root != 0
 	case codeBadEmoji, codeTooManyReactions:
@@ -148,22 +160,27 @@ func (c roomCall) models(code string) bool {
 
 func (w *recordWriter) roomCall(o *operation, l *line) {
 	to := normal(w.r.words.at(l.no[cTo]))
-	call := roomCall{verb: w.r.words.at(l.no[cKind]), where: fold(to), roomID: l.Room, seq: l.Seq, before: l.Before}
+	call := roomCall{verb: w.r.words.at(l.no[cKind]), where: fold(to), roomID: l.Room, seq: l.Seq, before: l.Before, repeats: l.Repeats}
 	switch {
 	case call.creates():
 		call.spelt = to
 	case call.is(RoomRename, RoomFreeName):
 		call.spelt = normal(w.r.words.at(l.no[cName]))
-	case call.is(RoomSend, RoomThread) || call.follows():
+	case call.is(RoomSend, RoomThread, RoomSchedule) || call.follows():
 		call.placement = placement{l.Root, l.Both && l.Root != 0}
+	case call.verb == RoomTell && l.no[cBody] != 0:
+		call.seq = toldID(w.r.words.at(l.no[cBody]))
 	}
 	o.callDetails = &callDetails{roomCall: call, After: l.After, Limit: l.Limit, in: w.r}
 	o.body = l.no[cBody]
 	switch {
+	case call.byServers():
+		o.Conv = l.Conv
+		o.conv = l.no[cConv]
 	case call.namesMember(), o.createsHook():
 		o.user = l.no[cName]
 		o.key = w.key(l.no[cName])
-	case call.namesPartner():
+	case call.namesPartner(), call.schedulesDirect():
 		o.user = l.no[cTo]
 		o.key = w.key(l.no[cTo])
 	}
@@ -180,7 +197,7 @@ type roomFacts struct {
 	expires bool // the latter
 	warns   bool // the warningRoom may exist
 
-	withoutDevice  bool                // there are webhooks, bots or imports
+	withoutDevice  bool                // there are webhooks, bots, imports, scheduled items or user groups
 	imports        map[uint64]imported // by id
 	importedDirect map[convID]uint64   // the last imported message of a direct conversation
 	late           lateMessages
@@ -310,7 +327,7 @@ type roomCensus struct {
 func newRoomCensus(ev *evidence, made map[string]bool) *roomCensus {
 	c := &roomCensus{ev: ev, made: made, created: map[string]bool{general: true}, messages: map[uint64]uint64{}}
 	maps.Copy(c.created, ev.rooms.renamed)
-	for _, o := range ev.ops {
+	for o := range each(ev.ops, ev.scheduled.sends) {
 		switch {
 		case o.finishesImport():
 			c.created[fold(o.spelt)] = true
@@ -349,11 +366,13 @@ func (c *roomCensus) missingInCall(o *operation) string {
 	case refusedAsGuest && len(c.ev.rooms.guests) == 0:
 		return fmt.Sprintf("%s is refused like a guest, and nobody here made one", o.who())
 	case !o.ok():
+	case o.namesItem() && len(c.ev.scheduled.named(o)) == 0:
+		return fmt.Sprintf("%s %s, which nobody scheduled here", o.who(), o.deed())
 	case c.meetsStranger(o):
 		return fmt.Sprintf("%s %s, and meets an account that nobody signed up here", o.who(), o.deed())
 	case c.ev.mayFollowSuspension(o):
 		return fmt.Sprintf("%s %s as if its owner were suspended, and nobody here did that", o.who(), o.deed())
-	case !o.namesPartner() && c.exceedsSent(o.ans.Room, max(o.ans.Seq, o.ans.Last)):
+	case !o.namesPartner() && !o.concernsItem() && c.exceedsSent(o.ans.Room, max(o.ans.Seq, o.ans.Last)):
 		return fmt.Sprintf("%s has more messages than were sent here", o.roomName())
 	}
 	return ""
@@ -387,6 +406,9 @@ func (o *operation) roomName() string {
 }
 
 func (o *operation) roomDeed() string {
+	if o.concernsItem() {
+		return o.itemDeed()
+	}
 	text := cmp.Or(map[string]string{
 		RoomCreatePrivate: "creates ROOM, private", RoomTopic: "sets the topic of ROOM", RoomSend: "sends BODY to ROOM" + o.inThread(),
 		RoomInvite: "invites NAME to ROOM", RoomRemove: "removes NAME from ROOM",
@@ -423,6 +445,8 @@ func (o *operation) roomAnswerText(e Event) string {
 		text = fmt.Sprintf("mark %d, %d unread of %d", e.Seq, e.Unread, e.Last)
 	case o.verb == RoomMembers:
 		text = some(e.Names)
+	case o.concernsItem() && !o.delivers():
+		text = fmt.Sprintf("item %d", e.Seq)
 	case o.marks():
 		text = fmt.Sprintf("mark %d", e.Seq)
 	case e.UID != 0 && o.mayAnnounce() && e.Last != 0:

@@ -28,6 +28,9 @@ type roomStep struct {
 
 // inRoom executes an OpRoom. No history says who is an administrator, so the caller is one if only that explains the answer.
 func (sp *spec) inRoom(s *state, st *step) (out outcome) {
+	if st.concernsItem() {
+		return sp.handleItem(s, st)
+	}
 	for _, admin := range []bool{false, true} {
 		out.room = &roomStep{sp: sp, s: s, st: st, admin: admin, me: member{account: s.devices[st.dev].account}, concerned: nobody}
 		if out.code = out.room.execute(); out.code == "" || out.code == st.code() || out.room.isGuest() {
@@ -285,7 +288,7 @@ func (x *roomStep) edit() string {
 	if x.seq = x.st.seq; !r.has(x.me, x.seq) {
 		return codeNoSuchMessage
 	}
-	if m := r.last.at(x.seq); m.author != x.me.account || m.isNotice() {
+	if m := r.last.at(x.seq); m.signer() != x.me.account || m.isNotice() {
 		return codeNotAllowed
 	}
 	if r.hasNoText(x.s, r.last.at(x.seq)) {

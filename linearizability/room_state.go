@@ -162,6 +162,9 @@ func (r *room) shows(s *state, m *message, row *Row, body uint32) bool {
 // said says whether o made a message with that text. The server words notices, but a new topic stands at the end of its notice,
 // and so do a new name, and the name of somebody or a webhook that was added.
 func (o *operation) said(body uint32) bool {
+	if o.says != nil {
+		return o.says(o.in.words.at(body))
+	}
 	if o.mayNotify() {
 		return strings.HasSuffix(o.in.words.at(body), o.spelt)
 	}
@@ -172,6 +175,14 @@ func (o *operation) said(body uint32) bool {
 		return o.verb != RoomInvite || strings.HasSuffix(fold(o.in.words.at(body)), fold(o.userName()))
 	}
 	return o.body == body || o.creates() || (o.makesNotice() && strings.HasSuffix(o.in.words.at(body), o.text()))
+}
+
+// signer is the account that a message shows as its author. An own reminder shows none, although it goes when its account is erased.
+func (m *message) signer() int32 {
+	if m.op.unsigned {
+		return nobody
+	}
+	return m.author
 }
 
 func (m *message) isNotice() bool {

@@ -12,7 +12,8 @@ import (
 //	d1 send bob m1 = 11,12#1 @13          d1 send cat m1 ! E_NO_SUCH_USER @14
 //
 // or, to let calls overlap, "a: d1 send bob m1" and later "a = 11,12#1 @13", "a info", "a fail",
-// "a never" or, after info, an answer again. login! takes over, passwd! closes the others; - is the empty string. Feeds:
+// "a never" or, after info, an answer again. login! takes over, passwd! closes the others; - is the empty string.
+// In a message, ~ is a space and ^ a colon. Feeds:
 //
 //	sub 1 d1 0 [had]  push 1 1 @13 11,12#1 11:m1        push 1 2 @14 catch-up 11,12#2 4
 //	ack 1 1           close 1                           push 1 3 @15 delivered
@@ -53,6 +54,11 @@ func (s *scripter) emit(e Event) {
 	if e.E != Entry {
 		s.t++
 		e.T = s.t
+	}
+	spell := strings.NewReplacer("~", " ", "^", ":")
+	e.Body = spell.Replace(e.Body)
+	for i := range e.Rows {
+		e.Rows[i].Body = spell.Replace(e.Rows[i].Body)
 	}
 	s.h.Events = append(s.h.Events, e)
 }

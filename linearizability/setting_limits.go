@@ -131,6 +131,10 @@ func (o *operation) mostBytes(accounts uint64) uint64 {
 		return 0
 	case o.writesText():
 		return n
+	case o.concernsItem(): // each delivery counts again
+		return forever >> 24
+	case o.concernsUserGroup():
+		return n + userGroupBytes
 	case o.verb == RoomReport, o.isKind(AdminNotify):
 		return n + unrecordedBytes
 	case o.op == opRoom:

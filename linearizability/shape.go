@@ -42,7 +42,7 @@ var arguments = map[Op]shape[Event]{
 	OpSend:    shapeOf("e id p t op dev dseq to body root? both?"),
 	OpHistory: shapeOf("e id p t op dev conv after limit"),
 	OpList:    shapeOf("e id p t op dev prefix after:key limit"),
-	OpRoom:    shapeOf("e id p t op dev dseq? kind to? room? name? seq? body? root? both? after? before? limit?"),
+	OpRoom:    shapeOf("e id p t op dev dseq? kind to? room? name? seq? body? root? both? after? before? limit? conv? repeats?"),
 }
 
 var results = map[Op]shape[Event]{
@@ -210,6 +210,7 @@ const (
 	cEdited
 	cBoth
 	cErase
+	cRepeats
 	cNever
 
 	cConv
@@ -228,7 +229,7 @@ var codeOf = map[string]code{
 	"prefix": cPrefix, "code": cCode, "why": cWhy, "kind": cKind, "on": cOn,
 	"takeover": cTakeover, "more": cMore, "close_others": cCloseOthers, "edited": cEdited, "never": cNever,
 	"conv": cConv, "rows": cRows, "names": cNames, "root": cRoot, "before": cBefore, "both": cBoth,
-	"first": cFirst, "seconds": cSeconds, "erase": cErase,
+	"first": cFirst, "seconds": cSeconds, "erase": cErase, "repeats": cRepeats,
 }
 
 func (c code) isNumber() bool { return c <= cLines }
@@ -345,6 +346,8 @@ func (e *Event) flag(c code) *bool {
 		return &e.Both
 	case cErase:
 		return &e.Erase
+	case cRepeats:
+		return &e.Repeats
 	case cMore:
 		return &e.More
 	}

@@ -3,7 +3,7 @@ package linearizability
 import "slices"
 
 // A state is the object of the specification at one instant. Everything in it has a small number
-// that compile gave it, so that it is five flat slices: cheap to copy, to compare and to undo.
+// that compile gave it, so that it is a few flat slices: cheap to copy, to compare and to undo.
 //
 // Every change goes through a set function, which keeps the hash, the journal and the sharing of
 // slices between copies right.
@@ -13,7 +13,10 @@ type state struct {
 	devices  []device
 	settings settings
 	convs    []*message // the last message of each conversation
-	rooms    []*room    // compared by their hashes
+	rooms    []*room    // compared by their hashes, and so are these:
+
+	items      []*item
+	userGroups []userGroup
 
 	hash    key // of all cells, whatever the order of changes was
 	journal *journal
@@ -105,6 +108,9 @@ func (m *message) then(next *message) *message {
 	if next.op.root != 0 {
 		next.hash = next.hash.with(next.op.placement.number())
 	}
+	if next.op.says != nil || next.op.unsigned { // its body is not its text, or its author is not the account
+		next.hash = next.hash.with(next.op.ID)
+	}
 	return next
 }
 
@@ -123,6 +129,8 @@ const (
 	convCell
 	settingsCell
 	roomCell
+	itemCell
+	userGroupCell
 )
 
 // A journal remembers what the cells held before, newest last.
@@ -137,6 +145,9 @@ type change struct {
 	last     *message
 	settings settings
 	room     *room
+
+	item       *item
+	userGroups []userGroup
 }
 
 func newState(names, accounts, devices int) *state {
@@ -144,7 +155,7 @@ func newState(names, accounts, devices int) *state {
 		names:    make([]int32, names),
 		accounts: make([]account, accounts),
 		devices:  make([]device, devices),
-		owned:    1<<nameCell | 1<<accountCell | 1<<deviceCell | 1<<convCell | 1<<roomCell,
+		owned:    1<<nameCell | 1<<accountCell | 1<<deviceCell | 1<<convCell | 1<<roomCell | 1<<itemCell,
 	}
 	for i := range s.names {
 		s.names[i] = nobody
@@ -274,6 +285,10 @@ func (s *state) undo(n int) {
 			s.setConv(c.at, c.last)
 		case roomCell:
 			s.replaceRoom(c.at, c.room)
+		case itemCell:
+			s.setItem(c.at, c.item)
+		case userGroupCell:
+			s.setUserGroups(c.userGroups)
 		}
 	}
 	*kept = j[:n]

@@ -21,7 +21,8 @@ type world struct {
 	lost, late                  []*worldCall // without an answer; of those, the ones yet to be applied
 	feeds                       []*worldFeed
 	entries                     []Event
-	past                        *naive // for stale reads
+	past                        *naive   // for stale reads
+	items                       []uint64 // the ids that answers have given
 }
 
 type worldPlan struct {
@@ -30,6 +31,7 @@ type worldPlan struct {
 	resolve                bool   // look lost answers up at the end
 	entries                bool   // dump the log
 	feeds                  bool   // attach streams
+	scheduled              bool   // also schedule messages, and make user groups
 	flaw                   string // of the server, or of the world
 }
 
@@ -141,6 +143,8 @@ func (w *world) choose(c *worldClient, e *Event) {
 		return
 	}
 	switch k := w.rng.IntN(100); {
+	case w.plan.scheduled && (k < 35 || (65 <= k && k < 80)):
+		w.chooseScheduled(e)
 	case k < 45:
 		w.body++
 		e.Op, e.To, e.Body = OpSend, w.other(), fmt.Sprintf("m%d", w.body)
@@ -246,6 +250,8 @@ func (w *world) learn(c *worldClient, a Event) {
 		if w.rng.IntN(3) == 0 {
 			c.name = w.other()
 		}
+	case a.E == OK && c.call.Kind == RoomSchedule:
+		w.items = append(w.items, a.Seq)
 	case a.E == OK && (op == OpSignup || op == OpLogin):
 		c.open, c.uid = true, a.UID
 		if w.plan.feeds {
@@ -255,6 +261,7 @@ func (w *world) learn(c *worldClient, a Event) {
 }
 
 func (w *world) background() {
+	w.fire()
 	if len(w.late) > 0 && w.rng.IntN(6) == 0 {
 		if c := w.late[0]; !c.applied {
 			w.apply(c)

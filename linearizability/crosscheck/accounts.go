@@ -1,6 +1,7 @@
 package crosscheck
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,6 +17,8 @@ type accounts struct {
 	made     map[uint64]bool     // the uids that recorded calls have made, those of webhooks too
 	signUps  map[string][]*call  // by name, without the refused ones
 	erasures []*call
+
+	groupNames []*call // that may have given a user group a name
 }
 
 // signsUp says that a call asks for a name. An administrator's command that only repeats an earlier one is answered without a uid.
@@ -47,6 +50,9 @@ func (a *accounts) learn(c *call) {
 	uid := c.answer.UID
 	if c.signsUp() {
 		a.signUps[name] = append(a.signUps[name], c)
+	}
+	if c.namesUserGroup() {
+		a.groupNames = append(a.groupNames, c)
 	}
 	if c.ok() && (c.signsUp() || c.isAdmin(lin.AdminImportLabel) || c.inRoom(lin.RoomCreateHook)) {
 		a.made[uid] = true
@@ -82,11 +88,13 @@ func (a *accounts) sort(c *call, all *partitions) {
 		}
 	}
 	switch {
-	case c.signsUp() && c.answer.Code == "E_NAME_TAKEN":
+	case (c.signsUp() || c.namesUserGroup()) && c.answer.Code == "E_NAME_TAKEN":
 		add(c.Name, findTaken, 0, false)
 	case c.Op == lin.OpLogin && c.answer.Code == "E_NO_SUCH_USER":
 		add(c.Name, findFree, 0, false)
 	case c.refused():
+	case c.namesUserGroup() || c.isAdmin(lin.AdminDeleteUserGroup):
+		a.sortUserGroup(c, all)
 	case c.signsUp():
 		add(c.Name, signUp, c.answer.UID, c.unknown())
 	case c.Op == lin.OpLogin && c.ok():
@@ -101,6 +109,43 @@ func (a *accounts) sort(c *call, all *partitions) {
 		add(c.Name, eraseAccount, c.UID, false)
 	case c.isAdmin(lin.AdminErase): // the uid may be that of a sign-up without an answer
 		add(c.Name, deleteAccount, c.UID, true)
+	}
+}
+
+func (c *call) namesUserGroup() bool {
+	return c.isAdmin(lin.AdminCreateUserGroup, lin.AdminRenameUserGroup)
+}
+
+// groupID is the id of the user group that a call is about, or 0 if it does not show that.
+func (c *call) groupID() uint64 { return cmp.Or(c.answer.Room, c.Room) }
+
+// sortUserGroup is sort for a call that gives a user group a name, or frees one. By its id, it frees any name that it may have had.
+func (a *accounts) sortUserGroup(c *call, all *partitions) {
+	done := map[string]bool{"": true}
+	add := func(name string, k kind, optional bool) {
+		if !done[lower(name)] {
+			all.of(object{name: lower(name)}).add(c, operation{kind: k, uid: c.groupID(), group: true}, optional || c.unknown())
+		}
+		done[lower(name)] = true
+	}
+	if c.isAdmin(lin.AdminCreateUserGroup) {
+		add(c.Name, signUp, false)
+		return
+	}
+	add(c.Name, rename, false)
+	if c.Room == 0 {
+		add(c.To, deleteAccount, false)
+		return
+	}
+	for _, given := range a.groupNames {
+		if given.groupID() == 0 {
+			add(given.Name, deleteAccount, true)
+		}
+	}
+	for _, given := range a.groupNames {
+		if given.groupID() == c.Room {
+			add(given.Name, eraseAccount, false)
+		}
 	}
 }
 
@@ -134,11 +179,18 @@ func (a *accounts) mayBeErased(uid uint64, at int64) bool {
 	})
 }
 
+// mayHaveGiven says whether a call may have given an account or a user group that name.
+func (a *accounts) mayHaveGiven(name string) bool {
+	return a.signUps[lower(name)] != nil || slices.ContainsFunc(a.groupNames, func(c *call) bool { return lower(c.Name) == lower(name) })
+}
+
 // stranger names somebody whom a call's answer shows, and who has not signed up in this history. It is empty if there is nobody.
 func (a *accounts) stranger(c *call) string {
 	switch {
-	case c.signsUp() && c.answer.Code == "E_NAME_TAKEN" && a.signUps[lower(c.Name)] == nil:
+	case (c.signsUp() || c.namesUserGroup()) && c.answer.Code == "E_NAME_TAKEN" && !a.mayHaveGiven(c.Name):
 		return quote(c.Name)
+	case c.ok() && c.isAdmin(lin.AdminRenameUserGroup, lin.AdminDeleteUserGroup) && c.To != "" && !a.mayHaveGiven(c.To):
+		return quote(c.To)
 	case c.ok() && a.devices[c.Dev] == nil && c.Dev != lin.Operator && !strings.HasPrefix(c.Dev, lin.TokenPrefix):
 		return "the owner of device " + quote(c.Dev)
 	}

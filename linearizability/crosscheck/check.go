@@ -6,6 +6,7 @@
 //	model.go                       the rules: read this first
 //	calls.go                       pairs the lines of a history
 //	accounts.go, conversations.go  turn calls into operations, and find the object of each
+//	scheduled.go                   the same for scheduled messages, whose deliveries have no calls
 //	partition.go                   the search for one object, with unknown outcomes and the budget
 //	explain.go, picture.go         a failure in words; Porcupine's picture
 package crosscheck

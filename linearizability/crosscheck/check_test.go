@@ -18,6 +18,12 @@ func TestRules(t *testing.T) {
 	const (
 		one = "ann send bob a = 1; "
 		two = "ann send bob a = 1; ann send bob b = 2; "
+
+		later  = "ann schedule bob a = 9; "
+		weekly = "ann remind #ops a repeats = 9; "
+		own    = "ann remind-me a = 9; ann notes = 1 1:Reminder:~a; "
+		sre    = "ann create-user-group SRE = 8; "
+		taken  = " ! E_NAME_TAKEN"
 	)
 	for _, c := range []struct{ name, history, right, wrong string }{
 		{"a name is taken", "cat signup ANN", " ! E_NAME_TAKEN", " = 3"},
@@ -64,6 +70,33 @@ func TestRules(t *testing.T) {
 		{"a post is stored once", "token-x send #ops a; token-x send #ops a = 2; token-x send #ops a = 2; ann send #ops b", " = 3", " = 4"},
 		{"an import appears whole", "x import-message @9 1 a =; x import-message @9 1 a =; x import-message @9 2 b =; " +
 			"x import-finish @9 =; x import-finish @9 =; bob messages @9", " = 2 1:a 2:b", " = 1 1:a"},
+
+		{"a scheduled message comes once", later + "bob page ann", " = 1 1:a", " = 2 1:a 2:a"},
+		{"it need not come, and has its text", later + "bob page ann", " = 0", " = 1 1:b"},
+		{"it comes after its call", "", later + "bob page ann = 1 1:a", "bob page ann = 1 1:a; " + later},
+		{"it reaches nobody else", "ann schedule ", "bob a = 9; bob page ann = 1 1:a", "#ops a = 9; bob page ann = 1 1:a"},
+		{"it may come unseen", later + "bob send ann b", " = 2", " = 3"},
+		{"a cancellation wins", later + "ann cancel 9", " ! E_GONE; bob page ann = 1 1:a", " = 9; bob page ann = 1 1:a"},
+		{"a change wins", later + "ann change-text 9 b = 9; bob page ann", " = 1 1:b", " = 1 1:a"},
+		{"a change without an answer may win", later + "ann change-text 9 b; bob page ann", " = 1 1:b", " = 2 1:a 2:b"},
+		{"sending now uses it up", later + "ann send-now 9 = 1; bob page ann", " = 1 1:a", " = 2 1:a 2:a"},
+		{"two items with one text", later + "ann schedule bob a = 10; bob page ann", " = 2 1:a 2:a", " = 3 1:a 2:a 3:a"},
+		{"an item without an answer", "ann schedule bob a; ann change-text 9 b = 9; bob page ann", " = 1 1:b", " = 2 1:b 2:b"},
+		{"a reminder repeats", weekly + "bob messages @7 = 3 1:c 2:Reminder:~a", " 3:Reminder:~a", " 3:a"},
+		{"until it is cancelled", weekly + "ann cancel 9 = 9; bob messages @7 = 1 1:c; bob messages @7", " = 1 1:c", " = 2 1:c 2:Reminder:~a"},
+		{"an own reminder is put off", own, "ann put-off 9 = 9; ann notes = 2 1:Reminder:~a 2:Reminder:~a", "ann notes = 2 1:Reminder:~a 2:Reminder:~a"},
+		{"a notice names an item", later + "ann notes = 1 1:Scheduled~message~", "9~failed", "8~failed"},
+		{"a recorded delivery", "ann schedule #ops a = 9; operator deliver 9 a = 2; ", "ann send #ops b = 3", "operator deliver 9 a = 3"},
+
+		{"a user group takes a name", sre + "x signup sre", taken, " = 3"},
+		{"an account's name is taken for it", "ann create-user-group bob", taken, " = 8"},
+		{"it is no account", sre + "x login sre", " ! E_NO_SUCH_USER", " = 8"},
+		{"renaming frees its name", sre + "ann rename-user-group sre ops = 8; x signup sre", " = 3", taken},
+		{"renaming takes a name", sre + "ann rename-user-group @8 ops = 8; x signup ops", taken, " = 3"},
+		{"it may respell its name", sre + "ann rename-user-group @8 sre = 8; x signup sre", taken, " = 3"},
+		{"deleting it by its id frees its last name", sre + "ann rename-user-group @8 ops = 8; ann delete-user-group @8 = 8; x signup ops", " = 3", taken},
+		{"and spares who has an earlier one", sre + "ann rename-user-group @8 ops = 8; x signup sre = 3; ann delete-user-group @8 = 8; y signup sre",
+			taken, " = 4"},
 	} {
 		for ending, want := range map[string]lin.Verdict{c.right: lin.Pass, c.wrong: lin.Illegal} {
 			if r := Check(script(c.history+ending), Options{Whole: true}); r.Verdict != want {

@@ -19,6 +19,10 @@ type conversations struct {
 	imported map[uint64][]message // what an import holds so far
 	finished map[uint64]bool      // an import's later commands are repeats
 	pageSize uint64               // no server cuts a page to fewer messages
+
+	named   map[string][]uint64 // by name: the rooms that it has led to
+	items   []*scheduled
+	seesLog bool // the history has a call for each delivery of an item
 }
 
 func between(uids ...uint64) object {
@@ -32,7 +36,7 @@ func (c *call) namesRoom() bool { return strings.HasPrefix(c.To, "#") || strings
 
 func findConversations(calls []*call, a *accounts) *conversations {
 	v := &conversations{accounts: a, byID: map[uint64]object{}, public: map[uint64]bool{}, importOf: map[uint64][]uint64{},
-		imported: map[uint64][]message{}, finished: map[uint64]bool{}, pageSize: 50}
+		imported: map[uint64][]message{}, finished: map[uint64]bool{}, pageSize: 50, named: map[string][]uint64{}}
 	sends := map[string][]*call{} // by text
 	for _, c := range calls {
 		if size, is := strings.CutPrefix(c.Name, "page-messages="); is && c.isAdmin(lin.AdminSet) && !c.refused() {
@@ -53,10 +57,16 @@ func findConversations(calls []*call, a *accounts) *conversations {
 			}
 		}
 	}
+	v.findScheduled(calls)
 	return v
 }
 
 func (v *conversations) learnID(c *call) {
+	for _, name := range []string{lower(c.To), lower(c.Name)} { // a rename has the new one in Name
+		if c.Op == lin.OpRoom && c.answer.Room != 0 && !slices.Contains(v.named[name], c.answer.Room) {
+			v.named[name] = append(v.named[name], c.answer.Room)
+		}
+	}
 	switch id := c.answer.Room; {
 	case c.isAdmin(lin.AdminImportBegin, lin.AdminImportPrivate):
 		v.importOf[id] = c.Conv
@@ -127,6 +137,7 @@ func (v *conversations) sort(calls []*call, all *partitions) {
 			}
 		}
 	}
+	v.sortScheduled(all)
 }
 
 // mayWriteNotice says that a command writes a notice if it changes anything. Its answer does not say whether it did.
@@ -137,15 +148,17 @@ func (c *call) mayWriteNotice() bool {
 // operation translates a call. It must get the calls in their order.
 func (v *conversations) operation(c *call) (op operation, modelled bool) {
 	text := []message{{author: v.uids[c.Dev], text: c.Body}}
-	notice := []message{{author: v.uids[c.Dev], anyText: true}}
+	worded := []message{{author: v.uids[c.Dev], anyText: true}}
 	switch {
 	case c.refused():
 	case c.isSend():
 		return operation{kind: send, number: c.answer.Seq, messages: text, unanswered: c.unknown()}, true
+	case c.inRoom(lin.RoomTell):
+		return operation{kind: send, number: c.answer.Seq, messages: []message{notice}, unanswered: c.unknown()}, true
 	case c.inRoom(lin.RoomCreate, lin.RoomCreatePrivate, lin.RoomTopic, lin.RoomArchive, lin.RoomCreateHook), c.mayWriteNotice():
-		return operation{kind: send, number: c.answer.Seq, messages: notice, unanswered: c.unknown()}, true
+		return operation{kind: send, number: c.answer.Seq, messages: worded, unanswered: c.unknown()}, true
 	case c.inRoom(lin.RoomInvite, lin.RoomRemove, lin.RoomLeave):
-		return operation{kind: send, number: c.answer.Last, messages: notice, unanswered: c.unknown()}, c.unknown() || c.answer.Last != 0
+		return operation{kind: send, number: c.answer.Last, messages: worded, unanswered: c.unknown()}, c.unknown() || c.answer.Last != 0
 	case c.inRoom(lin.RoomEdit, lin.RoomUnsend, lin.RoomRemoveMessage), c.isAdmin(lin.AdminImportEdit):
 		return operation{kind: edit, number: c.Seq, messages: text}, true
 	case c.isPage():

@@ -61,6 +61,8 @@ func (s state) difference(e *entry) string {
 
 func (s state) describe(isName bool) string {
 	switch {
+	case s.group:
+		return "it belongs to a user group"
 	case s.holder == somebody:
 		return "it is taken"
 	case s.holder != nobody:
@@ -86,6 +88,8 @@ func (o object) String() string {
 func (m message) String() string {
 	text := quote(m.text)
 	switch {
+	case m.prefix != "":
+		text = quote(m.prefix + "…" + m.text)
 	case m.edited && m.text == "":
 		text = "a message without text"
 	case m.edited:
@@ -97,7 +101,7 @@ func (m message) String() string {
 }
 
 func uidText(word string, uid uint64) string {
-	if uid == 0 {
+	if uid == 0 || uid == servers {
 		return ""
 	}
 	return fmt.Sprintf("%s account %d", word, uid)
@@ -113,6 +117,12 @@ func (e *entry) String() string {
 
 func (o *operation) deed() string {
 	switch {
+	case o.group && (o.kind == signUp || o.kind == rename):
+		return "gives the name to a user group"
+	case o.group:
+		return "takes the name from a user group"
+	case o.kind >= schedule:
+		return o.itemDeed()
 	case o.kind == signUp:
 		return "signs up" + uidText(" as", o.uid)
 	case o.kind == findTaken:
@@ -131,6 +141,20 @@ func (o *operation) deed() string {
 		return fmt.Sprintf("changes number %d to %s", o.number, quote(o.messages[0].text))
 	}
 	return fmt.Sprintf("reads %d messages, and that the last is number %d", len(o.messages), o.number)
+}
+
+// itemDeed calls an item by the call that made it.
+func (o *operation) itemDeed() string {
+	switch {
+	case o.kind == schedule:
+		return fmt.Sprintf("schedules %v", o.messages[0])
+	case o.kind == change && len(o.messages) > 0:
+		return fmt.Sprintf("changes what call %d has scheduled to %v", o.item, o.messages[0])
+	case o.kind == deliver && !o.unanswered:
+		return fmt.Sprintf("delivers what call %d has scheduled, as number %d", o.item, o.number)
+	}
+	verbs := map[kind]string{change: "moves", cancel: "cancels", deliver: "delivers", putOff: "puts off", markDone: "marks as done"}
+	return fmt.Sprintf("%s what call %d has scheduled", verbs[o.kind], o.item)
 }
 
 // quote shortens what somebody has written, and spells out the characters that cannot be printed.

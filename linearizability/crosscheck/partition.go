@@ -54,6 +54,9 @@ func (p *partition) add(c *call, op operation, optional bool) {
 		return
 	}
 	p.highest = max(p.highest, op.number)
+	if op.kind == deliver {
+		p.given[op.number] = true
+	}
 	for i, m := range op.messages {
 		switch {
 		case op.kind == send:
@@ -74,16 +77,16 @@ func (p *partition) isUnseen(e *entry) bool {
 	if !e.optional {
 		return false
 	}
-	if e.kind == send {
+	if e.kind == send || e.kind == deliver {
 		return !p.hasGaps()
 	}
 	return e.kind == edit && !p.edited[message{number: e.number, text: e.messages[0].text}]
 }
 
-// mayGet says whether the answers leave a number to an optional send.
-func (p *partition) mayGet(e *entry, number uint64) bool {
+// mayGet says whether the answers leave a number to the message of an optional operation.
+func (p *partition) mayGet(m message, number uint64) bool {
 	shown, isShown := p.shown[number]
-	return number <= p.highest && !p.given[number] && (!isShown || shown.matches(e.messages[0]))
+	return number <= p.highest && !p.given[number] && (!isShown || shown.matches(m))
 }
 
 // theEnd is an operation that comes after every answer, and the state to which it leads. An optional operation that never took effect
@@ -118,7 +121,10 @@ func newModel() porcupine.Model {
 			if !running || !isEntry {
 				return true, theEnd{}
 			}
-			if e.optional && e.kind == send && !output.(*partition).mayGet(e, s.count+1) {
+			switch p := output.(*partition); {
+			case e.optional && e.kind == send && !p.mayGet(e.messages[0], s.count+1):
+				return false, nil
+			case e.optional && e.kind == deliver && !p.mayGet(s.items[e.item].message, s.count+1):
 				return false, nil
 			}
 			if ok, next := s.step(&e.operation); ok {

@@ -14,6 +14,7 @@ const prelude = "ann signup ann = 1; bob signup bob = 2; ann create #ops = 1;"
 //
 //	ann send bob hi = 1        is answered with a number, or a uid
 //	bob page ann = 2 1:hi 2*:ho  says that the last number is 2, and shows two messages by ann. A star marks an edit
+//	ann notes = 1 1:a~b        is ann's conversation with herself, where the servers write. A tilde is a space
 //	cat signup ann ! E_NAME_TAKEN
 //	ann send bob hi            has no answer, unless "ann = 1" follows, or "ann fails"
 //
@@ -60,6 +61,18 @@ func scriptCall(verb, name, a, b string) lin.Event {
 	switch {
 	case verb == "signup", verb == "login", verb == "delete":
 		return lin.Event{Op: lin.Op(verb), Name: name}
+	case verb == "create-user-group":
+		return lin.Event{Op: lin.OpAdmin, Kind: verb, Name: name}
+	case strings.HasSuffix(verb, "-user-group"):
+		return lin.Event{Op: lin.OpAdmin, Kind: verb, To: strings.TrimLeft(name, "@0123456789"), Room: number(name), Name: a}
+	case verb == "remind-me":
+		return lin.Event{Op: lin.OpRoom, Kind: verb, Body: name}
+	case verb == "remind":
+		e.Repeats = b == "repeats"
+	case verb == "change-text", verb == "cancel", verb == "send-now", verb == "put-off", verb == "deliver":
+		return lin.Event{Op: lin.OpRoom, Kind: verb, Seq: number(name), Body: a}
+	case verb == "notes":
+		return lin.Event{Op: lin.OpHistory, Conv: []uint64{1}, Limit: 3}
 	case verb == "erase", verb == "set":
 		return lin.Event{Op: lin.OpAdmin, Kind: verb, Name: name, UID: number(a)}
 	case verb == "import-message", verb == "import-finish":
@@ -85,9 +98,10 @@ func scriptAnswer(call lin.Event, words []string) lin.Event {
 	switch {
 	case call.Op == lin.OpSend:
 		e.Conv = []uint64{1, 2}
-	case call.To == "#ops":
+	case call.Kind == lin.RoomSchedule, call.Kind == lin.RoomRemind:
+	case call.To == "#ops", call.Kind == lin.RoomDeliver:
 		e.Room = 7
-	case call.To != "":
+	case call.Op == lin.OpRoom && call.To != "", call.Kind == lin.RoomSendNow:
 		e.Room = 5
 	}
 	switch {
@@ -95,6 +109,8 @@ func scriptAnswer(call lin.Event, words []string) lin.Event {
 		return e
 	case call.Op == lin.OpSignup, call.Op == lin.OpLogin:
 		e.UID = number(words[0])
+	case call.Op == lin.OpAdmin:
+		e.Room = number(words[0])
 	case call.IsRead():
 		e.Last = number(words[0])
 	default:
@@ -102,7 +118,11 @@ func scriptAnswer(call lin.Event, words []string) lin.Event {
 	}
 	for _, word := range words[1:] {
 		n, text, _ := strings.Cut(word, ":")
-		e.Rows = append(e.Rows, lin.Row{Seq: number(n), From: 1, Body: text, Edited: strings.HasSuffix(n, "*")})
+		row := lin.Row{Seq: number(n), From: 1, Body: strings.ReplaceAll(text, "~", " "), Edited: strings.HasSuffix(n, "*")}
+		if len(call.Conv) == 1 {
+			row.From = 0
+		}
+		e.Rows = append(e.Rows, row)
 	}
 	return e
 }

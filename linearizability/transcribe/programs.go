@@ -88,7 +88,7 @@ func program(cmd chat.Command) lin.Event {
 		}
 		return e
 	}
-	return lin.Event{}
+	return everyday(cmd)
 }
 
 // importAccount has no word for a command that only ties a source to an account.

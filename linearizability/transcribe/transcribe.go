@@ -313,6 +313,8 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 		e.UID = e.Pos
 	case op == lin.OpAdmin && uint64(res.Conversation) == e.Pos:
 		e.Room = e.Pos
+	case op == lin.OpAdmin && res.Label != "" && res.Seq != 0: // a user group's name and id
+		e.Room = res.Seq
 	case op == lin.OpAdmin:
 		e.Last = res.Queued // what cleaning up has spared
 	case op == lin.OpRoom:

@@ -1,0 +1,96 @@
+package transcribe
+
+import (
+	"parley/core/chat"
+	lin "parley/linearizability"
+)
+
+// everyday has the commands for scheduled messages, user groups and custom emoji.
+func everyday(cmd chat.Command) lin.Event {
+	switch c := cmd.(type) {
+	case chat.Schedule:
+		return schedule(c)
+	case chat.ChangeScheduled:
+		return changeScheduled(c)
+	case chat.ManageScheduled:
+		kinds := map[chat.ScheduledOp]string{chat.SendScheduledNow: lin.RoomSendNow, chat.PutOffReminder: lin.RoomPutOff, chat.ReminderDone: lin.RoomDone}
+		return aboutItem(either(kinds[c.Op] == "", lin.RoomCancel, kinds[c.Op]), c.ID) // an unknown operation is refused, and that is believed
+	case chat.ChangeUserGroup:
+		return changeUserGroup(c)
+	case chat.AddEmoji:
+		return other("add-emoji")
+	case chat.RemoveEmoji:
+		return other("remove-emoji")
+	}
+	return lin.Event{}
+}
+
+func schedule(c chat.Schedule) lin.Event {
+	e := send(chat.Send{To: c.To, ToUID: c.ToUID, Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
+	e.Op = lin.OpRoom
+	e.Repeats = c.Repeat != chat.Repeat{}
+	switch {
+	case c.Kind == chat.StatusEnd:
+		return lin.Event{Op: lin.OpRoom, Kind: lin.RoomEndStatus}
+	case c.Kind != chat.Reminder:
+		e.Kind = lin.RoomSchedule
+	case c.To != "":
+		e.Kind = lin.RoomRemind
+	default:
+		e.Kind = lin.RoomRemindMe
+		e.Seq = min(c.AboutSeq, maxNumber)
+	}
+	return e
+}
+
+func changeScheduled(c chat.ChangeScheduled) lin.Event {
+	changesText := c.Parts&chat.ScheduledText != 0
+	changesTime := c.Parts&chat.ScheduledTime != 0
+	e := aboutItem(either(changesText, either(changesTime, lin.RoomChangeBoth, lin.RoomChangeText), lin.RoomChangeTime), c.ID)
+	e.Body = either(changesText, c.Body, "")
+	e.Repeats = changesTime && c.Repeat != chat.Repeat{}
+	return e
+}
+
+func aboutItem(kind string, id chat.ScheduledID) lin.Event {
+	return lin.Event{Op: lin.OpRoom, Kind: kind, Seq: min(uint64(id), maxNumber)}
+}
+
+// Delivery returns the call and the result of an entry in which the leader has sent a scheduled message, a reminder, or a notice
+// about them. The call's Op is empty for any other entry. It is for a recorder that sees the log, which must then record them all.
+func Delivery(cmd chat.Command, out *chat.Outcome) (lin.Event, chat.Result) {
+	m := out.Message
+	var e lin.Event
+	switch c := cmd.(type) {
+	case chat.Fire:
+		e = aboutItem(lin.RoomDeliver, c.ID)
+		e.After = min(uint64(c.Due), maxNumber)
+		if out.Result.Members != [2]chat.UID{} {
+			e.Conv = uids(out.Result.Members)
+		}
+	case chat.TellWriter:
+		e = aboutItem(lin.RoomTell, 0)
+		e.Conv = []uint64{uint64(c.Account)}
+	}
+	if m == nil || e.Op == "" {
+		return lin.Event{}, chat.Result{}
+	}
+	e.Dev = lin.Operator
+	e.Dseq = m.Index
+	e.Body = m.Body
+	return e, chat.Result{Conversation: m.Conversation, Seq: m.Seq}
+}
+
+func changeUserGroup(c chat.ChangeUserGroup) lin.Event {
+	e := lin.Event{Op: lin.OpAdmin, Kind: lin.AdminChangeUserGroup, Room: min(uint64(c.ID), maxNumber), To: either(c.ID == 0, c.Name, "")}
+	switch c.Op {
+	case chat.CreateUserGroup:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminCreateUserGroup, Name: c.Name}
+	case chat.RenameUserGroup:
+		e.Kind = lin.AdminRenameUserGroup
+		e.Name = c.NewName
+	case chat.DeleteUserGroup:
+		e.Kind = lin.AdminDeleteUserGroup
+	}
+	return e
+}
