@@ -27,8 +27,14 @@ func mayCarry(cmd Command, level uint8) bool {
 	switch c := cmd.(type) {
 	case Send, Edit, Unsend, React:
 		return true
+	case Schedule:
+		return level >= Everyday && c.Kind == ScheduledMessage
+	case ChangeScheduled, ManageScheduled:
+		return level >= Everyday
 	case Pin:
 		return level >= Continuity
+	case ChangeUserGroup:
+		return level >= Everyday
 	case ChangeRoom:
 		return c.Op == JoinRoom || (level >= Continuity && c.Op != RemoveMember && c.Op != SetMemberRole)
 	}
@@ -86,10 +92,10 @@ type PlacedFile struct {
 	Seq          uint64
 }
 
-// FindFile describes a file that an account may read, unless it is a photo or its bytes are still on their way.
+// FindFile describes a file that an account may read, unless it is a photo or an emoji, or its bytes are still on their way.
 func (s *State) FindFile(uid UID, id FileID) (PlacedFile, bool) {
 	f := s.files.byID(id)
-	if !s.MayReadFile(uid, id) || f.use == isPhoto || f.State == FileReserved {
+	if !s.MayReadFile(uid, id) || f.use == isPhoto || f.use == isEmoji || f.State == FileReserved {
 		return PlacedFile{}, false
 	}
 	return PlacedFile{f.File, f.owner, f.conversation, f.seq}, true

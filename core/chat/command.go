@@ -26,12 +26,14 @@ var commands = []Command{
 	CreateInvite{}, SetRole{}, Suspend{}, Resume{}, ResetPassword{}, Set{}, SetPassword{}, DeleteUser{},
 	CleanRooms{}, LeaveRooms{}, RevokeInvite{}, Offboard{}, TakeHook{},
 	Warn{},
+	ChangeUserGroup{},
 	React{}, Pin{}, Follow{}, MarkThread{}, SetProfile{}, ConfigureRoom{}, SetRoomOption{}, SetChoice{},
 	EndDevices{}, CreateReset{}, UseReset{}, ManageRoom{},
 	SignIn{}, Prove{}, LinkProvider{}, Unlink{}, ApproveDevice{}, CreateSinglePassword{},
 	AddFactor{}, RemoveFactor{}, ResetFactors{},
 	SetProvider{}, MoveProvider{}, CreateRescue{}, EndProviderSession{}, SetClaimAddress{}, Refreshed{}, RefreshFailed{},
 	DropFile{}, SetPhoto{}, LoseFiles{}, SetBucket{}, ReserveFile{}, StoreFiles{}, ExpireFiles{},
+	AddEmoji{}, RemoveEmoji{},
 	SetNotify{}, SetNotifyLevel{}, AskPushKey{}, Subscribe{}, Unsubscribe{}, SetPushKey{}, Notified{},
 	SetDomain{}, BeginOrder{}, UpdateOrder{}, RenewCertificates{}, ConfirmRestore{},
 	RemoveMessage{}, ReportMessage{}, DismissReport{}, DeleteRoom{}, EraseUser{}, SetRetention{}, ExpireMessages{}, DeleteErased{}, BlankErased{},
@@ -39,6 +41,7 @@ var commands = []Command{
 	CreateHook{}, RevokeHook{}, CreateBot{}, SetBotToken{}, Post{}, SetBotOption{}, NoteRefusal{}, NoteDelivery{},
 	RecordImport{}, ImportAccount{}, BeginImport{}, ImportMessage{}, FinishImport{}, RecordExport{},
 	UpdateImport{}, NoteImport{}, AdjustImport{}, RematchImport{}, FinishRestore{},
+	Schedule{}, ChangeScheduled{}, ManageScheduled{}, Fire{}, TellWriter{},
 	Heard{}, Expire{}, CloseIdle{}, Raise{}, ByOperator{},
 }
 

@@ -33,6 +33,9 @@ type Outcome struct {
 	// conversation, or a guest has come or gone.
 	Joined []UID
 
+	Mentions          *StoredMentions // whom Message or Edited mentions; nil: its readers are not told
+	UserGroupsChanged bool
+
 	said Message // what Message or Edited points at
 }
 
@@ -81,6 +84,8 @@ type Settings struct {
 	RequireFactor   bool `json:",omitempty"` // a password alone lets no person in
 
 	UnconfirmedMaxSec int `json:",omitempty"` // how long a company sign-in lasts while its renewals fail; 0: three days
+
+	AdminsAddEmoji bool `json:",omitempty"` // only administrators add custom emoji
 }
 
 // DefaultSettings are those of a new cluster.

@@ -27,6 +27,8 @@ type lookup struct {
 	read         storeRead     // of the next step
 	activity     bool          // it is read too, once the message is there
 	replaced     *chat.Message // the message, while its present text is read
+	reply        bool          // the command replies in the message's thread
+	mentioning   *chat.Message // the message, while its user groups are read
 
 	count counting // for a chat.MarkRead, in place of one message
 }
@@ -36,8 +38,9 @@ const maxLookups = 16
 
 // lookupFor says what is to be read for a command. Zero: nothing, as Apply will not ask or will refuse it.
 func (m *Machine) lookupFor(c *Call) lookup {
-	info := chat.InfoOf(c.Command)
-	if !info.NeedsMessage {
+	manage, _ := c.Command.(chat.ManageScheduled)
+	sendsNow := manage.Op == chat.SendScheduledNow
+	if !sendsNow && !chat.InfoOf(c.Command).NeedsMessage {
 		return lookup{count: m.countingFor(c)}
 	}
 	if _, send := c.Command.(chat.Send); send && m.chat.Level() < chat.Teams { // a quoted reply mentions nobody yet
@@ -47,11 +50,25 @@ func (m *Machine) lookupFor(c *Call) lookup {
 	if c.Bot {
 		uid, _ = m.access(c)
 	}
+	if sendsNow {
+		return m.lookupOfMessage(uid, m.chat.Schedules().SendOf(uid, manage.ID))
+	}
+	return m.lookupOfMessage(uid, c.Command)
+}
+
+// lookupOfMessage is lookupFor the message that an account's command needs, if it needs one.
+func (m *Machine) lookupOfMessage(uid chat.UID, cmd chat.Command) lookup {
+	info := chat.InfoOf(cmd)
+	if !info.NeedsMessage {
+		return lookup{}
+	}
 	id := m.chat.Locate(uid, info.In, info.Seq)
 	if id == 0 {
 		return lookup{}
 	}
+	send, _ := cmd.(chat.Send)
 	l := lookup{conversation: id, seq: info.Seq, activity: info.NeedsActivity && m.chat.Level() >= chat.Teams}
+	l.reply = send.Placement != chat.InConversation
 	if places := m.chat.Places(id, l.seq, l.seq); len(places) > 0 {
 		l.index = places[0]
 	}
@@ -195,6 +212,10 @@ func (w *waiting) takeActivity(bytes string) {
 // lookUp goes on until the evidence is there or the store is asked.
 func (m *Machine) lookUp(w *waiting, out *Output) {
 	for l := &w.lookup; l.seq != 0 && l.read.id == 0 && m.fatal == ""; {
+		if l.mentioning != nil { // an edit may have deleted the row, so the store's answer is brought up to the present
+			l.read = m.startRead([]row.Range{chat.MentionRange(l.conversation, l.seq, l.seq)}, out)
+			return
+		}
 		ranges := []row.Range{chat.ThreadRange(l.conversation, l.seq, l.seq)}
 		if w.evidence.Message != nil {
 			ranges = chat.ActivityRanges(l.conversation, l.seq, l.seq)
@@ -230,9 +251,17 @@ func (w *waiting) needs() need {
 func (w *waiting) overtaken(*Machine, raft.Index) { w.lookup = lookup{} }
 
 func (w *waiting) take(m *Machine, v view, _ *Output) {
-	if l := w.lookup; l.count.open() {
+	l := w.lookup
+	var err error
+	switch {
+	case l.count.open():
 		m.counted(w, v.allStored())
-	} else if err := w.takeRows(v.allStored(), m.chat); err != nil {
+	case l.mentioning != nil:
+		err = w.takeUserGroups(v.current(), m.chat)
+	default:
+		err = w.takeRows(v.allStored(), m.chat)
+	}
+	if err != nil {
 		m.stop("read message %d of conversation %d: %v; verify the store", l.seq, l.conversation, err)
 	}
 }
@@ -255,21 +284,27 @@ func (w *waiting) takeRows(rows []row.Row, s *chat.State) error {
 		msg := *l.replaced
 		revisions, err := chat.RevisionsOf(rows)
 		msg.Body = append(revisions, chat.Revision{})[0].Body
-		w.takeMessage(msg, s)
+		w.takeText(msg, s)
 		return err
 	}
 	msg, err := messageIn(rows, l.conversation, l.seq)
 	if w.isReply() && msg.Body == chat.ReplacedBody {
 		l.replaced = &msg
 	} else {
-		w.takeMessage(msg, s)
+		w.takeText(msg, s)
 	}
 	return err
 }
 
-func (w *waiting) isReply() bool {
-	send, ok := w.call.Command.(chat.Send)
-	return ok && send.Placement != chat.InConversation
+func (w *waiting) isReply() bool { return w.lookup.reply }
+
+// takeText goes on with the message, whose body is all that the command needs of its text.
+func (w *waiting) takeText(msg chat.Message, s *chat.State) {
+	if w.needsUserGroups(&msg, s) {
+		w.lookup.mentioning = &msg
+	} else {
+		w.takeMessage(msg, s)
+	}
 }
 
 func (w *waiting) takeMessage(msg chat.Message, s *chat.State) {

@@ -94,7 +94,7 @@ type (
 
 		Anchor session.Anchor // of the history in which After counts: rollback.go
 
-		Live bool // it wants Push.Activity, Push.Typist, Push.NotifyChanged and Push.Erased
+		Live bool // it wants Push.Activity, Push.Typist, Push.NotifyChanged, Push.Erased and Push.UserGroupsChanged
 	}
 
 	// Ack says that a device has stored its feed up to N, and the messages named by Marks.
@@ -194,6 +194,8 @@ type Call struct {
 
 	// Bot says that there is no device, and that Token is the hash of a bot's token. Only the shell sets it, for the queries of forBots.
 	Bot bool
+
+	UnknownZone bool // the shell does not know the command's time zone: see chat.ZoneOf
 }
 
 // Code is why a server did not admit a call. Packages session and chat have further codes.
@@ -289,6 +291,12 @@ type Reply struct {
 	Choices    *ChoiceList      // ListChoices
 	Belongings *chat.Belongings // ListBelongings
 	Factors    *chat.FactorList // ListFactors
+
+	Scheduled *ScheduledList // ListScheduled
+
+	UserGroups *UserGroupList // ListUserGroups
+
+	Emoji *EmojiList // ListEmoji
 }
 
 // Page is a page of names in key order.
@@ -337,13 +345,15 @@ type Push struct {
 	// A Push with one of these is no event either. See Attach.Live.
 	Activity      *ActivityChange
 	Typist        *Typist
-	NotifyChanged bool // the answer to ShowNotify or ListChoices has changed
+	NotifyChanged bool // the answer to ShowNotify, ListChoices or ListScheduled has changed
 	Erased        bool // that to ListErased may have changed, or a retention has
+
+	UserGroupsChanged bool // the answer to ListUserGroups may have changed. Only for an Attach.Level that knows user groups
 }
 
 // IsEvent says whether p has a number in its feed.
 func (p *Push) IsEvent() bool {
-	return p.Read == nil && p.Activity == nil && p.Typist == nil && !p.NotifyChanged && !p.Erased
+	return p.Read == nil && p.Activity == nil && p.Typist == nil && !p.NotifyChanged && !p.Erased && !p.UserGroupsChanged
 }
 
 // Attached answers an Attach that was granted: events follow from After+1.
@@ -402,6 +412,8 @@ type PeerMessage struct {
 	Files   *FileReport       // to all: see files_reports.go
 	Reserve *chat.ReserveFile // to the leader: see files_calls.go
 	Relay   *Relay            // to the leader: see relay.go
+
+	Clock *ClockMessage // from the leader, and back: see clock.go
 }
 
 // Presence tells the leader which devices are attached here and how far they have acknowledged, or that a feature level
@@ -549,7 +561,7 @@ type Output struct {
 	FileJobs []FileJob // see files_input.go
 
 	Notifications []Notification // see notify_input.go
-	Clock         *ClockQuery
+	Clock         *ClockQuery    // see clock.go
 
 	Purge *Purge // see purge.go
 

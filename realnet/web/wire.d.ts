@@ -104,6 +104,9 @@ declare namespace Sent {
     listChoices: ListChoices;
     dropFile: DropFile;
     setPhoto: SetPhoto;
+    addEmoji: AddEmoji;
+    removeEmoji: RemoveEmoji;
+    listEmoji: ListEmoji;
     setNotify: SetNotify;
     setNotifyLevel: SetNotifyLevel;
     askPushKey: AskPushKey;
@@ -131,6 +134,12 @@ declare namespace Sent {
     offboard: Offboard;
     takeHook: TakeHook;
     listBelongings: ListBelongings;
+    schedule: Schedule;
+    changeScheduled: ChangeScheduled;
+    manageScheduled: ManageScheduled;
+    listScheduled: ListScheduled;
+    changeUserGroup: ChangeUserGroup;
+    listUserGroups: ListUserGroups;
   };
 
   type Way =
@@ -498,6 +507,21 @@ declare namespace Sent {
     file?: number | `${bigint}`;
   };
 
+  type AddEmoji = {
+    name?: string;
+    file?: number | `${bigint}`;
+  };
+
+  type RemoveEmoji = {
+    name?: string;
+  };
+
+  type ListEmoji = {
+    after?: string;
+    only?: string;
+    limit?: number;
+  };
+
   type SetNotify = {
     parts?: number;
     settings?: NotifySettings;
@@ -652,6 +676,86 @@ declare namespace Sent {
     to?: string;
   };
 
+  type Schedule = {
+    kind?: ScheduledKind;
+    due?: number | `${bigint}`;
+    repeat?: Repeat;
+    to?: string;
+    toUid?: number | `${bigint}`;
+    body?: string;
+    replyTo?: number | `${bigint}`;
+    placement?: Placement;
+    files?: Array<number | `${bigint}`>;
+    about?: Where;
+    aboutSeq?: number | `${bigint}`;
+  };
+
+  type ScheduledKind =
+    | 'SCHEDULED_KIND_UNSPECIFIED'
+    | 'SCHEDULED_KIND_MESSAGE'
+    | 'SCHEDULED_KIND_REMINDER'
+    | 'SCHEDULED_KIND_STATUS_END';
+
+  type Repeat = {
+    zone?: string;
+    minute?: number;
+    days?: number;
+    monthDay?: number;
+  };
+
+  type ChangeScheduled = {
+    id?: number | `${bigint}`;
+    parts?: number;
+    body?: string;
+    files?: Array<number | `${bigint}`>;
+    due?: number | `${bigint}`;
+    repeat?: Repeat;
+  };
+
+  type ManageScheduled = {
+    id?: number | `${bigint}`;
+    op?: ScheduledOp;
+    due?: number | `${bigint}`;
+  };
+
+  type ScheduledOp =
+    | 'SCHEDULED_OP_UNSPECIFIED'
+    | 'SCHEDULED_OP_CANCEL'
+    | 'SCHEDULED_OP_SEND_NOW'
+    | 'SCHEDULED_OP_PUT_OFF'
+    | 'SCHEDULED_OP_DONE';
+
+  type ListScheduled = {
+    after?: number | `${bigint}`;
+    limit?: number;
+  };
+
+  type ChangeUserGroup = {
+    op?: UserGroupOp;
+    name?: string;
+    id?: number | `${bigint}`;
+    newName?: string;
+    description?: string;
+    people?: string;
+    membersManage?: boolean;
+  };
+
+  type UserGroupOp =
+    | 'USER_GROUP_OP_UNSPECIFIED'
+    | 'USER_GROUP_OP_CREATE'
+    | 'USER_GROUP_OP_RENAME'
+    | 'USER_GROUP_OP_DESCRIBE'
+    | 'USER_GROUP_OP_DELETE'
+    | 'USER_GROUP_OP_MANAGERS'
+    | 'USER_GROUP_OP_ADD'
+    | 'USER_GROUP_OP_REMOVE'
+    | 'USER_GROUP_OP_MEMBERS';
+
+  type ListUserGroups = {
+    after?: string;
+    only?: string;
+  };
+
   type Attach = {
     sub?: number | `${bigint}`;
     device?: Base64;
@@ -743,6 +847,7 @@ declare namespace Received {
     providerName: string;
     providerRequired: boolean;
     maxQueue: number;
+    emojiVersion: Base64 | null;
   };
 
   type Ancestor = {
@@ -779,6 +884,7 @@ declare namespace Received {
     typist?: Typist;
     notifyChanged: boolean;
     erased: boolean;
+    userGroupsChanged: boolean;
   };
 
   type Event = {
@@ -824,6 +930,8 @@ declare namespace Received {
     removedBy: string;
     authorErased: boolean;
     program: boolean;
+    mention: Mention;
+    mentionedAs: string;
   };
 
   type Placement =
@@ -860,6 +968,11 @@ declare namespace Received {
     height: number;
     lost: boolean;
   };
+
+  type Mention =
+    | 'MENTION_UNTOLD'
+    | 'MENTION_NO'
+    | 'MENTION_YES' | number;
 
   type Summary = {
     id: number;
@@ -937,6 +1050,9 @@ declare namespace Received {
     actions?: ActionList;
     hooks?: HookList;
     belongings?: Belongings;
+    scheduled?: ScheduledList;
+    userGroups?: UserGroupList;
+    emoji?: EmojiList;
   };
 
   type Class =
@@ -962,6 +1078,8 @@ declare namespace Received {
     chain: Base64 | null;
     sent: boolean;
     discarded: number;
+    unreached: string;
+    unreachedCount: number;
   };
 
   type Page = {
@@ -1303,6 +1421,97 @@ declare namespace Received {
     reports: number;
     withTo: Array<string>;
     withoutTo: Array<string>;
+    userGroups: Array<string>;
+  };
+
+  type ScheduledList = {
+    list: Array<Scheduled>;
+    more: boolean;
+  };
+
+  type Scheduled = {
+    id: number;
+    kind: ScheduledKind;
+    state: ScheduledState;
+    due: number;
+    repeat?: Repeat;
+    created: number;
+    to: string;
+    toUid: number;
+    body: string;
+    replyTo: number;
+    placement: Placement;
+    files: Array<File>;
+    about?: Where;
+    aboutSeq: number;
+    cause: string;
+    label: string;
+    lastDue: number;
+    sentIn: number;
+    sentSeq: number;
+  };
+
+  type ScheduledKind =
+    | 'SCHEDULED_KIND_UNSPECIFIED'
+    | 'SCHEDULED_KIND_MESSAGE'
+    | 'SCHEDULED_KIND_REMINDER'
+    | 'SCHEDULED_KIND_STATUS_END' | number;
+
+  type ScheduledState =
+    | 'SCHEDULED_STATE_UNSPECIFIED'
+    | 'SCHEDULED_STATE_PENDING'
+    | 'SCHEDULED_STATE_FAILED'
+    | 'SCHEDULED_STATE_HELD'
+    | 'SCHEDULED_STATE_REMINDED'
+    | 'SCHEDULED_STATE_SENT_LATE' | number;
+
+  type Repeat = {
+    zone: string;
+    minute: number;
+    days: number;
+    monthDay: number;
+  };
+
+  type Where = {
+    name: string;
+    id: number;
+  };
+
+  type UserGroupList = {
+    list: Array<UserGroup>;
+    more: boolean;
+  };
+
+  type UserGroup = {
+    id: number;
+    name: string;
+    description: string;
+    members: Array<UserGroupMember>;
+    managers: Array<UserGroupMember>;
+    membersManage: boolean;
+    mayChange: boolean;
+    changed: number;
+    created: number;
+    updated: number;
+  };
+
+  type UserGroupMember = {
+    uid: number;
+    name: string;
+    suspended: boolean;
+  };
+
+  type EmojiList = {
+    list: Array<CustomEmoji>;
+    more: boolean;
+    mayAdd: boolean;
+  };
+
+  type CustomEmoji = {
+    name: string;
+    file?: File;
+    by: string;
+    mayRemove: boolean;
   };
 
   type Closing = {

@@ -67,9 +67,11 @@ func Features() []world.Feature {
 		world.Stalls(),
 		world.OldValues(),
 		world.Focuses(),
+		userGroupsFeature(),
 		sizesFeature(),
 		world.Upgrades(),
 		world.UnevenOutages(),
+		emojiFeature(),
 	}
 }
 
