@@ -248,6 +248,10 @@ func (m *Machine) threadFetched(f fetch, rows []row.Row, out *Output) {
 		f.overtaken(m, 0) // activities are as they are now, so the right to read must still hold
 		return
 	}
+	if access != chat.OK && len(f.mentions) > 0 { // the device is closed, so nothing says who is to be told
+		f.overtaken(m, 0)
+		return
+	}
 	q := f.call.Query.(History)
 	for i := range rows {
 		msg, err := chat.MessageOf(rows[i])

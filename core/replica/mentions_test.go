@@ -84,6 +84,19 @@ func TestEditOvertakesTheReadOfMentions(t *testing.T) {
 	}
 }
 
+// A device that logs out while its page is read is refused. It is not told that nothing mentions it.
+func TestLogoutOvertakesTheReadOfMentions(t *testing.T) {
+	a, ada, bob := onDuty(t)
+	a.apply(ada, toOps("@bob"))
+	a.wait(5 * time.Second)
+	var held []replica.Fetch
+	a.held = &held
+	a.step(replica.Calls{List: []replica.Call{{Conn: 7, ID: 99, Device: bob.dev, Token: bob.tok, Query: replica.History{With: ops.Name}}}})
+	a.apply(bob, chat.Logout{})
+	a.answerHeld()
+	want(t, "code", a.answered(7, 99).Code, string(session.NoSession))
+}
+
 // Only live feeds that know user groups hear of a change. The list comes in pages.
 func TestUserGroupsArePushedAndListed(t *testing.T) {
 	a, _, bob := onDuty(t)
