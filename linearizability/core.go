@@ -74,6 +74,9 @@ const (
 	reductionBudget       = 500_000
 )
 
+// mostReduced is how many unseen deliveries a reduction can follow. It keeps a configuration for each set of them.
+const mostReduced = 32
+
 // few is how many definite operations a core should have at most.
 const few = 3
 
@@ -96,6 +99,9 @@ func (ev *evidence) convict(h *History, most int, o Options, r *Report) bool {
 // specification.
 func (ev *evidence) reduce(h *History, r *Report, budget int) *Core {
 	known, loose := ev.resolve()
+	if unseen := slices.DeleteFunc(slices.Clone(loose), func(o *operation) bool { return o.source == nil }); len(unseen) > mostReduced {
+		return nil
+	}
 	var compiler compiler // what it made of one part is let go before the next
 	for _, part := range ev.suspects(slices.Concat(known, ev.relevant(loose), ev.raises()), r) {
 		c := &reduction{evidence: ev}

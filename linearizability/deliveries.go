@@ -35,6 +35,7 @@ type scheduled struct {
 	texts      []*operation // that one, and the changes of its text
 	commands   []*operation // all that name it and may have had an effect, deliveries too
 	foundGone  uint64       // how often it was
+	mayBeShown bool         // a page or a push has a message that it may explain
 }
 
 // named lists the items that a call may be about.
@@ -190,6 +191,21 @@ type inference struct {
 	top    map[spot]uint64         // by conversation, with a seq of 0: the highest number that it is known to have
 	taken  map[spot]bool           // by something other than a delivery without an answer
 	found  []*operation
+
+	naming []*operation      // that may have given a name to an account or a room
+	unseen map[family]uint64 // the deliveries without an answer so far
+}
+
+// A family is items that no answer tells apart. Whatever one of them explains, an earlier one does too, so only the first few are searched.
+type family struct {
+	single       uint64 // id of its call, for an item that is like no other
+	device       int32
+	verb, where  string
+	roomID, size uint64
+	placement
+	body   uint32
+	naming int    // how many names were given before it
+	by     string // RoomDeliver or RoomTell
 }
 
 // A spot is the place of a message. Its conversation is named by the number of its two uids, or else by its id.
@@ -207,7 +223,7 @@ type shownMessage struct {
 
 func newInference(r *record) *inference {
 	in := &inference{evidence: newEvidence(r), sent: map[uint32][]*operation{}, direct: map[uint64]uint32{},
-		top: map[spot]uint64{}, taken: map[spot]bool{}}
+		top: map[spot]uint64{}, taken: map[spot]bool{}, unseen: map[family]uint64{}}
 	if !slices.Contains(r.devices, Operator) {
 		r.devices = append(slices.Clip(r.devices), Operator)
 	}
@@ -218,6 +234,9 @@ func newInference(r *record) *inference {
 	for _, o := range r.ops {
 		if (o.op == opSend || o.verb == RoomSend || o.importsMessage()) && o.code() == "" {
 			in.sent[o.body] = append(in.sent[o.body], o)
+		}
+		if (o.makesAccount() || o.creates() || o.configures() || o.finishesImport()) && o.code() == "" {
+			in.naming = append(in.naming, o)
 		}
 		if o.op == opSend && o.ok() && o.ans.Seq == 1 {
 			in.direct[o.pos()] = o.ans.conv
@@ -300,9 +319,10 @@ func (in *inference) explain(m shownMessage) (settled bool) {
 	if len(items) == 0 {
 		return true
 	}
-	others := in.sent[m.body]
+	others := slices.Clone(in.sent[m.body])
 	for _, c := range items {
-		others = append(slices.Clip(others), c.commands...)
+		c.mayBeShown = true
+		others = append(others, c.commands...)
 	}
 	inDoubt := len(items) > 1 || (in.meta.Positions == PositionsEvery && m.pos == 0)
 	for _, o := range others {
@@ -450,12 +470,40 @@ func (in *inference) addUnseen(c *scheduled, open map[spot]uint64) {
 		timed += in.occurrences()
 		most = timed
 	}
-	for range min(deliveries, most, mostUnseen) {
-		in.add(c, RoomDeliver, 0)
+	in.addToFamily(c, RoomDeliver, deliveries, most)
+	in.addToFamily(c, RoomTell, notices, timed)
+}
+
+// addToFamily gives an item at most so many deliveries without an answer, until its family has as many as are wanted.
+func (in *inference) addToFamily(c *scheduled, verb string, wanted, most uint64) {
+	if wanted == 0 {
+		return
 	}
-	for range min(notices, timed, mostUnseen) {
-		in.add(c, RoomTell, 0)
+	f := in.familyOf(c)
+	f.by = verb
+	for range min(wanted-min(wanted, in.unseen[f]), most, mostUnseen) {
+		in.unseen[f]++
+		in.add(c, verb, 0)
 	}
+}
+
+func (in *inference) familyOf(c *scheduled) family {
+	f := family{device: c.device, verb: c.verb, where: c.where, roomID: c.roomID, placement: c.placement}
+	isSingle := !c.ok() || c.repeats || len(c.commands) > 0 || c.foundGone > 0
+	for _, o := range in.naming {
+		f.naming += int(bit(before(o, c.operation)))
+		isSingle = isSingle || (!before(o, c.operation) && !before(c.operation, o))
+	}
+	if isSingle {
+		f.single = c.ID
+	}
+	if c.mayBeShown {
+		f.body = c.body
+	}
+	if _, limited := in.firstSet[setMaxBody]; limited {
+		f.size = uint64(len(c.text()))
+	}
+	return f
 }
 
 // occurrences is how often a daily reminder may come again within the history.

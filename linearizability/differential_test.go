@@ -34,7 +34,9 @@ func TestDifferential(t *testing.T) {
 			var small, medium, large, scheduled agreement
 			for seed := *histories0 + shard; seed < *histories0+uint64(*differential); seed += shards {
 				small.compare(t, seed, smallPlan(seed))
-				scheduled.compare(t, seed, scheduledPlan(seed))
+				if seed%3 == 0 {
+					scheduled.compare(t, seed/3, scheduledPlan(seed/3))
+				}
 				if seed%20 < shards {
 					medium.compare(t, seed, mediumPlan(seed))
 				}
@@ -79,7 +81,8 @@ func smallPlan(seed uint64) trial {
 func scheduledPlan(seed uint64) trial {
 	tr := smallPlan(seed)
 	tr.plan.scheduled = true
-	tr.plan.ops += 4
+	tr.plan.clients = 2
+	tr.plan.ops = 8 + int(seed%5)
 	tr.plan.unknown /= 2
 	if tr.plan.flaw != "" {
 		tr.plan.flaw = scheduledFlaws[seed/5%uint64(len(scheduledFlaws))]

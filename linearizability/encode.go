@@ -90,7 +90,7 @@ func appendObject[T any](b []byte, s shape[T], v *T) ([]byte, error) {
 	b = append(b, '{')
 	for _, f := range s {
 		at := f.at(v)
-		if f.optional && isZero(at) {
+		if f.optional && !f.written && isZero(at) {
 			continue
 		}
 		if b[len(b)-1] != '{' {
@@ -118,6 +118,8 @@ func isZero(at any) bool {
 	case *[]Row:
 		return len(*v) == 0
 	case *[]string:
+		return len(*v) == 0
+	case *[]uint64:
 		return len(*v) == 0
 	}
 	return false

@@ -102,7 +102,8 @@ var searchMutants = []mutant{
 	{"a message is given to the first item with its text", "deliveries.go",
 		`inDoubt := len(items) > 1 ||`, `inDoubt := false ||`},
 	{"every item that waits is searched", "deliveries.go",
-		`for range min(deliveries, most, mostUnseen) {`, `for range min(deliveries+1, most, mostUnseen) {`},
+		`		in.unseen[f]++
+`, ``},
 	{"the hash of an item forgets its text", "scheduled.go",
 		`.with(uint64(it.text)<<8 | flags)`, `.with(flags)`},
 }

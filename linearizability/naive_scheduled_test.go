@@ -13,6 +13,7 @@ type naiveItem struct {
 	writer, partner uint64
 	to, body        string
 	gone            bool
+	untold          bool // a notice about it may come
 }
 
 // scheduledFlaws are those of a naive server that schedules.
@@ -27,16 +28,23 @@ func (n *naive) doItem(c *Event, d *naiveDevice, pos uint64) Event {
 	case c.Kind == RoomSchedule && n.names[n.key(c.To)] == 0:
 		return refusedWith("E_NO_SUCH_USER")
 	case c.Kind == RoomSchedule:
-		n.items[pos] = naiveItem{writer: d.uid, partner: n.names[n.key(c.To)], to: c.To, body: c.Body}
+		n.items[pos] = naiveItem{writer: d.uid, partner: n.names[n.key(c.To)], to: c.To, body: c.Body, untold: true}
 		return Event{E: OK, Seq: pos}
 	case !there || it.gone || it.writer != d.uid:
 		return refusedWith("E_GONE")
 	case c.Kind == RoomSendNow:
 		a := n.deliver(c.Seq, pos)
-		a.Conv = nil
+		if a.E == OK {
+			it = n.items[c.Seq]
+			it.untold = false
+			n.items[c.Seq] = it
+			a.Room = n.convs[convOf(a.Conv)][0].Pos
+			a.Conv = nil
+		}
 		return a
 	case c.Kind == RoomCancel:
 		it.gone = n.flaw != "a cancellation keeps its item"
+		it.untold = false
 	case n.flaw != "a change keeps the old text":
 		it.body = c.Body
 	}
@@ -55,9 +63,35 @@ func (n *naive) deliver(id, pos uint64) Event {
 	return n.doSend(&Event{To: it.to, Body: it.body}, &naiveDevice{uid: it.writer}, pos)
 }
 
-// waiting lists the items that are not gone.
-func (n *naive) waiting() []uint64 {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(n.items)), func(id uint64) bool { return n.items[id].gone })
+// tell writes the notice about an item, which may come once.
+func (n *naive) tell(id, pos uint64) Event {
+	it := n.items[id]
+	if n.users[it.writer].deleted {
+		return refusedWith("E_NO_SUCH_USER")
+	}
+	it.untold = false
+	n.items[id] = it
+	own := convID{it.writer}
+	n.convs[own] = append(n.convs[own], Row{Seq: uint64(len(n.convs[own])) + 1, Pos: pos, Body: fmt.Sprintf("Scheduled message %d is late", id)})
+	return Event{E: OK}
+}
+
+// A naiveDuty is something that a server may do by itself.
+type naiveDuty struct {
+	do func(n *naive, id, pos uint64) Event
+	id uint64
+}
+
+func (n *naive) duties() (list []naiveDuty) {
+	for _, id := range slices.Sorted(maps.Keys(n.items)) {
+		if !n.items[id].gone {
+			list = append(list, naiveDuty{(*naive).deliver, id})
+		}
+		if n.items[id].untold {
+			list = append(list, naiveDuty{(*naive).tell, id})
+		}
+	}
+	return list
 }
 
 // doUserGroup creates a user group, or deletes it by its name.
@@ -96,20 +130,21 @@ func (w *world) chooseScheduled(e *Event) {
 	}
 }
 
-// fire lets the server deliver an item, now and then.
+// fire lets the server deliver an item or a notice, now and then.
 func (w *world) fire() {
-	if waiting := w.server.waiting(); len(waiting) > 0 && w.rng.IntN(8) == 0 {
+	if duties := w.server.duties(); len(duties) > 0 && w.rng.IntN(8) == 0 {
+		duty := duties[w.rng.IntN(len(duties))]
 		w.pos++
-		w.server.deliver(waiting[w.rng.IntN(len(waiting))], w.pos)
+		duty.do(w.server, duty.id, w.pos)
 	}
 }
 
-// searchAfterDelivery is search behind the delivery of any item, which the brute force tries at every point.
+// searchAfterDelivery is search behind any delivery or notice, which the brute force tries at every point.
 func (b *brute) searchAfterDelivery(n *naive, done []bool) bool {
-	return slices.ContainsFunc(n.waiting(), func(id uint64) bool {
+	return slices.ContainsFunc(n.duties(), func(duty naiveDuty) bool {
 		b.left--
 		next := n.clone()
-		return b.left >= 0 && next.deliver(id, 0).E == OK && b.search(next, done)
+		return b.left >= 0 && duty.do(next, duty.id, 0).E == OK && b.search(next, done)
 	})
 }
 

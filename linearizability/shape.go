@@ -7,24 +7,26 @@ type field[T any] struct {
 	name     string
 	key      literal // as it stands in a line, behind another field
 	code     code    // of events only
-	optional bool    // left out when zero
+	optional bool    // left out when zero, unless it is:
+	written  bool
 	at       func(*T) any
 }
 
 // A shape is the fields of one kind of object, in the order in which they are written.
 type shape[T any] []field[T]
 
-// shapeOf reads a list of names; a question mark makes one optional.
+// shapeOf reads a list of names; a question mark makes one optional. With an exclamation mark before that, it is always written.
 func shapeOf(names string) shape[Event] {
 	var s shape[Event]
 	for name := range strings.FieldsSeq(names) {
 		name, optional := strings.CutSuffix(name, "?")
+		name, written := strings.CutSuffix(name, "!")
 		c, known := codeOf[name]
 		if !known {
 			panic("linearizability: no field " + name)
 		}
 		json, _, _ := strings.Cut(name, ":")
-		s = append(s, field[Event]{json, newLiteral(`,"` + json + `":`), c, optional, c.in})
+		s = append(s, field[Event]{json, newLiteral(`,"` + json + `":`), c, optional, written, c.in})
 	}
 	return s
 }
@@ -38,7 +40,7 @@ var arguments = map[Op]shape[Event]{
 	OpVoid:    shapeOf("e id p t op dev dseq"),
 	OpBlock:   shapeOf("e id p t op dev dseq name"),
 	OpUnblock: shapeOf("e id p t op dev dseq name"),
-	OpAdmin:   shapeOf("e id p t op dev dseq kind name to? room? uid? seconds? conv? seq? body? root? both? edited? names?"),
+	OpAdmin:   shapeOf("e id p t op dev dseq kind name to? room? uid? seconds? conv!? seq? body? root? both? edited? names?"),
 	OpSend:    shapeOf("e id p t op dev dseq to body root? both?"),
 	OpHistory: shapeOf("e id p t op dev conv after limit"),
 	OpList:    shapeOf("e id p t op dev prefix after:key limit"),

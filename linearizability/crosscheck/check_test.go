@@ -106,6 +106,21 @@ func TestRules(t *testing.T) {
 	}
 }
 
+// Items that only wait cost the search nothing, also if some were delivered unseen.
+func TestManyWaitingItems(t *testing.T) {
+	var many strings.Builder
+	for id := 100; id < 1100; id++ {
+		fmt.Fprintf(&many, "ann schedule bob w%d = %[1]d; ", id)
+	}
+	for text, want := range map[string]lin.Verdict{
+		"bob page ann = 1 1:w300": lin.Pass, "bob send ann m = 4": lin.Pass, "bob send ann m = 4; bob page ann = 0": lin.Illegal,
+	} {
+		if r := Check(script(many.String()+text), Options{Whole: true, Budget: 1000}); r.Verdict != want {
+			t.Errorf("%s: want %v, got %v", text, want, r)
+		}
+	}
+}
+
 // What cannot be decided is no pass, and accuses nobody.
 func TestUnknownVerdicts(t *testing.T) {
 	cut := script("")

@@ -154,6 +154,9 @@ func (p *partition) search(budget int) (result porcupine.CheckResult, steps int)
 		if ok { // Porcupine keeps a bit for each operation with each state, and so the budget limits memory too
 			steps += len(ops) / 1024
 		}
+		if s, running := next.(state); running && input.(*entry).kind >= schedule { // it has a copy of all items
+			steps += len(s.items)
+		}
 		return ok, next
 	}
 	counted.Equal = func(a, b any) bool {

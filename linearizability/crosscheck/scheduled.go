@@ -233,6 +233,7 @@ func (v *conversations) fillGaps(p *partition) {
 	}
 	unseen := int(min(p.highest-uint64(min(len(p.given)+len(shown), int(p.highest))), mostUnseen))
 	notices := unseen
+	added := map[family]int{}
 	for _, it := range v.items {
 		for ; notices > 0 && p.low != 0 && p.low == p.high && v.mayWrite(it, p.low) && !v.seesLog; notices-- {
 			p.add(it.byServers(0), operation{kind: send, messages: []message{notice}, unanswered: true}, true)
@@ -241,17 +242,36 @@ func (v *conversations) fillGaps(p *partition) {
 			continue
 		}
 		wanted := len(slices.DeleteFunc(slices.Clone(shown), func(m message) bool { return !v.mayBeDeliveredAs(it, m) }))
+		f := it.family(wanted > 0)
 		if ids := v.named[lower(it.To)]; !it.namesRoom() || len(ids) == 0 || slices.Contains(ids, p.room) {
 			wanted += unseen
 		}
 		if wanted > 0 && slices.ContainsFunc(it.commands, v.isUnplaced) {
 			v.include(it, p)
 		}
-		for n := min(wanted, it.deliveriesLeft()); n > 0 && !v.seesLog; n-- {
+		for n := min(wanted-added[f], it.deliveriesLeft()); n > 0 && !v.seesLog; n-- {
+			added[f]++
 			v.include(it, p)
 			p.add(it.byServers(0), operation{kind: deliver, item: it.ID, unanswered: true}, true)
 		}
 	}
+}
+
+// A family is items that no answer tells apart. Whatever one of them explains, an earlier one does too.
+type family struct {
+	single                 *scheduled // an item that is like no other
+	device, kind, to, text string
+}
+
+func (it *scheduled) family(textIsShown bool) family {
+	f := family{device: it.Dev, kind: it.Kind, to: it.To}
+	if it.unknown() || it.Repeats || it.Seq != 0 || len(it.commands) > 0 {
+		f.single = it
+	}
+	if textIsShown {
+		f.text = it.Body
+	}
+	return f
 }
 
 // deliveriesLeft is how often the item may have been delivered, beyond the times that it surely was.
