@@ -63,6 +63,8 @@ func (n *naive) deliver(id, pos uint64) Event {
 	return n.doSend(&Event{To: it.to, Body: it.body}, &naiveDevice{uid: it.writer}, pos)
 }
 
+const naiveNotice = "Scheduled message %d is late"
+
 // tell writes the notice about an item, which may come once.
 func (n *naive) tell(id, pos uint64) Event {
 	it := n.items[id]
@@ -72,7 +74,7 @@ func (n *naive) tell(id, pos uint64) Event {
 	it.untold = false
 	n.items[id] = it
 	own := convID{it.writer}
-	n.convs[own] = append(n.convs[own], Row{Seq: uint64(len(n.convs[own])) + 1, Pos: pos, Body: fmt.Sprintf("Scheduled message %d is late", id)})
+	n.convs[own] = append(n.convs[own], Row{Seq: uint64(len(n.convs[own])) + 1, Pos: pos, Body: fmt.Sprintf(naiveNotice, id)})
 	return Event{E: OK}
 }
 
@@ -152,12 +154,16 @@ func (b *brute) searchAfterDelivery(n *naive, done []bool) bool {
 func (b *brute) itemIDs(n *naive, o *bruteOp) []uint64 {
 	ids := []uint64{1<<40 + o.call.ID}
 	for _, other := range b.ops {
-		if other.call.Op == OpRoom && other.call.Seq != 0 && !slices.Contains(ids, other.call.Seq) {
-			ids = append(ids, other.call.Seq)
+		ids = append(ids, other.call.Seq)
+		for i := 0; other.ans != nil && i < len(other.ans.Rows); i++ {
+			var told uint64
+			_, _ = fmt.Sscanf(other.ans.Rows[i].Body, naiveNotice, &told) // it stays 0 for another text
+			ids = append(ids, told)
 		}
 	}
+	slices.Sort(ids)
 	if o.ans != nil && o.ans.Code == "" {
 		ids = []uint64{o.ans.Seq}
 	}
-	return slices.DeleteFunc(ids, func(id uint64) bool { return n.items[id].writer != 0 })
+	return slices.DeleteFunc(slices.Compact(ids), func(id uint64) bool { return id == 0 || n.items[id].writer != 0 })
 }

@@ -193,6 +193,22 @@ func TestErasureTables(t *testing.T) {
 	}
 }
 
+// The benchmarks of scheduled messages fill their rows. They fail unless all wait, or else arrive once and not early.
+func TestScheduledTables(t *testing.T) {
+	tier.Nightly(t, "servers")
+	for args, row := range map[string]string{
+		"--start 1 --scheduled idle --waiting 300 --duration 100ms":                      "| 300 | 100ms | ",
+		"--start 3 --scheduled due --waiting 300 --duration 5s --rate 20 --settle 100ms": " ms | 0 | 0 | 0 | ",
+	} {
+		var out strings.Builder
+		err := run(t.Context(), strings.Fields("--connections 2 --warmup 10ms --timeout 2m "+args), &out)
+		if err != nil || !strings.Contains(out.String(), row) {
+			t.Errorf("%s: %v\n%s", args, err, &out)
+		}
+		t.Log("\n", &out)
+	}
+}
+
 // A run that measured nothing is a failure, not a report of nothing.
 func TestNothingMeasured(t *testing.T) {
 	some := gauge.Summary{Count: 1}
@@ -213,6 +229,7 @@ func TestFlags(t *testing.T) {
 		"--connections 1,x", "--connections 1,2 --rate 1,2", "--start 1,3 --keep x", "--size 1", "--busy 3 --watch",
 		"--mix list --watch", "--start 3 --failover 1 --handover 1", "--files upload", "--start 3 --files all", "--start 3 --files upload --json",
 		"--push channel", "--start 3 --push all", "--start 3 --push channel --files upload",
+		"--scheduled idle", "--start 3 --scheduled all", "--start 3 --scheduled due --rate 1", "--start 3 --waiting 5",
 		"--start 3 --fault kill", "people --fault burn", "people --fault kill,", "people --fault kill --no-kill",
 		"people --terminals", "people --fault stop --terminals",
 		"people --start 5", "people --start 3,5", "people --people 500,3", "--start 3 --rate 1 --import 0,100",

@@ -44,7 +44,7 @@ func (l *load) write(ctx context.Context, n int) error {
 	return writeFrom(ctx, l.conns, n, func(c *conn) chat.Send { return chat.Send{To: c.partner.name, Body: l.body} })
 }
 
-func writeFrom(ctx context.Context, conns []*conn, n int, message func(*conn) chat.Send) error {
+func writeFrom[C chat.Command](ctx context.Context, conns []*conn, n int, message func(*conn) C) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var left atomic.Int64

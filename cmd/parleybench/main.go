@@ -5,7 +5,7 @@
 // parleybench people measures a working day in the page (people.go), with --fault what people notice of a server that
 // fails (people_faults.go), and with --flood one account at its limits (flood.go).
 // With --distance the servers stand in different data centres (distance.go).
-// --sign-ins measures company sign-in (sign_ins.go).
+// --sign-ins measures company sign-in (sign_ins.go), and --scheduled scheduled messages (scheduled.go).
 //
 // Each connection is an account with a device of its own. So many share a stream and its TCP connection
 // (--share), as clients of a program do that serves many people; with --share 1 all are programs of their

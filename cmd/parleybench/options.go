@@ -62,6 +62,10 @@ type options struct {
 
 	signIns int // at once, with a company's account; 0: none
 
+	// Scheduled messages.
+	scheduled string // one of scheduledBenchmarks; empty: none
+	waiting   int
+
 	// Erasure.
 	erase      []string        // keys of erasures; nil: none
 	retention  time.Duration   // 0: none
@@ -221,6 +225,9 @@ func (o *options) define(f *flag.FlagSet) *typed {
 
 	o.list(f, &o.signIns, "sign-ins", 1, 250, "with --start and --rate: print a table on `LIST` company sign-ins at once")
 
+	f.StringVar(&o.scheduled, "scheduled", "", "with --start: print a table on scheduled messages, of `KIND` idle or due")
+	o.list(f, &o.waiting, "waiting", 0, 1_000_000, "with --scheduled: schedule `LIST` messages")
+
 	f.Func("erase", "with --start: fill a room with --messages, and print a table on erasing them by each of `KINDS`: room,retention,account", func(s string) error {
 		o.erase = strings.Split(s, ",")
 		return nil
@@ -276,6 +283,7 @@ func (o *options) check() error {
 			several++
 		}
 	}
+	hasOtherTable := o.workday || erases || o.imports+o.signIns+o.distanceMs > 0 || o.files+o.push != ""
 	for _, bad := range []struct {
 		is   bool
 		what string
@@ -310,6 +318,11 @@ func (o *options) check() error {
 		{o.imports > 0 && (erases || o.json || o.files+o.push+o.svg+o.record+o.latencies != "" || o.outages > 0), "--import only prints its table, and stops no leader"},
 		{o.signIns > 0 && (o.start == 0 || o.rate == 0), "--sign-ins needs --start and --rate"},
 		{o.signIns > 0 && (o.workday || erases || o.json || o.imports+o.outages > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""), "--sign-ins only prints its table"},
+		{o.scheduled != "" && scheduledBenchmarks[o.scheduled].run == nil, "--scheduled: idle or due"},
+		{o.scheduled != "" && o.start == 0, "--scheduled needs --start"},
+		{o.scheduled == "due" && (o.rate == 0 || o.waiting == 0), "--scheduled due needs --rate and --waiting"},
+		{o.scheduled == "" && o.waiting > 0, "--waiting is for --scheduled"},
+		{o.scheduled != "" && (hasOtherTable || o.json || o.outages > 0 || o.svg+o.record+o.latencies != ""), "--scheduled only prints its table"},
 		{o.workday && (o.start != 3 || o.people < 15), "people needs three servers, and 15 people or more"},
 		{o.workday && (erases || o.json && o.faults == nil || o.imports+o.outages > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""),
 			"people only prints its table"},

@@ -68,6 +68,8 @@ func (o *options) table() tableBenchmark {
 		return pushBenchmarks[o.push]
 	case o.signIns > 0:
 		return signInBenchmark
+	case o.scheduled != "":
+		return scheduledBenchmarks[o.scheduled]
 	case o.erase != nil:
 		return eraseBenchmark
 	case o.retention != 0:

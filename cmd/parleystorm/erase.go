@@ -129,6 +129,9 @@ func (p *person) moderate(promoted <-chan struct{}) {
 		p.failf("the short-lived rooms cannot be made")
 	}
 	p.startSenders()
+	if p.isEveryday {
+		p.startGroupKeeper(p.seed, plannerStreams+uint64(len(names)))
+	}
 	p.work(moderatorWorkload, maxModeratorThinking)
 	p.deleteRoom()
 	p.stopWriting()

@@ -163,6 +163,7 @@ func (s *storm) record(trouble func() error) (err error) {
 	} else if s.level >= chat.Teams {
 		s.team.workload = slices.Concat(s.team.workload, erasingWorkload)
 		s.team.fileWorkload = fileWorkload
+		s.team.isEveryday = s.level >= chat.Everyday
 	}
 	if err := s.team.start(s.servers[0].dir, s.seed, recorder); err != nil {
 		return err
@@ -186,7 +187,26 @@ func (s *storm) record(trouble func() error) (err error) {
 		return errors.New("the storm did too little: nobody has read a message with reactions, replies or a pin")
 	}
 	recorder.Phase(lin.PhaseDrained)
-	return nil
+	return s.checkEveryday()
+}
+
+// checkEveryday checks the scheduled messages, and the mentions of the user group.
+func (s *storm) checkEveryday() error {
+	t := s.team
+	if !t.isEveryday {
+		return nil
+	}
+	sent, failed, err := t.agenda.check()
+	if err != nil {
+		return err
+	}
+	s.figure("scheduled", "%d items; %d messages came once and not early, %d failed and kept their texts", len(t.agenda.items), sent, failed)
+	reached, err := t.roster.check()
+	if err == nil {
+		s.figure("mentions", "%d of a group that changed %d times; %d copies mention a member, and no other does",
+			len(t.roster.mentions), len(t.roster.changes), reached)
+	}
+	return err
 }
 
 // untilAllIsDone runs trouble, and then waits until the team has done everything once.

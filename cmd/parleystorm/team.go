@@ -31,6 +31,9 @@ var names = []string{"ann", "bob", "cat", "dan", "eve", "fay"}
 // maxThinking bounds the load: a person waits up to so long between two operations.
 const maxThinking = 40 * time.Millisecond
 
+// plannerStreams is the first of the random streams for what needs feature level chat.Everyday. The streams below are people's own.
+const plannerStreams = 100
+
 // team is the people, and what they have done.
 type team struct {
 	ctx          context.Context
@@ -72,6 +75,12 @@ type team struct {
 	secrets    map[string]bool // the words that no server may have in the end
 
 	posts map[string]uint64 // the numbers of those that were acknowledged, by text
+
+	isEveryday  bool // people schedule messages, mention user groups and add emoji
+	seed        uint64
+	agenda      agenda
+	roster      roster
+	customEmoji map[string]chat.FileID
 }
 
 // person is an account with one device. One goroutine acts for it, and another reads its feed. A second person of the
@@ -88,6 +97,8 @@ type person struct {
 	ownRoom   string              // the room that it has created last, unless that is archived
 	ownRoomID chat.ConversationID // only the moderator keeps it
 	hook      hook                // of a sender
+	items     []*item             // that it has scheduled
+	ownEmoji  []string
 
 	acked    atomic.Int64  // commands that were decided
 	event    atomic.Uint64 // the last that its feed has brought
@@ -121,6 +132,9 @@ func newTeam(ctx context.Context, workload []operation, fail func(error)) *team 
 	t := &team{fail: fail, workload: workload, rooms: []string{"#general"}, popular: []message{firstOfGeneral},
 		attached: map[place][]attachment{}, filesAt: map[place][]*sharedFile{}, succeeded: map[string]int{}, events: map[string]int{},
 		secrets: map[string]bool{}, posts: map[string]uint64{}, hooks: hookTransport()}
+	t.agenda = agenda{seen: map[string]map[uint64]delivery{}, notices: map[string][]chat.Message{}, overdue: map[string]string{}}
+	t.roster = roster{mentions: map[string]mention{}, copies: map[readCopy]bool{}}
+	t.customEmoji = map[string]chat.FileID{}
 	t.equip = func(string, *client.Config) error { return nil }
 	t.setPace(1)
 	t.ctx, t.stop = context.WithCancel(ctx)
@@ -136,6 +150,7 @@ func (t *team) start(dir string, seed uint64, recorder *recording.Recorder) erro
 	t.keys.Store(&keys)
 	t.record = recorder.Observe
 	t.recorder = recorder
+	t.seed = seed
 	for i, name := range names {
 		p, err := t.add(name, keys, t.record)
 		if err != nil {
@@ -231,6 +246,9 @@ func (t *team) lacks() error {
 	if t.moderator != nil {
 		wanted = append(wanted, operationNames(moderatorWorkload, senderWorkload)...)
 	}
+	if t.isEveryday {
+		wanted = append(wanted, operationNames(plannerWorkload, groupKeeperWorkload)...)
+	}
 	return tooLittle(wanted, t.succeeded, expectedEvents, t.events)
 }
 
@@ -266,6 +284,9 @@ func (t *team) finish() {
 }
 
 func (t *team) unfinished() error {
+	if err := t.agenda.waitsFor(); err != nil {
+		return err
+	}
 	for _, p := range slices.Concat(t.everybody(), t.pageUsers) {
 		if !p.finished.Load() {
 			return fmt.Errorf("%s still waits for an answer or an event; the feed stands at %d", p.name, p.event.Load())
@@ -315,10 +336,16 @@ func (p *person) live() {
 		p.writers.Add(1)
 		p.done.Go(twin.handleFiles)
 	}
+	if p.isEveryday {
+		p.startPlanner(p.seed, plannerStreams+uint64(slices.Index(names, p.name)))
+	}
 	p.work(p.workload, maxThinking)
 	p.send(p.name, p.text()) // commands apply in order, so those that were given up are decided before this one
 	p.stopWriting()
 	p.readEverything()
+	if p.isEveryday {
+		p.checkEmoji()
+	}
 	p.drain(feed)
 	p.finished.Store(true)
 }
@@ -350,6 +377,10 @@ func (p *person) read(feed *client.Feed) {
 		if err != nil {
 			p.failf("read the feed: %w", err)
 			return
+		}
+		if m := push.Message; m != nil {
+			p.agenda.note(p.name, m)
+			p.roster.note(p.name, m, push.Event.Kind == chat.MessageEvent)
 		}
 		feed.Ack(push.Event.N)
 		p.event.Store(push.Event.N)
@@ -384,6 +415,8 @@ func (p *person) readEverything() {
 			for i := range t.Messages {
 				p.checkActivity(id, &t.Messages[i])
 				p.checkFiles(id, &t.Messages[i])
+				p.agenda.note(p.name, &t.Messages[i])
+				p.roster.note(p.name, &t.Messages[i], false)
 			}
 			page.After = t.Messages[len(t.Messages)-1].Seq
 		}

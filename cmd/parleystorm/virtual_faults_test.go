@@ -201,6 +201,9 @@ func (c *machines) move(cachedFor func(asker *virtual.Machine) time.Duration, se
 
 func (c *machines) wrongClock(r *round) (func() error, error) {
 	random := r.random()
+	if r.all {
+		c.team.agenda.excuseClocks()
+	}
 	return c.onEach(r, func(m *machine) func() bool {
 		skew := between(random, time.Second, 1000*24*time.Hour).Round(time.Second) * time.Duration(2*random.IntN(2)-1)
 		c.say("  the clock of %v is off by %v", m.server, skew)

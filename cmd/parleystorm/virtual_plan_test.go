@@ -18,6 +18,11 @@ type plan struct {
 	purgeAfter time.Duration // a short one keeps the log short, so that servers need snapshots
 	logsInputs bool          // servers run with --diary
 	rounds     []plannedRound
+
+	// A test may have a script in place of the team and the rounds.
+	script      func(*machines) error
+	begins      time.Time // zero: firstDate
+	scriptLasts time.Duration
 }
 
 type plannedRound struct {
@@ -31,7 +36,7 @@ func (p plan) length() (sum time.Duration) {
 	for _, r := range p.rounds {
 		sum += r.lasts
 	}
-	return sum
+	return sum + p.scriptLasts
 }
 
 const (

@@ -147,7 +147,7 @@ func runVirtual(t *testing.T, seed uint64, p plan) *outcome {
 		defer debug.SetGCPercent(debug.SetGCPercent(400))
 	}
 	forgetCrashes := noteCrashesIn(dir, seed)
-	o.runBubble(t, dir, seed, func() {
+	o.runBubble(t, dir, seed, cmp.Or(p.begins, firstDate), func() {
 		o.storm = newStorm(context.Background(), options{seed: seed}, dir, io.MultiWriter(log, &o.story))
 		o.err = o.runOn(p, unit)
 	}, p.length()+time.Hour)
@@ -163,7 +163,7 @@ func runVirtual(t *testing.T, seed uint64, p plan) *outcome {
 }
 
 // runBubble abandons the storm if it stops the clock, takes longer than limit, or leaves a goroutine behind.
-func (o *outcome) runBubble(t *testing.T, dir string, seed uint64, storm func(), limit time.Duration) {
+func (o *outcome) runBubble(t *testing.T, dir string, seed uint64, begins time.Time, storm func(), limit time.Duration) {
 	var watchdog virtual.Watchdog
 	defer watchClock(&watchdog, dir, seed)()
 	defer func() {
@@ -173,13 +173,13 @@ func (o *outcome) runBubble(t *testing.T, dir string, seed uint64, storm func(),
 		}
 	}()
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(firstDate))
+		time.Sleep(time.Until(begins))
 		go watchdog.Tick(t.Context())
 		overdue := time.AfterFunc(limit, func() {
 			abandon(fmt.Errorf("the storm itself still waits after %v", limit), virtual.Stacks(), dir, seed)
 		})
 		storm()
-		o.virtualTime = time.Since(firstDate)
+		o.virtualTime = time.Since(begins)
 		overdue.Stop()
 		time.Sleep(time.Hour) // the last timers of dead processes ring
 	})
@@ -200,7 +200,11 @@ func (s *storm) runOn(p plan, unit virtual.Unit) error {
 	if err != nil {
 		return notRunError{err}
 	}
-	err = c.run()
+	run := p.script
+	if run == nil {
+		run = (*machines).run
+	}
+	err = run(c)
 	if err != nil {
 		s.fail(err)
 	}
@@ -331,6 +335,6 @@ func (a *tally) lacks(kinds []kind) error {
 		}
 	}
 	operations := operationNames(workloadAt(chat.NewestLevel), erasingWorkload, fileWorkload, moderatorWorkload, senderWorkload,
-		pageWorkload, fetchWorkload)
+		pageWorkload, fetchWorkload, plannerWorkload, groupKeeperWorkload)
 	return tooLittle(slices.Concat(operations, botOperations()), a.succeeded, slices.Concat(expectedEvents, []string{pagePush}), a.events)
 }

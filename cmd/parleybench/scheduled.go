@@ -1,0 +1,200 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"parley/cmd/parleybench/gauge"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// The benchmarks of scheduled messages. Writers schedule direct messages, each for the next writer.
+
+// scheduledBenchmarks are the values of --scheduled.
+var scheduledBenchmarks = map[string]tableBenchmark{
+	"idle": {"waiting | idle for | all servers' processor time | their syncs | a server's memory | entries", timeIdle},
+	"due": {"due at once | the first arrives after | the last | missing | doubled | early | elections | " +
+		"others' p99 before | meanwhile | slowest | failed", timeDue},
+}
+
+const scheduleWriters = 100
+
+// planners are the writers' connections.
+type planners []*conn
+
+// connectPlanners lifts the limits on what may wait, and signs the writers up.
+func connectPlanners(ctx context.Context, own *cluster, l *load) (p planners, err error) {
+	for _, server := range own.replicas {
+		hasLevel := func() bool { return server.status(ctx).GetLevel() >= uint32(chat.Everyday) }
+		if err := until(ctx, "the feature level of scheduled messages", hasLevel); err != nil {
+			return nil, err
+		}
+	}
+	if err := own.set(ctx, "max-scheduled", "1000000", "cluster-scheduled", "1000000"); err != nil {
+		return nil, err
+	}
+	for i := range scheduleWriters {
+		c, err := l.newConn(fmt.Sprint(l.o.prefix, "-planner", i))
+		if err != nil {
+			return p, err
+		}
+		p = append(p, c)
+	}
+	for i, c := range p {
+		c.partner = p[(i+1)%len(p)]
+	}
+	return p, each(ctx, p, (*conn).signup)
+}
+
+func (p planners) close() {
+	for _, c := range p {
+		_ = c.client.Close() // it has no outbox file to fail on
+	}
+}
+
+// schedule makes --waiting messages. Each text begins with its number.
+func (p planners) schedule(ctx context.Context, o *options, due func(number int64) time.Time) error {
+	var count atomic.Int64
+	return writeFrom(ctx, p, o.waiting, func(c *conn) chat.Schedule {
+		number := count.Add(1) - 1
+		return chat.Schedule{Kind: chat.ScheduledMessage, To: c.partner.name, Body: fmt.Sprintf("%0*d", o.size, number), Due: due(number).UnixMilli()}
+	})
+}
+
+// idleCost is what all servers have used so far.
+type idleCost struct {
+	cpu            float64
+	syncs, applied uint64
+	waiting        int64
+}
+
+func (c *cluster) idleCost(ctx context.Context) (cost idleCost) {
+	for _, p := range c.replicas {
+		status := p.status(ctx)
+		cost.syncs += uint64(status.GetSaves())
+		cost.applied = max(cost.applied, status.GetApplied())
+		cost.waiting = max(cost.waiting, status.GetScheduled().GetWaiting())
+	}
+	cost.cpu = c.cpu()
+	return cost
+}
+
+// timeIdle lets the messages wait, from tomorrow on and a second apart, while nobody asks for anything.
+func timeIdle(ctx context.Context, o *options) (rows []string, err error) {
+	err = withCluster(ctx, o, func(own *cluster, l *load) error {
+		writers, err := connectPlanners(ctx, own, l)
+		tomorrow := time.Now().Add(24 * time.Hour)
+		if err == nil {
+			err = writers.schedule(ctx, o, func(number int64) time.Time { return tomorrow.Add(time.Duration(number) * time.Second) })
+		}
+		writers.close()
+		if err != nil {
+			return err
+		}
+		wait(ctx, o.warmup, nil)
+		before := own.idleCost(ctx)
+		wait(ctx, o.duration, nil)
+		after := own.idleCost(ctx)
+		if after.waiting != int64(o.waiting) {
+			return errors.Join(fmt.Errorf("%d messages wait, and not %d", after.waiting, o.waiting), ctx.Err())
+		}
+		rows = append(rows, fmt.Sprintf("%s | %v | %.2f s | %d | %.0f MB | %d", gauge.Thousands(float64(o.waiting)), o.duration,
+			after.cpu-before.cpu, after.syncs-before.syncs, own.weigh(ctx).residentMB, after.applied-before.applied))
+		return nil
+	})
+	return rows, err
+}
+
+// arrivals are the scheduled messages that their recipients' feeds have brought.
+type arrivals struct {
+	due         time.Duration // on the clock
+	times       []atomic.Int32
+	count       atomic.Int64
+	early       atomic.Int64
+	first, last atomic.Int64 // on the clock
+}
+
+// watch follows a recipient's feed, which also has the messages that it has written.
+func (a *arrivals) watch(ctx context.Context, c *conn) error {
+	var feed atomic.Pointer[realnet.Feed]
+	f, err := c.client.WatchFunc(ctx, realnet.WatchFrom{Cursor: true}, func(p replica.Push) {
+		if f := feed.Load(); f != nil && p.Event.N%ackEvery == 0 {
+			f.Ack(p.Event.N)
+		}
+		if m := p.Message; m != nil && m.Author != c.uid && m.Author != 0 {
+			a.note(m.Body)
+		}
+	})
+	feed.Store(f)
+	return err
+}
+
+func (a *arrivals) note(text string) {
+	number, err := strconv.Atoi(text)
+	if err != nil || number >= len(a.times) {
+		return
+	}
+	now := clock()
+	if now < a.due {
+		a.early.Add(1)
+	}
+	a.first.CompareAndSwap(0, int64(now))
+	if a.times[number].Add(1) == 1 && a.count.Add(1) == int64(len(a.times)) {
+		a.last.Store(int64(now))
+	}
+}
+
+func (a *arrivals) doubled() (n int) {
+	for i := range a.times {
+		n += max(0, int(a.times[i].Load())-1)
+	}
+	return n
+}
+
+// schedulesASecond is fewer than any cluster takes. It tells how far ahead the messages must be due.
+const schedulesASecond = 1000
+
+// timeDue has all messages come due at one moment, while others send.
+func timeDue(ctx context.Context, o *options) (rows []string, err error) {
+	err = withCluster(ctx, o, func(own *cluster, l *load) error {
+		writers, err := connectPlanners(ctx, own, l)
+		defer writers.close()
+		if err != nil {
+			return err
+		}
+		due := time.Now().Add(time.Duration(o.waiting)*time.Second/schedulesASecond + o.warmup + o.duration).Truncate(time.Millisecond)
+		got := &arrivals{due: clock() + time.Until(due), times: make([]atomic.Int32, o.waiting)}
+		if err := each(ctx, writers, func(c *conn, ctx context.Context) error { return got.watch(ctx, c) }); err != nil {
+			return err
+		}
+		if err := writers.schedule(ctx, o, func(int64) time.Time { return due }); err != nil {
+			return err
+		}
+		l.timeline = &timeline{}
+		l.begin()
+		l.window.open()
+		term := own.weigh(ctx).term
+		wait(ctx, time.Until(due), nil)
+		err = until(ctx, "the scheduled messages", func() bool { return got.last.Load() != 0 })
+		wait(ctx, o.settle, nil) // for second copies
+		l.window.close()
+		l.stop()
+		last := time.Duration(got.last.Load())
+		meanwhile := l.timeline.within([]span{{got.due, last}})
+		rows = append(rows, fmt.Sprintf("%s | %s | %s | %d | %d | %d | %d | %s ms | %s ms | %s ms | %d", gauge.Thousands(float64(o.waiting)),
+			msText(time.Duration(got.first.Load())-got.due), msText(max(0, last-got.due)), int64(o.waiting)-got.count.Load(), got.doubled(),
+			got.early.Load(), own.weigh(ctx).term-term, gauge.Digits(l.timeline.within([]span{{got.due - o.duration, got.due}}).P99),
+			gauge.Digits(meanwhile.P99), gauge.Digits(meanwhile.Max), l.tally.failed()))
+		if err == nil && got.doubled()+int(got.early.Load()) > 0 {
+			err = errors.New("messages came twice, or early")
+		}
+		return err
+	})
+	return rows, err
+}

@@ -1,0 +1,56 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+)
+
+// The check of an item finds each way to break G23. It was made at position 10 as "a", and changed to "b" at 20, due at 5000.
+func TestItemCheck(t *testing.T) {
+	right := delivery{30, "b", 5000, 5001}
+	for want, c := range map[string]struct {
+		messages []delivery
+		ended    uint64
+		listed   chat.ScheduledState
+	}{
+		"<nil>":                 {messages: []delivery{right}},
+		"is sent twice":         {messages: []delivery{right, {31, "b", 5000, 5001}}},
+		"is sent at position":   {messages: []delivery{right}, ended: 25},
+		`is sent as "a"`:        {messages: []delivery{{30, "a", 5000, 5001}}},
+		"is early: it was due":  {messages: []delivery{{30, "b", 5000, 4999}}},
+		"is early: it was due ": {messages: []delivery{{30, "b", 4999, 5001}}},
+		"is lost":               {},
+		"is over":               {messages: []delivery{right}, listed: chat.Pending},
+		`has the text ""`:       {listed: chat.Failed},
+	} {
+		it := item{versions: []version{{10, 10, "a", 5000}}, ended: c.ended, listed: chat.Scheduled{State: c.listed}}
+		it.change(20, "b", 0)
+		messages := map[uint64]delivery{}
+		for _, m := range c.messages {
+			messages[m.at] = m
+		}
+		if got := fmt.Sprint(it.check(messages, false)); !strings.HasPrefix(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+// A mention at position 15 must reach Bob, who was a member then, and not Cat, who became one later.
+func TestRosterCheck(t *testing.T) {
+	for c, passes := range map[readCopy]bool{
+		{"m", "bob", chat.Mentioned, true}: true, {"m", "bob", chat.NotMentioned, true}: false, {"m", "bob", chat.MentionUntold, false}: false,
+		{"m", "cat", chat.NotMentioned, true}: true, {"m", "cat", chat.Mentioned, false}: false, {"m", "ann", chat.Mentioned, true}: false,
+		{"m", "dan", chat.NotMentioned, false}: true, {"m", "dan", chat.NotMentioned, true}: false,
+	} {
+		r := roster{mentions: map[string]mention{"m": {15, "ann", []string{"dan"}}}, copies: map[readCopy]bool{c: true},
+			changes: []memberChange{{20, chat.SetUserGroupMembers, []string{"cat"}}, {10, chat.AddToUserGroup, []string{"ann", "bob", "dan"}}}}
+		if _, err := r.check(); (err == nil) != passes {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}

@@ -1,0 +1,159 @@
+//go:build linux
+
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/client"
+)
+
+// People mention a user group, while others change its members. All these commands are acknowledged with their positions. So in the
+// end the storm knows the members at each mention, and checks what each reader was told.
+
+const dutyGroup = "oncall"
+
+var mentionWorkload = []operation{
+	{"mention-group", 8, (*person).mentionGroup},
+	{"change-group", 5, (*person).changeGroup},
+}
+
+// groupKeeperWorkload is what the moderator does beside its other work. The judge decides the answers.
+var groupKeeperWorkload = []operation{
+	{"rename-group", 1, func(p *person) bool {
+		first := "g" + p.text()
+		second := "g" + p.text()
+		return p.do(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: first}) &&
+			!p.do(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: first, NewName: p.somebody()}) &&
+			p.do(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: first, NewName: second}) &&
+			p.ask(replica.ListUserGroups{Only: second}) &&
+			!p.do(chat.CreateBot{Name: second, Hash: chat.InviteHash(secretOf(second))}) &&
+			p.do(chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: second})
+	}},
+}
+
+// roster is the changes of dutyGroup, and its mentions.
+type roster struct {
+	mu       sync.Mutex
+	changes  []memberChange
+	mentions map[string]mention // by text
+	copies   map[readCopy]bool
+}
+
+type memberChange struct {
+	at     uint64
+	op     chat.UserGroupOp
+	people []string
+}
+
+type mention struct {
+	at        uint64
+	writer    string
+	unreached []string
+}
+
+// readCopy is a message as one reader has got it.
+type readCopy struct {
+	text, reader string
+	mention      chat.Mention
+	pushed       bool // so the reader was in the conversation
+}
+
+// startGroupKeeper is for the moderator. It makes dutyGroup, and lets everybody change its members.
+func (p *person) startGroupKeeper(seed, stream uint64) {
+	twin := &person{team: p.team, name: p.name, client: p.client, random: rand.New(rand.NewPCG(seed, stream)), said: 4e8}
+	p.writers.Add(1)
+	p.done.Go(func() {
+		defer p.writers.Add(-1)
+		if !twin.do(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: dutyGroup}) ||
+			!twin.do(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: dutyGroup, People: strings.Join(names, ",")}) {
+			twin.failf("the user group %s cannot be made", dutyGroup)
+		}
+		twin.work(groupKeeperWorkload, 5*maxModeratorThinking)
+	})
+}
+
+func (p *person) changeGroup() bool {
+	op := []chat.UserGroupOp{chat.AddToUserGroup, chat.RemoveFromUserGroup, chat.SetUserGroupMembers}[p.random.IntN(3)]
+	people := []string{p.somebody(), p.somebody()}
+	r := p.request(client.Request{Command: chat.ChangeUserGroup{Op: op, Name: dutyGroup, People: strings.Join(people, ",")}})
+	p.roster.mu.Lock()
+	defer p.roster.mu.Unlock()
+	if r.Code == "" {
+		p.roster.changes = append(p.roster.changes, memberChange{uint64(r.Pos.Index), op, people})
+	}
+	return r.Code == ""
+}
+
+func (p *person) mentionGroup() bool {
+	text := "@" + dutyGroup + " " + p.text()
+	r := p.request(client.Request{Command: chat.Send{To: p.anywhere().Name, Body: text}})
+	p.roster.mu.Lock()
+	defer p.roster.mu.Unlock()
+	if r.Code == "" {
+		unreached := strings.FieldsFunc(r.Result.Unreached, func(c rune) bool { return c == ',' })
+		p.roster.mentions[text] = mention{uint64(r.Pos.Index), p.name, unreached}
+	}
+	return r.Code == ""
+}
+
+// note takes a message from a feed or a page.
+func (r *roster) note(reader string, m *chat.Message, pushed bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if strings.HasPrefix(m.Body, "@"+dutyGroup) {
+		r.copies[readCopy{m.Body, reader, m.Mention, pushed}] = true
+	}
+}
+
+// membersAt replays the changes before a position. They must be sorted.
+func (r *roster) membersAt(at uint64) map[string]bool {
+	members := map[string]bool{}
+	for _, c := range r.changes {
+		if c.at > at {
+			break
+		}
+		if c.op == chat.SetUserGroupMembers {
+			clear(members)
+		}
+		for _, name := range c.people {
+			members[name] = c.op != chat.RemoveFromUserGroup
+		}
+	}
+	return members
+}
+
+// check demands that each mention has reached the members of its moment, but for those of whom its writer was told. Nobody may give
+// commands any more. It returns how many copies said that they mention their reader.
+func (r *roster) check() (reached int, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	slices.SortFunc(r.changes, func(a, b memberChange) int { return cmp.Compare(a.at, b.at) })
+	for text, m := range r.mentions {
+		members := r.membersAt(m.at)
+		if slices.ContainsFunc(m.unreached, func(name string) bool { return !members[name] || name == m.writer }) {
+			return 0, fmt.Errorf("the writer of %q is told that it did not reach %v, and the members were %v", text, m.unreached, members)
+		}
+	}
+	for c := range r.copies {
+		m := r.mentions[c.text]
+		isUnreached := slices.Contains(m.unreached, c.reader)
+		want := chat.NotMentioned
+		if r.membersAt(m.at)[c.reader] && c.reader != m.writer && !isUnreached {
+			want = chat.Mentioned
+			reached++
+		}
+		if c.mention != want || (c.pushed && isUnreached) {
+			const text = "the mention %q at position %d comes to %s as %+v, but the members were %v, and its writer was told of %v"
+			return 0, fmt.Errorf(text, c.text, m.at, c.reader, c, r.membersAt(m.at), m.unreached)
+		}
+	}
+	return reached, nil
+}
