@@ -116,7 +116,7 @@ type streamPlace struct {
 
 // staysErased demands that a stream shows no text after it has shown that the text is erased.
 func (w *follower) staysErased(f *feed, e *push, seen *seenErased) {
-	if e.From == 0 && !e.isErased() {
+	if e.From == 0 && e.variant != pushMessage && !e.isErased() {
 		return
 	}
 	at := streamPlace{roomPlace{e.Room, e.Seq}, e.conv}

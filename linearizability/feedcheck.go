@@ -211,7 +211,7 @@ func (c *feedCheck) same(f *feed, events *firstEvents, e *push) {
 		shown.Seq = 0
 	}
 	now := firstEvent{hash: shown.hash(), pos: e.Pos, sub: f.sub, erased: e.isErased()}
-	if e.From != 0 || now.erased || e.Edited {
+	if e.From != 0 || e.variant == pushMessage || now.erased || e.Edited {
 		now.seq = uint32(e.Seq)
 	}
 	i, seen := events.at.get(e.N)

@@ -123,6 +123,7 @@ func TestReminders(t *testing.T) {
 		{forAnn + sawR1 + "d1 room done seq=20 = seq=20 @26; d1 room put-off seq=20", isGone, "= seq=20"},
 		{forAnn + sawR1 + "d1 room cancel seq=20", isGone, "= seq=20"},
 		{forAnn + sawR1 + "d1 room edit to=ann seq=1 body=x", "! E_NOT_ALLOWED", "= 25#1"},
+		{"operator admin set max-body=2 = @19;" + forAnn + annReads, "= " + reminder + " last 1", "= 1:0:Reminder^~r2@25 last 1"},
 		{about, "= 1:0:Reminder~about~message~3~in~#ops^~r1@25 last 1", "= 1:0:Reminder~about~message~2~in~#ops^~r1@25 last 1"},
 		{weekly + roomPage, "= room=13 4:11:Reminder^~r1 5:11:Reminder^~r1 last=5", "= room=13 4:11:r1 last=4"},
 		{weekly + cancelled + roomPage + " = room=13 last=3 @21;" + roomPage, "= room=13 last=3", "= room=13 4:11:Reminder^~r1 last=4"},
@@ -170,9 +171,10 @@ func TestRecordedDeliveries(t *testing.T) {
 // A delivery is an event as any message is, and a push alone shows one that should not be.
 func TestScheduledInFeeds(t *testing.T) {
 	const (
-		pushS1 = "push 1 1 @25 11,12#1 11:s1;"
-		inRoom = forRoom + "push 1 1 @15 joined 13#2; push 1 2 @16 room-message 13#3 11:m2;"
-		roomS1 = "push 1 3 @25 room-message 13#4 11:s1;"
+		pushS1  = "push 1 1 @25 11,12#1 11:s1;"
+		inRoom  = forRoom + "push 1 1 @15 joined 13#2; push 1 2 @16 room-message 13#3 11:m2;"
+		ownPush = "d2 room remind-me body=r1 = seq=20 @20; push 1 1 @25 12#1 0:Reminder^~r1;"
+		roomS1  = "push 1 3 @25 room-message 13#4 11:s1;"
 	)
 	judgeFeeds(t, [][2]string{
 		{forBob + pushS1 + "phase drained", ""},
@@ -180,7 +182,8 @@ func TestScheduledInFeeds(t *testing.T) {
 		{inRoom + roomS1 + "phase drained", ""},
 		{inRoom + "push 1 3 @26 room-catch-up 13#4 to:seq=4; phase drained", ""},
 		{inRoom + changed + "d1 room send-now seq=20 = 13#4 @25; push 1 3 @25 room-message 13#4 11:s2; phase drained", ""},
-		{"d2 room remind-me body=r1 = seq=20 @20; push 1 1 @25 12#1 0:Reminder^~r1; phase drained", ""},
+		{ownPush + "phase drained", ""},
+		{ownPush + "operator admin retention - seconds=1 = @26; sub 2 d2 0; push 2 1 @25 erased 12#1", ""},
 
 		{forBob + pushS1 + "push 1 2 @26 11,12#2 11:s1", RuleDuplicate},
 		{inRoom + roomS1 + "push 1 4 @26 room-message 13#5 11:s1", RuleDuplicate},

@@ -76,9 +76,10 @@ func (o *operation) followsSet(name string) bool {
 	return known && first < o.call && o.in.hasAllChanges()
 }
 
-// writesText says that o sends or edits a message for a device. Servers cut the text of a post themselves.
+// writesText says that o sends or edits a message for a device. Servers cut the text of a post themselves,
+// and word an own reminder.
 func (o *operation) writesText() bool {
-	return !o.posted && (o.op == opSend || o.is(RoomSend, RoomEdit))
+	return !o.posted && !o.unsigned && (o.op == opSend || o.is(RoomSend, RoomEdit))
 }
 
 // modelsSetting says that o was refused because of a setting whose value the history has.

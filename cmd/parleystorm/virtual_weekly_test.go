@@ -28,17 +28,17 @@ var weeklyReminders = map[string]chat.Repeat{
 // occurrences are when they must come. A fault begins just before, and ends when the cluster stops.
 var occurrences = []struct {
 	text, local string
-	fault       func(c *machines, leader *server) error
+	fault       func(c *machines, leader *server, at time.Time) error
 }{
 	{"sunday", "2027-03-21 02:30 +0100", nil},
-	{"monday", "2027-03-22 09:00 +0100", func(c *machines, leader *server) error {
+	{"monday", "2027-03-22 09:00 +0100", func(c *machines, leader *server, _ time.Time) error {
 		c.say("  the clock of %v, the leader, is an hour ahead", leader)
 		c.byServer[leader].clockSkew.Store(time.Hour.Milliseconds())
 		return nil
 	}},
 	{"sunday", "2027-03-28 03:00 +0200", nil}, // that day has no 2:30
-	{"monday", "2027-03-29 09:00 +0200", func(c *machines, leader *server) error {
-		time.Sleep(awakeFor - time.Millisecond)
+	{"monday", "2027-03-29 09:00 +0200", func(c *machines, leader *server, at time.Time) error {
+		time.Sleep(time.Until(at) + time.Millisecond) // it has just asked for the others' clocks
 		c.say("  %v, the leader, is killed", leader)
 		return c.end(syscall.SIGKILL, leader)
 	}},
@@ -131,7 +131,7 @@ func (p *person) setWeeklyReminders(zone *time.Location) {
 }
 
 // wakeAround stops the cluster until shortly before a time, and lets it run until shortly after.
-func (c *machines) wakeAround(at time.Time, fault func(*machines, *server) error) error {
+func (c *machines) wakeAround(at time.Time, fault func(*machines, *server, time.Time) error) error {
 	restart, err := c.down(syscall.SIGTERM, c.servers...)
 	if err != nil {
 		return err
@@ -147,7 +147,7 @@ func (c *machines) wakeAround(at time.Time, fault func(*machines, *server) error
 	leader, err := c.leader()
 	c.say("the cluster runs on %s", at.Format("Monday 2 January"))
 	if err == nil && fault != nil {
-		err = fault(c, leader)
+		err = fault(c, leader, at)
 	}
 	if err != nil {
 		return err
