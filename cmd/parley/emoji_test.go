@@ -47,7 +47,7 @@ func TestEmojiCommands(t *testing.T) {
 		{"bob", exit.NoInput, "emoji add x1 $D/absent.png", `no such file`},
 		{"bob", exit.NoInput, "emoji add $D/out", `has no files`},
 		{"bob", 0, "emoji list", `\A:party: +png +1×1 +by ada\n:了解: +png +2×2 +by bob\n\z`},
-		{"bob", 0, "__complete emoji remove p", `\Aparty\n:`},
+		{"bob", 0, "__complete --timeout 10m emoji remove p", `\Aparty\n:`},
 		{"ada", 0, "send #ops :party:", `:party:`},
 		{"bob", 0, "react #ops last Party", `You reacted :party: `},
 		{"bob", 0, "react #ops last 了解", `You reacted :了解: `},
@@ -75,10 +75,10 @@ func TestEmojiFolder(t *testing.T) {
 	p.write(".hidden.png", squarePNG(1))
 	p.write("out/nested.png", squarePNG(1))
 	p.play([]step{
-		{"ada", exit.Data, "emoji add $D",
-			`(?s):e1: is added.*:my_holiday: is added.*a\.txt is refused: .*b\.txt is refused: .*e1\.png is refused: another picture`},
-		{"ada", exit.Data, "emoji add $D", `(?s)subfolder "out" is left out.*of 14 files, 0 added, 11 unchanged, 3 refused`},
-		{"ada", exit.Data, "emoji add $D --json", `"state":"refused","name":"e1","path":".*e1\.png","code":"E_EMOJI_TAKEN","why":`},
+		{"ada", exit.Taken, "emoji add $D",
+			`(?s):e1: is added.*:my_holiday: is added.*"a\.txt": the name "a" belongs.*"b\.txt".*Refused: "e1\.png": another picture`},
+		{"ada", exit.Taken, "emoji add $D", `(?s)subfolder "out" is left out.*of 14 files, 0 added, 11 unchanged, 3 refused`},
+		{"ada", exit.Taken, "emoji add $D --json", `"state":"refused","name":"e1","path":".*e1\.png","code":"E_EMOJI_TAKEN","why":`},
 	})
 	p.stores(11)
 	copies, _ := filepath.Glob(filepath.Join(p.servers.nodes[0].home, "files", "??", "*"))

@@ -21,9 +21,9 @@ func CheckWhole(file []byte, side uint32) error {
 	name := strings.ToUpper(strings.TrimPrefix(found.Extension(), "."))
 	switch {
 	case !isPicture && name == "TXT":
-		return errors.New("the file holds text, and no " + kinds)
+		return errors.New("the file holds text, not " + kinds)
 	case !isPicture && name != "":
-		return fmt.Errorf("the file holds %s, and no %s", name, kinds)
+		return fmt.Errorf("the file holds %s, not %s", name, kinds)
 	case !isPicture:
 		return errors.New("the file holds no " + kinds)
 	}

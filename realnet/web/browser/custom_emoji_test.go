@@ -147,10 +147,11 @@ func TestManageCustomEmoji(t *testing.T) {
 	bob.seesEmoji(".reactions", ":high_noon:")
 	bob.clicks("Settings", "Custom emoji", "Remove :high_noon:", "Remove")
 	bob.seesEmoji(".team-emoji", ":dawn:")
+	bob.click("Close")
 	bob.reactionsAre("*:high_noon: 1 You")
 
 	c.give(chat.Set{Name: "add-emoji", Value: "admins"})
-	bob.clicks("Close", "Settings", "Custom emoji")
+	bob.clicks("Settings", "Custom emoji")
 	bob.sees(".team-emoji .hint", "Only administrators add emoji here.")
 }
 
@@ -177,6 +178,8 @@ func TestManyCustomEmoji(t *testing.T) {
 	ada.clickAmong(".picker .tabs button", "Custom")
 	ada.until("all('.picker .grid img').length > 40 && all('.picker .grid img').every((i) => i.naturalWidth)")
 	ada.is(fetched+" < $[0] && all('.picker section').at(-1).querySelectorAll('button').length === $[1]", many/2, many)
+	ada.write(".picker input", "e1")
+	ada.until("all('.picker .grid img').some((i) => i.alt === ':e1:' && i.naturalWidth)")
 	ada.lookIfAsked("emoji-picker")
 }
 

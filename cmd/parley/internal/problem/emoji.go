@@ -32,7 +32,7 @@ func (s sentence) aboutEmoji(code string, d Details) sentence {
 		return sentence{exit.Refused, "only the member who added {emoji} and administrators may remove it",
 			"parley emoji list shows who added it"}
 	case code == string(chat.BadEmojiName) && d.Why != nil:
-		s.text += ": {why}"
+		return sentence{exit.Data, s.text + ": {why}", "choose another name; to add several files, give their folder"}
 	case code == string(chat.BadFile) && d.Why != nil:
 		return sentence{exit.Data, "{file} cannot be an emoji: {why}", emojiLimits}
 	}

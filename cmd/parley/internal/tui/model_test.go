@@ -88,6 +88,8 @@ func TestKeysGiveCommands(t *testing.T) {
 		"up ^d enter n":                      "",
 		"up up ^d y e":                       "",
 		"up + tada enter":                    "react #general 4 🎉 false",
+		"up + shipi enter":                   "react #general 4 :shipit: false",
+		"up + 了解 enter":                      "react #general 4 :了解: false",
 		"up up up + enter":                   "react #general 1 ❤️ true",
 		"up up ^s":                           `#general 0 \download 3`,
 		"up up up enter ^o a.txt enter":      `#general 1 \upload a.txt`,

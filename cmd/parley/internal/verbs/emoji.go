@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -229,8 +230,7 @@ func (a *emojiAdder) addFolder(ctx context.Context, folder string) (cluster.JobR
 			break
 		}
 		refusals = append(refusals, p)
-		a.result.Add(emojiJSON{V: 1, T: "emoji", State: "refused", Name: name, Path: path, Code: p.Code, Why: p.Text},
-			safe.Text(fmt.Sprintf("%s is refused: %s", filepath.Base(path), p.Text)))
+		a.noteRefusal(name, path, p)
 	}
 	summary := fmt.Sprintf("of %s, %d added, %d unchanged, %d refused",
 		format.Count(len(paths), "file"), a.added, a.unchanged, len(refusals))
@@ -241,6 +241,15 @@ func (a *emojiAdder) addFolder(ctx context.Context, folder string) (cluster.JobR
 			Hint: "rename or replace the refused files, and add the folder again"}
 	}
 	return a.result, nil
+}
+
+func (a *emojiAdder) noteRefusal(name, path string, p *problem.Error) {
+	text := p.Text
+	if file := strconv.Quote(filepath.Base(path)); !strings.HasPrefix(text, file) {
+		text = file + ": " + text
+	}
+	object := emojiJSON{V: 1, T: "emoji", State: "refused", Name: name, Path: path, Code: p.Code, Why: p.Text}
+	a.result.Add(object, "Refused: "+safe.Text(text))
 }
 
 // picturesIn lists the files of a folder by name, without those that file managers hide.

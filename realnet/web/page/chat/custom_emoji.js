@@ -8,7 +8,7 @@ import { ask } from '../net/connection.js';
 import { chosenServer } from '../net/servers.js';
 
 const MAX_ASKED = 1000; // bytes of the names in one question
-const MAX_KEPT = 64; // answers that the next visit starts with, so that it draws no name in a picture's place
+const MAX_KEPT = 100; // answers that the next visit starts with
 
 /** @type {Map<string, string>} by name, the key of its file; empty: there is no such emoji */
 let keys = new Map();
@@ -52,9 +52,21 @@ async function lookUp() {
   const nodes = [...waiting];
   waiting.clear();
   nodes.forEach(drawCustom);
-  const shown = [...keys].filter(([, key]) => key).slice(-MAX_KEPT);
-  store('custom emoji', JSON.stringify([version, shown]));
+  keepShown();
 }
+
+/** @param {string} within */
+const nodesIn = (within) => [
+  .../** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll(`${within} [data-emoji]`)),
+];
+
+// keepShown lets the next visit draw pictures at once. It stores no name that is only a message's text.
+function keepShown() {
+  const shown = new Set(nodesIn('article').map((node) => node.dataset.emoji));
+  const kept = [...keys].filter(([name, key]) => key && shown.has(name)).slice(-MAX_KEPT);
+  if (version && kept.length > 0) store('custom emoji', JSON.stringify([version, kept]));
+}
+document.addEventListener('visibilitychange', keepShown);
 
 /** drawCustom shows the picture, or else the name. A picture that has arrived stays. @param {HTMLElement} node */
 function drawCustom(node) {
@@ -92,7 +104,4 @@ export function asCustom(node, name) {
 }
 
 // After a failover, the pictures that have not arrived come from the new server.
-for (const event of /** @type {const} */ (['emojiChanged', 'online']))
-  on(event, () =>
-    /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll('[data-emoji]')).forEach(drawCustom),
-  );
+for (const event of /** @type {const} */ (['emojiChanged', 'online'])) on(event, () => nodesIn('').forEach(drawCustom));
