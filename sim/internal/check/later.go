@@ -7,6 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/linearizability/transcribe"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/timing"
 	"parley/sim/internal/view"
@@ -222,7 +223,8 @@ func (l *laterCheck) checkNext(lead *view.Server, r chat.Repeat, c chat.Fire, da
 	}
 }
 
-// applied compares the items of the accounts that an entry has touched, and notes the leader's progress.
+// applied tells the judge of a message that no call has asked for. It also compares the items that an entry has touched, and notes
+// the leader's progress.
 func (l *laterCheck) applied(a Applied) {
 	k := l.k
 	m := k.Ledger.Model
@@ -230,6 +232,9 @@ func (l *laterCheck) applied(a Applied) {
 		return
 	}
 	k.Looked(ofLater)
+	if call, result := transcribe.Delivery(a.Command, a.Outcome); call.Op != "" {
+		k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, result})
+	}
 	if !m.CompareItems(k.Ledger.Chat) {
 		return
 	}
