@@ -57,19 +57,20 @@ func atLevelEveryday(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Cl
 	}
 }
 
-// drawDue is mostly within the next seconds, and often at a full second, so that several items are due at once.
+// drawDue is mostly within the next seconds, and often at a full second, so that several items are due at once. The judge has no rule
+// for a time that is past, so few may be that when their command arrives.
 func drawDue(c *world.Client, r *plan.Roll) int64 {
 	const day = 24 * time.Hour
-	now := c.World.Date()
-	switch n := r.UpTo(40); {
+	now := max(c.World.Date(), c.World.Checks.MajorityDate())
+	switch n := r.UpTo(100); {
 	case n == 0:
 		return now + pick(r, -time.Second, 400*day).Milliseconds()
-	case n < 5:
+	case n < 12:
 		return now + r.Between(time.Hour, 5*day).Milliseconds()
-	case n < 15:
+	case n < 40:
 		return (now/1000 + 2) * 1000
 	}
-	return now + r.Between(100*time.Millisecond, 2*time.Second).Milliseconds()
+	return now + r.Between(300*time.Millisecond, 2*time.Second).Milliseconds()
 }
 
 func scheduleOf(c *world.Client, r *plan.Roll, s chat.Send) chat.Schedule {
