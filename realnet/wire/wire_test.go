@@ -333,7 +333,8 @@ func TestReplyRoundTrip(t *testing.T) {
 			Rooms: []chat.RoomOverview{{ID: 2}}, Hooks: []chat.Hook{{MakerSuspended: true}, {RoomArchived: true}}, Bots: []string{"a"}, OtherBots: []string{"b"},
 			Invites: []chat.OpenInvite{{Uses: 3}}, Devices: []chat.Device{{Label: "c"}}, ResetLinks: 4, Groups: 5, Reports: 6,
 			UserGroups: []string{"oncall"}}},
-		{ID: 93, UserGroups: &replica.UserGroupList{More: true, List: []chat.UserGroup{{MayChange: true}, {ID: 1, Name: "oncall", Description: "a",
+		{ID: 93, UserGroups: &replica.UserGroupList{More: true, List: []chat.UserGroup{{MayChange: true}, {
+			ID: 1, Name: "oncall", Description: "a",
 			Members: []chat.UserGroupMember{{UID: 2, Name: "b", Suspended: true}}, Managers: []chat.UserGroupMember{{UID: 3, Name: "c"}},
 			MembersManage: true, Changed: 4, Created: 5, Updated: 6}}}},
 		{ID: 94, Thread: &replica.Thread{Messages: []chat.Message{{Body: "@a", Mention: chat.Mentioned, MentionedAs: "a"},
@@ -342,7 +343,7 @@ func TestReplyRoundTrip(t *testing.T) {
 			ID: 1, Kind: chat.Reminder, State: chat.Failed, Due: 2, Repeat: chat.Repeat{Zone: "UTC", Minute: 3, Days: 4, MonthDay: 5},
 			Created: 6, To: "#ops", ToUID: 7, Body: "hi", ReplyTo: 8, Placement: chat.InBoth,
 			About: chat.Where{Name: "bob", ID: 9}, AboutSeq: 10,
-			Files: &chat.Attachments{List: []chat.File{{ID: 11, Name: "a", State: chat.FileStored}}},
+			Files: &chat.Attachments{List: []chat.File{{ID: 11, Size: 1, Name: "a", State: chat.FileStored}}},
 			Cause: chat.Suspended, Label: "token", LastDue: 12, SentIn: 13, SentSeq: 14}}}},
 		{ID: 31, Hooks: &replica.HookList{Hooks: make([]chat.Hook, 2)}},
 		{ID: 32, Hooks: &replica.HookList{}},

@@ -39,6 +39,14 @@ func constantNames(t reflect.Type) []string {
 			chat.RemoveFromUserGroup: "remove", chat.SetUserGroupMembers: "set members"}
 	case reflect.TypeFor[chat.Mention]():
 		return []string{chat.MentionUntold: "untold", chat.NotMentioned: "not mentioned", chat.Mentioned: "mentioned"}
+	case reflect.TypeFor[chat.ScheduledKind]():
+		return []string{chat.ScheduledMessage: "message", chat.Reminder: "reminder", chat.StatusEnd: "status end"}
+	case reflect.TypeFor[chat.ScheduledState]():
+		return []string{chat.Pending: "pending", chat.Failed: "failed", chat.Held: "held", chat.Reminded: "reminded", chat.SentLate: "sent late"}
+	case reflect.TypeFor[chat.ScheduledOp]():
+		return []string{chat.CancelScheduled: "cancel", chat.SendScheduledNow: "send now", chat.PutOffReminder: "put off", chat.ReminderDone: "done"}
+	case reflect.TypeFor[chat.ScheduledParts]():
+		return combinations("text", "time")
 	case reflect.TypeFor[chat.Reach]():
 		return []string{chat.ReachesNamed: "named", chat.ReachesOnline: "online", chat.ReachesEveryone: "everyone"}
 	case reflect.TypeFor[chat.NotifyLevel]():
