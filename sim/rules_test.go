@@ -184,8 +184,8 @@ func unmet(met map[string]int) []string {
 		coverage.RoomHandedOver, coverage.HookHandedOver, coverage.LeaversTokenRevoked, coverage.BotRead, coverage.ManyMentioned,
 		coverage.IdlestDeviceReplaced, coverage.GuestRemovedByInviter, coverage.LateImported, coverage.ImportAmended, coverage.WarningsRepeated,
 		"repeated post answered as the first", coverage.RoomImported, coverage.GroupImported, coverage.DirectImported,
-		coverage.ItemScheduledByBot, coverage.ItemSentToThread, coverage.ItemSentLate, coverage.ReminderRepeated, coverage.ReminderHidesTarget,
-		coverage.StatusEnded} {
+		coverage.ItemScheduledByBot, coverage.ItemSentToThread, coverage.ItemSentLate, coverage.ReminderRepeated,
+		coverage.ReminderHidesTarget, coverage.StatusEnded} {
 		wanted = append(wanted, string(mark))
 	}
 	for _, mark := range append(coverage.SignInMarks(), coverage.UserGroupMarks()...) {

@@ -230,7 +230,8 @@ func (f *File) MayName(a *Account) bool {
 }
 
 func (f *File) isPhoto(pos uint64) bool {
-	return f.has(pos) && !f.Waits(pos) && f.Message == nil && !f.emoji && f.item == nil
+	hasOtherUse := f.Message != nil || f.emoji || f.item != nil
+	return f.has(pos) && !f.Waits(pos) && !hasOtherUse
 }
 
 func (m *Model) setPhoto(by *Account, c chat.SetPhoto) chat.Result {

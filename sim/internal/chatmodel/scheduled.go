@@ -168,7 +168,8 @@ func isRepeat(r chat.Repeat) bool {
 	isZoneName := r.Zone != "" && len(r.Zone) <= 64 && !strings.ContainsFunc(r.Zone, func(c rune) bool { return c < ' ' || c > '~' })
 	byWeek := r.Days >= 1 && r.Days <= 127 && r.MonthDay == 0
 	byMonth := r.Days == 0 && r.MonthDay >= 1 && r.MonthDay <= 31
-	return isZoneName && r.Minute >= 0 && r.Minute < minutesOfDay && (byWeek || byMonth)
+	isMinute := r.Minute >= 0 && r.Minute < minutesOfDay
+	return isZoneName && isMinute && (byWeek || byMonth)
 }
 
 // refuseTime takes the leader's word only for the zone that some servers lack.
@@ -294,7 +295,8 @@ func (m *Model) bindTarget(e *Entry, it *Item, c chat.Send) chat.Result {
 		if code != chat.OK {
 			return refusal(code)
 		}
-		if it.Room = v; v == nil {
+		it.Room = v
+		if v == nil {
 			it.people = people
 			it.to = groupName(people)
 			return m.refuseGroup(by, people, c)
@@ -334,7 +336,8 @@ func (m *Model) changeItem(e *Entry, by *Account, c chat.ChangeScheduled) (r cha
 	}
 	t := it.At(Now)
 	newText := c.Parts&chat.ScheduledText != 0
-	if c.Parts == 0 || c.Parts > 3 || (newText && it.Kind == chat.StatusEnd) || (c.Files != "" && it.Kind != chat.ScheduledMessage) {
+	isOfOtherKind := (newText && it.Kind == chat.StatusEnd) || (c.Files != "" && it.Kind != chat.ScheduledMessage)
+	if c.Parts == 0 || c.Parts > 3 || isOfOtherKind {
 		return refusal(chat.BadSchedule)
 	}
 	if c.Parts&chat.ScheduledTime != 0 {

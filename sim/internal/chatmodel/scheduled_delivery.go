@@ -29,7 +29,8 @@ const linesInNotice = 5
 func (m *Model) Awaiting(date int64) (next *Item) {
 	since := func(it *Item) int64 { return cmp.Or(when[int64](it.untold != "", -1), it.At(Now).Due) }
 	for _, it := range m.later.items {
-		if it.exists() && since(it) != 0 && since(it) <= date && (next == nil || since(it) < since(next)) {
+		awaits := it.exists() && since(it) != 0 && since(it) <= date
+		if awaits && (next == nil || since(it) < since(next)) {
 			next = it
 		}
 	}
@@ -54,7 +55,8 @@ func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
 		return r
 	}
 	t := it.At(Now)
-	if !it.exists() || t.Version != c.Version || t.Due != c.Due || t.Due == 0 || m.at.Date < t.Due {
+	isOutdated := !it.exists() || t.Version != c.Version || t.Due != c.Due
+	if isOutdated || t.Due == 0 || m.at.Date < t.Due {
 		m.metIf(t.Version != c.Version || (!it.exists() && it.sentTexts == nil), coverage.ItemOvertaken)
 		return r
 	}

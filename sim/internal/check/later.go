@@ -269,8 +269,9 @@ func (l *laterCheck) punctual() {
 		began = max(began, min(began, l.irregular)+jumpNoticedIn)
 	}
 	if limit := l.limit(); now-began > limit {
-		k.fail(ofLater, "n%d leaves a scheduled item waiting that is due\nit has led a healthy majority for %v since then; the limit is %v\n"+
-			"the item is %s", k.w.Leader().ID, (now - began).Round(time.Millisecond), limit, k.Ledger.Model.ItemText(due))
+		k.fail(ofLater, "n%d leaves a scheduled item waiting that is due\n"+
+			"it has led a healthy majority for %v since then; the limit is %v\nthe item is %s",
+			k.w.Leader().ID, (now - began).Round(time.Millisecond), limit, k.Ledger.Model.ItemText(due))
 	}
 }
 

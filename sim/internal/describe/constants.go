@@ -42,9 +42,11 @@ func constantNames(t reflect.Type) []string {
 	case reflect.TypeFor[chat.ScheduledKind]():
 		return []string{chat.ScheduledMessage: "message", chat.Reminder: "reminder", chat.StatusEnd: "status end"}
 	case reflect.TypeFor[chat.ScheduledState]():
-		return []string{chat.Pending: "pending", chat.Failed: "failed", chat.Held: "held", chat.Reminded: "reminded", chat.SentLate: "sent late"}
+		return []string{chat.Pending: "pending", chat.Failed: "failed", chat.Held: "held", chat.Reminded: "reminded",
+			chat.SentLate: "sent late"}
 	case reflect.TypeFor[chat.ScheduledOp]():
-		return []string{chat.CancelScheduled: "cancel", chat.SendScheduledNow: "send now", chat.PutOffReminder: "put off", chat.ReminderDone: "done"}
+		return []string{chat.CancelScheduled: "cancel", chat.SendScheduledNow: "send now", chat.PutOffReminder: "put off",
+			chat.ReminderDone: "done"}
 	case reflect.TypeFor[chat.ScheduledParts]():
 		return combinations("text", "time")
 	case reflect.TypeFor[chat.Reach]():

@@ -74,8 +74,8 @@ func drawDue(c *world.Client, r *plan.Roll) int64 {
 }
 
 func scheduleOf(c *world.Client, r *plan.Roll, s chat.Send) chat.Schedule {
-	return chat.Schedule{Kind: chat.ScheduledMessage, Due: drawDue(c, r), To: s.To, Body: s.Body, ReplyTo: s.ReplyTo, Placement: s.Placement,
-		Files: s.Files}
+	return chat.Schedule{Kind: chat.ScheduledMessage, Due: drawDue(c, r), To: s.To, Body: s.Body, ReplyTo: s.ReplyTo,
+		Placement: s.Placement, Files: s.Files}
 }
 
 // drawSend makes a message for a room, a thread, a group or one person. It may quote another.

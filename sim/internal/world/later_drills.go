@@ -108,7 +108,9 @@ func (w *World) drillLater() {
 	d.setClocksRight()
 	w.restartAll()
 	var orders []crowd.Order
-	for _, c := range []chat.Set{{Name: "max-scheduled", Value: "1000"}, {Name: "cluster-scheduled", Value: "1000"}, {Name: "send-rate", Value: "0"}} {
+	for _, c := range []chat.Set{
+		{Name: "max-scheduled", Value: "1000"}, {Name: "cluster-scheduled", Value: "1000"}, {Name: "send-rate", Value: "0"},
+	} {
 		orders = append(orders, crowd.Order{Query: replica.Operate{Command: c}})
 	}
 	w.commitForDrill(orders)
