@@ -169,6 +169,7 @@ func (w *World) rotActivity(s *Server, c *Client, r *plan.Roll) bool {
 		{chat.PinList(chat.Summary{ID: id}), replica.ListMessages{Kind: replica.Pins, In: chat.Where{ID: id}}},
 		{chat.FollowedList(uid), replica.ListMessages{Kind: replica.FollowedThreads}},
 		{chat.MentionList(uid), replica.ListMessages{Kind: replica.Mentions}},
+		{chat.MentionRange(id, 1, last), replica.History{Conversation: id, Latest: true}},
 	}
 	choice := choices[r.UpTo(len(choices))]
 	rows, err := s.Disk.Scan(choice.rows)
