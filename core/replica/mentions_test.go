@@ -20,7 +20,8 @@ func onDuty(t *testing.T) (a *alone, ada, bob *person) {
 }
 
 func (a *alone) changeOncall(op chat.UserGroupOp, people string) {
-	a.want(a.call(replica.Call{Query: replica.Operate{Command: chat.ChangeUserGroup{Op: op, Name: "oncall", People: people}}}), session.Applied, "")
+	cmd := chat.ChangeUserGroup{Op: op, Name: "oncall", People: people}
+	a.want(a.call(replica.Call{Query: replica.Operate{Command: cmd}}), session.Applied, "")
 }
 
 func told(msg *chat.Message) string {
@@ -81,6 +82,19 @@ func TestEditOvertakesTheReadOfMentions(t *testing.T) {
 		page := finish()
 		want(t, "after "+c.first, told(&page[len(page)-2]), c.want)
 	}
+}
+
+// A device that logs out while its page is read is refused. It is not told that nothing mentions it.
+func TestLogoutOvertakesTheReadOfMentions(t *testing.T) {
+	a, ada, bob := onDuty(t)
+	a.apply(ada, toOps("@bob"))
+	a.wait(5 * time.Second)
+	var held []replica.Fetch
+	a.held = &held
+	a.step(replica.Calls{List: []replica.Call{{Conn: 7, ID: 99, Device: bob.dev, Token: bob.tok, Query: replica.History{With: ops.Name}}}})
+	a.apply(bob, chat.Logout{})
+	a.answerHeld()
+	want(t, "code", a.answered(7, 99).Code, string(session.NoSession))
 }
 
 // Only live feeds that know user groups hear of a change. The list comes in pages.
