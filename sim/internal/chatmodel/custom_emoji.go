@@ -2,7 +2,6 @@ package chatmodel
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,8 +16,10 @@ import (
 // ForEmoji ends the type of an upload that a server has checked as an emoji.
 const ForEmoji = ";use=emoji"
 
-// emojiName has all that workloads draw beyond ASCII.
-var emojiName = regexp.MustCompile(`^[a-z0-9_+'é-]{1,100}$`)
+// isEmojiName knows the one letter beyond ASCII that workloads draw.
+func isEmojiName(name string) bool {
+	return name != "" && len(name) <= 100 && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789_+'-é") == ""
+}
 
 // IsEmoji says that the file is a custom emoji at a position.
 func (f *File) IsEmoji(pos uint64) bool { return f.emoji && f.has(pos) && !f.Waits(pos) }
@@ -57,7 +58,7 @@ func (m *Model) addEmoji(by *Account, c chat.AddEmoji) chat.Result {
 	case why != "":
 		m.observer.Met(coverage.EmojiForbidden)
 		return chat.Result{Code: chat.NotAllowed, Label: why}
-	case !emojiName.MatchString(c.Name):
+	case !isEmojiName(c.Name):
 		return refusal(chat.BadEmojiName)
 	case m.emojiNamed(c.Name, Now) != nil:
 		m.observer.Met(coverage.EmojiNameTaken)
