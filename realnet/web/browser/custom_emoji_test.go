@@ -104,9 +104,9 @@ func TestCustomEmojiInTexts(t *testing.T) {
 	ada.keys("see :partyp")
 	ada.offers("*:partyparrot:")
 	ada.seesEmoji("[role=option]", ":partyparrot:")
-	ada.lookIfAsked("custom-emoji")
 	ada.keys("\t\r")
 	ada.seesEmoji(".body", ":partyparrot::了解::+1-ish::partyparrot:")
+	ada.lookIfAsked("custom-emoji")
 
 	bob.do(chat.RemoveEmoji{Name: "partyparrot"})
 	ada.seesEmoji("article", ":了解::+1-ish:")
