@@ -222,7 +222,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		(r.Erased != nil) != (granted && asks[replica.ListErased](c)), (r.Reports != nil) != (granted && asks[replica.ListReports](c)),
 		(r.Actions != nil) != (granted && asks[replica.ListActions](c)), r.Preview != nil, (r.Hooks == nil) != (want.hooks == nil),
 		(r.Factors == nil) != (want.factors == nil), (r.UserGroups == nil) != (want.userGroups == nil),
-		(r.Emoji == nil) != (want.emoji == nil),
+		(r.Emoji == nil) != (want.emoji == nil), (r.Scheduled == nil) != (want.scheduled == nil),
 		(r.Listing == nil) != (want.listing == nil), (r.Belongings == nil) != (want.belongings == nil), (r.Identity == nil) != (want.identity == nil):
 		return &difference{"another kind of answer", "the one that belongs to the query"}
 	case r.Page != nil:
@@ -241,6 +241,8 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		return userGroupsDifference(r.UserGroups, want.userGroups)
 	case r.Emoji != nil:
 		return emojiDifference(r.Emoji, want.emoji)
+	case r.Scheduled != nil:
+		return m.scheduledDifference(r.Scheduled, want.scheduled)
 	case r.Hooks != nil:
 		return listsDiffer(r.Hooks.Hooks, want.hooks.Hooks, fields)
 	case r.Choices != nil:
