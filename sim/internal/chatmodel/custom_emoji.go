@@ -48,7 +48,13 @@ func (m *Model) whyNoAdder(a *Account, pos uint64) string {
 	return cmp.Or(when(a.guest.at(pos), "guest"), when(m.settings.texts["add-emoji"].at(pos) == "admins", "add-emoji=admins"))
 }
 
-func (f *File) mayBeRemovedBy(a *Account, pos uint64) bool {
+// MayAddEmoji says that an account has the right, and that the team has room for one more.
+func (m *Model) MayAddEmoji(a *Account) bool {
+	return m.whyNoAdder(a, Now) == "" && len(m.CustomEmoji(Now)) < m.sizes.CustomEmoji
+}
+
+// MayBeRemovedBy says that an account may remove the emoji f. nil is an operator.
+func (f *File) MayBeRemovedBy(a *Account, pos uint64) bool {
 	return a == nil || a.admin.at(pos) || (f.Owner == a && !a.guest.at(pos))
 }
 
@@ -83,7 +89,7 @@ func (m *Model) removeEmoji(by *Account, c chat.RemoveEmoji) chat.Result {
 	switch {
 	case f == nil:
 		return refusal(chat.NoSuchEmoji)
-	case !f.mayBeRemovedBy(by, Now):
+	case !f.MayBeRemovedBy(by, Now):
 		m.observer.Met(coverage.EmojiKept)
 		return refusal(chat.NotAllowed)
 	}
@@ -103,7 +109,7 @@ func (m *Model) listEmoji(a *Account, q replica.ListEmoji, pos uint64) *replica.
 	files, more := pageOf(files, q.Limit, 500, 500)
 	want := &replica.EmojiList{More: more && q.Only == "", MayAdd: m.whyNoAdder(a, pos) == ""}
 	for _, f := range files {
-		e := chat.CustomEmoji{Name: f.file.Name, File: f.At(pos), MayRemove: f.mayBeRemovedBy(a, pos)}
+		e := chat.CustomEmoji{Name: f.file.Name, File: f.At(pos), MayRemove: f.MayBeRemovedBy(a, pos)}
 		e.File.Type = strings.TrimSuffix(e.File.Type, ForEmoji)
 		isErased := f.Owner != nil && f.Owner.erased != 0 && f.Owner.erased <= pos
 		if f.Owner != nil && !isErased && !a.guest.at(pos) {

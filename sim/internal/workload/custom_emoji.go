@@ -33,16 +33,23 @@ func addEmojiOps(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// drawEmojiName has few names, so that they are often taken. One is that of the reactions which imports bring.
-func drawEmojiName(r *plan.Roll) string {
-	return pick(r, strings.Trim(chatmodel.CustomEmoji, ":"), "e1", "e2", "+1-ish", "é")
+// The judge has no model of these refusals, so clients seldom aim at one.
+
+// drawEmojiName is mostly free. One name is that of the reactions which imports bring.
+func drawEmojiName(m *chatmodel.Model, r *plan.Roll) string {
+	name := pick(r, strings.Trim(chatmodel.CustomEmoji, ":"), "e1", "+1-ish", "é")
+	isTaken := slices.ContainsFunc(m.CustomEmoji(chatmodel.Now), func(f *chatmodel.File) bool { return f.At(chatmodel.Now).Name == name })
+	if isTaken && r.UpTo(8) > 0 {
+		return fmt.Sprint("e", r.UpTo(1000))
+	}
+	return name
 }
 
 // drawEmojiUpload is mostly one that a server has checked. Apply must refuse the others.
-func drawEmojiUpload(r *plan.Roll) world.Upload {
-	u := world.Upload{Name: drawEmojiName(r), Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(9)], Width: 64}
+func drawEmojiUpload(m *chatmodel.Model, r *plan.Roll) world.Upload {
+	u := world.Upload{Name: drawEmojiName(m, r), Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(9)], Width: 64}
 	u.Type = "image/gif" + chatmodel.ForEmoji
-	switch r.UpTo(20) {
+	switch r.UpTo(50) {
 	case 0:
 		u.Type = "image/gif"
 	case 1:
@@ -54,22 +61,30 @@ func drawEmojiUpload(r *plan.Roll) world.Upload {
 }
 
 func useEmoji(c *world.Client, r *plan.Roll, op plan.Op) {
-	if model(c).Level() < chat.Everyday {
+	m := model(c)
+	if m.Level() < chat.Everyday {
 		askUpgrade(c.World, r)
 		return
 	}
-	all := model(c).CustomEmoji(chatmodel.Now)
+	all := m.CustomEmoji(chatmodel.Now)
 	kind := r.UpTo(12)
-	if len(all) == 0 || kind < 4 {
+	anyway := r.UpTo(8) == 0
+	switch wantsToAdd := len(all) == 0 || kind < 4; {
+	case wantsToAdd && (anyway || m.MayAddEmoji(account(c))):
 		addEmoji(c, r)
+		return
+	case len(all) == 0:
+		c.World.AskServer(r, chat.Set{Name: "add-emoji", Value: "members"})
 		return
 	}
 	f := pick(r, all...)
-	name := pick(r, f.At(chatmodel.Now).Name, f.At(chatmodel.Now).Name, drawEmojiName(r))
+	name := f.At(chatmodel.Now).Name
 	switch {
+	case kind < 7 && anyway:
+		reactWithName(c, r, op, "absent")
 	case kind < 7:
 		reactWithName(c, r, op, name)
-	case kind < 9:
+	case kind < 9 && (anyway || f.MayBeRemovedBy(account(c), chatmodel.Now)):
 		c.Send(chat.RemoveEmoji{Name: name})
 	case kind == 9:
 		changeEmojiRights(c, r, f)
@@ -78,20 +93,17 @@ func useEmoji(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.AskAside(r, pick(r, replica.ListEmoji{}, replica.ListEmoji{After: name, Limit: 1}, replica.ListEmoji{Only: name + ",e1"}))
 }
 
+// addEmoji now and then gives another name than that of the upload, or names a file that anybody has uploaded.
 func addEmoji(c *world.Client, r *plan.Roll) {
-	c.Upload(r, []world.Upload{drawEmojiUpload(r)}, func(files []chat.File) {
+	c.Upload(r, []world.Upload{drawEmojiUpload(model(c), r)}, func(files []chat.File) {
 		for _, f := range files {
-			add := chat.AddEmoji{Name: f.Name, File: f.ID}
-			switch other := someFile(c, r, func(f *chatmodel.File) bool { return f.Waits(chatmodel.Now) }); r.UpTo(16) {
-			case 0:
-				add.Name = drawEmojiName(r)
-			case 1:
-				if other != nil {
-					add = chat.AddEmoji{Name: other.At(chatmodel.Now).Name, File: other.Key().ID}
-				}
+			other := someFile(c, r, func(f *chatmodel.File) bool { return f.Waits(chatmodel.Now) })
+			if kind := r.UpTo(40); kind == 0 {
+				f.Name = drawEmojiName(model(c), r)
+			} else if kind == 1 && other != nil {
+				f = other.At(chatmodel.Now)
 			}
-			c.Send(add)
-			c.Send(chat.DropFile{File: f.ID}) // it frees the file only if that was refused
+			c.Send(chat.AddEmoji{Name: f.Name, File: f.ID})
 		}
 	})
 }

@@ -66,7 +66,7 @@ func (c jobCluster) Upload(by chat.DeviceID) {
 	caller := c.Caller(by)
 	u := drawUpload(caller, c.Roll(), plan.Op{}, 0)
 	if model(caller).Level() >= chat.Everyday && c.Roll().UpTo(4) == 0 {
-		u = drawEmojiUpload(c.Roll())
+		u = drawEmojiUpload(model(caller), c.Roll())
 	}
 	caller.Upload(c.Roll(), []world.Upload{u}, func([]chat.File) {})
 }
