@@ -61,7 +61,8 @@ func (ev *evidence) noPhantom(r *Report) {
 		for o := range ev.sendersOf(s.body) {
 			uid := ev.deviceUID[o.device]
 			sent = true
-			foreign = foreign && uid != 0 && uid != s.from && !(o.unsigned && s.from == 0)
+			isUnsigned := o.unsigned && s.from == 0
+			foreign = foreign && uid != 0 && uid != s.from && !isUnsigned
 			early = early && o.call > s.t
 		}
 		switch {

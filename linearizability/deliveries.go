@@ -192,11 +192,12 @@ type inference struct {
 	taken  map[spot]bool           // by something other than a delivery without an answer
 	found  []*operation
 
-	naming []*operation      // that may have given a name to an account or a room
-	unseen map[family]uint64 // the deliveries without an answer so far
+	naming []*operation            // that may have given a name to an account or a room
+	unseen map[family][]*scheduled // the item of each delivery without an answer so far
 }
 
-// A family is items that no answer tells apart. Whatever one of them explains, an earlier one does too, so only the first few are searched.
+// A family is items that no answer tells apart. Whatever one of them explains, an earlier one does too, so only the first few
+// are searched, and only in their order.
 type family struct {
 	single       uint64 // id of its call, for an item that is like no other
 	device       int32
@@ -223,7 +224,7 @@ type shownMessage struct {
 
 func newInference(r *record) *inference {
 	in := &inference{evidence: newEvidence(r), sent: map[uint32][]*operation{}, direct: map[uint64]uint32{},
-		top: map[spot]uint64{}, taken: map[spot]bool{}, unseen: map[family]uint64{}}
+		top: map[spot]uint64{}, taken: map[spot]bool{}, unseen: map[family][]*scheduled{}}
 	if !slices.Contains(r.devices, Operator) {
 		r.devices = append(slices.Clip(r.devices), Operator)
 	}
@@ -235,7 +236,8 @@ func newInference(r *record) *inference {
 		if (o.op == opSend || o.verb == RoomSend || o.importsMessage()) && o.code() == "" {
 			in.sent[o.body] = append(in.sent[o.body], o)
 		}
-		if (o.makesAccount() || o.creates() || o.configures() || o.finishesImport()) && o.code() == "" {
+		givesName := o.makesAccount() || o.creates() || o.configures() || o.finishesImport()
+		if givesName && o.code() == "" {
 			in.naming = append(in.naming, o)
 		}
 		if o.op == opSend && o.ok() && o.ans.Seq == 1 {
@@ -395,7 +397,8 @@ func (in *inference) mayWrite(o *operation, uid uint64) bool {
 func (in *inference) maySend(c *scheduled, verb string, m shownMessage) bool {
 	isUnsigned := verb == RoomTell || c.verb == RoomRemindMe
 	hasText := c.call <= m.t && (verb == RoomTell || c.maySay(in.words.at(m.body), m.t))
-	return hasText && isUnsigned == (m.from == 0) && in.mayWrite(c.operation, cmp.Or(m.from, m.viewer)) && in.mayGo(c, isUnsigned, in.normal(m.spot))
+	hasAuthor := isUnsigned == (m.from == 0) && in.mayWrite(c.operation, cmp.Or(m.from, m.viewer))
+	return hasText && hasAuthor && in.mayGo(c, isUnsigned, in.normal(m.spot))
 }
 
 // mayGo says whether an item, or a message for its writer alone, may go into a conversation.
@@ -410,7 +413,10 @@ func (in *inference) mayGo(c *scheduled, toWriter bool, at spot) bool {
 	mayBeBetween := func(writer, partner uint64) bool {
 		signup := in.signupOf[partner]
 		isNamed := c.schedulesDirect() && (signup == nil || signup.key == c.key)
-		return in.mayWrite(c.operation, writer) && ((toWriter && writer == partner) || (!toWriter && isNamed))
+		if toWriter {
+			isNamed = writer == partner
+		}
+		return isNamed && in.mayWrite(c.operation, writer)
 	}
 	uids := in.convs[at.conv].uids()
 	return mayBeBetween(uids[0], uids[len(uids)-1]) || mayBeBetween(uids[len(uids)-1], uids[0])
@@ -435,7 +441,8 @@ func (in *inference) noteNumbers() {
 			at := o.spot()
 			at.seq = max(o.ans.Seq, o.ans.Last, uint64(bit(o.namesGroup()))) // a group begins with a message
 			reach(at, o.ret)
-			if at.seq = o.saidSeq(); o.op == opSend || o.makesMessage() || o.announced() || o.verb == RoomSendNow {
+			at.seq = o.saidSeq()
+			if o.op == opSend || o.makesMessage() || o.announced() || o.verb == RoomSendNow {
 				in.taken[in.normal(at)] = true
 			}
 		}
@@ -481,9 +488,12 @@ func (in *inference) addToFamily(c *scheduled, verb string, wanted, most uint64)
 	}
 	f := in.familyOf(c)
 	f.by = verb
-	for range min(wanted-min(wanted, in.unseen[f]), most, mostUnseen) {
-		in.unseen[f]++
-		in.add(c, verb, 0)
+	earlier := in.unseen[f]
+	for range min(wanted-min(wanted, uint64(len(earlier))), most, mostUnseen) {
+		in.unseen[f] = append(in.unseen[f], c)
+		if o := in.add(c, verb, 0); len(earlier) > 0 {
+			o.behind = earlier[len(earlier)-1]
+		}
 	}
 }
 
@@ -528,7 +538,8 @@ func (ev *evidence) onceAndAsWritten(r *Report) {
 			if a.verb == RoomCancel || b.verb == RoomCancel {
 				rule = RulePhantom
 			}
-			illegal(r, rule, b.pos(), ids(b, a), "%s %s → %s, and %s %s → %s", a.who(), a.deed(), a.answer(), b.who(), b.deed(), b.answer())
+			illegal(r, rule, b.pos(), ids(b, a), "%s %s → %s, and %s %s → %s",
+				a.who(), a.deed(), a.answer(), b.who(), b.deed(), b.answer())
 		}
 		for _, o := range used {
 			if change := c.replacement(o); change != nil && c.times() == 1 {

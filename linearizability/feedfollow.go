@@ -282,7 +282,8 @@ func (w *follower) agreement(f *feed, e *push, m *message) {
 // early demands that the send had begun.
 func (w *follower) early(f *feed, e *push, m *message) {
 	t := w.later(e.T)
-	if e.variant != pushMessage || e.Edited || m != nil && m.op.op == opSend && m.op.said(e.body) && m.op.call <= t {
+	isLogged := m != nil && m.op.op == opSend && m.op.said(e.body) && m.op.call <= t
+	if e.variant != pushMessage || e.Edited || isLogged {
 		return
 	}
 	for o := range w.sendersOf(e.body) {

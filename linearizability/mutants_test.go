@@ -102,8 +102,7 @@ var searchMutants = []mutant{
 	{"a message is given to the first item with its text", "deliveries.go",
 		`inDoubt := len(items) > 1 ||`, `inDoubt := false ||`},
 	{"every item that waits is searched", "deliveries.go",
-		`		in.unseen[f]++
-`, ``},
+		`earlier := in.unseen[f]`, `earlier := in.unseen[f][:0]`},
 	{"the hash of an item forgets its text", "scheduled.go",
 		`.with(uint64(it.text)<<8 | flags)`, `.with(flags)`},
 }

@@ -69,7 +69,8 @@ func (o *operation) joinsGeneral() bool {
 // withoutDevice says that o is about accounts, names or messages that no device has made or holds.
 func (o *operation) withoutDevice() bool {
 	isImport := o.importsAccount() || o.importsConversation()
-	return o.posted || o.givesToken() || o.isKind(AdminRevokeHook, AdminOffboard) || isImport || o.concernsItem() || o.concernsUserGroup()
+	isProgram := o.posted || o.givesToken() || o.isKind(AdminRevokeHook, AdminOffboard)
+	return isProgram || isImport || o.concernsItem() || o.concernsUserGroup()
 }
 
 // modelsProgram says that o was refused with a code about programs. The specification knows when it is.

@@ -86,6 +86,7 @@ type roomCall struct {
 
 	repeats bool
 	source  *scheduled // of a delivery that the history does not record
+	behind  *scheduled // the item of its family that goes first
 
 	// These are for a send that stands for a delivery.
 	later    bool

@@ -17,7 +17,7 @@ func roomFields(e *Event, words []string) {
 			e.Names = strings.Split(value, ",")
 		case name == "conv":
 			e.Conv = nums(value)
-		case w == "both" || w == "edited" || w == "more" || w == "erase" || w == "repeats":
+		case w == "both", w == "edited", w == "more", w == "erase", w == "repeats":
 			*e.flag(codeOf[w]) = true
 		case named && codeOf[name].isNumber():
 			*e.num(codeOf[name]) = num(value)

@@ -149,8 +149,8 @@ func (it *item) setTime(st *step) {
 // findItem gives a copy of the item that a step names. If none is known to have that id, it may be one whose id no answer has shown.
 func (sp *spec) findItem(s *state, st *step) (it item, found bool) {
 	if known := cmp.Or(st.source, st.in.scheduled.byID[st.seq]); known != nil {
-		if no, made := sp.itemNos[known.ID]; made && int(no) < len(s.items) && s.items[no] != nil {
-			return *s.items[no], true
+		if stored := sp.stored(s, known); stored != nil {
+			return *stored, true
 		}
 		return item{}, false
 	}
@@ -176,13 +176,33 @@ func (sp *spec) findItem(s *state, st *step) (it item, found bool) {
 	return it, true
 }
 
+// stored is the cell of an item, or nil if it is not made yet.
+func (sp *spec) stored(s *state, c *scheduled) *item {
+	if no, made := sp.itemNos[c.ID]; made && int(no) < len(s.items) {
+		return s.items[no]
+	}
+	return nil
+}
+
+// overtakes says that an earlier item of its family could do what a step does.
+func (sp *spec) overtakes(s *state, st *step) bool {
+	if st.behind == nil {
+		return false
+	}
+	first := sp.stored(s, st.behind)
+	if st.verb == RoomTell {
+		return first != nil && first.untold
+	}
+	return first != nil && first.stage == waiting
+}
+
 // handleItem executes a call that concernsItem.
 func (sp *spec) handleItem(s *state, st *step) outcome {
 	if st.makesItem() {
 		return sp.schedule(s, st)
 	}
 	it, found := sp.findItem(s, st)
-	if !found || (!st.byServers() && it.writer != s.devices[st.dev].account) {
+	if !found || sp.overtakes(s, st) || (!st.byServers() && it.writer != s.devices[st.dev].account) {
 		return outcome{code: codeGone}
 	}
 	out := sp.itemOutcome(s, st, st.seq)
@@ -209,7 +229,8 @@ func (sp *spec) itemOutcome(s *state, st *step, id uint64) outcome {
 
 // schedule makes an item, if its message could be sent now.
 func (sp *spec) schedule(s *state, st *step) outcome {
-	it := item{made: st.operation, id: st.at, writer: s.devices[st.dev].account, key: st.key, room: nobody, text: st.body, repeats: st.repeats}
+	it := item{made: st.operation, id: st.at, writer: s.devices[st.dev].account, key: st.key, room: nobody,
+		text: st.body, repeats: st.repeats}
 	it.setTime(st)
 	it.doubted = st.verb == RoomEndStatus // a change of the profile ends it
 	if st.ok() && st.at == 0 {
@@ -418,8 +439,9 @@ func (o *operation) itemDeed() string {
 	text := map[string]string{
 		RoomSchedule: "schedules BODY for TO" + o.inThread(), RoomRemind: "sets the reminder BODY for TO",
 		RoomRemindMe: "sets the reminder BODY", RoomEndStatus: "sets a status that ends",
-		RoomChangeText: "changes ITEM to BODY", RoomChangeTime: "gives ITEM another time", RoomChangeBoth: "changes ITEM to BODY, at another time",
-		RoomCancel: "cancels ITEM", RoomPutOff: "puts off ITEM", RoomDone: "marks ITEM as done", RoomSendNow: "sends ITEM now",
+		RoomChangeText: "changes ITEM to BODY", RoomChangeTime: "gives ITEM another time",
+		RoomChangeBoth: "changes ITEM to BODY, at another time",
+		RoomCancel:     "cancels ITEM", RoomPutOff: "puts off ITEM", RoomDone: "marks ITEM as done", RoomSendNow: "sends ITEM now",
 		RoomDeliver: "delivers ITEM", RoomTell: "tells the writer of ITEM",
 	}[o.verb]
 	if o.verb == RoomDeliver && o.body != 0 {

@@ -40,7 +40,8 @@ func TestScheduledAnswers(t *testing.T) {
 		{forBob + "a: d1 room cancel seq=20; a info;" + sawS1 + "d1 room send-now seq=20", isGone, "= 25#2"},
 		{"a: d1 room schedule to=bob body=s1; a info;" + bobReads, "= 1:11:s1@25 last 1", "= 1:11:s1@25 2:11:s1@26 last 2"},
 		{"a: d1 room schedule to=bob body=s1; a info; d1 room cancel seq=20 = seq=20 @21;" + bobReads, "= last 0", "= 1:11:s1@25 last 1"},
-		{"d1 room schedule to=bob body=s1 ! E_BAD_TIME @20;" + strings.Repeat(bobReads+" = last 0 @20;", 20) + bobReads, "= last 0", "= 1:11:s1@25 last 1"},
+		{"d1 room schedule to=bob body=s1 ! E_BAD_TIME @20;" + strings.Repeat(bobReads+" = last 0 @20;", 20) + bobReads, "= last 0",
+			"= 1:11:s1@25 last 1"},
 
 		{forBob + sawS1 + "d1 room cancel seq=20", isGone, "= seq=20"},
 		{forBob + sawS1 + "d1 room change-text seq=20 body=s2", isGone, "= seq=20"},
@@ -59,8 +60,10 @@ func TestScheduledTextsMayRepeat(t *testing.T) {
 	judgeAnswers(t, [][3]string{
 		{twice + bobReads, "= 1:11:s1@25 2:11:s1@26 last 2", "= 1:11:s1@25 2:11:s1@26 3:11:s1@27 last 3"},
 		{twice + sawS1 + "d1 room cancel seq=20 = seq=20 @26; d1 room cancel seq=21", isGone, "= seq=21"},
-		{forBob + "d1 send bob s1 = 11,12#1 @21;" + bobReads, "= 1:11:s1@21 2:11:s1@25 last 2", "= 1:11:s1@21 2:11:s1@25 3:11:s1@26 last 3"},
-		{forBob + "a: d1 send bob s1; a info;" + sawS1 + "d1 room cancel seq=20 = seq=20 @26;" + bobReads, "= 1:11:s1@25 last 1", "= 1:11:s1@25 2:11:s1@27 last 2"},
+		{forBob + "d1 send bob s1 = 11,12#1 @21;" + bobReads, "= 1:11:s1@21 2:11:s1@25 last 2",
+			"= 1:11:s1@21 2:11:s1@25 3:11:s1@26 last 3"},
+		{forBob + "a: d1 send bob s1; a info;" + sawS1 + "d1 room cancel seq=20 = seq=20 @26;" + bobReads, "= 1:11:s1@25 last 1",
+			"= 1:11:s1@25 2:11:s1@27 last 2"},
 	})
 }
 
@@ -92,17 +95,21 @@ func TestScheduledRights(t *testing.T) {
 		{publicRoom + "d2 room schedule #ops body=s1", "! E_NOT_MEMBER", "= seq=99"},
 		{"d1 room schedule to=cat body=s1", "! E_NO_SUCH_USER", "= seq=99"},
 		{forRoom + roomPage, "= room=13 4:11:s1 last=4", "= room=13 4:11:s1:2 last=4"},
-		{bothInRoom + "d1 room schedule #ops body=s1 root=3 = seq=20 @20; d2 room thread #ops root=3 limit=9", "= room=13 3:11:m2 4:11:s1:3 last=4", "= room=13 3:11:m2 last=4"},
+		{bothInRoom + "d1 room schedule #ops body=s1 root=3 = seq=20 @20; d2 room thread #ops root=3 limit=9",
+			"= room=13 3:11:m2 4:11:s1:3 last=4", "= room=13 3:11:m2 last=4"},
 		{bobPlans + "d2 room leave #ops = 13#3 uid=12 @21;" + annPage, "= room=13 last=3", byBob},
-		{bobPlans + "d2 room leave #ops = 13#3 uid=12 @21; d1 room invite #ops name=bob = 13#3 uid=12 @22;" + annPage, byBob, "= room=13 4:11:s1 last=4"},
+		{bobPlans + "d2 room leave #ops = 13#3 uid=12 @21; d1 room invite #ops name=bob = 13#3 uid=12 @22;" + annPage, byBob,
+			"= room=13 4:11:s1 last=4"},
 		{bobPlans + "d1 admin suspend bob = @21;" + annPage + nothing + annPage, "= room=13 last=3", byBob},
 		{bobPlans + "d2 delete = @21;" + annPage + nothing + annPage, "= room=13 last=3", byBob},
 		{bobPlans + "d2 logout = @21;" + annPage + nothing + annPage, byBob, "= room=13 4:12:s2 last=4"},
-		{forRoom + "d1 room rename #ops name=#dev = 13#4 @21; d1 room free-name #dev name=#ops = 13#4 @22; d1 room create #ops = 23#1 @23;" +
+		{forRoom + "d1 room rename #ops name=#dev = 13#4 @21; d1 room free-name #dev name=#ops = 13#4 @22;" +
+			"d1 room create #ops = 23#1 @23;" +
 			"d1 room messages", "room=13 after=4 limit=9 = room=13 5:11:s1 last=5", "room=23 after=1 limit=9 = room=23 2:11:s1 last=2"},
 		{forBob + "d2 delete = @21; d3 signup bob = 22 @22; d3 history 11,22 0 9", "= last 0", "= 1:11:s1@25 last 1"},
 		{catComes + "d1 room schedule to=bob,cat body=s1 = seq=21 @21; d2 room send to=ann,cat body=m", "= 22#2", "= 22#3"},
-		{withBot + "token-b room schedule to=bob body=s1 = seq=21 @21; d2 history 12,20 0 9", "= 1:20:s1@25 last 1", "= 1:20:s1@25 2:20:s1@26 last 2"},
+		{withBot + "token-b room schedule to=bob body=s1 = seq=21 @21; d2 history 12,20 0 9", "= 1:20:s1@25 last 1",
+			"= 1:20:s1@25 2:20:s1@26 last 2"},
 		{withBot + "token-b room schedule to=bob body=s1 = seq=21 @21; d1 admin bot-token robo = @22; d2 history 12,20 0 9 = last 0 @22;" +
 			"d2 history 12,20 0 9", "= last 0", "= 1:20:s1@25 last 1"},
 	})
@@ -127,7 +134,8 @@ func TestReminders(t *testing.T) {
 		{about, "= 1:0:Reminder~about~message~3~in~#ops^~r1@25 last 1", "= 1:0:Reminder~about~message~2~in~#ops^~r1@25 last 1"},
 		{weekly + roomPage, "= room=13 4:11:Reminder^~r1 5:11:Reminder^~r1 last=5", "= room=13 4:11:r1 last=4"},
 		{weekly + cancelled + roomPage + " = room=13 last=3 @21;" + roomPage, "= room=13 last=3", "= room=13 4:11:Reminder^~r1 last=4"},
-		{weekly + changed + roomPage + " = room=13 last=3 @21;" + roomPage, "= room=13 4:11:Reminder^~s2 last=4", "= room=13 4:11:Reminder^~r1 last=4"},
+		{weekly + changed + roomPage + " = room=13 last=3 @21;" + roomPage, "= room=13 4:11:Reminder^~s2 last=4",
+			"= room=13 4:11:Reminder^~r1 last=4"},
 
 		{forBob + annReads, "= 1:0:" + late + "@25 last 1", "= 1:0:" + late + "@25 2:0:" + late + "@26 last 2"},
 		{forBob + "d2 history 12 0 9", "= last 0", "= 1:0:" + late + "@25 last 1"},
@@ -218,6 +226,17 @@ func TestManyWaitingItems(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Many items with one text, which one page shows, are searched in one order only.
+func TestManyItemsWithOneText(t *testing.T) {
+	text := "phase whole;"
+	page := "d2 history 11,12 0 50 ="
+	for i := 1; i <= 30; i++ {
+		text += fmt.Sprintf("d1 room schedule to=bob body=s1 = seq=%d @%[1]d;", 100+i)
+		page += fmt.Sprintf(" %d:11:s1@%d", i, 200+i)
+	}
+	judgeBothWays(t, text+page+" last 30 @300", Pass, "")
 }
 
 // A recording that meets an item of somebody who did not record accuses no server.

@@ -119,7 +119,10 @@ func sourceIn(t *testing.T, paths string) string {
 var unjudged = strings.Fields(`SetProfile SetPhoto DropFile SetNotify Subscribe RevokeInvite Offboard.Refuse MarkThread.Back
 	Signup.Token Signup.Label Login.Token Login.Label UseReset.Token UseReset.Label Send.ToUID Send.Files ChangeRoom.User ChangeRoom.Owner
 	CreateInvite.Hash CreateInvite.Uses CreateInvite.LifeNs CreateInvite.Admin SetRole.Guest EndDevices.Device CreateReset.Hash
-	CreateReset.LifeNs SetNotifyLevel.Level SetRoomOption.Option ReportMessage.Reason SetRetention.Seconds SignIn.Token SignIn.Label`)
+	CreateReset.LifeNs SetNotifyLevel.Level SetRoomOption.Option ReportMessage.Reason SetRetention.Seconds SignIn.Token SignIn.Label
+	Schedule.Kind Schedule.Due Schedule.ToUID Schedule.Files Schedule.About Schedule.AboutSeq ChangeScheduled.Body ChangeScheduled.Due
+	ChangeScheduled.Files ManageScheduled.Due ChangeUserGroup.ID ChangeUserGroup.NewName
+	ChangeUserGroup.Description ChangeUserGroup.People ChangeUserGroup.MembersManage`)
 
 // wantJudged demands that a history has a word for a command and for its fields, and that the judge reads these as they were written.
 func wantJudged(t *testing.T, cmd chat.Command) {

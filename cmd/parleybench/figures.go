@@ -40,7 +40,7 @@ var allFigures = []figure{
 	{"push-channel", []string{"--start 3 --tls --connections 4 --rate 200 --push channel --service-ms 0,100 --rounds 9"}},
 	{"push-silent", []string{"--start 3 --tls --connections 1 --push silent --rate 5 --rounds 5"}},
 	{"sign-ins", []string{"--start 3 --tls --connections 4 --rate 200 --sign-ins 200 --rounds 5"}},
-	{"scheduled-idle", []string{"--start 3 --tls --connections 1 --size 100 --scheduled idle --waiting 0,100000 --warmup 45s --duration 60s"}},
+	{"scheduled-idle", []string{"--start 3 --connections 1 --size 100 --scheduled idle --waiting 0,100000 --warmup 45s --duration 60s"}},
 	{"scheduled-due", []string{"--start 3 --tls --connections 4 --rate 200 --size 100 --scheduled due --waiting 5000 --duration 5s"}},
 	{"erase", []string{"--start 3 --tls --connections 4 --rate 200 --size 100 --messages 1000000 --erase account,retention,room --purge-after 10s,10s,2m"}},
 	{"retention", []string{"--start 1 --connections 8 --rate 500 --retention 20s --purge-after 10s --duration 200s"}},

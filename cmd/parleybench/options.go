@@ -283,6 +283,7 @@ func (o *options) check() error {
 			several++
 		}
 	}
+	wantsMore := o.json || o.outages > 0 || o.svg+o.record+o.latencies != ""
 	hasOtherTable := o.workday || erases || o.imports+o.signIns+o.distanceMs > 0 || o.files+o.push != ""
 	for _, bad := range []struct {
 		is   bool
@@ -322,7 +323,7 @@ func (o *options) check() error {
 		{o.scheduled != "" && o.start == 0, "--scheduled needs --start"},
 		{o.scheduled == "due" && (o.rate == 0 || o.waiting == 0), "--scheduled due needs --rate and --waiting"},
 		{o.scheduled == "" && o.waiting > 0, "--waiting is for --scheduled"},
-		{o.scheduled != "" && (hasOtherTable || o.json || o.outages > 0 || o.svg+o.record+o.latencies != ""), "--scheduled only prints its table"},
+		{o.scheduled != "" && (hasOtherTable || wantsMore), "--scheduled only prints its table"},
 		{o.workday && (o.start != 3 || o.people < 15), "people needs three servers, and 15 people or more"},
 		{o.workday && (erases || o.json && o.faults == nil || o.imports+o.outages > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""),
 			"people only prints its table"},

@@ -58,12 +58,13 @@ func (p planners) close() {
 	}
 }
 
-// schedule makes --waiting messages. Each text begins with its number.
+// schedule makes --waiting messages. Each text is its number.
 func (p planners) schedule(ctx context.Context, o *options, due func(number int64) time.Time) error {
 	var count atomic.Int64
 	return writeFrom(ctx, p, o.waiting, func(c *conn) chat.Schedule {
 		number := count.Add(1) - 1
-		return chat.Schedule{Kind: chat.ScheduledMessage, To: c.partner.name, Body: fmt.Sprintf("%0*d", o.size, number), Due: due(number).UnixMilli()}
+		text := fmt.Sprintf("%0*d", o.size, number)
+		return chat.Schedule{Kind: chat.ScheduledMessage, To: c.partner.name, Body: text, Due: due(number).UnixMilli()}
 	})
 }
 
@@ -187,7 +188,8 @@ func timeDue(ctx context.Context, o *options) (rows []string, err error) {
 		l.stop()
 		last := time.Duration(got.last.Load())
 		meanwhile := l.timeline.within([]span{{got.due, last}})
-		rows = append(rows, fmt.Sprintf("%s | %s | %s | %d | %d | %d | %d | %s ms | %s ms | %s ms | %d", gauge.Thousands(float64(o.waiting)),
+		rows = append(rows, fmt.Sprintf("%s | %s | %s | %d | %d | %d | %d | %s ms | %s ms | %s ms | %d",
+			gauge.Thousands(float64(o.waiting)),
 			msText(time.Duration(got.first.Load())-got.due), msText(max(0, last-got.due)), int64(o.waiting)-got.count.Load(), got.doubled(),
 			got.early.Load(), own.weigh(ctx).term-term, gauge.Digits(l.timeline.within([]span{{got.due - o.duration, got.due}}).P99),
 			gauge.Digits(meanwhile.P99), gauge.Digits(meanwhile.Max), l.tally.failed()))

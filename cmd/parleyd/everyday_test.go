@@ -68,8 +68,9 @@ func TestScheduledMessageSurvivesItsLeader(t *testing.T) {
 	var scheduled replica.Reply
 	for ahead := time.Second; scheduled.Result.Seq == 0; ahead *= 2 { // on a slow machine the time may have passed already
 		due = time.Now().Add(ahead).Truncate(time.Millisecond)
+		cmd := chat.Schedule{Kind: chat.ScheduledMessage, To: chat.General, Body: "standup", Due: due.UnixMilli()}
 		var err error
-		scheduled, err = ada.Command(patient(t), chat.Schedule{Kind: chat.ScheduledMessage, To: chat.General, Body: "standup", Due: due.UnixMilli()})
+		scheduled, err = ada.Command(patient(t), cmd)
 		if err != nil || (scheduled.Code != "" && scheduled.Code != string(chat.BadTime)) {
 			t.Fatalf("schedule: %s %v", scheduled.Code, err)
 		}

@@ -221,7 +221,9 @@ func dateText(date int64) string { return time.UnixMilli(date).Format("15:04:05.
 // isTold says that the writer has had a notice about an item. A notice names only its first few.
 func (a *agenda) isTold(writer string, it *item) bool {
 	names := regexp.MustCompile(fmt.Sprintf(`Scheduled [a-z]+ %d\b|And [0-9]+ more`, it.id))
-	return slices.ContainsFunc(a.notices[writer], func(m chat.Message) bool { return m.Index > it.newest().at && names.MatchString(m.Body) })
+	return slices.ContainsFunc(a.notices[writer], func(m chat.Message) bool {
+		return m.Index > it.newest().at && names.MatchString(m.Body)
+	})
 }
 
 // waitsFor names the items that keep their writers from finishing.
@@ -295,7 +297,8 @@ func (it *item) check(messages map[uint64]delivery, wrongClocks bool) error {
 		case m.text != v.text:
 			return fmt.Errorf("is sent as %q, and its text was %q by then", m.text, v.text)
 		case isEarly && !slices.Contains(it.sentNow, at):
-			return fmt.Errorf("is early: it was due at %s, was seen at %s, and has the date %s", dateText(v.due), dateText(m.seen), dateText(m.date))
+			return fmt.Errorf("is early: it was due at %s, was seen at %s, and has the date %s",
+				dateText(v.due), dateText(m.seen), dateText(m.date))
 		}
 		used[v.timedAt] = at
 	}

@@ -43,12 +43,15 @@ func TestItemCheck(t *testing.T) {
 // A mention at position 15 must reach Bob, who was a member then, and not Cat, who became one later.
 func TestRosterCheck(t *testing.T) {
 	for c, passes := range map[readCopy]bool{
-		{"m", "bob", chat.Mentioned, true}: true, {"m", "bob", chat.NotMentioned, true}: false, {"m", "bob", chat.MentionUntold, false}: false,
-		{"m", "cat", chat.NotMentioned, true}: true, {"m", "cat", chat.Mentioned, false}: false, {"m", "ann", chat.Mentioned, true}: false,
+		{"m", "bob", chat.Mentioned, true}: true, {"m", "bob", chat.NotMentioned, true}: false,
+		{"m", "bob", chat.MentionUntold, false}: false,
+		{"m", "cat", chat.NotMentioned, true}:   true, {"m", "cat", chat.Mentioned, false}: false,
+		{"m", "ann", chat.Mentioned, true}:     false,
 		{"m", "dan", chat.NotMentioned, false}: true, {"m", "dan", chat.NotMentioned, true}: false,
 	} {
 		r := roster{mentions: map[string]mention{"m": {15, "ann", []string{"dan"}}}, copies: map[readCopy]bool{c: true},
-			changes: []memberChange{{20, chat.SetUserGroupMembers, []string{"cat"}}, {10, chat.AddToUserGroup, []string{"ann", "bob", "dan"}}}}
+			changes: []memberChange{{20, chat.SetUserGroupMembers, []string{"cat"}},
+				{10, chat.AddToUserGroup, []string{"ann", "bob", "dan"}}}}
 		if _, err := r.check(); (err == nil) != passes {
 			t.Errorf("%+v: %v", c, err)
 		}

@@ -200,7 +200,8 @@ func (s *storm) checkEveryday() error {
 	if err != nil {
 		return err
 	}
-	s.figure("scheduled", "%d items; %d messages came once and not early, %d failed and kept their texts", len(t.agenda.items), sent, failed)
+	s.figure("scheduled", "%d items; %d messages came once and not early, %d failed and kept their texts",
+		len(t.agenda.items), sent, failed)
 	reached, err := t.roster.check()
 	if err == nil {
 		s.figure("mentions", "%d of a group that changed %d times; %d copies mention a member, and no other does",

@@ -83,8 +83,10 @@ func TestRules(t *testing.T) {
 		{"two items with one text", later + "ann schedule bob a = 10; bob page ann", " = 2 1:a 2:a", " = 3 1:a 2:a 3:a"},
 		{"an item without an answer", "ann schedule bob a; ann change-text 9 b = 9; bob page ann", " = 1 1:b", " = 2 1:b 2:b"},
 		{"a reminder repeats", weekly + "bob messages @7 = 3 1:c 2:Reminder:~a", " 3:Reminder:~a", " 3:a"},
-		{"until it is cancelled", weekly + "ann cancel 9 = 9; bob messages @7 = 1 1:c; bob messages @7", " = 1 1:c", " = 2 1:c 2:Reminder:~a"},
-		{"an own reminder is put off", own, "ann put-off 9 = 9; ann notes = 2 1:Reminder:~a 2:Reminder:~a", "ann notes = 2 1:Reminder:~a 2:Reminder:~a"},
+		{"until it is cancelled", weekly + "ann cancel 9 = 9; bob messages @7 = 1 1:c; bob messages @7", " = 1 1:c",
+			" = 2 1:c 2:Reminder:~a"},
+		{"an own reminder is put off", own, "ann put-off 9 = 9; ann notes = 2 1:Reminder:~a 2:Reminder:~a",
+			"ann notes = 2 1:Reminder:~a 2:Reminder:~a"},
 		{"a notice names an item", later + "ann notes = 1 1:Scheduled~message~", "9~failed", "8~failed"},
 		{"a recorded delivery", "ann schedule #ops a = 9; operator deliver 9 a = 2; ", "ann send #ops b = 3", "operator deliver 9 a = 3"},
 
@@ -94,8 +96,10 @@ func TestRules(t *testing.T) {
 		{"renaming frees its name", sre + "ann rename-user-group sre ops = 8; x signup sre", " = 3", taken},
 		{"renaming takes a name", sre + "ann rename-user-group @8 ops = 8; x signup ops", taken, " = 3"},
 		{"it may respell its name", sre + "ann rename-user-group @8 sre = 8; x signup sre", taken, " = 3"},
-		{"deleting it by its id frees its last name", sre + "ann rename-user-group @8 ops = 8; ann delete-user-group @8 = 8; x signup ops", " = 3", taken},
-		{"and spares who has an earlier one", sre + "ann rename-user-group @8 ops = 8; x signup sre = 3; ann delete-user-group @8 = 8; y signup sre",
+		{"deleting it by its id frees its last name", sre + "ann rename-user-group @8 ops = 8; ann delete-user-group @8 = 8; x signup ops",
+			" = 3", taken},
+		{"and spares who has an earlier one",
+			sre + "ann rename-user-group @8 ops = 8; x signup sre = 3; ann delete-user-group @8 = 8; y signup sre",
 			taken, " = 4"},
 	} {
 		for ending, want := range map[string]lin.Verdict{c.right: lin.Pass, c.wrong: lin.Illegal} {

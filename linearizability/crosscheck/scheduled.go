@@ -84,11 +84,13 @@ func (v *conversations) target(it *scheduled, id uint64) object {
 	}
 }
 
+func (o object) isWithOneself() bool { return o.low != 0 && o.low == o.high }
+
 // mayGoInto says whether an item may be for a conversation. Rooms are renamed, so any name may lead to any room.
 func (v *conversations) mayGoInto(it *scheduled, o object) bool {
 	switch {
 	case it.inRoom(lin.RoomRemindMe):
-		return o.low != 0 && o.low == o.high && v.mayBeBetween(it.call, o.low, o.low)
+		return o.isWithOneself() && v.mayBeBetween(it.call, o.low, o.low)
 	case it.namesRoom():
 		return o.room != 0 && (it.Room == 0 || it.Room == o.room)
 	}
@@ -180,7 +182,7 @@ func (v *conversations) explain(p *partition, shown message) {
 			by = min(by, e.call.to)
 		}
 	}
-	isNotice := p.low != 0 && p.low == p.high && shown.matches(notice)
+	isNotice := p.isWithOneself() && shown.matches(notice)
 	sources := slices.DeleteFunc(slices.Clone(v.items), func(it *scheduled) bool {
 		if isNotice {
 			return it.from > by || !v.mayWrite(it, p.low) || !it.mayBeToldIn(shown.text)
@@ -235,7 +237,7 @@ func (v *conversations) fillGaps(p *partition) {
 	notices := unseen
 	added := map[family]int{}
 	for _, it := range v.items {
-		for ; notices > 0 && p.low != 0 && p.low == p.high && v.mayWrite(it, p.low) && !v.seesLog; notices-- {
+		for ; notices > 0 && p.isWithOneself() && v.mayWrite(it, p.low) && !v.seesLog; notices-- {
 			p.add(it.byServers(0), operation{kind: send, messages: []message{notice}, unanswered: true}, true)
 		}
 		if !v.mayGoInto(it, p.object) {

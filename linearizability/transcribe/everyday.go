@@ -1,6 +1,8 @@
 package transcribe
 
 import (
+	"cmp"
+
 	"parley/core/chat"
 	lin "parley/linearizability"
 )
@@ -13,8 +15,9 @@ func everyday(cmd chat.Command) lin.Event {
 	case chat.ChangeScheduled:
 		return changeScheduled(c)
 	case chat.ManageScheduled:
-		kinds := map[chat.ScheduledOp]string{chat.SendScheduledNow: lin.RoomSendNow, chat.PutOffReminder: lin.RoomPutOff, chat.ReminderDone: lin.RoomDone}
-		return aboutItem(either(kinds[c.Op] == "", lin.RoomCancel, kinds[c.Op]), c.ID) // an unknown operation is refused, and that is believed
+		kinds := map[chat.ScheduledOp]string{chat.SendScheduledNow: lin.RoomSendNow, chat.PutOffReminder: lin.RoomPutOff,
+			chat.ReminderDone: lin.RoomDone}
+		return aboutItem(cmp.Or(kinds[c.Op], lin.RoomCancel), c.ID) // the judge believes the refusal of an unknown operation
 	case chat.ChangeUserGroup:
 		return changeUserGroup(c)
 	case chat.AddEmoji:
