@@ -13,7 +13,9 @@ import (
 func TestNextOccurrence(t *testing.T) {
 	const firstDay = 20_454
 	utc := func(day, hour, minute int64) int64 { return (firstDay+day)*dayMs + hour*hourMs + minute*minuteMs }
-	daily := func(minute int) chat.Repeat { return chat.Repeat{Zone: "Sim/Berlin", Minute: minute, Days: chat.EveryDay} }
+	daily := func(minute int) chat.Repeat {
+		return chat.Repeat{Zone: "Sim/Berlin", Minute: minute, Days: chat.EveryDay}
+	}
 	for _, c := range []struct {
 		name   string
 		repeat chat.Repeat
