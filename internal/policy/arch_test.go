@@ -43,6 +43,7 @@ var rooms = []room{
 	{name: "internal/oidctest"},
 	{name: "internal/geotagtest"},
 	{name: "internal/mentiontest"},
+	{name: "internal/whentest"},
 	{name: "internal/attentiontest", ours: "core/chat core/replica realnet/client realnet/realnettest"},
 	{name: "internal/slackid"},
 	{name: "internal/pagerules", std: coreStd},
@@ -347,7 +348,8 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing internal/attentiontest internal/mentiontest internal/refpage internal/proctest internal/tier " +
+var testOnly = strings.Fields("testing internal/whentest " +
+	"internal/attentiontest internal/mentiontest internal/refpage internal/proctest internal/tier " +
 	"cmd/parleyd/parleydtest cmd/parleystorm/internal/page cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
 	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest " +
 	"realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest internal/disk/platter " +
