@@ -178,7 +178,7 @@ var rooms = []room{
 		"internal/onetime internal/openid realnet realnet/emoji realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
-		tests:   "core/raft internal/attentiontest internal/passkeytest realnet/realnettest realnet/trust " + goja},
+		tests:   "core/raft internal/attentiontest internal/passkeytest internal/whentest realnet/realnettest realnet/trust " + goja},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet/trust realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},

@@ -64,6 +64,8 @@ var (
 func joiningFaults(sources map[string]string) (faults []string) {
 	report := func(format string, args ...any) { faults = append(faults, fmt.Sprintf(format, args...)) }
 	shared := importsOf(sources, entryModules...)
+	entries := slices.DeleteFunc(slices.Collect(maps.Keys(sources)), func(name string) bool { return name != partEntry(name) })
+	inParts := append(importsOf(sources, entries...), entries...)
 	origins := map[[2]string]string{} // by the joined file, and a name in its scope
 	claim := func(file, name, origin string) {
 		if other := cmp.Or(origins[[2]string{file, name}], origin); other != origin {
@@ -78,7 +80,7 @@ func joiningFaults(sources map[string]string) (faults []string) {
 		} else if !slices.Contains(shared, module) {
 			continue
 		}
-		if file != sharedScript && module != file && !slices.Contains(importsOf(sources, file), module) {
+		if file != sharedScript && !slices.Contains(inParts, module) {
 			report("%s does not import %s, so it never runs", file, module)
 		}
 		body, exports := asFunction(module, sources[module])

@@ -138,6 +138,7 @@ var waysToAsk = map[string]struct {
 	"listPeople":         {[]string{"Directory"}, "Bob Berg"},
 	"listReports":        {[]string{"#/admin/reports"}, ""},
 	"listRooms":          {[]string{"Find or create a room"}, "lunch"},
+	"listScheduled":      {[]string{"Settings", "Edit profile"}, "Clear the status"},
 	"listSettings":       {[]string{"#/admin/settings"}, ""},
 	"previewErasure":     {[]string{"#/admin/rooms", "lunch", "Delete room"}, "Its name becomes free"},
 	"search":             {[]string{"Search or jump", "search invoice"}, "the invoice is a zebra"},

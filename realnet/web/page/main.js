@@ -16,6 +16,7 @@ import {
   erasing,
   prefetch,
   resuming,
+  scheduling,
   showInviteOnDemand,
   showSearch,
   signingIn,
@@ -209,7 +210,7 @@ async function resume(why) {
   connectAnew(why);
   showOffline(why);
   emit('resumed');
-  Promise.allSettled([uploading(), writing()]);
+  Promise.allSettled([uploading(), writing(), scheduling()]);
   await route(true);
 }
 

@@ -1,11 +1,13 @@
-// The buttons that open the lists of parts/lists.
+// The buttons that open the lists of parts/lists and parts/later.
 
 import { $, el, fill, icon, load } from '../lib/dom.js';
-import { knowsLevel7, on, state } from '../lib/state.js';
+import { hasLevel10, knowsLevel7, on, state } from '../lib/state.js';
 import { hasChoices } from './choices.js';
-import { listing } from './on_demand.js';
+import { listing, scheduling } from './on_demand.js';
 import { showPanel } from './panel.js';
 import { THREADS, goTo } from './places.js';
+
+export const ALARM = 'M10 4a6.5 6.5 0 1 0 .01 0M10 7v4l2 1M2.5 5l3-2.5M17.5 5l-3-2.5';
 
 const files = el(
   'button.icon',
@@ -20,9 +22,16 @@ function open(title, show) {
   load(part, async () => (await listing())[show](part));
 }
 
+export function showLater() {
+  const part = el('div.parts.later-panel');
+  showPanel('Later', el('div', part));
+  load(part, async () => (await scheduling()).showList());
+}
+
 function offer() {
   $('threads').hidden = $('mentions').hidden = !knowsLevel7();
   $('saved').hidden = !hasChoices();
+  $('later').hidden = !hasLevel10();
   files.hidden = $('pins').hidden = !knowsLevel7() || !state.open?.id || state.open.gone;
 }
 
@@ -33,6 +42,7 @@ withIcon('threads', 'M3 4h14v10H9l-4 3v-3H3zM7 7.5h6M7 10.5h4').onclick = () => 
 withIcon('mentions', 'M13 10a3 3 0 1 1 0-.1V11a2 2 0 0 0 4 0v-1a7 7 0 1 0-3 5.7').onclick = () =>
   open('Mentions', 'showMentions');
 withIcon('saved', 'M5 3h10v14l-5-4-5 4z').onclick = () => open('Saved messages', 'showSaved');
+withIcon('later', ALARM).onclick = showLater;
 $('read-all').onclick = async () => (await listing()).offerReadAll();
 $('pins').onclick = () => open('Pinned messages', 'showPins');
 $('pins').after(files);

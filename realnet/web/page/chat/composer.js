@@ -87,6 +87,8 @@ export class Composer {
    * @type {import('../parts/upload/tray.js').Tray | undefined} the files of its draft; parts/upload/upload.js sets it
    */
   tray;
+  /** @type {import('../parts/later/send_later.js').SendLater | undefined} parts/later/later.js sets it */
+  later;
 
   #timeline;
   #conversation = NO_CONVERSATION;
@@ -130,7 +132,7 @@ export class Composer {
     this.element.onkeydown = (event) => this.#keyPressed(event);
     this.#form.onsubmit = (event) => {
       event.preventDefault();
-      this.#submit();
+      this.submit();
       this.focus();
     };
   }
@@ -224,6 +226,7 @@ export class Composer {
     this.#renderTarget();
     this.#inBlock.hidden = this.#form.hidden || isTouchScreen() || !endsInBlock(written);
     this.tray?.show(this.#conversation, this.#root, this.#draft);
+    this.later?.show(this.#conversation, this.#root, this.#draft);
     if (input.value !== written) {
       input.value = written;
       this.#suggestions?.close();
@@ -337,13 +340,14 @@ export class Composer {
     return () => now() === before;
   }
 
-  async #submit() {
+  /** submit sends the draft, or has the cluster send it at the date due. */
+  async submit(due = 0) {
     const { edit } = this.#draft;
     const target = targetOf(this.#draft);
     const typed = this.#input.value.trimEnd();
     const isEmpty = !withFiles(typed, this.#names());
     if ((isEmpty && !edit) || this.tray?.blocksSending()) return;
-    if (target && !isConfirmed(target)) return this.#submitOnceConfirmed(target);
+    if (target && !isConfirmed(target)) return this.#submitOnceConfirmed(target, due);
     const pending = edit?.message.pending;
     const endEdit = () => this.#draft.edit && this.cancel();
     if (isEmpty && pending) return deletePending(pending, endEdit);
@@ -355,7 +359,7 @@ export class Composer {
     const bytes = utf8(withFiles(body, this.#names())).length;
     if (bytes > state.hello.policy.maxBody) return this.#offerFile(bytes);
     const isWanted = (edit && !pending) || (await mayPost(this.#conversation, body));
-    if (isWanted && isSame()) await (pending ? this.#correct(pending, body) : this.#post(body));
+    if (isWanted && isSame()) await (pending ? this.#correct(pending, body) : this.#post(body, due));
   }
 
   /**
@@ -391,7 +395,7 @@ export class Composer {
   }
 
   /** @param {string} body */
-  async #post(body) {
+  async #post(body, due = 0) {
     const [c, root] = [this.#conversation, this.#root];
     const { text, files, replyTo, edit } = this.#draft;
     const whole = withFiles(body, this.#names());
@@ -401,10 +405,14 @@ export class Composer {
     const place = root
       ? { replyTo: root, placement: this.#also.checked && !c.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD' }
       : { replyTo: replyTo?.seq };
+    // A tab of 0.5 may release the line, and would not put in its files. With the id 0, servers refuse it then.
+    /** @type {(fields: Sent.Send) => Command} */
+    const commandOf = (fields) =>
+      due ? { schedule: { ...fields, kind: 'SCHEDULED_KIND_MESSAGE', due, files: files && [0] } } : { send: fields };
     /** @type {Command} */
     const command = edit
       ? { edit: { in: { id: c.id }, seq: edit.message.seq, body: whole } }
-      : { send: { ...send, ...place } };
+      : commandOf({ ...send, ...place });
     // the root is no later than state.index
     const named = targetOf(this.#draft) ?? (root ? (this.#timeline.held(root) ?? state) : undefined);
     this.#set(edit ? { text, files, replyTo } : { text: '' });
@@ -422,7 +430,7 @@ export class Composer {
         to: c.name,
         conversation: c.id,
         root,
-        about: named && aboutMessage(named, { send }),
+        about: named && aboutMessage(named, commandOf(send)),
       });
     } catch (error) {
       const since = loadDraft(c, root); // the user may have gone on, or elsewhere
@@ -432,13 +440,13 @@ export class Composer {
     }
   }
 
-  /** @param {Message} target @returns {Promise<void>} */
-  async #submitOnceConfirmed(target) {
+  /** @param {Message} target @param {number} due @returns {Promise<void>} */
+  async #submitOnceConfirmed(target, due) {
     const [shown, text] = [this.#shown, this.#input.value];
     await this.#refreshTarget();
     if (this.#shown !== shown || this.#input.value !== text) return;
     if (targetOf(this.#draft)?.index !== target.index) return; // it is gone, and the user was told
-    if (isConfirmed(target)) return this.#submit();
+    if (isConfirmed(target)) return this.submit(due);
     toast('Not sent: the page needs a connection to find the message that this is about. Your text is kept.');
   }
 
@@ -484,7 +492,7 @@ export class Composer {
     const editable =
       plain && key === 'ArrowUp' && !this.#input.value && !targetOf(this.#draft) && this.#timeline.lastEditable();
     const breaksLine = () => isTouchScreen() || endsInBlock(this.#input.value.slice(0, this.#input.selectionStart));
-    if (inField && key === 'Enter' && !shiftKey && (command || !breaksLine())) this.#submit();
+    if (inField && key === 'Enter' && !shiftKey && (command || !breaksLine())) this.submit();
     else if (key === 'Escape' && this.#quote.firstChild) this.cancel();
     else if (editable) this.compose('edit', editable);
     else return;

@@ -97,7 +97,9 @@ export const joined = () => [...summaries.values()].filter((c) => c.member);
  * @returns {Message}
  */
 function messageOf(m, from, nameInRoom) {
-  const direct = m.author === from.memberA ? from.nameA : from.nameB;
+  // The servers write reminders into the conversation with oneself.
+  const isReminder = !m.author && from.memberA === from.memberB;
+  const direct = isReminder ? 'Parley (bot)' : m.author === from.memberA ? from.nameA : from.nameB;
   return {
     ...m,
     name: from.room ? nameInRoom : direct,

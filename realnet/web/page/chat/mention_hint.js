@@ -172,14 +172,15 @@ export class MentionHint {
 }
 
 /** @param {Receipt} r */
-const isUntold = (r) => r.untold !== undefined && /[@＠]/.test(r.text ?? '');
+const isUntold = (r) =>
+  r.untold !== undefined && (r.conversation || !r.command?.schedule) && /[@＠]/.test(r.text ?? '');
 
 // tellOfSent waits until the user looks at the page. A tab that closes meanwhile leaves the rest to the next one.
 async function tellOfSent() {
   const r = receipts.find(isUntold);
   if (!r || isTelling || document.hidden || !state.online || !state.hasList) return;
   isTelling = true;
-  const isLate = Date.now() - r.added > LATE_MS;
+  const isLate = !r.command?.schedule && Date.now() - r.added > LATE_MS;
   const replaced = r.command?.edit && `${r.untold}\n`;
   const failure = await findConversation(r.conversation || Number(r.command?.edit?.in?.id))
     .then((c) => c && new MentionHint().check(c, r.comment ?? r.words ?? r.text ?? '', replaced, r.root, isLate))

@@ -65,6 +65,7 @@ export const listing = loader('lists', () => import('../parts/lists/lists.js'));
 export const notifying = loader('notifications', () => import('../parts/notifications/notifications.js'));
 export const picking = loader('picker', () => import('../parts/picker/picker.js'));
 export const resuming = loader('offline', () => import('../parts/offline/offline.js'));
+export const scheduling = loader('later', () => import('../parts/later/later.js'));
 export const signingIn = loader('signin', () => import('../parts/signin/signin.js'));
 export const threading = loader('thread', () => import('../parts/thread/thread.js'));
 export const uploading = loader('upload', () => import('../parts/upload/upload.js'));
@@ -89,7 +90,7 @@ export function withViews(node, use) {
 
 // startListeners tries until it succeeds, as no click would ask for these files again.
 function startListeners() {
-  Promise.all([notifying(), erasing(), writing(), resuming()]).catch(() => {
+  Promise.all([notifying(), erasing(), writing(), resuming(), scheduling()]).catch(() => {
     clearTimeout(startTimer);
     startTimer = setTimeout(startListeners, 10000);
   });
@@ -97,7 +98,7 @@ function startListeners() {
 
 // prefetch fills the browser's cache while the page's server is there. That also works without a service worker.
 // It also starts the parts that listen by themselves: upload for a pasted or dropped file, notifications for messages,
-// writing for keys, offline for the list, and erasure.
+// writing for keys, offline for the list, later for what is scheduled, and erasure.
 export const prefetch = () =>
   Promise.allSettled([
     uploading(),

@@ -85,11 +85,14 @@ function render() {
 export function whyFailed(line) {
   const { to = '', command, code = '' } = line;
   const title = titleOf({ name: to });
-  const addressee = command?.send?.placement ? `a thread ${isRoom({ name: to }) ? 'in' : 'with'} ${title}` : title;
+  const addressee = (command?.send ?? command?.schedule)?.placement
+    ? `a thread ${isRoom({ name: to }) ? 'in' : 'with'} ${title}`
+    : title;
   const moved = hasLeftThread(line)
     ? ' Its thread may be gone, so it would stand in the conversation, not in a thread.'
     : '';
-  return `${code === 'E_UNKNOWN' ? 'No answer for' : 'Not sent to'} ${addressee}. ${explain(code, line)}${moved}`;
+  const what = code === 'E_UNKNOWN' ? 'No answer for' : command?.schedule ? 'Not scheduled for' : 'Not sent to';
+  return `${what} ${addressee}. ${explain(code, line)}${moved}`;
 }
 
 // followRenames gives the texts that can still be changed the present names of their rooms.

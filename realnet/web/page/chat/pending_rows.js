@@ -10,10 +10,10 @@ import { isCorrectable, outcomeOf, readBox, resend, withdraw } from '../net/send
 import { renderBrief, textOf } from './attachments.js';
 import { isWritable } from './conversations.js';
 import { asMessage } from './drafts.js';
-import { uploading } from './on_demand.js';
+import { scheduling, uploading } from './on_demand.js';
 import { pendingIn, strayTexts, threadOf, whyFailed, whyWaiting } from './pending.js';
 import { authorOf, avatarOf, labelOf, titleOf } from './people.js';
-import { renderText } from './text.js';
+import { dateAndTime, renderText } from './text.js';
 
 /**
  * @typedef {object} Host what shows the messages above
@@ -36,10 +36,15 @@ const hasArrived = ({ code, tries, after, command }, messages) =>
 function statusOf(line) {
   if (line.code) return whyFailed(line);
   if (line.givenUp) return line.givenUp === 'E_CANCELLED' ? 'Deleting…' : 'Pending';
-  const what = line.command?.edit ? 'Pending edit' : 'Pending';
+  const { edit, schedule } = line.command ?? {};
+  const what = edit
+    ? 'Pending edit'
+    : schedule
+      ? `Not scheduled yet, for ${dateAndTime(Number(schedule.due))}`
+      : 'Pending';
   if (line.tries === 0) return what;
   if (!state.online) return `${what}. It may have arrived, so it cannot be edited yet.`;
-  return whyWaiting() && !isLoss(whyWaiting()) ? `${what}. ${explain(whyWaiting())}` : 'Sending…';
+  return whyWaiting() && !isLoss(whyWaiting()) ? `${what}. ${explain(whyWaiting())}` : schedule ? what : 'Sending…';
 }
 
 /**
@@ -174,7 +179,10 @@ export class PendingRows {
         el(
           'footer',
           el('small', status),
-          code && button('Send again', () => resend(id), '.again'),
+          code &&
+            (line.command?.schedule
+              ? button('Schedule again', async () => (await scheduling()).scheduleAgain(line), '.again')
+              : button('Send again', () => resend(id), '.again')),
           mayEdit && button('Edit', () => host.composer?.compose('edit', asMessage(line)), '.quiet'),
           (code || !line.givenUp) &&
             button(line.command?.edit ? 'Discard' : 'Delete', () => deletePending(id, refocus, isShown), '.quiet'),

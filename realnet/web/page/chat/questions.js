@@ -2,7 +2,7 @@
 
 /** @import { Conversation } from './conversations.js' */
 import { button, closeDialog, dialog, el, isolated, theDialog } from '../lib/dom.js';
-import { hasBroadcasts } from '../lib/state.js';
+import { hasBroadcasts, hasLevel10 } from '../lib/state.js';
 import { broadcastIn } from './markup.js';
 import { everybody, titleOf } from './people.js';
 import { listed } from './text.js';
@@ -51,7 +51,8 @@ export async function mayPost(c, text) {
     command &&
     !(await offerChoice(
       `Send ${command} as text?`,
-      'Parley has no slash commands. Everybody in this conversation would read it as a message.',
+      'Parley has no slash commands. Everybody in this conversation would read it as a message.' +
+        (command.toLowerCase() === '/remind' && hasLevel10() ? ' To set a reminder, open Later.' : ''),
       'Send as text',
     ))
   )

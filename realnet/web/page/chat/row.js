@@ -9,12 +9,13 @@
 import { directed } from '../lib/direction.js';
 import { avatar, el, icon, redraw } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
-import { hasBroadcasts, hasErasure, hasLevel9, isRoom, knowsLevel7, state } from '../lib/state.js';
+import { hasBroadcasts, hasErasure, hasLevel9, hasLevel10, isRoom, knowsLevel7, state } from '../lib/state.js';
 import { activityOf, asPicture } from './activity.js';
 import './activity_lists.js';
 import { filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
 import { hasChoices, isSaved } from './choices.js';
 import { isWritable } from './conversations.js';
+import { scheduling } from './on_demand.js';
 import { authorOf, avatarOf, hasAccount, headingOf, labelOf, nameOf, showPerson } from './people.js';
 import { linkToMessage, linkToThread } from './places.js';
 import { ACTIONS, offerActions, renderReactions } from './row_actions.js';
@@ -90,6 +91,7 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     previous.seq !== inThread;
   const mentionable = !isMine(m) && (isRoom(c) || c.group);
   const thread = linkToThread(conversation, root || seq);
+  const isFromParley = !author && c.partner === state.me.uid;
   return {
     conversation,
     seq,
@@ -111,6 +113,7 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     files: filesOf(m),
     // a warning, or its end. Elsewhere it is an imported message without an author
     fromServers: !author && c.name === '#parley',
+    isFromParley,
     follows: author > 0 && !program && continues && !isNew && !refers && !pinnedBy,
     edited: m.edited > 0,
     mentionable: mentionable ? state.me.name : '', // the row is marked if its body mentions this name
@@ -177,6 +180,7 @@ function actionsFor(c, m, inThread, isPinned) {
   if (m.body) actions.push('forward', 'copyLink');
   if (textOf(m)) actions.push('copyText');
   if (m.body && hasChoices()) actions.push(isSaved(m) ? 'unsave' : 'save');
+  if (m.body && hasLevel10()) actions.push('remind');
   if (isWritable(c) && isEditable(m)) actions.push('edit');
   const isOwn = isMine(m) && m.body && !m.notice;
   if (c.member && isOwn && (isRecent(m) || state.takesBackAlways)) actions.push('unsend');
@@ -249,12 +253,25 @@ function renderSaid(keep, row, id, act) {
     keep(['author', row.name, row.author, row.follows, row.zoneChanges], () => renderAuthor(row)),
     row.refers && body && keep(['quote', row.quote], () => renderQuote(row)),
     body ? renderContent(keep, row, row.linked, id, act) : el('p.notice', row.absent),
+    body && row.isFromParley && keep('reminder', () => renderReminder(row)),
     isWarning(row) && state.me.admin && el('a', { href: `#/admin/${section}` }, `Look at the ${section}`),
     body &&
       (edited || alsoIn) &&
       el('small', edited && 'edited', edited && alsoIn && ' · ', alsoIn && ['Also sent to ', el('bdi', alsoIn)]),
     row.actions.includes('unsave') && el('small.saved', icon(ACTIONS.save.lines), 'Saved'),
   ];
+}
+
+/** renderReminder is a place that parts/later fills, and keeps up to date. @param {Row} row */
+function renderReminder({ conversation, seq, body }) {
+  const node = el('div.at-reminder');
+  node.dataset.at = body.startsWith('Scheduled ') ? 'notice' : `${conversation}/${seq}`;
+  // if this fails, the part fills it when it starts
+  scheduling().then(
+    (loaded) => loaded.drawAtMessage(node),
+    () => {},
+  );
+  return node;
 }
 
 /** @param {Row} row */

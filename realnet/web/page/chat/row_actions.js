@@ -19,10 +19,11 @@ import { hasErasure } from '../lib/state.js';
 import { isTouchScreen } from '../lib/touch.js';
 import { aboutMessage, runNow } from '../net/sender.js';
 import { emojiKey, isCustom, pin, react, recentEmoji } from './activity.js';
+import { ALARM } from './activity_lists.js';
 import { renderBrief, textOf } from './attachments.js';
 import { setSaved } from './choices.js';
 import { copyLink, copyText } from './copy_link.js';
-import { erasing, finding, picking } from './on_demand.js';
+import { erasing, finding, picking, scheduling } from './on_demand.js';
 import { labelOf } from './people.js';
 import { goTo } from './places.js';
 import { dayAndTime } from './text.js';
@@ -45,6 +46,7 @@ export const ACTIONS = {
   copyLink: { label: 'Copy link', lines: 'M8 12l4-4M9 6l2-2a3.5 3.5 0 0 1 5 5l-2 2M11 14l-2 2a3.5 3.5 0 0 1-5-5l2-2' },
   save: { label: 'Save for later', lines: 'M5 3h10v14l-5-4-5 4z' },
   unsave: { label: 'Remove from Saved', lines: 'M5 3h10v14l-5-4-5 4zM8 8h4' },
+  remind: { label: 'Remind me', lines: ALARM },
   edit: { label: 'Edit', lines: 'M3 17l1-4 9-9 3 3-9 9zM11 6l3 3' },
   unsend: { label: 'Delete', lines: BIN },
   report: { label: 'Report', lines: 'M5 17V3h10l-2 4 2 4H5' },
@@ -72,6 +74,7 @@ function perform(row, action, act) {
   if (action === 'copyLink') return copyLink(row.link);
   if (action === 'copyText') return copyText(textOf(row));
   if (action === 'forward') return finding().then((loaded) => loaded.offerForward(row));
+  if (action === 'remind') return scheduling().then((loaded) => loaded.remindOf(row));
   if (action === 'save' || action === 'unsave') return void setSaved(row, action === 'save').catch(showError);
   if (action === 'report' || action === 'remove') return erasing().then((loaded) => loaded[action](row));
   return action === 'pin' || action === 'unpin' ? void pin(row, action === 'unpin').catch(showError) : act(action);

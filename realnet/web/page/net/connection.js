@@ -53,6 +53,7 @@ export { request } from './servers.js';
  * @property {'people'} listPeople
  * @property {'reports'} listReports
  * @property {'listing'} listRooms
+ * @property {'scheduled'} listScheduled
  * @property {'settings'} listSettings
  * @property {'preview'} previewErasure
  * @property {'found'} search

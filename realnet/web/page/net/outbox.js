@@ -40,6 +40,7 @@
  *   dialog?: boolean,
  *   about?: About | null,
  *   code?: string,
+ *   result?: {label: string},
  *   untold?: string,
  *   comment?: string,
  *   formerIDs?: string[],
@@ -52,7 +53,7 @@
  */
 /**
  * @typedef {Line & Anchor & {seq?: number}} Receipt seq: the number of its message in conversation.
- *   Earlier versions have not noted it
+ *   Earlier versions have not noted it, and what is scheduled has none
  */
 /** @typedef {{id: string, device: string, connection: string, rollbacks: number, call: Sent.Call}} Attempt */
 /** @typedef {{id: string, code: string, reply?: Received.Reply}} Settled */
@@ -423,7 +424,7 @@ const Outbox = (() => {
   function settle(box, code, reply) {
     const line = /** @type {Line} */ (box.lines.shift());
     if (line.text && !code && reply) {
-      const { conversation = line.conversation, seq } = reply.result ?? {};
+      const { conversation = line.conversation, seq } = (!line.command?.schedule && reply.result) || {};
       box.receipts = box.receipts
         .concat({ ...line, conversation, seq, epoch: box.epoch, index: reply.index, check: reply.check })
         .slice(-MAX_RECEIPTS);
@@ -431,7 +432,8 @@ const Outbox = (() => {
     const givenUp = line.givenUp === code ? '' : line.givenUp;
     if (line.files && code.includes('FILE'))
       box.held.push({ ...line, dseq: 0, tries: 0, givenUp, round: (line.round ?? 0) + 1 });
-    else if (line.text && code && line.givenUp !== 'E_CANCELLED') box.failed.push({ ...line, code });
+    else if (line.text && code && line.givenUp !== 'E_CANCELLED')
+      box.failed.push({ ...line, code, result: { label: reply?.result?.label ?? '' } });
     return { id: line.id, code, reply };
   }
 
@@ -466,6 +468,11 @@ const Outbox = (() => {
     return line.code ? line.code !== 'E_UNKNOWN' : line.tries === 0 && !line.givenUp;
   }
 
+  /** messagesOf gives the parts of a line's commands that have a new message, for now or for later. @param {Line} line */
+  function messagesOf({ command, about }) {
+    return [command, about?.instead].flatMap((c) => c?.send ?? c?.schedule ?? []);
+  }
+
   /**
    * correct gives a text other words, and says whether it could. The line keeps its place and its files.
    * @param {Box} box @param {string} id @param {string} words
@@ -475,8 +482,7 @@ const Outbox = (() => {
     if (!line?.text || !isCorrectable(line)) return false;
     const { length } = line.words ?? line.text;
     const reworded = (text = '') => [words, text.slice(length).replace(/^\n/, '')].filter(Boolean).join('\n');
-    for (const part of [line.command?.send, line.command?.edit, line.about?.instead?.send])
-      if (part) part.body = reworded(part.body);
+    for (const part of [...messagesOf(line), line.command?.edit]) if (part) part.body = reworded(part.body);
     line.text = reworded(line.text);
     if (line.words !== undefined) line.words = words;
     delete line.comment;
@@ -522,7 +528,7 @@ const Outbox = (() => {
     for (const line of [...box.lines.filter((l) => l.dseq === 0), ...box.held, ...box.failed]) {
       if (line.id !== id) continue;
       line.to = name;
-      for (const command of [line.command, line.about?.instead]) if (command?.send) command.send.to = name;
+      for (const message of messagesOf(line)) message.to = name;
     }
     return [];
   }
@@ -541,6 +547,7 @@ const Outbox = (() => {
     answer,
     cancel,
     isCorrectable,
+    messagesOf,
     correct,
     discard,
     resend,

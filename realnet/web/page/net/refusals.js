@@ -5,7 +5,7 @@ import { knowsLevel7, state } from '../lib/state.js';
 
 export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - between them. No spaces.';
 
-/** @typedef {Partial<Pick<Received.Reply, 'why' | 'afterMs' | 'result'>>} Details */
+/** @typedef {Partial<Pick<Received.Reply, 'why' | 'afterMs'> & {result: {label: string} | null}>} Details */
 
 /**
  * needsUpgrade says that an error comes from a call which the servers do not know yet.
@@ -33,6 +33,8 @@ const LIMITS = {
   'max-members': 'This room is full: it may have # members.',
   'cluster-rooms': 'There are # active rooms here. Somebody must archive one first.',
   'cluster-memberships': 'The rooms here have # members in all. Somebody must leave one first.',
+  'max-scheduled': 'You have # scheduled messages and reminders. Delete some under Later.',
+  'cluster-scheduled': 'There are # scheduled messages and reminders here in all.',
   'max-reactions': 'A message may have # different emoji. Choose one of those that it has.',
 };
 
@@ -45,6 +47,11 @@ const FIXED = {
   'own-reports': 'You have # open reports. An administrator must close one first.',
   'reports': 'There are # open reports. An administrator must close one first.',
   'old-names': 'A room may keep # old names. Free one of them first.',
+  'scheduled-bytes': 'Your scheduled texts may have # bytes in all. Delete some under Later.',
+  'reminder': 'A reminder may have # bytes.',
+  'max-ahead': 'That is too far ahead. Choose a time within 366 days.',
+  'zone': 'The servers do not know this time zone.',
+  'past': 'That time has passed, by the servers’ clock.',
   'display-name': 'A name is one line of up to # visible characters.',
   'title': 'A title is one line of up to # visible characters.',
   'status': 'A status is one line of up to # visible characters.',
@@ -71,12 +78,15 @@ const TEXTS = {
     !knowsLevel7()
       ? 'This server runs an older version of Parley. This works once it is upgraded.'
       : `The server cannot read this request${reply.why ? `: ${reply.why}` : ''}.`,
+  E_BAD_SCHEDULE: 'That cannot be done with this message or reminder.',
   E_BAD_TEXT: limited('The text has characters that cannot be stored.'),
+  E_BAD_TIME: limited('That time cannot be used.'),
   E_BLOCKED: 'You have blocked this person. Unblock them under Details.',
   E_BUSY: 'The server is busy.',
   E_CANCELLED: 'It was cancelled.',
   E_DAILY_LIMIT: `You have written as much as one account may in a day, and can write again within 24 hours. ${setting('daily-bytes')}`,
   E_FENCED: 'Your account was signed in on another device.',
+  E_GONE: 'It waits no more: it was sent or deleted meanwhile.',
   E_INVITE_NEEDED: 'You need an invite to sign up. Ask an administrator for one.',
   E_IS_REPLY: 'That message is a reply in a thread. Answer in that thread.',
   E_NAME_TAKEN: 'That name is taken.',
@@ -118,6 +128,7 @@ const TEXTS = {
   E_TOO_MANY_REACTIONS: limited('This message has too many reactions.'),
   E_TOO_MANY_REPORTS: limited('Too many reports are open.'),
   E_TOO_MANY_ROOMS: limited('There are too many rooms. Leave or archive one.'),
+  E_TOO_MANY_SCHEDULED: limited('Too much is scheduled.'),
   E_TOO_MANY_OWN_INVITES: `You have as many open invites as one account may. ${setting('max-invites')}`,
   E_UNAVAILABLE: (reply) => reply.why || 'Too few servers answer.',
   E_UNKNOWN: 'It may have gone through. Look before you repeat it.',

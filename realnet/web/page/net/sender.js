@@ -228,6 +228,9 @@ export async function callOnce(fields) {
 /** @param {Line} line */
 export const isCorrectable = (line) => Outbox.isCorrectable(line);
 
+/** @param {Line} line */
+export const messagesOf = (line) => Outbox.messagesOf(line);
+
 /** correct says whether a text has not left yet, and so has the new words. @param {string} id @param {string} words */
 export async function correct(id, words) {
   let isDone = false;

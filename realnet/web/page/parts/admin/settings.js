@@ -76,6 +76,8 @@ const WORDS = {
     ],
     'take-back': ['Deleting', 'For how long authors can delete a message. Only an operator can change this.'],
     'max-reactions': ['Reactions', 'How many different emoji one message can have.'],
+    'max-scheduled': ['Scheduled per account', 'How many scheduled messages and reminders one account can have.'],
+    'cluster-scheduled': ['Scheduled in all', 'How many scheduled messages and reminders all accounts can have.'],
     'max-blocked': ['Blocked people', 'How many people one account can block.'],
   },
   'Rooms': {

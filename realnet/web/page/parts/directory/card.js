@@ -13,8 +13,9 @@ import {
   thisDialog,
   toast,
 } from '../../lib/dom.js';
-import { knowsLevel7, state } from '../../lib/state.js';
+import { hasLevel10, knowsLevel7, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
+import { scheduling } from '../../chat/on_demand.js';
 import {
   absenceOf,
   askAbout,
@@ -41,6 +42,7 @@ const PARTS = /** @type {const} */ ([
   { name: 'title', label: 'Title', most: 80, hint: 'What you do here.' },
   { name: 'status', label: 'Status', most: 140, hint: 'For example: 🌴 Away until Monday' },
 ]);
+const STATUS_PART = 4;
 
 let redraw = () => {};
 onPeople(() => redraw());
@@ -115,7 +117,10 @@ function renderCard(name, isMissing) {
 // editProfile sends only the parts that were changed: another device may have set the others meanwhile.
 export async function editProfile() {
   const isShown = thisDialog();
-  await askAbout([state.me.name], askNow);
+  const [end] = await Promise.all([
+    hasLevel10() && scheduling().then((loaded) => loaded.statusEndField()),
+    askAbout([state.me.name], askNow),
+  ]);
   if (!isShown()) return;
   const before = personOf(state.me.name);
   const fields = PARTS.map(({ name, label, most, hint }) =>
@@ -136,15 +141,16 @@ export async function editProfile() {
     [
       photoField(),
       fields,
+      end && end.element,
       el('p.hint', `Your account name stays ${state.me.name}. You sign in with it, and others mention you by it.`),
     ],
     'Save',
     async (values) => {
       const [displayName, title, status] = PARTS.map(({ name }) => oneLine(values[name]));
-      const parts = PARTS.reduce(
-        (bits, { name }, i) => bits | (Number(values[name] !== (before?.[name] ?? '')) << i),
-        0,
-      );
+      let parts = PARTS.reduce((bits, { name }, i) => bits | (Number(values[name] !== (before?.[name] ?? '')) << i), 0);
+      // To set the status as a part of the profile takes its end away.
+      if (end && (parts & STATUS_PART || end.isChanged()))
+        parts = (await end.save(status)) ? parts & ~STATUS_PART : parts | STATUS_PART;
       if (parts) await runLevel7({ setProfile: { parts, displayName, title, status } });
       toast('Your profile is saved.');
       askAbout([state.me.name]).catch(() => {}); // or the next refresh shows it

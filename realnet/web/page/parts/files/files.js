@@ -12,7 +12,7 @@ import { DOWNLOAD, downloadLink, evict, isFinal, loadInto, readBeginning } from 
 import { mayBeText, renderTextFile } from './text_file.js';
 import { pictureButton } from './viewer.js';
 
-export { saveFile } from './source.js';
+export { downloadLink, saveFile } from './source.js';
 
 const PREVIEW_PX = 800; // a server's previews are no larger
 const MAX_ANIMATION = 8 << 20; // bytes of a GIF that moves in the conversation. A larger one moves in the large view

@@ -29,7 +29,7 @@ import { followedThreads, newReplies, signs } from '../../chat/waiting.js';
 const CARDS = 15; // of threads without news, so many are added at a time
 const REPLIES = 30; // a card leaves further ones to the thread's pane
 const LOOK_MS = 700;
-const ACTIONS = ['react', 'markUnread', 'forward', 'copyLink', 'copyText', 'save', 'unsave']; // the others are in the pane
+const ACTIONS = ['react', 'markUnread', 'forward', 'copyLink', 'copyText', 'save', 'unsave', 'remind']; // the others are in the pane
 
 class Card {
   /** @type {Message | undefined} */

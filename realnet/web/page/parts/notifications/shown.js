@@ -26,7 +26,10 @@ let closeTimer = 0;
 
 // allShown goes by the tag where a browser has dropped the data of a push.
 async function allShown() {
-  const pushed = (await workerRegistration()?.getNotifications?.().catch(() => [])) ?? [];
+  const pushed =
+    (await workerRegistration()
+      ?.getNotifications?.()
+      .catch(() => [])) ?? [];
   /** @type {(n: Notification) => Subject} */
   const subjectOf = (n) => n.data ?? { conversation: Number(n.tag.match(/^c(\d+)$/)?.[1]) };
   return [...own, ...pushed.map((n) => /** @type {const} */ ([n, subjectOf(n)]))];

@@ -5,7 +5,7 @@
 /** @import { Uploaded } from './store.js' */
 import { el, isolated } from '../../lib/dom.js';
 import { accountKey, on, sleep } from '../../lib/state.js';
-import { textsIn, unsentTexts, update } from '../../net/sender.js';
+import { messagesOf, textsIn, unsentTexts, update } from '../../net/sender.js';
 import { withFiles } from '../../chat/attachments.js';
 import { forget, uploadOf } from './queue.js';
 import { keptIDs } from './store.js';
@@ -50,8 +50,7 @@ const release = (line, uploads) =>
       held.words ?? '',
       files.map((f) => f.name),
     );
-    for (const command of [held.command, held.about?.instead])
-      Object.assign(command?.send ?? {}, { body, files: files.map(idOf) });
+    for (const message of messagesOf(held)) Object.assign(message, { body, files: files.map(idOf) });
     b.lines.push(held);
   });
 

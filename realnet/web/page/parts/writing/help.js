@@ -1,6 +1,7 @@
 // The sheet of help: formatting and keys.
 
 import { dialog, el } from '../../lib/dom.js';
+import { hasLevel10 } from '../../lib/state.js';
 
 export const isApple = /Mac|iP/.test(navigator.platform);
 
@@ -23,6 +24,7 @@ const FORMATTING = [
 const KEYS = [
   ['Begin a new line', 'Shift+Enter'],
   ['Send from a code block', 'Ctrl+Enter'],
+  ['Send later', 'Ctrl+Shift+Enter'],
   ['Paste without formatting', 'Ctrl+Shift+V'],
   ['Edit your last message', '↑'],
   ['Select a message', 'Shift+Tab, ↑ ↓'],
@@ -54,6 +56,8 @@ export const showHelp = () =>
     el('h3', 'Keys'),
     el(
       'dl.help.keys',
-      KEYS.map(([what, keys]) => el('div', el('dt', what), el('dd', el('small', renderKeys(keys))))),
+      KEYS.filter(([what]) => what !== 'Send later' || hasLevel10()).map(([what, keys]) =>
+        el('div', el('dt', what), el('dd', el('small', renderKeys(keys)))),
+      ),
     ),
   );

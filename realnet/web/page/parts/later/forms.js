@@ -1,0 +1,271 @@
+// The dialogs that make and change what is scheduled.
+
+/** @import { Child } from '../../lib/dom.js' */
+/** @import { Conversation } from '../../chat/conversations.js' */
+/** @import { Item } from './items.js' */
+/** @import { When } from './time_field.js' */
+import { utf8 } from '../../lib/bytes.js';
+import { $, button, checkbox, closeDialog, dialog, el, form, offerCancel, thisDialog, toast } from '../../lib/dom.js';
+import { isRoom, state } from '../../lib/state.js';
+import { isTouchScreen } from '../../lib/touch.js';
+import { askNow } from '../../net/connection.js';
+import { outage } from '../../net/outage.js';
+import { aboutMessage, post, resend, run, runNow, update } from '../../net/sender.js';
+import { showLater } from '../../chat/activity_lists.js';
+import { renderBrief, textOf, withFiles } from '../../chat/attachments.js';
+import { isWritable, joined } from '../../chat/conversations.js';
+import { titleOf } from '../../chat/people.js';
+import { mayPost, withAccountNames } from '../../chat/questions.js';
+import { allItems, isMessage, isOwnReminder, isStatusEnd, manage, readItems, runOn, tellScheduled } from './items.js';
+import { TimeField, dueText, presetsOf } from './time_field.js';
+
+const MAX_REMINDER = 4000; // chat.MaxReminder
+const [TEXT_PART, TIME_PART] = [1, 2]; // chat.ScheduledParts
+
+const SEND_TIMES = ['In 1 hour', 'Tomorrow', 'Next Monday'];
+const REMINDER_TIMES = ['In 20 minutes', 'In 1 hour', 'In 3 hours', 'Tomorrow', 'Next Monday'];
+
+// ending gives what ends the next dialog. In a narrow window that takes the place of the list, and so returns to it.
+const ending = () => (document.querySelector('dialog[open] .later-panel') ? showLater : closeDialog);
+
+/**
+ * askTime is a menu of usual times, with a field for any other.
+ * @param {string} title @param {string[]} presets @param {string} label of the field's button
+ * @param {(when: When) => unknown} choose
+ * @param {{above?: Child, below?: Child, mayRepeat?: boolean}} more
+ */
+function askTime(title, presets, label, choose, { above, below, mayRepeat } = {}) {
+  const end = ending();
+  const time = new TimeField('Another time', { mayRepeat });
+  /** @param {When} when */
+  const take = async (when) => {
+    await choose(when);
+    if (time.element.closest('dialog[open]')) end();
+  };
+  dialog(
+    title,
+    above,
+    presetsOf(presets, take),
+    form(time.element, label, () => take(time.value())),
+    below,
+  );
+  if (isTouchScreen()) $('dialog-title').focus(); // a keyboard would cover the presets
+}
+
+/** @param {(due: number) => unknown} choose @param {Child} above */
+export const askSendTime = (choose, above) =>
+  askTime('Send later', SEND_TIMES, 'Schedule', ({ due }) => choose(due), { above });
+
+/**
+ * scheduleAgain is for a text of the outbox that the cluster has not scheduled. Its time may have passed.
+ * @param {Line} failed
+ */
+export function scheduleAgain({ id, command }) {
+  const isReminder = command?.schedule?.kind === 'SCHEDULED_KIND_REMINDER';
+  /** @param {(schedule: Sent.Schedule) => Command} revised */
+  async function again(revised) {
+    await update((box) => {
+      const line = box.failed.find((other) => other.id === id);
+      if (line?.command?.schedule) line.command = revised(line.command.schedule);
+      if (line?.about?.instead?.schedule) line.about.instead = revised(line.about.instead.schedule);
+    });
+    await resend(id);
+  }
+  const sendNow = () =>
+    again(({ to, toUid, body, replyTo, placement }) => ({ send: { to, toUid, body, replyTo, placement } })).then(
+      closeDialog,
+    );
+  askTime(
+    'Schedule again',
+    isReminder ? REMINDER_TIMES : SEND_TIMES,
+    'Schedule',
+    ({ due, repeat }) => again((schedule) => ({ schedule: { ...schedule, due, repeat: repeat ?? undefined } })),
+    { mayRepeat: isReminder, below: !isReminder && el('div.buttons', button('Send now', sendNow)) },
+  );
+}
+
+/** remindOf does not wait for a connection: the outbox keeps the command. @param {import('../../chat/row.js').Row} m */
+export function remindOf(m) {
+  /** @param {When} when */
+  async function choose({ due }) {
+    /** @type {Sent.Schedule} */
+    const schedule = { kind: 'SCHEDULED_KIND_REMINDER', due, about: { id: m.conversation }, aboutSeq: m.seq };
+    const done = run({ schedule }, null, aboutMessage(m)).then(() => tellScheduled(schedule));
+    if (!outage()) return done;
+    toast('The reminder is set when the connection is back.');
+  }
+  askTime('Remind me', REMINDER_TIMES, 'Remind me', choose, { above: el('p.quote', renderBrief(m)) });
+}
+
+/** @param {Item} item */
+export const putOff = (item) =>
+  askTime('Put off', REMINDER_TIMES, 'Put off', async ({ due }) => {
+    await manage(item, 'PUT_OFF', due);
+    toast(`It comes again on ${dueText(due)}.`);
+  });
+
+/**
+ * agree asks before an operation that cannot be undone.
+ * @param {Item} item @param {'CANCEL' | 'SEND_NOW'} op @param {string} label @param {string} consequence
+ */
+export function agree(item, op, label, consequence) {
+  const end = ending();
+  const node = form(
+    [item.body && el('p.quote', renderBrief(item)), el('p', consequence)],
+    label,
+    async () => {
+      await manage(item, op);
+      if (node.isConnected) end();
+    },
+    op === 'CANCEL' ? '.danger' : '.primary',
+  );
+  dialog(`${label}?`, node);
+  offerCancel();
+}
+
+/** @param {string} label @param {string} value @param {boolean} required */
+const textField = (label, value, required) =>
+  el('label.field', label, el('textarea.reminder-text', { name: 'text', rows: 3, dir: 'auto', value, required }));
+
+/** @param {string} body @param {boolean} isOwn it is that of a reminder for oneself */
+function checkSize(body, isOwn) {
+  const most = Math.min(state.hello.policy.maxBody, isOwn ? MAX_REMINDER : Infinity);
+  const { length } = utf8(body);
+  if (length > most)
+    throw new Error(`This text has ${length.toLocaleString()} bytes. It can have ${most.toLocaleString()}.`);
+}
+
+/**
+ * asOthersRead asks what a composer asks about a text, and then shows the form again. It gives null if the user cancels.
+ * @param {string} typed @param {Conversation | undefined} c @param {() => void} showAgain @param {string} [earlier]
+ */
+async function asOthersRead(typed, c, showAgain, earlier) {
+  const isShown = thisDialog();
+  const text = await withAccountNames(typed, earlier);
+  const isWanted = text !== null && (!c || (await mayPost(c, text)));
+  if (!$('app').isConnected) return null; // the browser was signed out meanwhile
+  if (!isShown()) showAgain();
+  return isWanted ? text : null;
+}
+
+export function newReminder() {
+  const end = ending();
+  const rooms = joined()
+    .filter((c) => (isRoom(c) || c.group) && isWritable(c) && !c.repliesOnly)
+    .sort((a, b) => a.name.localeCompare(b.name));
+  const whom = el(
+    'select',
+    el('option', 'Only me'),
+    rooms.map((c) => el('option', titleOf(c))),
+  );
+  const time = new TimeField('When', { mayRepeat: true });
+  const show = () => dialog('New reminder', node);
+  const node = form(
+    [textField('Remind of', '', true), el('label.field', 'For', whom), time.element],
+    'Set reminder',
+    submit,
+  );
+
+  /** @param {import('../../lib/dom.js').Values} values */
+  async function submit({ text }) {
+    const { due, repeat } = time.value();
+    const room = rooms[whom.selectedIndex - 1];
+    const body = room ? await asOthersRead(text.trim(), room, show) : text.trim();
+    if (body === null) return;
+    if (!body) throw new Error('Write what the reminder is to say.');
+    checkSize(body, !room);
+    const shown = room ?? joined().find((c) => c.partner === state.me.uid); // where it stands until it is accepted
+    await post({
+      command: {
+        schedule: {
+          kind: 'SCHEDULED_KIND_REMINDER',
+          due,
+          repeat: repeat ?? undefined,
+          to: room?.name,
+          toUid: room?.id,
+          body,
+        },
+      },
+      text: body,
+      untold: room && '',
+      to: shown?.name ?? state.me.name,
+      conversation: shown?.id ?? 0,
+      root: 0,
+    });
+    if (outage()) toast('The reminder is set when the connection is back.');
+    end();
+  }
+
+  show();
+  node.querySelector('textarea')?.focus();
+}
+
+/** change sends only the parts that were changed, because another device may have changed the other. @param {Item} item @param {Conversation} [c] */
+export function change(item, c) {
+  const end = ending();
+  const mayRepeat = !isMessage(item) && !isStatusEnd(item);
+  const time = new TimeField('When', {
+    mayRepeat,
+    initial: item,
+    ifEmpty: item.due ? undefined : 'Without a time, it is not sent.',
+  });
+  const fields = [
+    !isStatusEnd(item) && textField('Text', textOf(item), false),
+    item.files.map((f, i) => checkbox(`Send ${f.name}`, `file${i}`, { checked: true })),
+    time.element,
+  ];
+  const show = () => dialog('Change', node);
+  const node = form(fields, 'Save', submit);
+
+  /** @param {import('../../lib/dom.js').Values} values */
+  async function submit({ text = textOf(item), ...checked }) {
+    const { due, repeat } = time.value();
+    const files = item.files.filter((_, i) => checked[`file${i}`]);
+    const isReworded = text.trim() !== textOf(item).replaceAll('\r', '').trim();
+    const words = !isReworded
+      ? textOf(item)
+      : item.to
+        ? await asOthersRead(text.trimEnd(), c, show, item.body)
+        : text.trimEnd();
+    if (words === null) return;
+    const body = withFiles(
+      words,
+      files.map((f) => f.name),
+    );
+    const hasText = isReworded || files.length < item.files.length;
+    const hasTime = due > 0 && (time.isChanged() || !item.due);
+    if (hasText) checkSize(body, isOwnReminder(item));
+    if (hasText || hasTime)
+      await runOn(item, {
+        changeScheduled: {
+          id: item.id,
+          parts: (hasText ? TEXT_PART : 0) | (hasTime ? TIME_PART : 0),
+          ...(hasText && { body, files: files.map((f) => parseInt(f.key)) }),
+          ...(hasTime && { due, repeat: repeat ?? undefined }),
+        },
+      });
+    if (node.isConnected) end();
+  }
+
+  show();
+  node.querySelector('textarea')?.focus();
+}
+
+/** statusEndField is for the form of one's profile. */
+export async function statusEndField() {
+  await readItems(askNow);
+  const time = new TimeField('Clear the status', {
+    initial: allItems().find(isStatusEnd),
+    ifEmpty: 'Never. Or say when: in 1 hour, tomorrow 9:00, mon 8am',
+  });
+  return {
+    element: time.element,
+    isChanged: time.isChanged,
+    /** save says whether it has set the status, which it does only with an end. @param {string} status */
+    async save(status) {
+      const due = status && time.value().due;
+      if (due) await runNow({ schedule: { kind: 'SCHEDULED_KIND_STATUS_END', due, body: status } });
+      return Boolean(due);
+    },
+  };
+}

@@ -1,0 +1,31 @@
+// Sending later, reminders, and the end of a status. This file starts once the page runs.
+//
+//   times.js, time_field.js   reading and showing times
+//   items.js                  what the cluster has scheduled for the account
+//   forms.js                  the dialogs
+//   list.js                   the list Later, and the buttons at a reminder
+//   send_later.js             what composers get
+
+import { on, state } from '../../lib/state.js';
+import { panes } from '../../chat/routes.js';
+import { refreshItems } from './items.js';
+import { SendLater } from './send_later.js';
+
+export { remindOf, scheduleAgain, statusEndField } from './forms.js';
+export { drawAtMessage, showList } from './list.js';
+
+function joinComposers() {
+  for (const [composer, isShown] of /** @type {const} */ ([
+    [panes.composer, state.open],
+    [panes.thread?.composer, state.thread],
+    [panes.threads?.composer, panes.threads?.composer.element.isConnected],
+  ])) {
+    if (!composer || composer.later) continue;
+    composer.later = new SendLater(composer);
+    if (isShown) composer.load();
+  }
+}
+
+on('opened', joinComposers);
+joinComposers();
+refreshItems();

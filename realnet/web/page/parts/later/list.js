@@ -1,0 +1,231 @@
+// The list Later, its count in the sidebar, and the buttons at a reminder that has come.
+
+/** @import { Child } from '../../lib/dom.js' */
+/** @import { Conversation } from '../../chat/conversations.js' */
+/** @import { Item } from './items.js' */
+import { $, button, el, fill, leadBackHere, reconcile, theDialog } from '../../lib/dom.js';
+import { isGroup, isRoom, on, state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { explain } from '../../net/refusals.js';
+import { showLater } from '../../chat/activity_lists.js';
+import { renderBrief, renderClip, textOf } from '../../chat/attachments.js';
+import { joined, linkTo } from '../../chat/conversations.js';
+import { copyText } from '../../chat/copy_link.js';
+import { LinkedMessages } from '../../chat/linked.js';
+import { fileViews } from '../../chat/on_demand.js';
+import { wholeLink } from '../../chat/own_links.js';
+import { isOnScreen } from '../../chat/panel.js';
+import { headingOf, othersIn, titleOf } from '../../chat/people.js';
+import { linkToMessage, linkToThread } from '../../chat/places.js';
+import { renderOrigin } from '../../chat/row.js';
+import { renderText, timeOf } from '../../chat/text.js';
+import { agree, change, newReminder, putOff } from './forms.js';
+import {
+  allItems,
+  hasItems,
+  hasReminded,
+  isMessage,
+  isOwnReminder,
+  isStatusEnd,
+  isStuck,
+  manage,
+  onItems,
+  readItems,
+} from './items.js';
+import { dueText, repeatText } from './time_field.js';
+
+const ROWS = 50; // so many are added at a time
+
+/** @type {Record<string, string | undefined>} where the usual words for a code would not fit a later time */
+const CAUSES = {
+  E_SUSPENDED: 'Your account was suspended then, or signed out by your company.',
+  E_NO_SUCH_USER: 'An account that it was for is deleted.',
+  E_NOT_MEMBER: 'You were no member of the room.',
+  E_NO_SUCH_FILE: 'One of its files is gone.',
+  E_FILE_LOST: 'One of its files is lost.',
+};
+
+// The page fetches a reminder's message as it fetches a linked one, so it shows only what the user may read now.
+const linked = new LinkedMessages(draw);
+const rows = el('ul.later');
+const below = el('div');
+let limit = ROWS;
+
+/** isFor says whether an item goes to c. A group has no id before its first message. @param {Item} item @param {Conversation} c */
+export function isFor({ to, toUid }, c) {
+  const target = { name: to };
+  if (!to || isRoom(target) !== isRoom(c) || isGroup(target) !== isGroup(c)) return false;
+  if (!isRoom(c) && !isGroup(c)) return toUid === c.partner;
+  return toUid ? toUid === c.id : !c.archived && othersIn(target).sort().join() === othersIn(c).sort().join();
+}
+
+/** @param {Item} item */
+const conversationOf = (item) => joined().find((c) => isFor(item, c));
+
+/** aboutOf gives the message that a reminder is about, once it has arrived. @param {Item} item */
+const aboutOf = ({ about, aboutSeq }) =>
+  about?.name ? linked.of(wholeLink(linkTo(about.id, aboutSeq))).at(0) : undefined;
+
+/** @param {Item} item */
+function renderAbout(item) {
+  const about = aboutOf(item);
+  if (!item.aboutSeq || (item.about?.name && !about)) return null;
+  if (!about?.m) return el('div.linked', el('p.notice', 'You cannot read this message. It is private, or was erased.'));
+  const { m, place } = about;
+  return el(
+    'div.linked',
+    el('a', { href: linkToMessage(m) }, renderOrigin({ in: place, author: m.name }, m)),
+    el('p', renderBrief(m, '…')),
+  );
+}
+
+/** @param {Item} item */
+function renderTarget(item) {
+  if (!item.to) return isStatusEnd(item) ? 'Your status ends' : 'Reminder for you';
+  const c = conversationOf(item);
+  const root = item.placement === 'PLACEMENT_THREAD' || item.placement === 'PLACEMENT_BOTH' ? item.replyTo : 0;
+  const name = headingOf(c ?? { name: item.to });
+  const place = root ? ['a thread', isRoom({ name: item.to }) ? ' in ' : ' with ', name] : name;
+  return [
+    isMessage(item) ? 'To ' : 'Reminder for ',
+    c ? el('a', { href: root ? linkToThread(c.id, root) : linkTo(c.id) }, place) : place,
+  ];
+}
+
+/** troubleOf says what has not gone as planned. @param {Item} item */
+function troubleOf({ state: outcome, cause, label, lastDue, repeat }) {
+  if (outcome === 'SCHEDULED_STATE_SENT_LATE') return `It was due on ${dueText(lastDue)}, and was sent late.`;
+  const lead = `Not sent on ${dueText(lastDue)}.`;
+  if (outcome === 'SCHEDULED_STATE_HELD')
+    return `${lead} The cluster was restored from a backup, so it may have been sent before. You decide.`;
+  if (outcome !== 'SCHEDULED_STATE_FAILED') return '';
+  return `${lead} ${CAUSES[cause] ?? explain(cause, { result: { label } })}${repeat ? ' It repeats again once you change it.' : ''}`;
+}
+
+/** @param {Item} item @param {string} label @param {() => unknown} action */
+const control = (item, label, action) =>
+  Object.assign(button(label, action, '.quiet'), { id: `later${item.id}-${label.split(' ')[0]}` });
+
+/** @param {Item} item */
+function renderActions(item) {
+  if (item.state === 'SCHEDULED_STATE_SENT_LATE') return null;
+  const isOver = hasReminded(item) && !item.due;
+  const maySend = !isStatusEnd(item) && (item.to || isStuck(item));
+  const audience = item.to ? titleOf({ name: item.to }) : 'you';
+  const loss = isStatusEnd(item)
+    ? 'Your status stays, and does not end.'
+    : `It is not sent${item.repeat ? ' again' : ''}, and its text ${item.files.length > 0 ? 'and files are' : 'is'} deleted.`;
+  return el(
+    'footer',
+    hasReminded(item) && [
+      control(item, 'Done', () => manage(item, 'DONE')),
+      control(item, 'Put off', () => putOff(item)),
+    ],
+    !isOver && control(item, 'Change', () => change(item, conversationOf(item))),
+    maySend && control(item, 'Send now', () => agree(item, 'SEND_NOW', 'Send now', `It goes to ${audience} at once.`)),
+    isStuck(item) && item.due > 0 && control(item, 'Skip this time', () => manage(item, 'DONE')),
+    isStuck(item) && textOf(item) && control(item, 'Copy text', () => copyText(textOf(item))),
+    !isOver && control(item, 'Delete', () => agree(item, 'CANCEL', 'Delete', loss)),
+  );
+}
+
+/** @param {Item} item */
+function renderItem(item) {
+  const trouble = troubleOf(item);
+  const text = textOf(item) && Object.assign(renderText(textOf(item)), { className: 'written' });
+  const files = item.files.map((f) => el('p.name', renderClip(f.name)));
+  if (files.length > 0)
+    fileViews().then(
+      ({ downloadLink }) => item.files.forEach((f, i) => f.lost || fill(files[i], downloadLink(f, renderClip(f.name)))),
+      () => {}, // the names stand
+    );
+  return el(
+    isStuck(item) ? 'li.stuck' : hasReminded(item) ? 'li.reminded' : 'li',
+    el('p.target', el('b', renderTarget(item)), ' ', item.due && timeOf(item.due, dueText)),
+    hasReminded(item) && el('small', item.lastDue ? `It came on ${dueText(item.lastDue)}.` : 'It has come.'),
+    item.repeat && el('small', repeatText(item.repeat)),
+    trouble && el('p.trouble', trouble),
+    text,
+    files,
+    renderAbout(item),
+    renderActions(item),
+  );
+}
+
+/** keyOf has all that the drawing of an item depends on. @param {Item} item */
+const keyOf = (item) => JSON.stringify([item, aboutOf(item), conversationOf(item)?.name, state.zoneChanges]);
+
+/** rank puts first what waits for the user. @param {Item} item */
+const rank = (item) => (isStuck(item) ? 0 : hasReminded(item) ? 1 : 2);
+
+function drawList() {
+  const all = [...allItems()].sort((a, b) => rank(a) - rank(b));
+  const hadFocus = rows.contains(document.activeElement);
+  reconcile(rows, all.slice(0, limit), keyOf, renderItem);
+  if (hadFocus && !rows.contains(document.activeElement)) $(theDialog().open ? 'dialog-title' : 'panel-title').focus();
+  reconcile(below, all.length > limit ? ['more'] : all.length > 0 ? [] : ['none'], String, (what) =>
+    what === 'none'
+      ? el('p.hint', 'Nothing waits. To send a message later, choose the arrow beside Send. Only you see this list.')
+      : button('Show more', () => {
+          limit += ROWS;
+          drawList();
+        }),
+  );
+}
+
+/** showList gives the content of the panel. Without a connection it has what the tab has heard last. @returns {Promise<Child>} */
+export async function showList() {
+  if (!hasItems()) await readItems(askNow);
+  limit = ROWS;
+  drawList();
+  if (theDialog().querySelector('.later-panel')) leadBackHere('Later', showLater);
+  return [el('div.buttons', button('New reminder', newReminder)), rows, below];
+}
+
+/**
+ * drawAtMessage fills the place that chat/row.js leaves below a reminder, or below a notice about what was scheduled.
+ * @param {HTMLElement} node
+ */
+export function drawAtMessage(node) {
+  const item = allItems().find(
+    (other) => isOwnReminder(other) && `${other.sentIn}/${other.sentSeq}` === node.dataset.at,
+  );
+  const key = item ? keyOf(item) : node.dataset.at === 'notice' && 'notice';
+  const message = node.contains(document.activeElement) && node.closest('article');
+  reconcile(node, key ? [key] : [], String, () => {
+    if (!item) return button('Open Later', showLater);
+    return el(
+      'div',
+      renderAbout(item),
+      hasReminded(item) &&
+        el(
+          'div.buttons',
+          button('Done', () => manage(item, 'DONE')),
+          button('Put off', () => putOff(item)),
+        ),
+      item.due && el('small', `It comes again on ${dueText(item.due)}.`),
+    );
+  });
+  if (message && !node.contains(document.activeElement)) message.focus();
+}
+
+function drawCount() {
+  const [stuck, reminded] = [isStuck, hasReminded].map((is) => allItems().filter(is).length);
+  const badge = stuck ? ['unsent', `${stuck}`, ' not sent'] : reminded ? ['plain', `${reminded}`, ' to do'] : null;
+  reconcile(/** @type {Element} */ ($('later').lastElementChild), badge ? [badge] : [], String, ([style, n, spoken]) =>
+    el('span', { className: `badge ${style}` }, n, el('span.unseen', spoken)),
+  );
+}
+
+function draw() {
+  const atMessages = /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll('.at-reminder'));
+  atMessages.forEach(drawAtMessage);
+  drawCount();
+  if (isOnScreen(rows)) return drawList();
+  fill(rows); // Back may show the list again, so it must not keep a text that is gone
+  if (atMessages.length === 0) linked.clear();
+}
+
+onItems(draw);
+on('zoneChanged', draw);
+on('returnedToPanel', draw);
