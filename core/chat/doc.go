@@ -54,7 +54,11 @@
 // notifications and erasure up to date.
 //
 //	send.go edit.go thread.go feed.go block.go unread.go own_count.go mention.go mention_list.go mention_shared.go
-//	mention_disarm.go
+//	mention_disarm.go mention_told.go
+//
+// User groups: names for several accounts, and whom their mentions reach. They may use accounts and rooms.
+//
+//	user_group.go user_group_rows.go user_group_mention.go
 //
 // Rooms: rooms, groups and their members. They may use accounts, messages and feeds, and tell notifications of messages and of
 // members who go.
@@ -72,9 +76,9 @@
 //
 //	read.go view.go search.go export.go
 //
-// Files: uploads, attachments and buckets. They may use accounts and messages.
+// Files: uploads, attachments, custom emoji and buckets. They may use accounts and messages.
 //
-//	file.go file_rows.go file_upload.go file_message.go bucket.go
+//	file.go file_rows.go file_upload.go file_message.go custom_emoji.go bucket.go
 //
 // Notifications: subscriptions, and the messages that wait for them. They may read accounts, rooms, messages and activities.
 //
@@ -96,8 +100,12 @@
 //	import.go import_account.go import_message.go import_finish.go import_site.go
 //	import_update.go import_read.go import_note.go import_adjust.go import_restore.go
 //
+// Later: scheduled messages, reminders and the ends of statuses. They may use accounts, rooms, messages, files and programs.
+//
+//	scheduled.go scheduled_fire.go scheduled_rows.go repeat.go
+//
 // Domain and restore: the cluster's name and certificates. Only the confirmation of a restore may use other parts: buckets,
-// notifications and the provider.
+// notifications, the provider and what is scheduled.
 //
 //	domain.go certificate.go restore.go
 package chat

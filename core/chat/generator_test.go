@@ -93,6 +93,10 @@ func (g *generator) step() {
 		g.give(from, g.nextOfImport())
 	case n < 76:
 		g.erase(from)
+	case n < 82:
+		g.later(from)
+	case n < 84:
+		g.give(from, ChangeUserGroup{Op: pick(g, CreateUserGroup, SetUserGroupMembers), Name: "oncall", People: g.text("ChangeUserGroup.People")})
 	default:
 		if cmd := pick(g, commands...); cmd.info().From != FromLeader {
 			g.give(from, g.filled(cmd))
@@ -182,6 +186,31 @@ func (g *generator) erase(from DeviceID) {
 	}
 }
 
+// later schedules something, or has its writer or the leader go on with an item.
+func (g *generator) later(from DeviceID) {
+	due := g.at.Date + 5000
+	items := g.s.Schedules().agenda(g.who.uid).items
+	if len(items) == 0 || g.draw(3) == 0 {
+		body := g.text("Body")
+		repeat := pick(g, Repeat{}, Repeat{"UTC", 0, EveryDay, 0})
+		g.give(from, pick(g,
+			Schedule{Kind: ScheduledMessage, Due: due, To: g.in.Name, Body: body},
+			Schedule{Kind: ScheduledMessage, Due: due, To: g.in.Name, Body: body, ReplyTo: g.seq, Placement: InThread},
+			Schedule{Kind: Reminder, Due: due, To: pick(g, "", g.in.Name), Body: body, Repeat: repeat},
+			Schedule{Kind: StatusEnd, Due: due, Body: "away"}))
+		return
+	}
+	switch it := pick(g, items...); g.draw(4) {
+	case 0:
+		g.give(from, pick[Command](g, ManageScheduled{it.ID, ScheduledOp(1 + g.draw(4)), due},
+			ChangeScheduled{ID: it.ID, Parts: ScheduledParts(1 + g.draw(3)), Body: g.text("Body"), Due: due}))
+	case 1:
+		g.give(from, TellWriter{g.who.uid})
+	default:
+		g.give(from, g.fireOf(g.who.uid, it.ID))
+	}
+}
+
 // nextOfImport goes on with the last import, or begins one.
 func (g *generator) nextOfImport() Command {
 	all := g.s.imports.conversations
@@ -264,6 +293,8 @@ func (g *generator) value(name string, field reflect.Value) any {
 		return pick(g, Where{Name: g.in.Name}, Where{ID: g.in.ID})
 	case ConversationID:
 		return g.in.ID
+	case UserGroupID:
+		return nil
 	case UID:
 		return g.anyUID() * UID(bit(name != "Send.ToUID"))
 	case InviteHash:
@@ -294,7 +325,11 @@ func (g *generator) value(name string, field reflect.Value) any {
 func (g *generator) text(field string) string {
 	switch name := pick(g, teamNames...); {
 	case strings.HasSuffix(field, "Body"):
-		return fmt.Sprintf("%s <%d>", pick(g, "hi", "@"+name, "@"+name, "@channel"), g.at.Index+1)
+		return fmt.Sprintf("%s <%d>", pick(g, "hi", "@"+name, "@oncall", "@channel"), g.at.Index+1)
+	case field == "ChangeUserGroup.Name", field == "ChangeUserGroup.NewName":
+		return pick(g, "oncall", "oncall", "dev")
+	case field == "ChangeUserGroup.People":
+		return name + "," + g.who.name
 	case field == "Post.Command" && g.s.level >= Upkeep && g.draw(2) == 0:
 		return string(EncodeCommand(g.filled(pick[Command](g, Send{}, Send{}, ChangeRoom{}, Edit{}))))
 	case field == "Post.Command", field == "Post.Evidence":

@@ -39,6 +39,13 @@ type Sizes struct {
 	Reports      int `json:"reports,omitempty"`
 	Warnings     int `json:"warnings,omitempty"`
 	WaitingFiles int `json:"waiting_files,omitempty"` // of one account
+
+	LateAfterMs int `json:"late_after_ms,omitempty"` // the writer of a scheduled message is told if it is sent so much too late
+	FiredAtOnce int `json:"fired_at_once,omitempty"` // scheduled items that the leader has taken up, and not applied yet
+
+	UserGroups       int `json:"user_groups,omitempty"`
+	UserGroupMembers int `json:"user_group_members,omitempty"`
+	CustomEmoji      int `json:"custom_emoji,omitempty"`
 }
 
 // sizeField ties a field of Sizes to its default.
@@ -79,6 +86,11 @@ func (z *Sizes) fields() []sizeField {
 		{"reports", &z.Reports, maxReports},
 		{"warnings", &z.Warnings, maxWarnings},
 		{"waiting_files", &z.WaitingFiles, maxWaitingFiles},
+		{"late_after_ms", &z.LateAfterMs, lateAfterMs},
+		{"fired_at_once", &z.FiredAtOnce, firedAtOnce},
+		{"user_groups", &z.UserGroups, MaxUserGroups},
+		{"user_group_members", &z.UserGroupMembers, MaxUserGroupMembers},
+		{"custom_emoji", &z.CustomEmoji, MaxCustomEmoji},
 	}
 }
 

@@ -37,6 +37,8 @@ var tables = []*table{
 	botState, restoredRoomState, restoredMemberState,
 	botOptionState, deliveryState,
 	standingState,
+	scheduledState, confirmationState,
+	userGroupState, mentionedState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -78,6 +78,7 @@ const WORDS = {
     'max-reactions': ['Reactions', 'How many different emoji one message can have.'],
     'max-scheduled': ['Scheduled per account', 'How many scheduled messages and reminders one account can have.'],
     'cluster-scheduled': ['Scheduled in all', 'How many scheduled messages and reminders all accounts can have.'],
+    'add-emoji': ['Custom emoji', 'Who can add the team’s own emoji. Guests never can.'],
     'max-blocked': ['Blocked people', 'How many people one account can block.'],
   },
   'Rooms': {
@@ -144,6 +145,8 @@ const CHOICES = {
   'second-factor=required': 'Required',
   'push=on': 'On',
   'push=off': 'Off',
+  'add-emoji=members': 'Members',
+  'add-emoji=admins': 'Administrators',
 };
 
 /** @param {string} digits */
