@@ -21,6 +21,8 @@ import { markOf } from './unread.js';
  */
 /** @typedef {'' | 'all' | 'mentions' | 'mute'} Alerts which messages of a conversation notify; empty: the default */
 
+export const REMINDER_AUTHOR = 'Parley (bot)'; // no account can have this name
+
 /** @type {Map<number, Conversation>} by id */
 const summaries = new Map();
 
@@ -99,7 +101,7 @@ export const joined = () => [...summaries.values()].filter((c) => c.member);
 function messageOf(m, from, nameInRoom) {
   // The servers write reminders into the conversation with oneself.
   const isReminder = !m.author && from.memberA === from.memberB;
-  const direct = isReminder ? 'Parley (bot)' : m.author === from.memberA ? from.nameA : from.nameB;
+  const direct = isReminder ? REMINDER_AUTHOR : m.author === from.memberA ? from.nameA : from.nameB;
   return {
     ...m,
     name: from.room ? nameInRoom : direct,

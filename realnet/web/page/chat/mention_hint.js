@@ -171,7 +171,7 @@ export class MentionHint {
   }
 }
 
-/** @param {Receipt} r */
+/** What is scheduled for a conversation that has not begun has nothing to check. @param {Receipt} r */
 const isUntold = (r) =>
   r.untold !== undefined && (r.conversation || !r.command?.schedule) && /[@＠]/.test(r.text ?? '');
 

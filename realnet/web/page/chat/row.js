@@ -14,7 +14,7 @@ import { activityOf, asPicture } from './activity.js';
 import './activity_lists.js';
 import { filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
 import { hasChoices, isSaved } from './choices.js';
-import { isWritable } from './conversations.js';
+import { REMINDER_AUTHOR, isWritable } from './conversations.js';
 import { scheduling } from './on_demand.js';
 import { authorOf, avatarOf, hasAccount, headingOf, labelOf, nameOf, showPerson } from './people.js';
 import { linkToMessage, linkToThread } from './places.js';
@@ -426,10 +426,11 @@ function renderQuote({ quote, refers }) {
  */
 export function renderOrigin({ in: where, author }, m) {
   const place = headingOf({ name: where });
+  const isReminder = !m.author && where === state.me.name;
   return el(
     'small.origin',
-    el('b', authorOf(author, m.program)),
-    isRoom({ name: where }) ? [' in ', place] : [' to ', where === author ? 'you' : place],
+    el('b', authorOf(isReminder ? REMINDER_AUTHOR : author, m.program)),
+    isRoom({ name: where }) ? [' in ', place] : [' to ', where === author || isReminder ? 'you' : place],
     rootOf(m) && ', in a thread',
     ' · ',
     timeOf(m.date, dayAndTime),

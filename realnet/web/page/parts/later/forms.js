@@ -10,13 +10,13 @@ import { isRoom, state } from '../../lib/state.js';
 import { isTouchScreen } from '../../lib/touch.js';
 import { askNow } from '../../net/connection.js';
 import { outage } from '../../net/outage.js';
-import { aboutMessage, post, resend, run, runNow, update } from '../../net/sender.js';
+import { aboutMessage, post, resend, runNow, update } from '../../net/sender.js';
 import { showLater } from '../../chat/activity_lists.js';
 import { renderBrief, textOf, withFiles } from '../../chat/attachments.js';
 import { isWritable, joined } from '../../chat/conversations.js';
 import { titleOf } from '../../chat/people.js';
 import { mayPost, withAccountNames } from '../../chat/questions.js';
-import { allItems, isMessage, isOwnReminder, isStatusEnd, manage, readItems, runOn, tellScheduled } from './items.js';
+import { allItems, isMessage, isOwnReminder, isStatusEnd, manage, readItems, runOn } from './items.js';
 import { TimeField, dueText, presetsOf } from './time_field.js';
 
 const MAX_REMINDER = 4000; // chat.MaxReminder
@@ -84,18 +84,42 @@ export function scheduleAgain({ id, command }) {
   );
 }
 
-/** remindOf does not wait for a connection: the outbox keeps the command. @param {import('../../chat/row.js').Row} m */
-export function remindOf(m) {
-  /** @param {When} when */
-  async function choose({ due }) {
-    /** @type {Sent.Schedule} */
-    const schedule = { kind: 'SCHEDULED_KIND_REMINDER', due, about: { id: m.conversation }, aboutSeq: m.seq };
-    const done = run({ schedule }, null, aboutMessage(m)).then(() => tellScheduled(schedule));
-    if (!outage()) return done;
-    toast('The reminder is set when the connection is back.');
-  }
-  askTime('Remind me', REMINDER_TIMES, 'Remind me', choose, { above: el('p.quote', renderBrief(m)) });
+/**
+ * postReminder puts a reminder into the outbox. Until the cluster has accepted it, it stands in its conversation.
+ * @param {When} when @param {Sent.Schedule} fields @param {Conversation} [room] without one, it is for the user
+ * @param {{index: number}} [m] the message that it is about
+ */
+async function postReminder({ due, repeat }, fields, room, m) {
+  /** @type {Sent.Schedule} */
+  const schedule = {
+    kind: 'SCHEDULED_KIND_REMINDER',
+    due,
+    repeat: repeat ?? undefined,
+    to: room?.name,
+    toUid: room?.id,
+  };
+  const c = room ?? joined().find(({ partner }) => partner === state.me.uid);
+  await post({
+    command: { schedule: { ...schedule, ...fields } },
+    text: fields.body || 'A reminder about a message',
+    untold: room && '',
+    to: c?.name ?? state.me.name,
+    conversation: c?.id ?? 0,
+    root: 0,
+    about: m && aboutMessage(m, { schedule: { ...schedule, body: 'a message that was lost' } }),
+  });
+  if (outage()) toast('The reminder is set when the connection is back.');
 }
+
+/** @param {import('../../chat/row.js').Row} m */
+export const remindOf = (m) =>
+  askTime(
+    'Remind me',
+    REMINDER_TIMES,
+    'Remind me',
+    (when) => postReminder(when, { about: { id: m.conversation }, aboutSeq: m.seq, body: '' }, undefined, m),
+    { above: el('p.quote', renderBrief(m)), mayRepeat: true },
+  );
 
 /** @param {Item} item */
 export const putOff = (item) =>
@@ -161,38 +185,20 @@ export function newReminder() {
   const time = new TimeField('When', { mayRepeat: true });
   const show = () => dialog('New reminder', node);
   const node = form(
-    [textField('Remind of', '', true), el('label.field', 'For', whom), time.element],
+    [textField('Remind of', '', true), el('label.field', 'For', whom), time.element, time.examples()],
     'Set reminder',
     submit,
   );
 
   /** @param {import('../../lib/dom.js').Values} values */
   async function submit({ text }) {
-    const { due, repeat } = time.value();
+    const when = time.value();
     const room = rooms[whom.selectedIndex - 1];
     const body = room ? await asOthersRead(text.trim(), room, show) : text.trim();
     if (body === null) return;
     if (!body) throw new Error('Write what the reminder is to say.');
     checkSize(body, !room);
-    const shown = room ?? joined().find((c) => c.partner === state.me.uid); // where it stands until it is accepted
-    await post({
-      command: {
-        schedule: {
-          kind: 'SCHEDULED_KIND_REMINDER',
-          due,
-          repeat: repeat ?? undefined,
-          to: room?.name,
-          toUid: room?.id,
-          body,
-        },
-      },
-      text: body,
-      untold: room && '',
-      to: shown?.name ?? state.me.name,
-      conversation: shown?.id ?? 0,
-      root: 0,
-    });
-    if (outage()) toast('The reminder is set when the connection is back.');
+    await postReminder(when, { body }, room);
     end();
   }
 
@@ -200,7 +206,10 @@ export function newReminder() {
   node.querySelector('textarea')?.focus();
 }
 
-/** change sends only the parts that were changed, because another device may have changed the other. @param {Item} item @param {Conversation} [c] */
+/**
+ * change sends only the part that was changed, because another device may have changed the other.
+ * @param {Item} item @param {Conversation} [c]
+ */
 export function change(item, c) {
   const end = ending();
   const mayRepeat = !isMessage(item) && !isStatusEnd(item);

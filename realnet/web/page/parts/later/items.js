@@ -106,7 +106,7 @@ export const manage = (item, op, due) =>
   runOn(item, { manageScheduled: { id: item.id, op: `SCHEDULED_OP_${op}`, due } });
 
 /** tellScheduled is for what the cluster has accepted. @param {Sent.Schedule} schedule */
-export function tellScheduled({ kind, due, repeat }) {
+function tellScheduled({ kind, due, repeat }) {
   const when = { due: Number(due), repeat: /** @type {Received.Repeat} */ (repeat) };
   const what = kind === 'SCHEDULED_KIND_MESSAGE' ? 'Your message is scheduled' : 'The reminder is set';
   toast(repeat ? `${what}. ${whenText(when)}.` : `${what} for ${dueText(when.due)}.`);

@@ -40,7 +40,7 @@ const ROWS = 50; // so many are added at a time
 const CAUSES = {
   E_SUSPENDED: 'Your account was suspended then, or signed out by your company.',
   E_NO_SUCH_USER: 'An account that it was for is deleted.',
-  E_NOT_MEMBER: 'You were no member of the room.',
+  E_NOT_MEMBER: 'You were not in the room.',
   E_NO_SUCH_FILE: 'One of its files is gone.',
   E_FILE_LOST: 'One of its files is lost.',
 };
@@ -116,7 +116,7 @@ function renderActions(item) {
     ? 'Your status stays, and does not end.'
     : `It is not sent${item.repeat ? ' again' : ''}, and its text ${item.files.length > 0 ? 'and files are' : 'is'} deleted.`;
   return el(
-    'footer',
+    'div.item-actions',
     hasReminded(item) && [
       control(item, 'Done', () => manage(item, 'DONE')),
       control(item, 'Put off', () => putOff(item)),
@@ -141,7 +141,7 @@ function renderItem(item) {
     );
   return el(
     isStuck(item) ? 'li.stuck' : hasReminded(item) ? 'li.reminded' : 'li',
-    el('p.target', el('b', renderTarget(item)), ' ', item.due && timeOf(item.due, dueText)),
+    el('div.target', el('b', renderTarget(item)), ' ', item.due && timeOf(item.due, dueText)),
     hasReminded(item) && el('small', item.lastDue ? `It came on ${dueText(item.lastDue)}.` : 'It has come.'),
     item.repeat && el('small', repeatText(item.repeat)),
     trouble && el('p.trouble', trouble),

@@ -59,8 +59,7 @@ export class SendLater {
     const next = waiting.length > 0 && dueText(waiting[0].due);
     const text = stuck
       ? `${count(stuck, 'scheduled message was', 'scheduled messages were')} not sent.`
-      : next &&
-        `${count(waiting.length, 'message is', 'messages are')} scheduled${waiting[1] ? ', the next' : ''} for ${next}.`;
+      : next && `${count(waiting.length, 'message')} scheduled${waiting[1] ? ', the next' : ''} for ${next}.`;
     this.#button.hidden = !hasLevel10() || Boolean(this.#draft.edit);
     this.#line.hidden = !text;
     this.#line.classList.toggle('trouble', stuck > 0);

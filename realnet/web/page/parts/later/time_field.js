@@ -9,6 +9,7 @@ import { EVERY_DAY, WEEKDAYS, WORK_DAYS, parseTime } from './times.js';
 
 const MAX_AHEAD_MS = 366 * 86400000; // chat.MaxAheadMs
 const TICK_MS = 1000;
+const EXAMPLES = ['in 1 hour', 'tomorrow 9:00', 'every weekday 9:00', 'every mon 10:00', 'every month on the 1st'];
 
 const zone = () => new Intl.DateTimeFormat().resolvedOptions().timeZone;
 
@@ -84,7 +85,7 @@ export class TimeField {
    * @param {{mayRepeat?: boolean, initial?: When, ifEmpty?: string}} options ifEmpty: what an empty field means, if it may be empty
    */
   constructor(label, options = {}) {
-    const { mayRepeat, initial, ifEmpty } = options;
+    const { initial, ifEmpty } = options;
     this.#options = options;
     this.#firstText = initial ? asTyped(initial) : '';
     const typed = field(label, 'when', { value: this.#firstText, required: !ifEmpty, maxLength: 200 });
@@ -92,22 +93,20 @@ export class TimeField {
     this.#input.setAttribute('aria-describedby', 'understood');
     this.#input.oninput = () => this.#read();
     this.#picker.oninput = () => this.#picker.value && this.#type(this.#picker.value.replace('T', ' '));
-    const examples = ['in 1 hour', 'tomorrow 9:00', 'every weekday 9:00', 'every mon 10:00', 'every month on the 1st'];
-    this.element = el(
-      'div.when',
-      el('div', typed, this.#picker),
-      this.#understood,
-      mayRepeat &&
-        el(
-          'div.buttons',
-          examples.map((text) => button(text, () => this.#type(text))),
-        ),
-    );
+    this.#picker.setAttribute('form', ''); // one that is half filled must not stop the form
+    this.element = el('div.when', el('div', typed, this.#picker), this.#understood);
     keepCurrent(this.element, () => this.#read());
   }
 
   // isChanged is false while the field has the time that it began with. That may be of another zone, or have seconds.
   isChanged = () => this.#input.value !== this.#firstText;
+
+  // examples are buttons that fill in the field, so that people learn how to write a repeat.
+  examples = () =>
+    el(
+      'div.buttons.examples',
+      EXAMPLES.map((text) => button(text, () => this.#type(text))),
+    );
 
   /** @param {string} text */
   #type(text) {
