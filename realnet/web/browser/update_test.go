@@ -50,7 +50,6 @@ func (p *tab) opensEveryPart(text string) {
 	p.clicks("Close", "Settings", "Notifications")
 	p.sees("#notify-device", "")
 	p.click("Close")
-	p.until("document.head.querySelector('[href$=\"/later.js\"]')") // it starts by itself
 	p.act(text, "Reply in thread")
 	p.sees("#thread .body", text)
 	p.clicks("Close the thread", "Administration")
