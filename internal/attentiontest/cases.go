@@ -18,6 +18,7 @@ const (
 	invited = "invited" // a room to which Bob has then added her
 	direct  = "direct"
 	group   = "group"
+	self    = "self" // with herself. Its first message is a reminder
 )
 
 // Case is a story, and the sign that Ada's client must show at its end. A story has these words, in which N counts its
@@ -26,6 +27,7 @@ const (
 //	say, reply, also     Bob writes: in the conversation, in the thread of message 1, or in both. @ada or @channel may follow
 //	unsend:N             he takes a message back
 //	own                  Ada writes on her phone. There she does the following too:
+//	remind               she has a reminder come
 //	follow, star, close, only-unread, everything, mentions, mute
 //	read, read-thread    she marks the conversation or the thread as read
 //	unread:N, unread-thread:N
@@ -47,6 +49,10 @@ var Cases = []Case{
 	{"what was taken back does not wait", direct, "say say unsend:2", Sign{Unread: 1, Personal: true}},
 	{"nor if the client hears of that", room, "start say@ada unsend:2", Sign{}},
 	{"a room to which one was added waits", invited, "", Sign{Added: true}},
+
+	{"one's own reminder is personal, and a note to oneself is not", self, "own remind", Sign{Unread: 1, Personal: true}},
+	{"also if it comes while the client runs", self, "start remind", Sign{Unread: 1, Personal: true}},
+	{"a reminder is read like any message", self, "remind start open key remind key", Sign{}},
 
 	{"everything makes a room personal", room, "everything say", Sign{Unread: 1, Personal: true}},
 	{"everything leaves out other people's threads", room, "everything reply", Sign{}},

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -133,7 +134,11 @@ func (w *World) begin(kind, roomName, third string) {
 	in := chat.Where{Name: roomName}
 	w.Name = roomName
 	w.bobsTo = roomName
+	first := "say"
 	switch kind {
+	case self:
+		w.Name = w.Ada.Name
+		first = "remind"
 	case direct:
 		w.Name = w.bob.Name
 		w.bobsTo = w.Ada.Name
@@ -146,7 +151,7 @@ func (w *World) begin(kind, roomName, third string) {
 	if kind == room {
 		w.must(w.Ada, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
 	}
-	w.Root = w.happen("say")
+	w.Root = w.happen(first)
 	if kind == invited {
 		w.must(w.bob, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: w.Ada.Name})
 	} else {
@@ -181,6 +186,9 @@ func (w *World) happen(word string) uint64 {
 		return w.write(w.bob, chat.Send{To: w.bobsTo, Body: text, Placement: placements[word]})
 	case "own":
 		return w.write(w.Ada, chat.Send{To: w.Name, Body: "hello"})
+	case "remind":
+		set := w.must(w.Ada, chat.Schedule{Kind: chat.Reminder, Due: time.Now().Add(time.Hour).UnixMilli(), Body: "hello"})
+		return w.note(w.must(w.Ada, chat.ManageScheduled{ID: chat.ScheduledID(set.Seq), Op: chat.SendScheduledNow}))
 	case "unsend":
 		w.must(w.bob, chat.Unsend{In: chat.Where{ID: w.Conversation}, Seq: seq})
 		return seq
@@ -193,7 +201,11 @@ func (w *World) write(d *Device, c chat.Send) uint64 {
 	if c.Placement != chat.InConversation {
 		c.ReplyTo = w.Root
 	}
-	r := w.must(d, c)
+	return w.note(w.must(d, c))
+}
+
+// note takes a new message of the story, and gives its number.
+func (w *World) note(r chat.Result) uint64 {
 	w.Conversation = r.Conversation
 	w.seqs = append(w.seqs, r.Seq)
 	return r.Seq

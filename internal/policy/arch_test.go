@@ -217,6 +217,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/exit"},
 	{name: "cmd/parley/internal/safe"},
 	{name: "cmd/parley/internal/geotag"},
+	{name: "cmd/parley/internal/when", ours: "core/chat", tests: "internal/whentest"},
 	{name: "cmd/parley/internal/localfile", ours: "cmd/internal/safename", modules: "golang.org/x/sys"},
 	{name: "cmd/parley/internal/format", ours: "core/chat realnet/wire", modules: "golang.org/x/text", tests: "internal/accountname"},
 	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "cmd/internal/shell core/replica core/chat core/session realnet/client realnet/trust",
@@ -224,10 +225,10 @@ var rooms = []room{
 	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
 	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
 	{name: "cmd/parley/internal/attention", ours: inParley("event") + "core/chat"},
-	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe") +
+	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe when") +
 		"internal/markup cmd/internal/overview core/chat core/replica realnet/emoji linearizability/crosscheck " +
-		"linearizability realnet/client",
-		tests: "core/session " + examples},
+		"linearizability realnet/client core/session",
+		tests: examples},
 	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") +
 		"internal/durable internal/textfile cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
@@ -247,11 +248,11 @@ var rooms = []room{
 		tests: inParley("verbs") + "core/session internal/attentiontest realnet/realnettest realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
 	{name: "cmd/parley/internal/tui", ours: inParley("app attention cluster editor event exit format hideterm linemode problem "+
-		"localfile profile render safe textinput") + "cmd/internal/safename realnet/client " +
+		"localfile profile render safe textinput when") + "cmd/internal/safename realnet/client " +
 		"internal/onpanic core/chat core/replica internal/accountname internal/markup", modules: "charm.land github.com/charmbracelet",
 		tests: "internal/attentiontest realnet/realnettest"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app attention check cluster demo editor event exit format geotag linemode "+
-		"localfile problem profile render safe textinput tui") +
+		"localfile problem profile render safe textinput tui when") +
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell " +
 		"cmd/internal/slackexport internal/accountname internal/markup internal/onetime internal/textfile " +
 		"core/chat core/feed core/replica " +

@@ -7,6 +7,7 @@ import (
 
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
@@ -33,11 +34,16 @@ func (s *Session) EachPending(yield func(client.PendingLine) bool) {
 func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err error) error {
 	if err != nil {
 		s.Note("%d %s: %s", line.DSeq, safe.Text(render.Describe(line.Command)), safe.Text(problem.From(err).Text))
+		if c, ok := line.Command.(chat.Schedule); ok && c.Body != "" { // its time may have passed in the outbox
+			s.Note("its text was: %s", safe.Text(c.Body))
+		}
 		return err
 	}
 	switch c := line.Command.(type) {
 	case chat.Send:
 		s.ShowSent(c, reply)
+	case chat.Schedule:
+		s.ShowLine(s.NewlyScheduled(c, reply, format.Now().Location()))
 	case chat.Signup:
 		_, err := s.entered(Login{Signup: true, Name: c.Name}, reply, nil)
 		s.ShowDone(s.AccountObject("signed up", 0), render.SignupDone)

@@ -144,7 +144,7 @@ func (s *Session) hear(events <-chan client.Note, news func(client.Note)) {
 				return
 			}
 		}
-		if n.Kind == client.Settled && n.Reply != nil && !s.TellOutdated(n) {
+		if n.Kind == client.Settled && n.Reply != nil && !s.TellScheduled(n) && !s.TellOutdated(n) {
 			s.late(n.Command, n.Reply)
 		}
 		if n.Kind == client.WentBack {

@@ -19,8 +19,9 @@ import (
 func (s *Session) ForgetEnded() error {
 	if d := s.Profile.Device; d.Known() && s.Link != nil {
 		for _, line := range s.Unanswered() {
-			if send, ok := line.Command.(chat.Send); ok {
-				if err := s.Profile.KeepUnsent(d.UID, profile.NewUnsent(d, line.DSeq, send)); err != nil {
+			switch line.Command.(type) {
+			case chat.Send, chat.Schedule:
+				if err := s.Profile.KeepUnsent(d.UID, profile.NewUnsent(d, line.DSeq, line.Command)); err != nil {
 					return fmt.Errorf("keep the unsent messages: %w", err)
 				}
 			}
@@ -31,8 +32,9 @@ func (s *Session) ForgetEnded() error {
 
 // UnsentLine shows a message of an earlier session.
 func UnsentLine(u profile.Unsent, state string) JobLine {
-	send := u.Send()
-	return JobLine{render.PendingObject(client.PendingLine{Command: send}, state), safe.Text(state + ": " + render.Describe(send) + "  " + send.Body)}
+	c := u.Message()
+	text := state + ": " + render.Describe(c) + "  " + render.BodyOf(c)
+	return JobLine{render.PendingObject(client.PendingLine{Command: c}, state), safe.Text(text)}
 }
 
 // TellUnsent reminds somebody who is logged in of such messages.
@@ -55,9 +57,12 @@ func ResendUnsent(ctx context.Context, s *Session) (r JobResult, _ error) {
 		r.Notes = []string{"no message of an earlier session waits"}
 	}
 	for _, u := range list {
-		reply, err := s.Await(ctx, client.Request{Command: u.Send(), Key: u.Key, Patient: true}, render.DetailsOf(u.Send()), nil)
+		c := u.Message()
+		reply, err := s.Await(ctx, client.Request{Command: c, Key: u.Key, Patient: true}, render.DetailsOf(c), nil)
 		if err == nil {
-			s.ShowSent(u.Send(), reply)
+			err = s.ShowSettled(client.PendingLine{Command: c}, reply, nil)
+		}
+		if err == nil {
 			err = s.Profile.DropUnsent(uid, u)
 		}
 		if err != nil {

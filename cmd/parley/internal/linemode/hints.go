@@ -97,6 +97,8 @@ func (d *Dialogue) remedy(p *problem.Error) []Action {
 		return d.shellHint(p.Hint)
 	case strings.HasPrefix(p.Hint, "parley room "), strings.HasPrefix(p.Hint, "parley device "), strings.HasPrefix(p.Hint, "parley settings "):
 		return d.hint("%s", safe.Text(d.verbs.shortHint(p.Hint)))
+	case strings.HasPrefix(p.Hint, "parley later "):
+		return d.hint("%s", safe.Text(d.verbs.shortHint(p.Hint)))
 	case p.Code == "E_NO_SUCH_MESSAGE", p.Code == "E_NOT_ALLOWED":
 		return d.hint(`\reply or \edit alone shows the numbers`)
 	case p.Exit == exit.NotApplied && d.me == "" && d.hints != nil:

@@ -75,7 +75,7 @@ func (m *shell) called(server string) string {
 
 // heard is news of the connection.
 func (m *shell) heard(n client.Note) {
-	if m.TellOutdated(n) {
+	if m.TellScheduled(n) || m.TellOutdated(n) {
 		return
 	}
 	if n.Kind == client.WentBack {

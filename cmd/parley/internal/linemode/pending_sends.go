@@ -269,7 +269,7 @@ func (d *Dialogue) shown(events []event.Event) []Action {
 			d.heard = e.Peer()
 		}
 		d.noteShown(e)
-		acts = append(acts, d.line(e)...)
+		acts = slices.Concat(acts, d.line(e), d.answerHint(e))
 	}
 	return acts
 }

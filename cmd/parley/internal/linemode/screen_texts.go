@@ -53,6 +53,7 @@ func (list Verbs) screenHelp() string {
 		"\nIn the open conversation (N is a message's number, . the last):\n" + rows.section(InConversation) +
 		"\nIn the open room, or with #ROOM first:\n" + rows.section(InRoom) +
 		headings[ForList] + rows.section(ForList) +
+		headings[ForLater] + rows.section(ForLater) +
 		headings[ForNotifications] + rows.section(ForNotifications) +
 		"\nYour account and this device:\n" + rows.section(ForAccount) +
 		headings[ForAdministrators] + rows.section(ForAdministrators)

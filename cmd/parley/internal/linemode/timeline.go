@@ -118,6 +118,9 @@ func countByAuthor(events []event.Event, me string) (total int, sum string) {
 	for i := range events {
 		if e := &events[i]; e.Kind == event.KindMessage && !e.Mine() {
 			name := format.WithoutMe(e.Peer(), me)
+			if e.FromServers() {
+				name = e.Author()
+			}
 			if byName[name]++; byName[name] == 1 {
 				names = append(names, name)
 			}

@@ -80,6 +80,7 @@ const (
 	InConversation                    // about the conversation in the prompt
 	InRoom                            // about the room in the prompt
 	ForList                           // stars, closed conversations and saved messages
+	ForLater                          // scheduled messages and reminders
 	ForNotifications
 	ForAdministrators
 )
@@ -90,6 +91,7 @@ var headings = [...]string{
 	InConversation:    "\nIn the conversation of the prompt (N is a message's number, . the last):\n",
 	InRoom:            "\nIn the room of the prompt, or with #ROOM first:\n",
 	ForList:           "\nYour list, on all your devices:\n",
+	ForLater:          "\nSending later, and reminders:\n",
 	ForNotifications:  "\nNotifications, on all your devices:\n",
 	ForAdministrators: "\nFor administrators:\n",
 }

@@ -178,6 +178,13 @@ var sentences = map[string]sentence{
 	"E_TOO_MANY_CHOICES": {exit.Refused, "this account has too many stars and saved messages",
 		"parley saved lists the messages; parley unsave CONV NUMBER removes one"},
 
+	"E_BAD_TIME":           {exit.Data, "the cluster does not take that time", "give another one"},
+	"E_TOO_MANY_SCHEDULED": {exit.Refused, "too many messages and reminders are scheduled", "parley later lists yours; cancel some"},
+	"E_GONE": {exit.NoSuch, "nothing waits under that ID: it has been sent, is cancelled or done, or never was",
+		"parley later shows what waits"},
+	"E_BAD_SCHEDULE": {exit.Data, "that cannot be done to this kind of item",
+		"put-off and done are for your own reminders; the end of a status can only be moved or cancelled"},
+
 	// Only devices that get pushes, such as the page, get these.
 	"E_PUSH_OFF":         {exit.Refused, "this cluster sends no pushes at present", "ask whoever runs the servers"},
 	"E_PUSH_HOST":        {exit.Refused, "this cluster does not send to the push service {label}", "whoever runs the servers can add it to the setting push-hosts"},
@@ -235,6 +242,8 @@ var limitSentences = map[string]struct{ text, remedy string }{
 	"cluster-rooms":       {"the cluster has {n} active rooms", "somebody must archive one first"},
 	"cluster-memberships": {"the rooms of the cluster have {n} members in all", "somebody must leave a room first"},
 	"max-reactions":       {"a message may have {n} different emoji", "choose one that it has already"},
+	"max-scheduled":       {"you have {n} scheduled messages and reminders", "cancel one, or mark one as done"},
+	"cluster-scheduled":   {"the cluster has {n} scheduled messages and reminders", "try again when some are sent"},
 	"daily-bytes":         {"this account may write {n} bytes in a day, and this text would exceed that", "it can write again within 24 hours"},
 }
 
@@ -246,6 +255,9 @@ var fixedLimits = map[[2]string]struct{ text, hint string }{
 	{"E_TOO_MANY_REPORTS", "reports"}:            {"the cluster may have {n} open reports", ""},
 	{"E_TOO_MANY_HOOKS", "room-hooks"}:           {"a room may have {n} webhooks", ""},
 	{"E_TOO_MANY_HOOKS", "own-hooks"}:            {"one account may make {n} webhooks", "ask another owner of {room} to make it"},
+
+	{"E_TOO_MANY_SCHEDULED", "scheduled-bytes"}: {"your scheduled texts may have {n} bytes in all", ""},
+	{"E_TOO_LARGE", "reminder"}:                 {"a reminder may have {n} bytes", "shorten it"},
 
 	{"E_TOO_LARGE", "display-name"}: {"a display name may have {n} characters", "shorten it"},
 	{"E_TOO_LARGE", "title"}:        {"a title may have {n} characters", "shorten it"},
@@ -350,6 +362,9 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	}
 	if code != "E_LOGGED_IN_ELSEWHERE" {
 		s = s.naming(code, d.Label)
+	}
+	if code == "E_BAD_TIME" {
+		s = s.aboutTime(d.Label)
 	}
 	if d.File != "" {
 		s = s.aboutFile(code, d.Label)

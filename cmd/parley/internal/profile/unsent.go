@@ -18,14 +18,17 @@ type Unsent struct {
 }
 
 // NewUnsent names a message by the number that a device gave it.
-func NewUnsent(d *Device, dseq uint64, send chat.Send) Unsent {
-	command := chat.EncodeCommand(send)
+func NewUnsent(d *Device, dseq uint64, cmd chat.Command) Unsent {
+	command := chat.EncodeCommand(cmd)
 	return Unsent{fmt.Sprintf("parley-unsent %x %d %x", d.ID, dseq, chat.Fingerprint(command)), command}
 }
 
-// Send is the message. It is empty if the file was damaged.
-func (u Unsent) Send() chat.Send {
+// Message is a chat.Send or a chat.Schedule. It is an empty Send if the file was damaged.
+func (u Unsent) Message() chat.Command {
 	cmd, _ := chat.DecodeCommand(u.Command)
+	if scheduled, ok := cmd.(chat.Schedule); ok {
+		return scheduled
+	}
 	send, _ := cmd.(chat.Send)
 	return send
 }

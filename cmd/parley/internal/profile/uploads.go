@@ -25,6 +25,8 @@ type UploadRecord struct {
 	Files []event.File `json:"files"` // without ids until all are uploaded. The file has hashes in place of their names: see Holds
 	Keys  []uint64     `json:"keys"`  // of their uploads
 
+	TypedAt int64 `json:"typed_at,omitempty"` // of a scheduled message: the date from which its typed time counts
+
 	path string
 	lock *client.FileLock
 }
@@ -90,7 +92,7 @@ func (r *UploadRecord) Holds(files []event.File) bool {
 // Save puts the record on the disk. It writes in place, because the file is also the lock. A crash may tear it, so save only
 // while the key is free: then nothing depends on it.
 func (r *UploadRecord) Save() error {
-	stored := UploadRecord{Files: slices.Clone(r.Files), Keys: r.Keys}
+	stored := UploadRecord{Files: slices.Clone(r.Files), Keys: r.Keys, TypedAt: r.TypedAt}
 	for i, f := range stored.Files {
 		stored.Files[i].Name = hashName(f.Name)
 	}

@@ -50,6 +50,12 @@ func about(cmd chat.Command) (string, problem.Details) {
 			return fmt.Sprintf("send %s --thread %d%s", c.To, c.ReplyTo, word(c.Placement == chat.InBoth, " --also", "")), problem.Details{Name: c.To, Seq: c.ReplyTo}
 		}
 		return "send " + c.To, problem.Details{Name: c.To}
+	case chat.Schedule:
+		return aboutSchedule(c)
+	case chat.ChangeScheduled:
+		return fmt.Sprint("later ", word(c.Parts == chat.ScheduledText, "edit ", "move "), c.ID), problem.Details{}
+	case chat.ManageScheduled:
+		return fmt.Sprintf("later %s %d", cmp.Or(scheduledOps[c.Op], "change"), c.ID), problem.Details{}
 	case chat.Block:
 		return "block " + c.Name, problem.Details{}
 	case chat.Unblock:

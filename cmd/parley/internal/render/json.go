@@ -318,7 +318,7 @@ func SentObject(to string, r replica.Reply) ReceiptJSON {
 
 // PendingObject is a line of the outbox, in the given state.
 func PendingObject(line client.PendingLine, state string) ReceiptJSON {
-	r := ReceiptJSON{V: 1, T: "receipt", State: state, Num: line.DSeq, What: Describe(line.Command)}
+	r := ReceiptJSON{V: 1, T: "receipt", State: state, Num: line.DSeq, What: Describe(line.Command), Body: BodyOf(line.Command)}
 	if send, ok := line.Command.(chat.Send); ok {
 		r.What, r.Conv, r.Body = "send", format.Address(send.To), send.Body
 		r = r.Placed(send.ReplyTo, send.Placement)

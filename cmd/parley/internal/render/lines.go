@@ -218,8 +218,8 @@ func StatusLine(s *client.ServerStatus) string {
 // PendingLine is a line of the outbox.
 func PendingLine(line client.PendingLine) string {
 	text := fmt.Sprintf("%4d  %s", line.DSeq, safe.Text(Describe(line.Command)))
-	if send, ok := line.Command.(chat.Send); ok {
-		text += "  " + safe.Text(send.Body)
+	if body := BodyOf(line.Command); body != "" {
+		text += "  " + safe.Text(body)
 	}
 	if line.Secret {
 		text += "  (waits for its password)"

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"strings"
+	"time"
 
 	"parley/cmd/parley/internal/attention"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/replica"
@@ -53,6 +55,7 @@ type Jobs struct {
 	Revise func(in string, seq uint64, body string) cluster.Job // an empty body takes the message back
 	React  func(in string, seq uint64, emoji string, remove bool) cluster.Job
 	Search func(ctx context.Context, s *cluster.Session, text string, limit int) (Found, error)
+	Zone   func(getenv func(string) string) (*time.Location, error) // in which the verbs read times; with an error, UTC
 }
 
 // Found is what a search came to.
@@ -75,6 +78,8 @@ type overview struct {
 	conversations []chat.Summary      // one that the account may not see has only its id
 	rules         cluster.NotifyRules // with stale.choices
 	choices       attention.Choices   // the same
+	scheduled     []chat.Scheduled    // the same
+	noScheduled   error               // the servers are too old for those
 	threads       []event.Event       // with stale.threads: the roots of the followed ones
 }
 
@@ -95,6 +100,13 @@ func (b servers) overview(due stale) (o overview, _ error) {
 		})
 		add(func() (err error) {
 			o.choices, err = s.ChoicesIfKept(b.ctx)
+			return err
+		})
+		add(func() (err error) {
+			if o.scheduled, err = s.Scheduled(b.ctx); problem.HasCode(err, string(replica.OlderServer)) {
+				o.noScheduled = err
+				return nil
+			}
 			return err
 		})
 	}

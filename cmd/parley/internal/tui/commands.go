@@ -67,6 +67,8 @@ func (m *model) typedCommand(d *draft) {
 	d.Clear()
 	m.output = output{}
 	switch name := format.Bare(strings.TrimSpace(rest)); {
+	case word == "later" && strings.TrimSpace(rest) == "":
+		m.showLater()
 	case word == "query" && name == "":
 		m.askWhereTo()
 	case word == "query":

@@ -102,6 +102,7 @@ func (m *model) takeOverview(due stale, o overview) {
 	if due.choices {
 		l.rules = o.rules
 		l.facts.Choices = o.choices
+		m.takeScheduled(o.scheduled, o.noScheduled)
 	}
 	m.takeSummaries(o.conversations, due.all)
 	if l.loaded {

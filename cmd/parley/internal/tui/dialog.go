@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	tea "charm.land/bubbletea/v2"
 
@@ -18,6 +19,9 @@ type dialog struct {
 	note    string // stands where there are no items
 	field   editor.Field
 	offered bool // the field has an earlier text, which typing replaces
+
+	header    []string // safe lines above the items
+	fieldRows int      // above 1, the field takes several lines
 
 	enterDoes string // for the key line, where "ok" would mislead
 
@@ -140,18 +144,38 @@ type sheet struct {
 	firstItem int
 }
 
+// drawHeader draws at most height rows, of which the last is empty.
+func (m *model) drawHeader(d *dialog, width, height int) (rows []string) {
+	if len(d.header) == 0 || height < 2 {
+		return nil
+	}
+	rows = m.ruler.wrap(strings.Join(d.header, "\n"), width)
+	return append(rows[:min(len(rows), height-1, shortList)], "")
+}
+
+func (m *model) editsLines() bool { return m.dialog().fieldRows > 1 }
+
+func (m *model) moveInDialog(step int) {
+	m.ruler.moveInField(&m.dialog().field, m.width-m.layout.sidebar-2*boxMargin-2, step)
+}
+
 // drawDialog draws at most height rows.
 func (m *model) drawDialog(d *dialog, width, height int) (s sheet) {
 	inner := width - 2*boxMargin
 	var lines []string
 	switch d.kind {
 	case entry:
-		text, cursor := m.ruler.drawField(&d.field, inner-2, 1)
+		text, cursor := m.ruler.drawField(&d.field, inner-2, max(1, min(d.fieldRows, height-2)))
 		if d.offered {
 			text[0] = reversed(text[0])
 		}
 		lines = []string{accent("› ") + text[0]}
-		s.cursor = &tea.Position{X: boxMargin + 2 + cursor.X, Y: 1}
+		for _, row := range text[1:] {
+			lines = append(lines, "  "+row)
+		}
+		s.cursor = &tea.Position{X: boxMargin + 2 + cursor.X, Y: 1 + cursor.Y}
+	case choice:
+		lines = m.drawHeader(d, inner, height-2-len(d.items))
 	case secret:
 		lines = []string{accent("› ") + faint("(not shown)")}
 		s.cursor = &tea.Position{X: boxMargin + 2, Y: 1}

@@ -88,15 +88,19 @@ func (m *model) droppedIn(d *draft) (all dropped, caption string) {
 	return all, strings.TrimSpace(caption)
 }
 
+// filesOf is droppedIn, but also finds paths that the terminal has typed.
+func (m *model) filesOf(d *draft) (_ dropped, caption string) {
+	if whole := m.filesNamedBy(d.Text()); whole.paths != nil && !d.editing {
+		return whole, ""
+	}
+	return m.droppedIn(d)
+}
+
 // offerFiles asks whether the paths in the field stand for their files. It reports whether there are any.
 func (m *model) offerFiles() bool {
 	p := m.active
 	d := m.draft()
-	files, caption := m.droppedIn(d)
-	if whole := m.filesNamedBy(d.Text()); whole.paths != nil && !d.editing {
-		files = whole
-		caption = ""
-	}
+	files, caption := m.filesOf(d)
 	if files.paths == nil || p.in.Name == "" {
 		return false
 	}

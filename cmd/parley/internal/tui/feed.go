@@ -180,6 +180,7 @@ func (m *model) restored() {
 	m.completion = completion{}
 	m.recent = nil
 	m.typists = nil
+	m.later.items = nil
 	m.list.requests = throttle{}
 	m.list.waiting = waiting{changed: true}
 	m.list.facts = attention.Facts{}

@@ -89,6 +89,8 @@ func (m *model) paste(text string) {
 		if files := m.filesNamedBy(text); files.paths != nil {
 			m.draft().dropped = append(m.draft().dropped, files)
 		}
+	case d.fieldRows > 1:
+		d.insert(text)
 	case d.completesAs == uploadVerb:
 		d.insert(cmp.Or(m.filesNamedBy(text).quoted(), strings.ReplaceAll(text, "\n", " ")))
 	default:

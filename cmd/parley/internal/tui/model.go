@@ -48,6 +48,7 @@ type model struct {
 	typedAt    time.Time // when the others were last told that this account types
 	marks      readMarks
 	forwards   forwards
+	later      later
 
 	dialogs []*dialog // the last one is shown, and gets the keys
 	output  output
@@ -74,6 +75,7 @@ func newModel(b backend, me, first string, now time.Time) *model {
 	m.active = m.main
 	m.list.stale = stale{all: true, choices: true}
 	m.people.known = map[string]person{}
+	m.later = later{zone: func() (*time.Location, error) { return m.now.Location(), nil }, onFault: map[string]func(){}}
 	m.presence.Sign(now)
 	return m
 }
@@ -154,6 +156,7 @@ func (m *model) fromBackend(msg tea.Msg) {
 		m.printed(msg)
 		m.noteQuoted(msg.Quoted)
 		m.leaveClosed(msg)
+		m.laterEnded(msg)
 	case linemode.State:
 		m.state = msg
 		if m.startsOffline() && m.main.in.Name == "" && m.dialog() == nil {

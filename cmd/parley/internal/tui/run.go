@@ -68,6 +68,7 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	}
 	file := &placeFile{profile: screen.Session.Profile}
 	m := newModel(servers{screen, file, ctx, jobs}, s.Profile.Device.Account, first, time.Now())
+	m.later.zone = func() (*time.Location, error) { return jobs.Zone(s.Getenv) }
 	m.readProfile(file.profile)
 	// Closing a window sends two hangups, the shell's and the kernel's. The second must not end the process at once.
 	hangups := make(chan os.Signal, 1)

@@ -104,6 +104,7 @@ func (m *model) listsOfMessages() []item {
 	if n := len(l.facts.Choices.Saved); n > 0 {
 		entries = append(entries, item{"Saved", faint(strconv.Itoa(n)), m.showSaved})
 	}
+	entries = append(entries, m.laterEntry()...)
 	if l.facts.Choices.OnlyUnread {
 		entries = append(entries, item{faint("/only-unread"), faint("on"), func() { m.command("/only-unread off") }})
 	}

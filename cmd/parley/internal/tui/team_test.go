@@ -42,6 +42,8 @@ type team struct {
 	choices  []chat.Choice
 	persons  []chat.Person
 	fakeDesktop
+
+	scheduled []chat.Scheduled
 }
 
 type fakeRoom struct {
@@ -283,6 +285,7 @@ func (w *team) overview(due stale) (o overview, _ error) {
 		return o, context.DeadlineExceeded
 	}
 	o.choices = attention.ChoicesOf(w.choices)
+	o.scheduled = w.scheduled
 	for _, r := range w.rooms {
 		switch s, _ := w.summary(r.Name); {
 		case !(due.all && r.Member) && !slices.Contains(due.ids, r.ID):

@@ -58,7 +58,7 @@ func (m *model) unsentAbout(p *pane, seq uint64) (lines []string) {
 	if p.root == 0 && m.drafts[place{p.in, seq}].unsent() != "" {
 		lines = append(lines, "a draft waits in its thread")
 	}
-	return lines
+	return append(lines, m.remindersAbout(event.MessageID{Conversation: p.in.ID, Seq: seq})...)
 }
 
 // showUnsent lists it all. Enter withdraws a message, or goes to a draft.

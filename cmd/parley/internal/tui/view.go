@@ -243,7 +243,7 @@ func (m *model) belowMessages(p *pane) string {
 	case p.hasUnreadAbove() && m.dialog() == nil:
 		right = accent("↑ unread") + faint(" "+m.keys.spelled("end")+" skips ")
 	default:
-		right = m.leadBelow(p)
+		right = cmp.Or(m.leadBelow(p), m.scheduledBelow(p))
 	}
 	return m.ruler.spread(" "+m.paint.Typists(names), right, p.width)
 }

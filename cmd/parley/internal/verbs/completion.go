@@ -40,6 +40,8 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 			return a.people(cmd, list, begun)
 		case kind == argRoom:
 			return a.rooms(cmd, list, begun)
+		case kind == argScheduled:
+			return a.scheduledIDs(cmd)
 		case kind == argNumber:
 			return []string{"last"}, cobra.ShellCompDirectiveNoFileComp
 		case kind == argEmoji:
@@ -71,23 +73,33 @@ func (a completer) people(cmd *cobra.Command, _ []string, begun string) ([]strin
 	return a.namesOnTab(cmd.Context(), begun), cobra.ShellCompDirectiveNoFileComp
 }
 
-func (a completer) namesOnTab(ctx context.Context, begun string) (names []string) {
+// onTab lets ask read from the servers, if somebody is logged in.
+func (a completer) onTab(ctx context.Context, ask func(context.Context, *cluster.Session)) {
 	if _, err := os.Stat(a.Dirs.File(a.Settings.Profile, "device")); err != nil {
-		return nil // nobody is logged in, and nothing shall be made for that
+		return // nobody is logged in, and nothing shall be made for that
 	}
 	s, err := cluster.Open(a.App)
 	if err != nil || !s.Profile.Device.Known() {
-		return nil
+		return
 	}
 	a.Settings.Stale = true
 	a.Settings.Quiet = true
 	s.HoldOutbox = true // what waits in the outbox is not sent by a Tab
 	if err := s.Connect(); err != nil {
-		return nil
+		return
 	}
 	defer s.Close()
 	ctx, cancel := context.WithTimeout(ctx, a.Settings.Scaled(tabPatience))
 	defer cancel()
+	ask(ctx, s)
+}
+
+func (a completer) namesOnTab(ctx context.Context, begun string) (names []string) {
+	a.onTab(ctx, func(ctx context.Context, s *cluster.Session) { names = namesLike(ctx, s, begun) })
+	return names
+}
+
+func namesLike(ctx context.Context, s *cluster.Session, begun string) (names []string) {
 	if chat.IsRoom(begun) {
 		for _, room := range cluster.RoomsOnTab(ctx, s.Link, begun) {
 			names = append(names, begun+room[len(format.NormalRoom(begun)):])
@@ -124,7 +136,10 @@ func (a completer) profiles(cmd *cobra.Command, _ []string, _ string) ([]string,
 // choices are what flags that take a word know.
 var choices = map[string][]string{
 	"color": {"auto", "always", "never"}, "notify": {"off", "bell", "desktop"}, "from": {"cursor", "now"}, "wait": {"applied"},
+	"at": timesOnTab, "until": timesOnTab, "message": {"last"},
 }
+
+var timesOnTab = []string{"20m", "1h", "noon", "tomorrow", "monday"}
 
 // completeFlags says what may stand behind the flags of a command and of those below it. Where neither a file nor
 // anything else is known to be meant, nothing is offered.
@@ -136,7 +151,7 @@ func (a completer) completeFlags(cmd *cobra.Command) {
 			complete = a.profiles
 		case f.Name == "room":
 			complete = a.rooms
-		case f.Name == "in":
+		case f.Name == "in", f.Name == "about":
 			complete = a.people
 		case strings.Contains(f.Usage, "`FILE`"), strings.Contains(f.Usage, "`OUT`"):
 			complete = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)

@@ -30,7 +30,7 @@ VISUAL, EDITOR        the editor that Ctrl+X opens in tui; default vi
 BROWSER               the program that opens links in tui; default: the desktop's own
 NO_COLOR              if it is set, names get no colour
 TERM                  if it is dumb, there is no colour and no editing of lines
-TZ                    the time zone of printed times, and the default one of quiet hours
+TZ                    the time zone of printed and typed times, and the default one of quiet hours
 
 $XDG_CONFIG_HOME/parley/config     global flags, one "flag = value" per line
 $XDG_CONFIG_HOME/parley/tui-keys   your own keys for tui

@@ -109,8 +109,10 @@ type profilePart struct {
 var profileParts = []profilePart{
 	{"name", "display-name", chat.MaxDisplayName, chat.ProfileName, func(p *personJSON) *string { return &p.DisplayName }},
 	{"title", "title", chat.MaxTitle, chat.ProfileTitle, func(p *personJSON) *string { return &p.Title }},
-	{"status", "status", chat.MaxStatus, chat.ProfileStatus, func(p *personJSON) *string { return &p.Status }},
+	statusPart,
 }
+
+var statusPart = profilePart{"status", "status", chat.MaxStatus, chat.ProfileStatus, func(p *personJSON) *string { return &p.Status }}
 
 // photoWord is the flag for the photo, and its word in line mode. Its text is a path.
 const photoWord = "photo"
@@ -128,12 +130,17 @@ func (part profilePart) check(text string) error {
 }
 
 func meCommand(a *app.App) *cobra.Command {
+	var until typedTime
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
 		Long: `Print your profile, or change the parts that flags name. An empty text removes one. Others see the profile in
 parley people, and the display name beside your messages. Your account's name stays, for logins and @mentions.
-The page shows your photo. It is cut to its middle square, and keeps no metadata, such as where it was taken.`,
-		Example: "  parley me --name 'Zoë Müller' --title Operations\n  parley me --status 'away until Monday'\n  parley me --status ''\n  parley me --photo me.jpg",
+The page shows your photo. It is cut to its middle square, and keeps no metadata, such as where it was taken.
+
+With --until TIME the status ends by itself.
+` + timeHelp,
+		Example: "  parley me --name 'Zoë Müller' --title Operations\n  parley me --status 'at lunch' --until 14:00\n" +
+			"  parley me --status ''\n  parley me --photo me.jpg",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			texts := map[string]string{}
 			for _, part := range profileParts {
@@ -145,9 +152,14 @@ The page shows your photo. It is cut to its middle square, and keeps no metadata
 				texts[photoWord] = flag.Value.String()
 				cmd.SetContext(withProgress(cmd.Context(), a))
 			}
+			if cmd.Flags().Changed("until") {
+				return runSingle(cmd.Context(), a, profileUntil(until, texts))
+			}
 			return runSingle(cmd.Context(), a, ownProfile(texts))
 		},
 	}
+	cmd.Flags().StringVar(&until.text, "until", "", "end the status at `TIME`")
+	until.zoneFlag(cmd)
 	cmd.Flags().String(photoWord, "", "your photo: a PNG, JPEG, GIF or WebP `FILE`")
 	for _, part := range profileParts {
 		cmd.Flags().String(part.word, "", fmt.Sprintf("your %s: `TEXT` of up to %d characters", strings.ReplaceAll(part.limit, "-", " "), part.most))
@@ -204,7 +216,10 @@ func ownProfile(texts map[string]string) cluster.Job {
 		if err := changeProfile(ctx, s, &me, texts); err != nil {
 			return r, err
 		}
-		return cluster.JobResult{Lines: []cluster.JobLine{{Object: me, Text: me.profileText()}}, Pos: me.Pos}, nil
+		r.Add(me, me.profileText())
+		r.Pos = me.Pos
+		r.Notes = statusEnd(ctx, s, me.Status)
+		return r, nil
 	}
 }
 

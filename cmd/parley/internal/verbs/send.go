@@ -18,6 +18,7 @@ import (
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/textinput"
+	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
@@ -43,6 +44,9 @@ At a terminal, a display name such as @João mentions too, and send tells of nam
 standard input, and needs --name. An upload goes on at another server if its own fails. If a photo
 or a video tells where it was taken, send says so, and --remove-location leaves that out.
 
+--at TIME sends it later, and nobody sees it before. parley later lists, changes and cancels it.
+` + timeHelp + `
+
 Flags may stand anywhere. Behind -- everything is text, --json and -h as well.
 
 Piped text needs - or --lines. It is UTF-8, or UTF-16 with a byte-order mark; lines may end as on
@@ -59,6 +63,7 @@ does not know the later ones. A repeated run uploads nothing, and its files must
   parley send ada,bob lunch at noon
   parley send '#ops' --file graph.png --file build.log it broke at noon
   pg_dump shop | parley send bob --file - --name shop.sql
+  parley send bob --at 'tomorrow 9:00' happy birthday
   parley send bob - <letter.txt
   tail -f build.log | parley send bob --lines
   parley send bob --id backup-2026-12-21 backup is done
@@ -66,6 +71,7 @@ does not know the later ones. A repeated run uploads nothing, and its files must
 		Annotations: map[string]string{takesText: "TO"},
 		RunE: func(cmd *cobra.Command, list []string) (err error) {
 			o.to = format.Bare(list[0])
+			o.later = cmd.Flags().Changed("at")
 			if o.thread, err = thread(); err != nil {
 				return err
 			}
@@ -86,6 +92,9 @@ does not know the later ones. A repeated run uploads nothing, and its files must
 			defer s.Close()
 			defer func() { suggestRoom(cmd.Context(), s, o.to, err) }()
 			o.to = s.WholeName(o.to)
+			if err := o.checkTime(cmd.Context(), s); err != nil {
+				return err
+			}
 			meant, err := confirmRecipient(cmd.Context(), s, o.to)
 			if err != nil {
 				return err
@@ -125,6 +134,8 @@ does not know the later ones. A repeated run uploads nothing, and its files must
 	cmd.Flags().StringVar(&o.name, "name", "", "the `NAME` that others see for standard input, or for the only file")
 	cmd.Flags().BoolVar(&o.removeLocation, "remove-location", false, "send photos and videos without where they were taken")
 	cmd.Flags().StringVar(&o.id, "id", "", "send it once, however often this is run with the same `KEY`")
+	cmd.Flags().StringVar(&o.at.text, "at", "", "send it later, at `TIME`")
+	o.at.zoneFlag(cmd)
 	cmd.Flags().StringVar(&o.wait, "wait", "applied", "`WHAT` to wait for; the only choice is applied")
 	return cmd
 }
@@ -158,6 +169,9 @@ type sending struct {
 	files []event.File // once they are uploaded
 
 	removeLocation bool
+
+	later bool // --at is given, if only with an empty text
+	at    typedTime
 }
 
 func (o *sending) check(rest []string) error {
@@ -171,6 +185,10 @@ func (o *sending) check(rest []string) error {
 		return problem.Usage("--also goes with --thread")
 	case o.removeLocation && len(o.paths) == 0:
 		return problem.Usage("--remove-location goes with --file")
+	case o.at.zone != "" && !o.later:
+		return problem.Usage("--zone goes with --at")
+	case o.lines && o.later:
+		return problem.Usage("--at schedules one message, and --lines sends many")
 	case o.lines && o.id != "":
 		return problem.Usage("--id is the key of one message, and --lines sends many")
 	case len(o.id) > 200:
@@ -188,6 +206,16 @@ func (o *sending) check(rest []string) error {
 			Hint: fmt.Sprintf("quote the text if the dash belongs to it: parley send %s %s", shell.Word(o.to), shell.Text(strings.Join(rest, " ")))}
 	}
 	return cluster.CheckRecipient(o.to)
+}
+
+// checkTime refuses a wrong time before standard input is read, or a file is uploaded.
+func (o *sending) checkTime(ctx context.Context, s *cluster.Session) error {
+	if !o.later {
+		return nil
+	}
+	_, done, err := o.at.readOnce(ctx, s, o.id)
+	done()
+	return err
 }
 
 func isStdin(rest []string) bool { return len(rest) == 1 && rest[0] == "-" }
@@ -218,9 +246,23 @@ func sendOne(ctx context.Context, s *cluster.Session, o sending, body string) er
 	if err := textinput.CheckBody(body); err != nil {
 		return err
 	}
+	var due when.Time
+	if o.later {
+		read, done, err := o.at.readOnce(ctx, s, o.id)
+		defer done()
+		if err != nil {
+			return err
+		}
+		due = read
+	}
+	var c chat.Command
 	await := func(root uint64) (replica.Reply, error) {
 		o.thread = root
-		return s.Await(ctx, client.Request{Command: o.command(body), Key: o.id}, problem.Details{Name: o.to}, nil)
+		c = o.command(body)
+		if o.later {
+			c = withTime(scheduledSend(o.command(body)), due)
+		}
+		return s.Await(ctx, client.Request{Command: c, Key: o.id}, problem.Details{Name: o.to}, nil)
 	}
 	_, reply, err := cluster.InThread(o.thread, await)
 	if errors.Is(err, client.ErrKeyUsed) && o.thread != 0 { // an earlier run may have sent it to the root of that reply
@@ -231,19 +273,30 @@ func sendOne(ctx context.Context, s *cluster.Session, o sending, body string) er
 		}
 		reply, err = await(root)
 	}
-	if errors.Is(err, client.ErrKeyUsed) {
-		return keyUsed(o.id)
-	}
-	if p := (*client.UnknownError)(nil); o.id != "" && errors.As(err, &p) && p.Code == string(session.Window) {
-		return &problem.Error{Exit: exit.Unknown, Class: "unknown", Text: fmt.Sprintf("--id %s: nobody can say whether this message was sent: "+
-			"its device was closed, or restored from a backup, before the answer came", o.id),
-			Hint: fmt.Sprintf("parley history %s shows whether it is there; if not, send it under a new key", shell.Word(o.to))}
+	if scheduled, ok := c.(chat.Schedule); ok {
+		if err == nil {
+			s.ShowLine(s.NewlyScheduled(scheduled, reply, due.At.Location(), o.files...))
+		}
+		return explainKey(o.id, "parley later", err)
 	}
 	if err != nil {
-		return err
+		return explainKey(o.id, fmt.Sprintf("parley history %s", shell.Word(o.to)), err)
 	}
 	s.ShowSent(o.command(body), reply, o.files...)
 	return nil
+}
+
+// explainKey gives an error its words if it is about a key, which may be empty. list is the command that would show the message.
+func explainKey(key, list string, err error) error {
+	if errors.Is(err, client.ErrKeyUsed) {
+		return keyUsed(key)
+	}
+	if p := (*client.UnknownError)(nil); key != "" && errors.As(err, &p) && p.Code == string(session.Window) {
+		return &problem.Error{Exit: exit.Unknown, Class: "unknown", Hint: list + " shows whether it is there; if not, send it under a new key",
+			Text: fmt.Sprintf("--id %s: nobody can say whether this message was sent: "+
+				"its device was closed, or restored from a backup, before the answer came", key)}
+	}
+	return err
 }
 
 func keyUsed(key string) error {

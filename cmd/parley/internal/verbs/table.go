@@ -11,7 +11,7 @@ import (
 
 // table has every verb. The single commands, line mode, both kinds of help and both kinds of completion are made from it.
 // Rows stand in the order in which \help and Tab show them; parley --help sorts by name.
-var table = slices.Concat(mainVerbs, peopleVerbs, choiceVerbs, notifyVerbs, erasureVerbs, hookVerbs, botVerbs)
+var table = slices.Concat(mainVerbs, peopleVerbs, choiceVerbs, laterVerbs, notifyVerbs, erasureVerbs, hookVerbs, botVerbs)
 
 // The arguments of the commands that are about a message.
 var (
@@ -19,7 +19,7 @@ var (
 	messageAndEmoji = []argument{argConversation, argNumber, argEmoji}
 )
 
-// mainVerbs are the rows that people.go, choices.go, notify.go, erase.go, hook.go and bot.go do not have.
+// mainVerbs are the rows that people.go, choices.go, later.go, notify.go, erase.go, hook.go and bot.go do not have.
 var mainVerbs = []verb{
 	{use: "send TO [TEXT…]", short: "Send a message, or files", group: groupMessages, arguments: []argument{argConversation, argText}, command: sendCommand,
 		line: `\send [NAME [TEXT]]`, help: "send a message; asks for what is missing", section: linemode.InPipes, typed: (*linemode.Dialogue).Send, multiline: true},

@@ -76,6 +76,7 @@ func openOrLogIn(ctx context.Context, a *app.App) (*cluster.Session, error) {
 
 func screenJobs() tui.Jobs {
 	return tui.Jobs{
+		Zone: localZone,
 		Revise: func(in string, seq uint64, body string) cluster.Job {
 			return revise(messageRef{name: in, seq: seq}, body)
 		},

@@ -373,22 +373,27 @@ func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Refuse(err)
 	}
 	return d.SendFiles(text, func(ctx context.Context, s *cluster.Session) ([]event.File, error) {
-		if err := atTerminalOnly(s, `\upload`); err != nil {
-			return nil, err
-		}
-		defer closeFiles(list)
-		for i := range list {
-			list[i].path = linemode.ExpandHome(list[i].path, s.Getenv)
-		}
-		err := prepare(ctx, s, to, text, list)
-		if p, ok := err.(*problem.Error); ok && p.Exit == exit.NoInput && p.Hint == "" && len(list) > 1 {
-			p.Hint = `a text goes behind --, as in \upload a.png -- look at this`
-		}
-		if err != nil {
-			return nil, err
-		}
-		return uploadFiles(ctx, s, list, nil)
+		return uploadTyped(ctx, s, `\upload`, to, text, list)
 	})
+}
+
+// uploadTyped uploads the files that a verb of line mode names.
+func uploadTyped(ctx context.Context, s *cluster.Session, verb, to, text string, list []outgoing) ([]event.File, error) {
+	if err := atTerminalOnly(s, verb); err != nil {
+		return nil, err
+	}
+	defer closeFiles(list)
+	for i := range list {
+		list[i].path = linemode.ExpandHome(list[i].path, s.Getenv)
+	}
+	err := prepare(ctx, s, to, text, list)
+	if p, ok := err.(*problem.Error); ok && p.Exit == exit.NoInput && p.Hint == "" && len(list) > 1 {
+		p.Hint = `a text goes behind --, as in \upload a.png -- look at this`
+	}
+	if err != nil {
+		return nil, err
+	}
+	return uploadFiles(ctx, s, list, nil)
 }
 
 // atTerminalOnly refuses a verb that reads or writes this machine's files in a pipe. A script may pass on lines that others wrote.

@@ -59,6 +59,7 @@ const (
 	argWord      // one of the row's words
 	argPaths     // any number of files to send
 	argHistories // any number of files
+	argScheduled // the ID of a scheduled message or a reminder
 )
 
 // commandWords matches a verb's use up to its arguments.

@@ -1,0 +1,98 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/realnet/client"
+)
+
+// Scheduled reads the account's scheduled messages and reminders. Those that wait for a decision come first, and then the next one due.
+func (s *Session) Scheduled(ctx context.Context) (all []chat.Scheduled, _ error) {
+	for q := (replica.ListScheduled{}); ; q.After = all[len(all)-1].ID {
+		page, err := s.scheduledPage(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, page.List...)
+		if !page.More || len(page.List) == 0 {
+			break
+		}
+	}
+	rank := map[chat.ScheduledState]int{chat.Failed: -2, chat.Held: -2, chat.Reminded: -1}
+	slices.SortStableFunc(all, func(a, b chat.Scheduled) int {
+		return cmp.Or(rank[a.State]-rank[b.State], cmp.Compare(cmp.Or(a.Due, a.LastDue), cmp.Or(b.Due, b.LastDue)))
+	})
+	return all, nil
+}
+
+// ScheduledItem reads one of them, and fails with E_GONE if there is none.
+func (s *Session) ScheduledItem(ctx context.Context, id chat.ScheduledID) (chat.Scheduled, error) {
+	page, err := s.scheduledPage(ctx, replica.ListScheduled{After: id - 1, Limit: 1})
+	if err != nil {
+		return chat.Scheduled{}, err
+	}
+	if len(page.List) == 0 || page.List[0].ID != id {
+		return chat.Scheduled{}, problem.Refusal(session.Rejected, string(chat.Gone), problem.Details{})
+	}
+	return page.List[0], nil
+}
+
+func (s *Session) scheduledPage(ctx context.Context, q replica.ListScheduled) (*replica.ScheduledList, error) {
+	reply, err := s.Query(ctx, q, problem.Details{})
+	if err == nil && reply.Scheduled == nil {
+		err = &problem.Error{Exit: exit.Protocol, Text: "the server's answer has no list"}
+	}
+	return reply.Scheduled, err
+}
+
+// ScheduledLine tells what a command has made of an item.
+func (s *Session) ScheduledLine(item render.Scheduled, state string, reply replica.Reply) JobLine {
+	object := item.Object(state)
+	object.Pos = uint64(reply.Pos.Index)
+	if reply.Result.Conversation != 0 {
+		object.Seq = reply.Result.Seq
+	}
+	return JobLine{object, s.Painter().ScheduledLine(item, state)}
+}
+
+// NewlyScheduled is ScheduledLine for a command that the cluster has accepted.
+func (s *Session) NewlyScheduled(c chat.Schedule, reply replica.Reply, zone *time.Location, files ...event.File) JobLine {
+	item := render.ScheduledOf(c, chat.ScheduledID(reply.Result.Seq), zone, files)
+	return s.ScheduledLine(item, item.StateWord(), reply)
+}
+
+// ShowLine prints the line of a command that the cluster has decided.
+func (s *Session) ShowLine(line JobLine) {
+	if s.Settings.JSON || !s.Settings.Quiet {
+		s.ShowDone(line.Object, line.Text)
+	}
+}
+
+// TellScheduled says so if a note is about something that an earlier process was to schedule. Its time may have passed in the outbox.
+func (s *Session) TellScheduled(n client.Note) (told bool) {
+	c, isSchedule := n.Command.(chat.Schedule)
+	if n.Kind != client.Settled || n.Reply == nil || !isSchedule {
+		return false
+	}
+	what := safe.Text(render.Describe(c))
+	switch err := problem.OfOutcome(client.Outcome{Reply: *n.Reply}, render.DetailsOf(c)); {
+	case err == nil:
+		s.Note("an earlier command was acknowledged: %s has the ID %d", what, n.Reply.Result.Seq)
+	case problem.HasCode(err, string(session.Window), string(session.SeqReused)): // its outcome is unknown, as for any command
+		return false
+	case !problem.HasCode(err, "E_VOIDED"):
+		s.Warn("an earlier command ("+what+"  "+safe.Text(c.Body)+")", err)
+	}
+	return true
+}

@@ -1,0 +1,35 @@
+package linemode
+
+import (
+	"strings"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/core/chat"
+)
+
+// What the verbs for scheduled messages and reminders need of the dialogue.
+
+// Draft is the message that a plain line would be, without a text.
+func (d *Dialogue) Draft() chat.Send {
+	return d.thread.place(pendingSend{to: d.to, uid: d.toUID, replyTo: d.thread.replyTo}, chat.InThread).command()
+}
+
+// Whole is the conversation that a typed word names.
+func (d *Dialogue) Whole(word string) string { return d.whole(word) }
+
+// TransferAndRun does an upload, and then a job that Ctrl+C does not end.
+func (d *Dialogue) TransferAndRun(upload, then cluster.Job) []Action {
+	return d.work(runTransfer{runJob{upload, func(d *Dialogue) []Action { return d.Run(then) }}})
+}
+
+// answerHint says below a reminder, or a notice about a scheduled message, what can be done.
+func (d *Dialogue) answerHint(e *event.Event) []Action {
+	switch {
+	case e.Kind != event.KindMessage || !e.FromServers() || e.Unsent():
+		return nil
+	case strings.HasPrefix(e.Body, "Reminder"):
+		return d.hint(`\later done last, or \later put-off last TIME`)
+	}
+	return d.hint(`\later shows what is not sent, with its text`)
+}

@@ -1,0 +1,229 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/cmd/parley/internal/when"
+	"parley/core/chat"
+	"parley/core/session"
+)
+
+// Scheduled is a scheduled message, a reminder or the end of a status, as it is shown. The texts of its methods are safe.
+type Scheduled struct {
+	chat.Scheduled
+	Zone  *time.Location // in which its times are written
+	Quote *event.Quote   // of the message that a reminder is about; nil: it was not read
+}
+
+// ScheduledOf is the item that a command makes. files are those that it names.
+func ScheduledOf(c chat.Schedule, id chat.ScheduledID, zone *time.Location, files []event.File) Scheduled {
+	item := chat.Scheduled{ID: id, Kind: c.Kind, State: chat.Pending, Due: c.Due, Repeat: c.Repeat, To: c.To, Body: c.Body,
+		ReplyTo: c.ReplyTo, Placement: c.Placement, About: c.About, AboutSeq: c.AboutSeq}
+	if len(files) > 0 {
+		item.Files = &chat.Attachments{}
+	}
+	for _, f := range files {
+		item.Files.List = append(item.Files.List, chat.File{ID: f.ID, Name: f.Name, Size: f.Size, Type: f.Type, Sum: f.Key().Sum,
+			Width: f.Width, Height: f.Height})
+	}
+	return Scheduled{Scheduled: item, Zone: zone}
+}
+
+// FileList has its files.
+func (s Scheduled) FileList() []event.File {
+	if s.Files == nil {
+		return nil
+	}
+	return event.FilesOf(s.Files.List...)
+}
+
+// Text is its body without the lines that name its files. It is not safe.
+func (s Scheduled) Text() string {
+	text, _ := event.CutFiles(s.Body, s.FileList())
+	return text
+}
+
+// Repeats reports whether it is due more than once.
+func (s Scheduled) Repeats() bool { return s.Repeat != chat.Repeat{} }
+
+// IsOwnReminder reports whether it reminds its writer.
+func (s Scheduled) IsOwnReminder() bool { return s.Kind == chat.Reminder && s.To == "" }
+
+// IsStuck reports whether it was not sent at its time, and waits for its writer.
+func (s Scheduled) IsStuck() bool { return s.State == chat.Failed || s.State == chat.Held }
+
+// When says when it is due, or else when it was.
+func (s Scheduled) When() string {
+	t := when.Time{At: time.UnixMilli(cmp.Or(s.Due, s.LastDue)).In(s.Zone)}
+	if s.Due != 0 {
+		t.Every = s.Repeat
+	}
+	return safe.Text(t.String())
+}
+
+// What says what it is, and for whom.
+func (s Scheduled) What(me string) string {
+	to := safe.Text(format.WithoutMe(s.To, me))
+	switch {
+	case s.Kind == chat.StatusEnd:
+		return "end of your status"
+	case s.AboutSeq != 0 && s.About.Name == "":
+		return "reminder about a message that you cannot read any more"
+	case s.AboutSeq != 0:
+		return fmt.Sprintf("reminder about message %d in %s", s.AboutSeq, safe.Text(format.Address(format.WithoutMe(s.About.Name, me))))
+	case s.IsOwnReminder():
+		return "reminder"
+	case s.Kind == chat.Reminder:
+		return "reminder for " + to
+	case s.Placement != chat.InConversation:
+		return fmt.Sprintf("reply to %s in thread %d", to, s.ReplyTo)
+	}
+	return "message to " + to
+}
+
+// Why says why it was not sent. It is empty unless it is stuck.
+func (s Scheduled) Why() string {
+	switch {
+	case s.State == chat.Held:
+		return "the cluster was restored from a backup, so it may have been sent or cancelled before"
+	case s.State != chat.Failed:
+		return ""
+	case s.Cause == "E_SUSPENDED":
+		return "your account could not write at that time"
+	case s.Cause == chat.NoSuchFile:
+		return "one of its files is gone"
+	}
+	d := problem.Details{Name: s.To, Label: s.Label, Seq: s.ReplyTo}
+	return safe.Text(problem.Refusal(session.Rejected, string(s.Cause), d).Text)
+}
+
+var (
+	scheduledKinds  = map[chat.ScheduledKind]string{chat.ScheduledMessage: "message", chat.Reminder: "reminder", chat.StatusEnd: "status"}
+	scheduledStates = map[chat.ScheduledState]string{
+		chat.Pending: "scheduled", chat.Failed: "failed", chat.Held: "held", chat.Reminded: "reminded", chat.SentLate: "sent late",
+	}
+)
+
+// StateWord is its state, for people and in JSON.
+func (s Scheduled) StateWord() string { return cmp.Or(scheduledStates[s.State], "unknown") }
+
+// ScheduledLine has all about an item, with its whole text.
+func (p Painter) ScheduledLine(s Scheduled, state string) string {
+	line := fmt.Sprintf("%d  %s  %s  %s", s.ID, state, s.When(), s.What(p.Me))
+	if s.Quote != nil {
+		line += " (" + p.quote(s.Quote) + ")"
+	}
+	if why := s.Why(); why != "" && state == s.StateWord() {
+		line += " (not sent: " + why + ")"
+	}
+	if s.Body != "" {
+		line += ": " + p.Body(s.Body, s.FileList())
+	}
+	return line
+}
+
+// ScheduledJSON is an item of parley later, or what a command has made of it.
+type ScheduledJSON struct {
+	V     int              `json:"v"`
+	T     string           `json:"t"` // scheduled
+	ID    chat.ScheduledID `json:"id"`
+	Kind  string           `json:"kind"`
+	State string           `json:"state"`
+	Pos   uint64           `json:"pos,omitempty"` // of a change
+
+	Due     string      `json:"due,omitempty"`
+	LastDue string      `json:"last_due,omitempty"`
+	Repeat  *repeatJSON `json:"repeat,omitempty"`
+
+	Conv   string       `json:"conv,omitempty"`
+	Reply  uint64       `json:"reply,omitempty"`
+	Thread uint64       `json:"thread,omitempty"`
+	Also   bool         `json:"also,omitempty"`
+	Body   string       `json:"body"`
+	Files  []event.File `json:"files,omitempty"`
+	Seq    uint64       `json:"seq,omitempty"` // of the message that parley later send has made
+
+	About    string       `json:"about,omitempty"`
+	AboutSeq uint64       `json:"about_seq,omitempty"`
+	Quote    *event.Quote `json:"quote,omitempty"`
+
+	Code string `json:"code,omitempty"`
+	Why  string `json:"why,omitempty"`
+}
+
+type repeatJSON struct {
+	Time     string   `json:"time"`
+	Zone     string   `json:"zone"`
+	Days     []string `json:"days,omitempty"`
+	MonthDay int      `json:"month_day,omitempty"`
+}
+
+// Object is the item as JSON, in a state.
+func (s Scheduled) Object(state string) ScheduledJSON {
+	o := ScheduledJSON{V: 1, T: "scheduled", ID: s.ID, Kind: cmp.Or(scheduledKinds[s.Kind], "unknown"), State: state, Reply: s.ReplyTo,
+		Also: s.Placement == chat.InBoth, Body: s.Body, Files: s.FileList(), AboutSeq: s.AboutSeq, Quote: s.Quote}
+	if state == s.StateWord() {
+		o.Code = string(s.Cause)
+		o.Why = s.Why()
+	}
+	if s.Due != 0 {
+		o.Due = TimeJSON(s.Due)
+	}
+	if s.LastDue != 0 {
+		o.LastDue = TimeJSON(s.LastDue)
+	}
+	if r := s.Repeat; s.Repeats() {
+		o.Repeat = &repeatJSON{format.TimeOfDay(r.Minute), r.Zone, when.Days(r.Days), r.MonthDay}
+	}
+	if s.To != "" {
+		o.Conv = format.Address(s.To)
+	}
+	if s.About.Name != "" {
+		o.About = format.Address(s.About.Name)
+	}
+	if s.Placement != chat.InConversation {
+		o.Thread = s.ReplyTo
+	}
+	return o
+}
+
+// aboutSchedule is a case of about.
+func aboutSchedule(c chat.Schedule) (string, problem.Details) {
+	at := time.UnixMilli(c.Due).In(format.Now().Location()).Format(time.RFC3339)
+	switch {
+	case c.Kind == chat.StatusEnd:
+		return "me --until " + at, problem.Details{}
+	case c.AboutSeq != 0:
+		return fmt.Sprintf("remind --about %s --message %d %s", c.About.Name, c.AboutSeq, at), problem.Details{Name: c.About.Name, Seq: c.AboutSeq}
+	case c.Repeat != chat.Repeat{}:
+		return strings.TrimSpace("remind "+c.To) + " " + when.Every(c.Repeat), problem.Details{Name: c.To}
+	case c.Kind == chat.Reminder:
+		return strings.TrimSpace("remind "+c.To) + " " + at, problem.Details{Name: c.To}
+	}
+	text, d := about(chat.Send{To: c.To, ReplyTo: c.ReplyTo, Placement: c.Placement})
+	return text + " --at " + at, d
+}
+
+var scheduledOps = map[chat.ScheduledOp]string{
+	chat.CancelScheduled: "cancel", chat.SendScheduledNow: "send", chat.PutOffReminder: "put-off", chat.ReminderDone: "done",
+}
+
+// BodyOf is the text that would be lost with a command of the outbox. Most have none.
+func BodyOf(cmd chat.Command) string {
+	switch c := cmd.(type) {
+	case chat.Send:
+		return c.Body
+	case chat.Schedule:
+		return c.Body
+	case chat.ChangeScheduled:
+		return c.Body
+	}
+	return ""
+}

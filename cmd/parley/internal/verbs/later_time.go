@@ -1,0 +1,144 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/when"
+	"parley/core/chat"
+)
+
+// How a typed TIME becomes an instant: in which zone, and counted from when.
+
+const timeHelp = `TIME is RFC 3339, or such as "in 20 minutes", "14:30", "tomorrow 9am", "mon 2pm" or "1 March 9:00".
+A day alone means 9:00. The time zone is this machine's, unless TZ or --zone names another.`
+
+// typedTime is a TIME as it was typed.
+type typedTime struct {
+	text      string
+	zone      string // --zone
+	mayRepeat bool
+	cut       bool // when.Cut has parted it from a text
+}
+
+func (t *typedTime) zoneFlag(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&t.zone, "zone", "", "the time `ZONE` of times, such as Europe/Berlin; default: this machine's")
+}
+
+// localZone is this machine's time zone. It is time.Local if only its name is unknown. With an error it is UTC.
+func localZone(getenv func(string) string) (*time.Location, error) {
+	tz := getenv("TZ")
+	now := format.Now()
+	zone, known := cluster.LoadZone(machineZone(tz, "/etc"))
+	_, noFile := os.Stat(tz)
+	switch abbreviation, _ := now.Zone(); {
+	case known && (tz != "" || sameOffsets(zone, now)):
+		return zone, nil
+	case tz != "" && noFile != nil: // package time takes UTC, and says nothing
+		return time.UTC, problem.BadConfig(nameTheZone, "TZ=%.60q is not the name of a time zone, so it is not known which time you mean", tz)
+	case abbreviation == "UTC":
+		return time.UTC, nil
+	}
+	return now.Location(), nil
+}
+
+const nameTheZone = "set TZ to a name such as Europe/Berlin; single commands also take --zone"
+
+// sameOffsets reports whether a zone agrees with that of a time, in all seasons.
+func sameOffsets(zone *time.Location, now time.Time) bool {
+	for month := range 12 {
+		t := now.AddDate(0, month, 0)
+		if cluster.OffsetMin(zone, t) != cluster.OffsetMin(t.Location(), t) {
+			return false
+		}
+	}
+	return true
+}
+
+// location is the zone that the person means. With an error it is UTC.
+func (t typedTime) location(s *cluster.Session) (*time.Location, error) {
+	if t.zone == "" {
+		return localZone(s.Getenv)
+	}
+	zone, known := cluster.LoadZone(t.zone)
+	if !known {
+		return time.UTC, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--zone: there is no time zone %.60q", t.zone),
+			Hint: "give a name such as Europe/Berlin, America/New_York or UTC"}
+	}
+	return zone, nil
+}
+
+// read takes the text as typed at a moment.
+func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) (when.Time, error) {
+	zone, noZone := t.location(s)
+	if noZone != nil && (t.zone != "" || needsZone(t.text, now)) {
+		return when.Time{}, noZone
+	}
+	due, err := when.Parse(t.text, now.In(zone))
+	refusal, isRefused := errors.AsType[*when.Error](err)
+	switch _, isNamed := cluster.LoadZone(zone.String()); {
+	case isRefused:
+		return due, t.refused(refusal)
+	case due.Every == chat.Repeat{}:
+		return due, nil
+	case !t.mayRepeat:
+		return due, &problem.Error{Exit: exit.Data, Code: string(chat.BadTime), Text: "only a reminder can repeat, and this needs a single time",
+			Hint: "parley remind --help"}
+	case isNamed:
+		return due, nil
+	}
+	rules, _ := s.NotifyRules(ctx) // without an answer there is no name
+	if named, known := cluster.LoadZone(rules.Zone); known && sameOffsets(named, now.In(zone)) {
+		return when.Parse(t.text, now.In(named))
+	}
+	return due, problem.BadConfig(nameTheZone, "a repeat follows the summer time of a zone, and the name of this machine's zone is not known")
+}
+
+// needsZone reports whether a text means another instant in another zone. "in 20 minutes" does not.
+func needsZone(text string, now time.Time) bool {
+	here, err := when.Parse(text, now.UTC())
+	there, _ := when.Parse(text, now.In(time.FixedZone("", 60)))
+	return err != nil || !here.At.Equal(there.At)
+}
+
+func (t typedTime) refused(refusal *when.Error) error {
+	p := &problem.Error{Exit: exit.Data, Code: string(chat.BadTime), Text: refusal.Msg, Hint: "write a time such as " + refusal.Example}
+	if t.cut && refusal.Cause != when.Past {
+		p.Hint += "; to show where the time ends, put it in quotes in a shell, or -- behind it in a chat"
+	}
+	return p
+}
+
+// readOnce is read for a command with a key, which may be empty. Each run must give the same command, so "in 20 minutes"
+// counts from the first one. Call done when the command has been given: until then, other runs wait.
+func (t typedTime) readOnce(ctx context.Context, s *cluster.Session, key string) (due when.Time, done func(), err error) {
+	if key == "" {
+		due, err = t.read(ctx, s, time.Now())
+		return due, func() {}, err
+	}
+	record, err := s.Profile.OpenUploadRecord(ctx, "\x00"+key) // apart from that of its files: no argument has a NUL
+	if err != nil {
+		return due, func() {}, err
+	}
+	done = func() { _ = record.Close() } // it is saved, or not needed
+	taken, err := s.HasKey(key)
+	if err == nil && !taken {
+		record.TypedAt = time.Now().UnixMilli()
+		err = saveRecord(record)
+	}
+	if err != nil {
+		return due, done, err
+	}
+	due, err = t.read(ctx, s, time.UnixMilli(cmp.Or(record.TypedAt, time.Now().UnixMilli())))
+	return due, done, err
+}

@@ -1,0 +1,98 @@
+package when
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+)
+
+// wall is what the clocks of a time's zone show, as a time in UTC.
+func wall(t time.Time) time.Time {
+	return t.UTC().Add(time.Duration(offsetAt(t, t.Location())) * time.Second)
+}
+
+func dayOf(t time.Time) time.Time {
+	return time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC)
+}
+
+// dayOfMonth takes the last day of a month that is too short.
+func dayOfMonth(year int, month time.Month, day int) time.Time {
+	last := time.Date(year, month+1, 0, 0, 0, 0, 0, time.UTC)
+	return last.AddDate(0, 0, min(0, day-last.Day()))
+}
+
+func offsetAt(t time.Time, zone *time.Location) (seconds int) {
+	_, seconds = t.In(zone).Zone()
+	return seconds
+}
+
+// instant is when the clocks of a zone first show a time, or have skipped it. time.Date leaves both cases open.
+func instant(shown time.Time, zone *time.Location) time.Time {
+	var at time.Time
+	for _, near := range []time.Time{shown.AddDate(0, 0, -1), shown.AddDate(0, 0, 1)} {
+		at = shown.Add(-time.Duration(offsetAt(near, zone)) * time.Second).In(zone)
+		if wall(at).Equal(shown) {
+			return at
+		}
+	}
+	_, change := at.ZoneBounds() // at stands before the gap
+	return change
+}
+
+// Instant writes a time with its weekday, date and zone.
+func Instant(t time.Time) string {
+	zone := t.Location().String()
+	if zone == "Local" || zone == "" {
+		zone = t.Format("UTC-07:00")
+	}
+	return t.Format("Mon 2 Jan 2006 15:04 (") + zone + ")"
+}
+
+// Days names days of the week, beginning with Monday: mon, thu.
+func Days(days chat.Weekdays) (names []string) {
+	for i := 1; i <= len(weekdays); i++ {
+		if day := i % len(weekdays); days>>day&1 != 0 {
+			names = append(names, weekdays[day][:3])
+		}
+	}
+	return names
+}
+
+// Every writes a repeat as it can be typed, without its zone.
+func Every(r chat.Repeat) string {
+	days := strings.Join(Days(r.Days), ", ")
+	switch {
+	case r.Days == chat.EveryDay:
+		days = "day"
+	case r.Days == chat.WorkDays:
+		days = "weekday"
+	case r.MonthDay != 0:
+		days = "month on the " + ordinal(r.MonthDay)
+	}
+	return fmt.Sprintf("every %s at %02d:%02d", days, r.Minute/60, r.Minute%60)
+}
+
+func ordinal(day int) string {
+	switch day {
+	case 1, 21, 31:
+		return fmt.Sprint(day, "st")
+	case 2, 22:
+		return fmt.Sprint(day, "nd")
+	case 3, 23:
+		return fmt.Sprint(day, "rd")
+	}
+	return fmt.Sprint(day, "th")
+}
+
+// String says what was understood.
+func (t Time) String() string {
+	switch zone := t.Every.Zone; {
+	case t.Every == chat.Repeat{}:
+		return Instant(t.At)
+	case zone != t.At.Location().String():
+		return fmt.Sprintf("%s (%s), next on %s", Every(t.Every), zone, Instant(t.At))
+	}
+	return Every(t.Every) + ", next on " + Instant(t.At)
+}

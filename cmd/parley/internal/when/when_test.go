@@ -1,0 +1,136 @@
+package when
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+	_ "time/tzdata"
+
+	"parley/core/chat"
+	"parley/internal/whentest"
+)
+
+func nowOf(t testing.TB, m whentest.Moment) time.Time {
+	now, err := time.Parse(time.RFC3339, m.Now)
+	zone, unknown := time.LoadLocation(m.Zone)
+	if err := errors.Join(err, unknown); err != nil {
+		t.Fatal(err)
+	}
+	return now.In(zone)
+}
+
+// inTable writes a repeat as whentest.Case.Every.
+func inTable(r chat.Repeat) string {
+	var days []string
+	for i, name := range weekdays {
+		if r.Days>>i&1 != 0 {
+			days = append(days, name[:3])
+		}
+	}
+	if r.MonthDay != 0 {
+		days = append(days, strconv.Itoa(r.MonthDay))
+	}
+	if days == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s %02d:%02d", strings.Join(days, ","), r.Minute/60, r.Minute%60)
+}
+
+// The terminal reads times as the table says that the page follows too.
+func TestTypedTimes(t *testing.T) {
+	for _, m := range whentest.Moments {
+		now := nowOf(t, m)
+		for _, c := range m.Cases {
+			parsed, err := Parse(c.Typed, now)
+			got := parsed.At.Format(time.RFC3339Nano)
+			if refusal, ok := errors.AsType[*Error](err); ok {
+				got = string(refusal.Cause)
+			}
+			if got != c.Want || inTable(parsed.Every) != c.Every {
+				t.Errorf("%q at %s: got %s %q, want %s %q", c.Typed, m.Now, got, inTable(parsed.Every), c.Want, c.Every)
+			}
+		}
+	}
+}
+
+// What was understood has its weekday, date, time and zone. A refusal has its cause, and an example.
+func TestWordsForTimes(t *testing.T) {
+	now := nowOf(t, whentest.Moments[0])
+	for typed, want := range map[string]string{
+		"mon 2pm":             "Mon 11 Jan 2027 14:00 (Europe/Berlin)",
+		"every sun and mon":   "every mon, sun at 09:00, next on Sun 10 Jan 2027 09:00 (Europe/Berlin)",
+		"every month on 22nd": "every month on the 22nd at 09:00, next on Fri 22 Jan 2027 09:00 (Europe/Berlin)",
+		"9:00":                `"9:00" is in the past: it means Wed 6 Jan 2027 09:00 (Europe/Berlin); "tomorrow 09:00" or "in 20 minutes"`,
+		"3/4":                 `"3/4" is ambiguous: countries read 3/4 in different ways; "4 March", "2027-03-04" or "9:30"`,
+		"tue 1 march":         `"tue 1 march" is ambiguous: 1 March 2027 is a Monday; "Mon 1 Mar"`,
+	} {
+		parsed, err := Parse(typed, now)
+		got := parsed.String()
+		if refusal, ok := errors.AsType[*Error](err); ok {
+			got = refusal.Msg + "; " + refusal.Example
+		}
+		if got != want {
+			t.Errorf("%s:\n got %s\nwant %s", typed, got, want)
+		}
+	}
+}
+
+// A time ends where its words end, or at --. What looks like a part of it never becomes text.
+func TestCut(t *testing.T) {
+	for line, want := range map[string]string{
+		"in 20 minutes tea":                "in 20 minutes|tea",
+		"tomorrow at 9am the build is red": "tomorrow at 9am|the build is red",
+		"every mon, thu 10:00  a\n b":      "every mon, thu 10:00| a\n b",
+		"tomorrow\n9:00 is fine":           "tomorrow|9:00 is fine",
+		"tomorrow 25:00 hello":             "tomorrow 25:00|hello",
+		"tomorrow 3 eggs":                  "tomorrow 3|eggs",
+		"tomorrow -- 3 eggs -- or 4":       "tomorrow|3 eggs -- or 4",
+		"9:00 PST -- hello":                "9:00 PST|hello",
+		"noon a\nb -- c":                   "noon|a\nb -- c",
+		"in tomorow hello":                 "in tomorow|hello",
+		"noon":                             "noon|",
+		"-- hello":                         "|hello",
+		"":                                 "|",
+	} {
+		if at, text := Cut(line); at+"|"+text != want {
+			t.Errorf("%q: got %q and %q, want %q", line, at, text, want)
+		}
+	}
+}
+
+// Any text is refused with a cause and an example, or lies ahead. What is shown for it can be typed again, and means the same.
+func FuzzParse(f *testing.F) {
+	var moments []time.Time
+	for i, m := range whentest.Moments {
+		moments = append(moments, nowOf(f, m))
+		for _, c := range m.Cases {
+			f.Add(c.Typed, uint8(i))
+		}
+	}
+	f.Fuzz(func(t *testing.T, text string, i uint8) {
+		now := moments[int(i)%len(moments)]
+		if _, rest := Cut(text); !strings.HasSuffix(text, rest) {
+			t.Fatalf("Cut changes the text to %q", rest)
+		}
+		parsed, err := Parse(text, now)
+		if err != nil {
+			if refusal := err.(*Error); refusal.Cause == "" || refusal.Example == "" {
+				t.Fatalf("%+v", *refusal)
+			}
+			return
+		}
+		if !parsed.At.After(now) {
+			t.Fatalf("%v is not ahead", parsed)
+		}
+		if parsed.Every == (chat.Repeat{}) {
+			return
+		}
+		again, err := Parse(Every(parsed.Every), now)
+		if !parsed.Every.Valid() || again.Every != parsed.Every || !again.At.Equal(parsed.At) {
+			t.Fatalf("%v is read again as %v, %v", parsed, again, err)
+		}
+	})
+}
