@@ -241,6 +241,7 @@ func (s *Server) policy() *wire.Policy {
 		TeamName: s.texts.Load().teamName, EditAlways: set.EditAlways,
 		FactorRequired: set.RequireFactor, Passkeys: s.hasPasskeys.Load(),
 		ProviderPage: s.provider.page(), ProviderName: s.provider.current().Name, ProviderRequired: set.RequireProvider,
+		EmojiVersion: s.emojiVersion.bytes(),
 	}
 }
 
@@ -330,6 +331,7 @@ func (c *chatSession) calls(list []*wire.Call) error {
 		}
 		call.Conn, call.Origin, call.Command = c.conn, c.origin, withValidKey(call.Command)
 		call.Short = tooShort(call.Command, &secrets, c.server.minPassword())
+		call.UnknownZone = c.server.zones.lacks(chat.ZoneOf(call.Command))
 		if call.Way == chat.ByPasskey {
 			call.Passkey = passkey.Credential([]byte(secrets.Proof))
 		}

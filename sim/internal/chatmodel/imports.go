@@ -12,7 +12,7 @@ import (
 
 // Imports, by core/chat/rules/imports.md. The model leaves out the sizes of sources, marks and reactions, and accounts that never were.
 
-// CustomEmoji is the one that workspaces have. People can give it only where somebody has.
+// CustomEmoji is the one that workspaces have. People can give it where somebody has, or once it is added.
 const CustomEmoji = ":party:"
 
 // tie says from which entry on a source stands for an account.
@@ -129,7 +129,7 @@ func (m *Model) importAccount(c chat.ImportAccount) chat.Result {
 		a = m.addAuthor(c.Name)
 	case c.Role == chat.AsLabel:
 		a = m.markProgram(m.addAuthor(c.Name), chat.InviteHash{}).Account
-	case a != nil:
+	case m.isTaken(c.Name):
 		return refusal(chat.NameTaken)
 	default:
 		a = m.addImported(c)

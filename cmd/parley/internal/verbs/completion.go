@@ -44,8 +44,8 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 			return a.scheduledIDs(cmd)
 		case kind == argNumber:
 			return []string{"last"}, cobra.ShellCompDirectiveNoFileComp
-		case kind == argEmoji:
-			return emojiOnTab(begun), cobra.ShellCompDirectiveNoFileComp
+		case kind == argEmoji, kind == argCustomEmoji:
+			return a.emojiOnTab(cmd, begun, kind == argEmoji), cobra.ShellCompDirectiveNoFileComp
 		case kind == argWord:
 			return words, cobra.ShellCompDirectiveNoFileComp
 		case kind == argRole:
@@ -56,9 +56,14 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 }
 
 // emojiOnTab completes the name of an emoji, with its colons if the first one is typed.
-func emojiOnTab(begun string) []string {
+func (a completer) emojiOnTab(cmd *cobra.Command, begun string, withStandard bool) (names []string) {
 	prefix, colons := strings.CutPrefix(begun, ":")
-	names := render.EmojiNames(prefix)
+	if a.Configure(cmd.Flags()) == nil {
+		a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) { names = cluster.EmojiOnTab(ctx, s.Link, prefix) })
+	}
+	if withStandard {
+		names = append(names, render.EmojiNames(prefix)...)
+	}
 	for i := 0; colons && i < len(names); i++ {
 		names[i] = ":" + names[i] + ":"
 	}
@@ -70,11 +75,13 @@ func (a completer) people(cmd *cobra.Command, _ []string, begun string) ([]strin
 	if a.Configure(cmd.Flags()) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return a.namesOnTab(cmd.Context(), begun), cobra.ShellCompDirectiveNoFileComp
+	var names []string
+	a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) { names = namesOnTab(ctx, s, begun) })
+	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// onTab lets ask read from the servers, if somebody is logged in.
-func (a completer) onTab(ctx context.Context, ask func(context.Context, *cluster.Session)) {
+// connected calls ask with a session, unless nobody is logged in.
+func (a completer) connected(ctx context.Context, ask func(context.Context, *cluster.Session)) {
 	if _, err := os.Stat(a.Dirs.File(a.Settings.Profile, "device")); err != nil {
 		return // nobody is logged in, and nothing shall be made for that
 	}
@@ -94,12 +101,7 @@ func (a completer) onTab(ctx context.Context, ask func(context.Context, *cluster
 	ask(ctx, s)
 }
 
-func (a completer) namesOnTab(ctx context.Context, begun string) (names []string) {
-	a.onTab(ctx, func(ctx context.Context, s *cluster.Session) { names = namesLike(ctx, s, begun) })
-	return names
-}
-
-func namesLike(ctx context.Context, s *cluster.Session, begun string) (names []string) {
+func namesOnTab(ctx context.Context, s *cluster.Session, begun string) (names []string) {
 	if chat.IsRoom(begun) {
 		for _, room := range cluster.RoomsOnTab(ctx, s.Link, begun) {
 			names = append(names, begun+room[len(format.NormalRoom(begun)):])

@@ -283,7 +283,7 @@ func (a completer) scheduledIDs(cmd *cobra.Command) (ids []string, _ cobra.Shell
 	if a.Configure(cmd.Flags()) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	a.onTab(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
+	a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
 		list, _ := s.Scheduled(ctx)
 		for _, item := range list {
 			what := render.Scheduled{Scheduled: item}.What(s.Profile.Device.Account)
