@@ -184,7 +184,7 @@ var sentences = map[string]sentence{
 		"parley saved lists the messages; parley unsave CONV NUMBER removes one"},
 
 	"E_BAD_TIME":           {exit.Data, "the cluster does not take that time", "give another one"},
-	"E_TOO_MANY_SCHEDULED": {exit.Refused, "too many messages and reminders are scheduled", "parley later lists yours; cancel some"},
+	"E_TOO_MANY_SCHEDULED": {exit.Refused, "too many messages and reminders are scheduled", "parley later shows yours; cancel some"},
 	"E_GONE": {exit.NoSuch, "nothing waits under that ID: it has been sent, is cancelled or done, or never was",
 		"parley later shows what waits"},
 	"E_BAD_SCHEDULE": {exit.Data, "that cannot be done to this kind of item",

@@ -161,7 +161,7 @@ func cutTime(line string) (_ typedTime, text string) {
 }
 
 const remindHelp = `Remind yourself at a TIME: the text comes as a message from parley, and notifies as a direct message does.
-With '#ROOM' or @NAME first, it is sent there in your name. parley later lists and changes reminders.
+With '#ROOM' or @NAME first, it is sent there in your name. parley later shows your reminders, and changes them.
 
 ` + timeHelp + `
 A reminder can repeat: "every day 9:00", "every weekday 9:00", "every mon and thu 10:00" or

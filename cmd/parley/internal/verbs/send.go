@@ -44,7 +44,7 @@ At a terminal, a display name such as @João mentions too, and send tells of nam
 standard input, and needs --name. An upload goes on at another server if its own fails. If a photo
 or a video tells where it was taken, send says so, and --remove-location leaves that out.
 
---at TIME sends it later, and nobody sees it before. parley later lists, changes and cancels it.
+--at TIME sends it later, and nobody sees it before. parley later shows, changes and cancels it.
 ` + timeHelp + `
 
 Flags may stand anywhere. Behind -- everything is text, --json and -h as well.
