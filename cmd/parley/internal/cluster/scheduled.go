@@ -60,6 +60,7 @@ func (s *Session) scheduledPage(ctx context.Context, q replica.ListScheduled) (*
 func (s *Session) ScheduledLine(item render.Scheduled, state string, reply replica.Reply) JobLine {
 	object := item.Object(state)
 	object.Pos = uint64(reply.Pos.Index)
+	object.Brief = item.Brief(state)
 	if reply.Result.Conversation != 0 {
 		object.Seq = reply.Result.Seq
 	}

@@ -1,10 +1,12 @@
 package linemode
 
 import (
+	"cmp"
 	"strings"
 
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
 )
 
@@ -21,6 +23,12 @@ func (d *Dialogue) Whole(word string) string { return d.whole(word) }
 // TransferAndRun does an upload, and then a job that Ctrl+C does not end.
 func (d *Dialogue) TransferAndRun(upload, then cluster.Job) []Action {
 	return d.work(runTransfer{runJob{upload, func(d *Dialogue) []Action { return d.Run(then) }}})
+}
+
+// briefly is the text of a line for the full screen, which has a list of what is scheduled.
+func briefly(line say) string {
+	item, _ := line.object.(render.ScheduledJSON)
+	return cmp.Or(item.Brief, line.text)
 }
 
 // answerHint says below a reminder, or a notice about a scheduled message, what can be done.

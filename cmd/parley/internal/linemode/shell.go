@@ -300,6 +300,7 @@ func (m *shell) act(a Action) error {
 	case say:
 		if m.screen != nil {
 			m.screen.noteQuoted(a.object)
+			a.text = briefly(a)
 		}
 		return m.say(a)
 	case hello:

@@ -129,6 +129,17 @@ func (p Painter) ScheduledLine(s Scheduled, state string) string {
 	return line
 }
 
+// Brief says what a command has made of it, for a screen that shows the item elsewhere.
+func (s Scheduled) Brief(state string) string {
+	switch {
+	case state != s.StateWord():
+		return strings.ToUpper(state[:1]) + state[1:] + "."
+	case s.IsStuck():
+		return "Changed, and still not sent."
+	}
+	return "Scheduled: " + s.When()
+}
+
 // ScheduledJSON is an item of parley later, or what a command has made of it.
 type ScheduledJSON struct {
 	V     int              `json:"v"`
@@ -156,6 +167,8 @@ type ScheduledJSON struct {
 
 	Code string `json:"code,omitempty"`
 	Why  string `json:"why,omitempty"`
+
+	Brief string `json:"-"` // see Scheduled.Brief
 }
 
 type repeatJSON struct {

@@ -82,10 +82,6 @@ var (
 
 // askForTime shows what it understands while the person types. then gets a TIME for a verb that means just what was shown.
 func (m *model) askForTime(title string, offers []string, mayRepeat bool, then func(at string)) {
-	if m.later.failure != nil {
-		m.fail(m.later.failure)
-		return
-	}
 	d := &dialog{title: title, height: len(offers)}
 	d.filter = func(typed string) (items []item) {
 		texts := []string{typed}
@@ -208,7 +204,7 @@ func (m *model) remindOf(e event.Event) {
 // remindersAbout gives the lines below a message.
 func (m *model) remindersAbout(id event.MessageID) (lines []string) {
 	if _, found := m.reminderThatMade(id); found {
-		lines = append(lines, m.keys.spelled("up")+" and "+m.keys.spelled("remind")+": done, or put off")
+		lines = append(lines, "select it and press "+m.keys.spelled("remind")+": done, or put off")
 	}
 	for _, item := range m.later.items {
 		if item.AboutSeq == id.Seq && item.About.ID == id.Conversation && item.Due != 0 {
@@ -255,6 +251,7 @@ func (m *model) laterEntry() []item {
 }
 
 func (m *model) showLater() {
+	m.list.stale.choices = m.list.stale.choices || m.later.failure != nil // no event tells of an upgrade
 	m.later.list = &dialog{kind: choice, title: "Later"}
 	m.fillLater(m.later.list)
 	m.push(m.later.list)
@@ -279,7 +276,7 @@ func (m *model) fillLater(d *dialog) {
 		if s.State != chat.Pending {
 			right = urgent(s.StateWord())
 		}
-		d.items = append(d.items, item{bold(s.What(m.paint.Me)) + " " + oneLine(s.Body), right, func() { m.offerActions(one) }})
+		d.items = append(d.items, item{bold(s.What(m.paint.Me)) + "  " + oneLine(s.Body), right, func() { m.offerActions(one) }})
 	}
 }
 

@@ -104,15 +104,13 @@ func TestRemindOfMessage(t *testing.T) {
 	w.sees("Message #ops", 1)
 }
 
-// With servers that are too old, the keys say so, and the draft stays.
+// The list says that the servers are too old, and asks again each time that it opens.
 func TestLaterWithOlderServers(t *testing.T) {
 	w := newTeam(t).start(100, 24)
 	w.tell(answer(func() { w.m.takeScheduled(nil, errors.New("too old")) }))
-	w.press("hello alt+e")
+	w.update(keyOf("alt+a"))
 	w.sees("too old", 1)
-	w.press("esc alt+a")
-	w.sees("too old", 1)
-	w.press("esc")
-	w.sees("hello", 1)
-	w.hasDone()
+	w.scheduled = []chat.Scheduled{{ID: 7, Kind: chat.Reminder, State: chat.Held, LastDue: 1, Body: "tea"}}
+	w.press("left enter")
+	w.sees("restored from a backup", 1)
 }

@@ -157,7 +157,10 @@ func cutRecipient(line string) (name, rest string) {
 
 func cutTime(line string) (_ typedTime, text string) {
 	at, text := when.Cut(line)
-	return typedTime{text: at, cut: text != ""}, text
+	if text == "" || strings.Contains(line, " --") {
+		return typedTime{text: at}, text
+	}
+	return typedTime{text: at, howToEnd: "put -- behind it"}, text
 }
 
 const remindHelp = `Remind yourself at a TIME: the text comes as a message from parley, and notifies as a direct message does.
@@ -227,7 +230,9 @@ func (o *scheduling) takeArguments(list []string) (words []string) {
 	at, _ := when.Cut(strings.Join(list[:end], " "))
 	n := max(1, len(strings.Fields(at)))
 	o.at.text = strings.Join(list[:n], " ")
-	o.at.cut = n > 1 && n < len(list)
+	if n > 1 && n < len(list) {
+		o.at.howToEnd = "put it in quotes"
+	}
 	return list[n:]
 }
 

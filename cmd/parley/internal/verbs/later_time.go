@@ -28,7 +28,7 @@ type typedTime struct {
 	text      string
 	zone      string // --zone
 	mayRepeat bool
-	cut       bool // when.Cut has parted it from a text
+	howToEnd  string // if it was parted from a text by its words alone: how else to show where it ends
 }
 
 func (t *typedTime) zoneFlag(cmd *cobra.Command) {
@@ -113,8 +113,8 @@ func needsZone(text string, now time.Time) bool {
 
 func (t typedTime) refused(refusal *when.Error) error {
 	p := &problem.Error{Exit: exit.Data, Code: string(chat.BadTime), Text: refusal.Msg, Hint: "write a time such as " + refusal.Example}
-	if t.cut && refusal.Cause != when.Past {
-		p.Hint += "; to show where the time ends, put it in quotes in a shell, or -- behind it in a chat"
+	if t.howToEnd != "" && refusal.Cause != when.Past {
+		p.Hint += "; to show where the time ends, " + t.howToEnd
 	}
 	return p
 }
