@@ -167,6 +167,45 @@ func TestScheduledReplyFails(t *testing.T) {
 	thread.holds("Who takes the night shift?", "I do, "+markup)
 }
 
+// A first message to somebody is scheduled for a picked date, after the composer's usual questions. A change takes a file away.
+// Below feature level 10, nothing of this is offered.
+func TestScheduledTextIsTreatedAsASentOne(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	c.named("bob", "Bob Berg")
+	ada := open(t, c.url).signUp("ada")
+	room, _ := ada.roomAndThread()
+	kept := onDisk(t, "kept.txt", noise(10))
+	ada.visit("#/to/bob")
+	ada.sees("#title", "Bob Berg")
+	room.choose(kept, onDisk(t, "dropped.txt", noise(20)))
+	ada.hasStored(2)
+	room.draft("/remind me")
+	ada.click("Schedule for later")
+	ada.until(`Object.assign(all('[type=datetime-local]')[0], { value: new Date(Date.now() + 3 * 864e5).toISOString().slice(0, 16) })
+		.dispatchEvent(new Event('input'))`)
+	ada.clicks("Schedule", "Send as text")
+	ada.sees(".scheduled", "1 message scheduled")
+	ada.click("Show")
+	ada.sees(".later a[download]", "dropped.txt")
+	ada.pressAtItem("To Bob Berg", "Change")
+	ada.write("[name=text]", "/remind @Bob Berg")
+	ada.clicks("Send dropped.txt", "Save")
+	ada.hasScheduled("/remind @bob\n[file: kept.txt]")
+	ada.makeDue("/remind")
+	ada.hasSent("/remind @bob " + kept.String())
+
+	ada.click("Close")
+	ada.is(`await importFile('lib/state.js').then(({ state, emit }) =>
+		(Object.defineProperty(state.hello, 'levelInForce', { get: () => 9, set() {} }), emit('upgraded'), true))`)
+	ada.seesNo("#later, .send-later")
+	ada.say("now")
+	ada.act("now", "More actions")
+	ada.is("texts('.sheet button').includes('Save for later') && !texts('.sheet button').includes('Remind me')")
+	ada.clicks("Close", "Settings", "Edit profile")
+	ada.until("all('[name=status]').length && !all('.when').length")
+}
+
 // A reminder notifies, can be put off, and shows its message only while its owner may read that.
 func TestReminderFollowsRights(t *testing.T) {
 	tier.Nightly(t, "page")
