@@ -58,7 +58,8 @@ func importsOf(sources map[string]string, roots ...string) (modules []string) {
 	return modules
 }
 
-// joinModules replaces all that entryModules import by sharedScript and sharedModule, and returns the paths of these. sources have no comments.
+// joinModules replaces all that entryModules import by sharedScript and sharedModule, and returns the paths of these.
+// sources have no comments.
 func joinModules(sources map[string]string) []string {
 	var code strings.Builder
 	var exports []string

@@ -36,11 +36,11 @@ func TestJoinModules(t *testing.T) {
 func TestJoinParts(t *testing.T) {
 	const shared = " from '../../parts/shared/exports.js';\n"
 	sources := map[string]string{
-		"parts/find/find.js":  "import { n, p }" + shared + "export { f } from './list.js';\n",
-		"parts/find/list.js":  "import {\nn,\n}" + shared + "export function f() {}\n",
-		"parts/find/find.css": "b {}\n",
-		"parts/find/date.css": "a {}\n",
-		sharedModule:          "export const {n,p} = Shared;\n",
+		"parts/find/find.js":     "import { n, p }" + shared + "export { f } from './list.js';\n",
+		"parts/find/list.js":     "import {\nn,\n}" + shared + "export function f() {}\n",
+		"parts/find/find.css":    "a {}\n",
+		"parts/find/forward.css": "b {}\n",
+		sharedModule:             "export const {n,p} = Shared;\n",
 	}
 	want := map[string]string{
 		"parts/find/find.js": "import {n,p}" + shared +
