@@ -36,11 +36,11 @@ func TestJoinModules(t *testing.T) {
 func TestJoinParts(t *testing.T) {
 	const shared = " from '../../parts/shared/exports.js';\n"
 	sources := map[string]string{
-		"parts/find/find.js":  "import { n, p }" + shared + "export { f } from './list.js';\n",
-		"parts/find/list.js":  "import {\nn,\n}" + shared + "export function f() {}\n",
-		"parts/find/find.css": "b {}\n",
-		"parts/find/date.css": "a {}\n",
-		sharedModule:          "export const {n,p} = Shared;\n",
+		"parts/find/find.js":     "import { n, p }" + shared + "export { f } from './list.js';\n",
+		"parts/find/list.js":     "import {\nn,\n}" + shared + "export function f() {}\n",
+		"parts/find/find.css":    "a {}\n",
+		"parts/find/forward.css": "b {}\n",
+		sharedModule:             "export const {n,p} = Shared;\n",
 	}
 	want := map[string]string{
 		"parts/find/find.js": "import {n,p}" + shared +
@@ -64,6 +64,8 @@ var (
 func joiningFaults(sources map[string]string) (faults []string) {
 	report := func(format string, args ...any) { faults = append(faults, fmt.Sprintf(format, args...)) }
 	shared := importsOf(sources, entryModules...)
+	entries := slices.DeleteFunc(slices.Collect(maps.Keys(sources)), func(name string) bool { return name != partEntry(name) })
+	inParts := append(importsOf(sources, entries...), entries...)
 	origins := map[[2]string]string{} // by the joined file, and a name in its scope
 	claim := func(file, name, origin string) {
 		if other := cmp.Or(origins[[2]string{file, name}], origin); other != origin {
@@ -78,7 +80,7 @@ func joiningFaults(sources map[string]string) (faults []string) {
 		} else if !slices.Contains(shared, module) {
 			continue
 		}
-		if file != sharedScript && module != file && !slices.Contains(importsOf(sources, file), module) {
+		if file != sharedScript && !slices.Contains(inParts, module) {
 			report("%s does not import %s, so it never runs", file, module)
 		}
 		body, exports := asFunction(module, sources[module])

@@ -40,6 +40,8 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 			return a.people(cmd, list, begun)
 		case kind == argRoom:
 			return a.rooms(cmd, list, begun)
+		case kind == argScheduled:
+			return a.scheduledIDs(cmd)
 		case kind == argNumber:
 			return []string{"last"}, cobra.ShellCompDirectiveNoFileComp
 		case kind == argEmoji, kind == argCustomEmoji:
@@ -136,7 +138,10 @@ func (a completer) profiles(cmd *cobra.Command, _ []string, _ string) ([]string,
 // choices are what flags that take a word know.
 var choices = map[string][]string{
 	"color": {"auto", "always", "never"}, "notify": {"off", "bell", "desktop"}, "from": {"cursor", "now"}, "wait": {"applied"},
+	"at": timesOnTab, "until": timesOnTab, "message": {"last"},
 }
+
+var timesOnTab = []string{"20m", "1h", "noon", "tomorrow", "monday"}
 
 // completeFlags says what may stand behind the flags of a command and of those below it. Where neither a file nor
 // anything else is known to be meant, nothing is offered.
@@ -148,7 +153,7 @@ func (a completer) completeFlags(cmd *cobra.Command) {
 			complete = a.profiles
 		case f.Name == "room":
 			complete = a.rooms
-		case f.Name == "in":
+		case f.Name == "in", f.Name == "about":
 			complete = a.people
 		case strings.Contains(f.Usage, "`FILE`"), strings.Contains(f.Usage, "`OUT`"):
 			complete = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)
