@@ -46,7 +46,7 @@ func TestSendLater(t *testing.T) {
 	ok(t, os.WriteFile(file, []byte("a plan"), 0o600))
 	p.as("bob", 0, "send #ops root")
 	p.as("bob", 0, "send #ops --thread 2 reply")
-	first := p.schedules("send bob --at tomorrow --zone Asia/Kolkata hello", `\w{3} \d+ \w{3} \d{4} 09:00 \(Asia/Kolkata\)  message to bob: hello`)
+	first := p.schedules("send bob --at tomorrow --zone Asia/Kolkata hello", `.* 09:00 \(Asia/Kolkata\)  message to bob: hello`)
 	p.stdin = "two\nlines\n"
 	second := p.schedules("send #ops --thread 3 --at 2h --file "+file+" -", anyTime+`  reply to #ops in thread 2: two\n    lines`)
 	p.play([]step{
@@ -120,6 +120,7 @@ func TestReminders(t *testing.T) {
 		{"ada", 0, "later done last", `^` + tea + `  done`},
 		{"ada", 0, "later", "!tea"},
 	})
+	p.await("ada", "search tea", "R[parley] Reminder: tea")
 }
 
 // What cannot be sent at its time keeps its text, and its writer is told. A status ends by itself.

@@ -78,6 +78,9 @@ func (s *Session) ListMessages(ctx context.Context, q replica.ListMessages, limi
 
 // HitEvent makes an event of a hit. A hit does not name both members, so a direct one is laid out like that of a room.
 func (s *Session) HitEvent(hit replica.Hit, pos replica.Pos) event.Event {
+	if hit.Message.Author == 0 && hit.In == s.Profile.Device.Account {
+		hit.Author = event.ServersName
+	}
 	return s.Profile.Device.Event([2]chat.UID{}, [2]string{hit.In, hit.Author}, pos, &hit.Message)
 }
 

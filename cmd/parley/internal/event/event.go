@@ -100,6 +100,9 @@ func (e *Event) Mine() bool { return e.From == e.Me && e.Members[0] != e.Members
 // Own reports whether this account wrote it, be it to itself.
 func (e *Event) Own() bool { return e.HasText() && e.From == e.Me }
 
+// ServersName is the author of reminders. No account can have this name.
+const ServersName = "parley"
+
 // FromServers reports whether it is a reminder, or a notice about a scheduled message. Those come as notes to oneself without an author.
 func (e *Event) FromServers() bool {
 	return e.HasText() && e.From == 0 && e.Members[0] != 0 && e.Members[0] == e.Members[1]
@@ -108,9 +111,9 @@ func (e *Event) FromServers() bool {
 // Author is the name of who said it.
 func (e *Event) Author() string {
 	if e.FromServers() {
-		return "parley" // no account can have this name
+		return ServersName
 	}
-	if e.From == e.Members[0] && !e.InRoom() { // in a room both are 0 if the servers said it
+	if e.From == e.Members[0] && e.From != 0 { // in a room or a hit, both are 0 if the servers said it
 		return e.Names[0]
 	}
 	return e.Names[1]

@@ -214,7 +214,8 @@ func aboutSchedule(c chat.Schedule) (string, problem.Details) {
 	case c.Kind == chat.StatusEnd:
 		return "me --until " + at, problem.Details{}
 	case c.AboutSeq != 0:
-		return fmt.Sprintf("remind --about %s --message %d %s", c.About.Name, c.AboutSeq, at), problem.Details{Name: c.About.Name, Seq: c.AboutSeq}
+		text := fmt.Sprintf("remind --about %s --message %d %s", c.About.Name, c.AboutSeq, at)
+		return text, problem.Details{Name: c.About.Name, Seq: c.AboutSeq}
 	case c.Repeat != chat.Repeat{}:
 		return strings.TrimSpace("remind "+c.To) + " " + when.Every(c.Repeat), problem.Details{Name: c.To}
 	case c.Kind == chat.Reminder:

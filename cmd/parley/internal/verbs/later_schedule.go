@@ -59,8 +59,10 @@ func (o *scheduling) job(ctx context.Context, s *cluster.Session) (r cluster.Job
 		return s.Await(ctx, client.Request{Command: c, Key: o.key}, render.DetailsOf(c), nil)
 	})
 	s.DropFiles(ctx, o.files, err)
-	line := s.NewlyScheduled(c, reply, due.At.Location(), o.files...)
-	return cluster.JobResult{Lines: []cluster.JobLine{line}, Notes: o.notes, Pos: uint64(reply.Pos.Index)}, explainKey(o.key, "parley later", err)
+	r.Lines = []cluster.JobLine{s.NewlyScheduled(c, reply, due.At.Location(), o.files...)}
+	r.Notes = o.notes
+	r.Pos = uint64(reply.Pos.Index)
+	return r, explainKey(o.key, "parley later", err)
 }
 
 // lookUp does at a terminal what comes before any message: typed names become those of accounts, and a namesake or a large room asks.

@@ -7,11 +7,15 @@ import (
 )
 
 var (
-	wordPattern      = regexp.MustCompile(`\S+`)
+	wordPattern      = regexp.MustCompile(`[^\s\v\x{85}\pZ,]+`) // as Parse splits
+	gapPattern       = regexp.MustCompile(`^,?[\s\pZ]?`)
 	separatorPattern = regexp.MustCompile(`^([^\n]*?)(?:^| )--(?: |\n|$)`)
 
 	openers = slices.Concat(fillers, strings.Fields("in a an every next")) // a time does not end with one of these
 	closers = strings.Fields("today tomorrow yesterday noon midnight am pm weekday")
+
+	// People mean these as a part of the time. Parse refuses them, which is better than a text that begins with one.
+	unsupported = strings.Fields("morning afternoon evening night tonight o'clock weekdays utc gmt")
 )
 
 // Cut parts a line into the time that it begins with, and the text behind that, byte for byte. The time ends at a --
@@ -24,7 +28,7 @@ func Cut(line string) (time, text string) {
 	first, _, _ := strings.Cut(line, "\n")
 	end := 0
 	for _, at := range wordPattern.FindAllStringIndex(first, -1) {
-		word := strings.Trim(strings.ToLower(line[at[0]:at[1]]), ",")
+		word := strings.ToLower(line[at[0]:at[1]])
 		if slices.Contains(openers, word) {
 			continue
 		}
@@ -36,11 +40,13 @@ func Cut(line string) (time, text string) {
 			break
 		}
 	}
-	return strings.TrimSpace(line[:end]), line[min(len(line), end+1):]
+	return strings.TrimSpace(line[:end]), line[end+len(gapPattern.FindString(line[end:])):]
 }
 
 func isPartOfTime(word string) bool {
 	_, isUnit := units[word]
 	isNumber := strings.IndexAny(word, "0123456789") == 0
-	return isUnit || isNumber || slices.Contains(closers, word) || named(weekdays, word) >= 0 || named(months, word) >= 0
+	isName := named(weekdays, word) >= 0 || named(months, word) >= 0
+	isWord := slices.Contains(closers, word) || slices.Contains(unsupported, word)
+	return isUnit || isNumber || isName || isWord
 }

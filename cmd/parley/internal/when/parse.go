@@ -162,7 +162,8 @@ func (p *parser) takeClock(text string) (string, error) {
 			continue
 		}
 		hour := number(m[2])
-		if hour > 23 || number(m[3]) > 59 || number(m[4]) > 59 || (m[5] != "" && (hour < 1 || hour > 12)) {
+		hourExists := hour <= 23 && (m[5] == "" || (hour >= 1 && hour <= 12))
+		if !hourExists || number(m[3]) > 59 || number(m[4]) > 59 {
 			return "", p.impossible("time of day")
 		}
 		if bare && hour > 0 && hour < firstPlainHour {

@@ -91,6 +91,8 @@ func TestCut(t *testing.T) {
 		"9:00 PST -- hello":                "9:00 PST|hello",
 		"noon a\nb -- c":                   "noon|a\nb -- c",
 		"in tomorow hello":                 "in tomorow|hello",
+		"every mon,thu 10:00, hi":          "every mon,thu 10:00|hi",
+		"tomorrow evening call":            "tomorrow evening|call",
 		"noon":                             "noon|",
 		"-- hello":                         "|hello",
 		"":                                 "|",
@@ -101,7 +103,8 @@ func TestCut(t *testing.T) {
 	}
 }
 
-// Any text is refused with a cause and an example, or lies ahead. What is shown for it can be typed again, and means the same.
+// Any text is refused with a cause and an example, or lies ahead and means nothing else before a text.
+// A repeat can be typed again as it is shown.
 func FuzzParse(f *testing.F) {
 	var moments []time.Time
 	for i, m := range whentest.Moments {
@@ -124,6 +127,12 @@ func FuzzParse(f *testing.F) {
 		}
 		if !parsed.At.After(now) {
 			t.Fatalf("%v is not ahead", parsed)
+		}
+		at, rest := Cut(text + " x")
+		cut, err := Parse(at, now)
+		differs := !cut.At.Equal(parsed.At) || cut.Every != parsed.Every
+		if err == nil && differs && !strings.Contains(text, "\n") {
+			t.Fatalf("before a text, it is cut into %q and %q", at, rest)
 		}
 		if parsed.Every == (chat.Repeat{}) {
 			return
