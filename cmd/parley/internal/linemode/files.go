@@ -144,7 +144,9 @@ func (d Dialogue) pathFollows(line string) bool {
 	_, rest := CutWord(line)
 	verb := d.verbBefore(line)
 	behindWord := len(verb.Words) == 0 || strings.HasPrefix(strings.TrimLeft(rest, " "), verb.Words[0]+" ")
-	return verb.Paths && behindWord && !strings.Contains(" "+rest, " -- ")
+	behindFlag := verb.name() == "schedule" && strings.Contains(rest, " --file ")
+	takesPaths := (verb.Paths && behindWord) || behindFlag
+	return takesPaths && !strings.Contains(" "+rest, " -- ")
 }
 
 var pathEscapes = strings.NewReplacer(" ", `\ `, "'", `\'`, `"`, `\"`, `\`, `\\`)

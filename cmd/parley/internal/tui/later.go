@@ -82,6 +82,8 @@ var (
 
 // askForTime shows what it understands while the person types. then gets a TIME for a verb that means just what was shown.
 func (m *model) askForTime(title string, offers []string, mayRepeat bool, then func(at string)) {
+	_, noZone := m.later.zone()
+	m.fail(noZone)
 	d := &dialog{title: title, height: len(offers)}
 	d.filter = func(typed string) (items []item) {
 		texts := []string{typed}
@@ -116,7 +118,7 @@ func (m *model) timeItem(text string, due when.Time, isOffer bool, then func(at 
 
 // readTime gives a refusal as safe words.
 func (m *model) readTime(text string, mayRepeat bool) (_ when.Time, refusal string) {
-	zone, _ := m.later.zone() // what is shown names the zone
+	zone, _ := m.later.zone() // askForTime has said what is wrong, and each time is shown with its zone
 	due, err := when.Parse(text, m.now.In(zone))
 	if e, refused := errors.AsType[*when.Error](err); refused {
 		return due, safe.Text(e.Msg) + "\n" + faint("Try "+e.Example+".")
