@@ -15,7 +15,10 @@ import (
 )
 
 // Person is an entry of the directory.
-type Person struct{ Name, DisplayName string }
+type Person struct {
+	Name, DisplayName string
+	UserGroup         bool // it stands for one, and its Name is in lower case
+}
 
 // TypedName is what looks like a mention.
 type TypedName struct {
@@ -30,6 +33,8 @@ type Directory struct {
 	accounts map[string]Person
 	whole    map[string][]Person // by the account's name or the display name, made plain
 	called   map[string][]Person // also by a word of the display name
+
+	userGroups []string // their names, in lower case
 }
 
 var (
@@ -45,7 +50,7 @@ const maxTyped = 160
 
 // NewDirectory indexes people.
 func NewDirectory(people []Person) Directory {
-	d := Directory{map[string]Person{}, map[string][]Person{}, map[string][]Person{}}
+	d := Directory{accounts: map[string]Person{}, whole: map[string][]Person{}, called: map[string][]Person{}}
 	for _, p := range people {
 		add := func(index map[string][]Person, keys []string) {
 			for i, key := range keys {
@@ -62,6 +67,31 @@ func NewDirectory(people []Person) Directory {
 		add(d.called, append(whole, slices.DeleteFunc(betweenNames.Split(shown, -1), hasNoLetter)...))
 	}
 	return d
+}
+
+// WithUserGroups also knows these names, which are in lower case. A user group is meant only by the name that servers read: no
+// display name turns into one. And @Dev is not certain to be the group dev if somebody is called Dev.
+func (d Directory) WithUserGroups(names []string) Directory {
+	d.userGroups = names
+	return d
+}
+
+// named finds whom servers take a name for.
+func (d Directory) named(name string) (_ Person, exists bool) {
+	name = strings.ToLower(name)
+	if slices.Contains(d.userGroups, name) {
+		return Person{Name: name, DisplayName: "user group", UserGroup: true}, true
+	}
+	p, exists := d.accounts[name]
+	return p, exists
+}
+
+// UserGroup is the one that the name mentions if it is sent as typed, or "". It is the last of Fits.
+func (n TypedName) UserGroup() string {
+	if len(n.Fits) == 0 || !n.Fits[len(n.Fits)-1].UserGroup || n.Typed[0] != '@' {
+		return ""
+	}
+	return n.Fits[len(n.Fits)-1].Name
 }
 
 func hasNoLetter(s string) bool { return !strings.ContainsFunc(s, unicode.IsLetter) }
@@ -117,17 +147,19 @@ func (d Directory) TypedNames(text, earlier string) (list []TypedName) {
 func (d Directory) nameIn(rest string) TypedName {
 	word := d.accountNameIn(rest)
 	typed := d.longestName(rest)
-	account, exists := d.accounts[strings.ToLower(word)]
+	account, exists := d.named(word)
+	mayMeanPerson := account.UserGroup && typed == word && word != account.Name
 	switch {
 	case chat.ReachOf("@"+word) != chat.ReachesNamed, typed == "" && !hasNoLetter(word) && !exists:
 		return TypedName{Typed: word, Account: word}
-	case exists && len(typed) <= len(word):
+	case exists && len(typed) <= len(word) && !mayMeanPerson:
 		return TypedName{Typed: word, Account: word, Fits: []Person{account}}
 	case typed == "":
 		return TypedName{Typed: beginsWord.FindString(rest)}
 	}
 	n := TypedName{Typed: typed, Fits: d.Called(typed)}
-	if exists && !slices.Contains(n.Fits, account) && (word == account.Name || likeSentence.MatchString(typed)) {
+	isRival := word == account.Name || likeSentence.MatchString(typed) || (account.UserGroup && (typed == word || len(n.Fits) > 1))
+	if exists && !slices.Contains(n.Fits, account) && isRival {
 		n.Fits = append(slices.Clip(n.Fits), account)
 	}
 	// @Test may be code, though somebody is called Test User.
@@ -144,7 +176,7 @@ func (d Directory) accountNameIn(rest string) string {
 	if word == "" || !isAlphanumeric(word[0]) || chat.ContinuesWord(rest[len(word):]) {
 		return ""
 	}
-	if _, exists := d.accounts[strings.ToLower(word)]; exists {
+	if _, exists := d.named(word); exists {
 		return word
 	}
 	return strings.TrimRight(word, "._-")

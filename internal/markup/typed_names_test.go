@@ -19,9 +19,9 @@ type client func(text, earlier string) []string
 func atTerminal(text, earlier string) []string {
 	var people []Person
 	for _, p := range mentiontest.Team {
-		people = append(people, Person{p[0], p[1]})
+		people = append(people, Person{Name: p[0], DisplayName: p[1]})
 	}
-	d := NewDirectory(people)
+	d := NewDirectory(people).WithUserGroups(mentiontest.UserGroups)
 	var told []string
 	for _, n := range d.TypedNames(text, earlier) {
 		var fits []string
@@ -36,13 +36,15 @@ func atTerminal(text, earlier string) []string {
 }
 
 func inPage(t testing.TB) client {
-	var read func(string, string, [][2]string) []string
-	pageFunction(t, &read, `(text, earlier, team) => {
-		const names = typedNames(text, team.map((p) => ({name: p[0], displayName: p[1]})), earlier);
+	var read func(string, string, [][2]string, []string) []string
+	pageFunction(t, &read, `(text, earlier, team, userGroups) => {
+		const names = typedNames(text, team.map((p) => ({name: p[0], displayName: p[1]})), earlier, userGroups);
 		const told = names.filter((n) => !n.account || !n.fits.length).map((n) => n.typed + '?' + n.fits.map((p) => p.name));
 		return [names.reduceRight(withAccount, text), told.join(' ')];
 	}`)
-	return func(text, earlier string) []string { return read(text, earlier, mentiontest.Team) }
+	return func(text, earlier string) []string {
+		return read(text, earlier, mentiontest.Team, mentiontest.UserGroups)
+	}
 }
 
 // The terminal and the page send what the table says, and tell of the same names. An edit leaves a stored ＠ alone.
@@ -73,7 +75,7 @@ func TestPageKnowsLatinLetters(t *testing.T) {
 // The terminal and the page read any mix of names and marks in the same way.
 func FuzzTypedNames(f *testing.F) {
 	f.Add("@", []byte{3, 0, 4, 6})
-	all := append(strings.Fields("＠ @ jo João 田中 愛子 さん Иван Ольга 王伟 please here \u0301"), words...)
+	all := append(strings.Fields("＠ @ jo João 田中 愛子 さん Иван Ольга 王伟 please here oncall Silva park \u0301"), words...)
 	page := inPage(f)
 	f.Fuzz(func(t *testing.T, text string, more []byte) {
 		for _, b := range more {

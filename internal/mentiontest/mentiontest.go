@@ -1,4 +1,4 @@
-// Package mentiontest is for tests: one table of typed names, and whom they must reach from the page and the terminal.
+// Package mentiontest is for tests: the tables by which the page and the terminal read typed names, and mark mentions.
 package mentiontest
 
 // Team has the names of accounts, each with its display name.
@@ -6,8 +6,11 @@ var Team = [][2]string{
 	{"aiko", "田中 愛子"}, {"dana", "דָּנָה לוי"}, {"eve", "jo please"}, {"ivan", "Иван Петров"}, {"jo", "Jo Park"},
 	{"joao", "João Silva"}, {"kim", "김민수"}, {"lukasz", "Łukasz O'Neil"}, {"nikos", "Νίκος"}, {"oi", "Óscar Ibáñez"},
 	{"olga", "Ольга Ким"}, {"olga2", "Ольга Цой"}, {"rene", "Rene Smith"}, {"rd", "René Dupont"}, {"sumit", "सुमित"},
-	{"wei", "王伟"},
+	{"wei", "王伟"}, {"dp", "Dev Patel"},
 }
+
+// UserGroups has the names of the Team's user groups.
+var UserGroups = []string{"dev", "ibanez", "oncall"}
 
 // Mention is a text that somebody types to the Team. Its lists have spaces between their items.
 type Mention struct {
@@ -35,4 +38,8 @@ var Mentions = []Mention{
 	{"https://a.example/x，然后＠wei", "https://a.example/x，然后@wei", "wei", ""},
 	{"`＠aiko @Иван` https://a.example/@Иван me＠aiko ＠100円 @ ＠", "", "", ""},
 	{"@jo please sign, @Smith", "", "jo", "@jo please?eve,jo @Smith?rene"},
+	{"@oncall, @OnCall. ＠oncall @dev", "@oncall, @OnCall. @oncall @dev", "", ""},
+	{"@Ibáñez @ibanez @Öncall", "@oi @ibanez @Öncall", "oi", "@Öncall?"},
+	{"@Dev Patel, @Dév", "@dp, @dp", "dp", ""},
+	{"@Dev look, @dev patel", "", "", "@Dev?dp,dev @dev patel?dp,dev"},
 }

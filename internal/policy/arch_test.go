@@ -221,7 +221,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "cmd/internal/shell core/replica core/chat core/session realnet/client realnet/trust",
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
 	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
-	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
+	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica", tests: "internal/mentiontest"},
 	{name: "cmd/parley/internal/attention", ours: inParley("event") + "core/chat"},
 	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe") +
 		"internal/markup cmd/internal/overview core/chat core/replica realnet/emoji linearizability/crosscheck " +

@@ -139,6 +139,7 @@ var waysToAsk = map[string]struct {
 	"listReports":        {[]string{"#/admin/reports"}, ""},
 	"listRooms":          {[]string{"Find or create a room"}, "lunch"},
 	"listSettings":       {[]string{"#/admin/settings"}, ""},
+	"listUserGroups":     {[]string{"Directory", "User groups"}, "0 user groups"},
 	"previewErasure":     {[]string{"#/admin/rooms", "lunch", "Delete room"}, "Its name becomes free"},
 	"search":             {[]string{"Search or jump", "search invoice"}, "the invoice is a zebra"},
 	"showNotify":         {[]string{"askNow({ showNotify: {} })"}, ""},

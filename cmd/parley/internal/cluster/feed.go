@@ -44,6 +44,8 @@ type Reader struct {
 
 	notify        NotifyRules // see PrepareAlerts
 	notifyCurrent bool        // no change has been announced since they were asked for
+
+	userGroupsChanged bool
 }
 
 // Push is what the feed gave: an event, or why there will be no more.
@@ -267,6 +269,7 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 		if !p.push.IsEvent() {
 			r.notifyCurrent = r.notifyCurrent && !p.push.NotifyChanged
 			r.erasedDue = r.erasedDue || p.push.Erased
+			r.userGroupsChanged = r.userGroupsChanged || p.push.UserGroupsChanged
 			if r.Live {
 				r.live = append(r.live, p.push)
 			}

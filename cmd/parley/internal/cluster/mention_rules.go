@@ -29,9 +29,14 @@ type mentionRules struct {
 // dropNewerMentions takes back the mentions that the cluster does not know yet. It asks the servers only if there is such a mention.
 func (s *Session) dropNewerMentions(ctx context.Context, events []event.Event) {
 	for i := range events {
-		if e := &events[i]; e.Mention && !chat.Mentions(e.Body, s.Profile.Device.Account) && s.belowTeams(ctx) {
-			e.Mention = false
-			e.QuotesMe = false
+		e := &events[i]
+		if !e.Mention || e.MentionTold != chat.MentionUntold {
+			continue
+		}
+		byName := *e
+		byName.GuessMention(s.Profile.Device.Account, true)
+		if !byName.Mention && s.belowTeams(ctx) {
+			e.DropMention()
 		}
 	}
 }

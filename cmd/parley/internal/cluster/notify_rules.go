@@ -67,17 +67,8 @@ func (n NotifyRules) Notifies(e *event.Event, now time.Time) bool {
 	})
 }
 
-// mentionsReader is chat.Reasons.Mentioned. Beyond Event.Mention, that is a warning of the servers, and one's name in a direct message.
-func mentionsReader(e *event.Event) bool {
-	if e.InRoom() {
-		return e.Mention || e.From == 0
-	}
-	me := e.Names[0]
-	if e.Members[1] == e.Me {
-		me = e.Names[1]
-	}
-	return chat.Mentions(e.Body, me)
-}
+// mentionsReader is chat.Reasons.Mentioned, which also holds for a warning of the servers.
+func mentionsReader(e *event.Event) bool { return e.MentionsMe() || (e.InRoom() && e.From == 0) }
 
 // mayNotify reports whether an event can call for attention under any settings.
 func mayNotify(e *event.Event) bool {

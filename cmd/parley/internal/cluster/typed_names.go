@@ -49,9 +49,9 @@ func (s *Session) WithAccountNames(ctx context.Context, to, text, earlier string
 	if !MayMention(text) {
 		return text, nil
 	}
-	d, ok := s.Directory(ctx)
+	d, groups, ok := s.mentionable(ctx)
 	body = d.WithAccountNames(text, earlier)
-	return body, s.notesOn(ctx, to, d.TypedNames(body, earlier), ok)
+	return body, s.notesOn(ctx, to, d.TypedNames(body, earlier), groups, ok)
 }
 
 // MentionNotes has the same notes for a text that is sent as it is.
@@ -59,11 +59,21 @@ func (s *Session) MentionNotes(ctx context.Context, to, body string) []string {
 	if !MayMention(body) {
 		return nil
 	}
-	d, ok := s.Directory(ctx)
-	return s.notesOn(ctx, to, d.TypedNames(body, ""), ok)
+	d, groups, ok := s.mentionable(ctx)
+	return s.notesOn(ctx, to, d.TypedNames(body, ""), groups, ok)
 }
 
-func (s *Session) notesOn(ctx context.Context, to string, names []markup.TypedName, hasDirectory bool) (notes []string) {
+// mentionable is Directory with the user groups. Without them, a group's name could be taken for a display name.
+func (s *Session) mentionable(ctx context.Context) (d markup.Directory, groups UserGroups, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookUpWithin))
+	defer cancel()
+	if groups, ok = LookUpUserGroups(ctx, s.Link); ok {
+		d, ok = s.Directory(ctx)
+	}
+	return d.WithUserGroups(groups.Names("")), groups, ok
+}
+
+func (s *Session) notesOn(ctx context.Context, to string, names []markup.TypedName, groups UserGroups, hasDirectory bool) (notes []string) {
 	var members []string
 	if hasDirectory && len(names) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookUpWithin))
@@ -76,7 +86,13 @@ func (s *Session) notesOn(ctx context.Context, to string, names []markup.TypedNa
 	}
 	for _, n := range names {
 		note := ""
+		group, isGroup := groups.Find(n.Account)
 		switch isAccountName := n.Typed == "@"+n.Account; {
+		case isAccountName && isGroup && len(group.Members) == 0:
+			note = n.Typed + " reaches nobody: this user group has no members"
+		case isAccountName && isGroup: // the cluster tells whom it has not reached
+		case n.Account == "" && n.UserGroup() != "":
+			note = fmt.Sprintf("%s counts as the user group @%s: write %s", n.Typed, n.UserGroup(), OneOf(n.Fits))
 		case isAccountName && (!hasDirectory || chat.ReachOf(n.Typed) != chat.ReachesNamed):
 		case len(n.Fits) == 0:
 			note = n.Typed + " reaches nobody: write @ and the name of an account"

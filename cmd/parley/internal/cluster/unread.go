@@ -147,8 +147,7 @@ func (b *blockList) hideEdit(ctx context.Context, m *event.Event) bool {
 
 // dropMention keeps a blocked account from calling for attention.
 func (b *blockList) dropMention(ctx context.Context, e *event.Event) {
-	if e.Mention && b.has(ctx, e.Author()) {
-		e.Mention = false
-		e.QuotesMe = false
+	if e.InRoom() && (e.Mention || e.MentionsMe()) && b.has(ctx, e.Author()) {
+		e.DropMention()
 	}
 }

@@ -16,18 +16,42 @@ func (e *Editor) complete() {
 	}
 	begin := strings.LastIndexAny(line.text[:line.pos], " \n") + 1
 	word := inCommon(words)
+	plain, explained := e.explain(words)
+	if len(words) == 1 && len(explained) == 1 {
+		e.mu.Lock()
+		e.display.print(explained[0])
+		e.mu.Unlock()
+	}
 	switch {
 	case len(words) == 1 && !strings.HasPrefix(line.text[line.pos:], " ") && !strings.HasSuffix(word, "/"): // a folder goes on
 		word += " "
 	case len(words) > 1 && len(word) <= line.pos-begin:
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		e.display.print(inColumns(words, e.display.width))
+		e.display.print(strings.TrimSpace(inColumns(plain, e.display.width) + "\n" + strings.Join(explained, "\n")))
 		return
 	}
 	line.delete(begin, line.pos)
 	line.insert(word)
 }
+
+// explain gives a line to each word that the question says more of, up to mostExplained.
+func (e *Editor) explain(words []string) (plain, explained []string) {
+	for _, word := range words {
+		about := ""
+		if e.question.Explain != nil && len(explained) < mostExplained {
+			about = e.question.Explain(word)
+		}
+		if about == "" {
+			plain = append(plain, word)
+		} else {
+			explained = append(explained, word+"  "+about)
+		}
+	}
+	return plain, explained
+}
+
+const mostExplained = 10
 
 // inCommon is what all words begin with, as the first one writes it.
 func inCommon(words []string) string {

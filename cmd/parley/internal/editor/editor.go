@@ -34,6 +34,8 @@ type Question struct {
 	// case. If one fits, it stands there with a space after it; of several, the part that they have
 	// in common, and at the next Tab they are listed above. Nil: Tab does nothing.
 	Complete func(line string, pos int) []string
+	// Explain says more of such a word, in one safe line that is shown above; mostly nothing. It may be nil.
+	Explain func(word string) string
 	// Edited is told the line when keys have changed it. It may be nil.
 	Edited func(line string)
 }

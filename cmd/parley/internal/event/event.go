@@ -27,15 +27,18 @@ type Event struct {
 	More      bool      `json:"more,omitempty"` // N is not complete without what follows
 
 	Conversation chat.ConversationID `json:"conv,omitempty"`
-	Notice       bool                `json:"notice,omitempty"` // the message tells what its author did to the room
-	Edited       bool                `json:"edited,omitempty"` // without a body: taken back
-	Mention      bool                `json:"mention,omitempty"`
+	Notice       bool                `json:"notice,omitempty"`  // the message tells what its author did to the room
+	Edited       bool                `json:"edited,omitempty"`  // without a body: taken back
+	Mention      bool                `json:"mention,omitempty"` // a guess, by the text and the quote. See MentionsMe
 	Quote        *Quote              `json:"quote,omitempty"`
 	Change       chat.EventKind      `json:"change,omitempty"` // of a membership
 	Placement    chat.Placement      `json:"placement,omitempty"`
 	QuotesMe     bool                `json:"quotes_me,omitempty"` // so it is a mention, whatever an edit makes of its text
 	Files        []File              `json:"files,omitempty"`
 	Program      bool                `json:"program,omitempty"` // a bot or a webhook wrote it
+
+	MentionTold chat.Mention `json:"mention_told,omitempty"` // what the server says, which counts before Mention
+	MentionedAs string       `json:"mentioned_as,omitempty"` // see chat.Message
 
 	RemovedBy    string `json:"removed_by,omitempty"`    // it has lost its text to this owner or administrator …
 	AuthorErased bool   `json:"author_erased,omitempty"` // … or with its author's account
@@ -142,6 +145,8 @@ func (e *Event) Follow(edit *Event) (replaced bool) {
 		replaced = e.Body != edit.Body
 		e.Body, e.Files, e.Edited, e.Mention = edit.Body, edit.Files, true, edit.Mention || e.QuotesMe
 		e.RemovedBy, e.AuthorErased = edit.RemovedBy, edit.AuthorErased
+		e.MentionTold = edit.MentionTold
+		e.MentionedAs = edit.MentionedAs
 	case e.ReplyTo == edit.Seq && e.Quote != nil:
 		replaced, e.Quote = e.Quote.Body != edit.Body, edit.AsQuote()
 	}

@@ -70,7 +70,7 @@ func (d Dialogue) completions(line string, pos int, names func(prefix string) []
 			fit = append(fit, name+":")
 		}
 	case mark == "@":
-		fit = names(word)
+		fit = append(names(word), d.userGroupsOnTab(front, word, first)...)
 		if word != "" && format.HasMembers(d.to) {
 			fit = append(fit, withPrefix(wordsForAll, word)...)
 		}
@@ -110,6 +110,8 @@ func (d Dialogue) bareCompletions(line, front, word string, names func(prefix st
 	switch {
 	case verb.Emoji && word != "" && !isRoom:
 		return emoji.Names(strings.ToLower(word)), true
+	case verb.NamesFollow && front == "":
+		return d.userGroupArguments(verb, line, word, names), true
 	case len(verb.Words) > 0 && front == "" && !isRoom:
 		return withPrefix(verb.Words, word), true
 	case wantsRoom:
@@ -162,6 +164,7 @@ func (m *shell) question() editor.Question {
 		announce(line)
 	}
 	q.Complete = m.completer(d, link)
+	q.Explain = func(word string) string { return m.userGroups.known().About(word) }
 	return q
 }
 

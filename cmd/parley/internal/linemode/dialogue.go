@@ -67,6 +67,8 @@ type Dialogue struct {
 
 	notify cluster.NotifyRules // the shell sets them before messages come
 
+	userGroups *userGroups // may be nil
+
 	fullScreen bool // a Screen shows the messages, and has keys of its own
 	lastCall   Call // behind a Screen, the command that is running
 
@@ -359,7 +361,9 @@ func (d *Dialogue) take(in input) []Action {
 
 // door goes back to the first prompt.
 func (d *Dialogue) door() {
-	*d = Dialogue{verbs: d.verbs, open: d.open, browser: d.browser, sent: d.sent, paint: d.paint, hints: d.hints, terminal: d.terminal, now: d.now, day: d.day, talks: d.talks}
+	d.userGroups.forget()
+	*d = Dialogue{verbs: d.verbs, open: d.open, browser: d.browser, sent: d.sent, paint: d.paint, hints: d.hints, terminal: d.terminal,
+		now: d.now, day: d.day, talks: d.talks, userGroups: d.userGroups}
 }
 
 func (d *Dialogue) over(in feedOver) []Action {

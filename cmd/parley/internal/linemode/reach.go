@@ -9,7 +9,7 @@ import (
 // At a terminal, typed names become those of accounts, and a large room asks before a text notifies all its members.
 
 type (
-	// countMembers asks whom a message reaches, membersCounted answers. question is empty unless that is a large room.
+	// countMembers asks whom a message reaches, membersCounted answers. question is empty unless there is something to ask.
 	countMembers   struct{ letter pendingSend }
 	membersCounted struct {
 		letter   pendingSend
@@ -36,6 +36,9 @@ func (m *shell) countMembers(ctx context.Context, l pendingSend) membersCounted 
 	out.letter.body, out.notes = m.WithAccountNames(ctx, l.to, l.body, "")
 	if cluster.ReachesRoom(l.to, out.letter.body) {
 		out.question = m.ReachQuestion(ctx, l.to, slowAfter)
+	}
+	if out.question == "" {
+		out.question = m.UserGroupQuestion(ctx, l.to, out.letter.body)
 	}
 	return out
 }

@@ -60,7 +60,7 @@ type Command struct {
 	ReplyTo uint64 // the message that an upload quotes; 0: none
 }
 
-// What a Screen tells its view.
+// What a Screen tells its view, beside the cluster.UserGroups when they have been read.
 type (
 	// Received is what the feed has brought.
 	Received struct {
@@ -233,7 +233,7 @@ func (s *Screen) IsVerb(word string) bool { return s.verbs.find(word).Do != nil 
 
 // Complete lists what can replace the last word of a line that is typed in a conversation.
 func (s *Screen) Complete(conversation, line string) []string {
-	d := Dialogue{mode: atWork, verbs: s.verbs, to: conversation, fullScreen: true}
+	d := Dialogue{mode: atWork, verbs: s.verbs, to: conversation, fullScreen: true, userGroups: s.shell.userGroups}
 	return s.shell.completer(d, s.Session.Link)(line, len(line))
 }
 

@@ -135,6 +135,7 @@ func (m *shell) attach() {
 				m.gather(m.reader.Inbox.Cursor)
 			}
 			m.attached(ctx, err)
+			m.readUserGroups()
 			m.used()
 		})
 	})
@@ -274,6 +275,7 @@ func (m *shell) received(p cluster.Push) {
 		err = m.show(events)
 	}
 	m.showLive()
+	m.followUserGroups(events)
 	m.feedFailed(err)
 }
 

@@ -56,6 +56,7 @@ type shell struct {
 	markedByKey time.Time       // see keyPressed
 	readBefore  readState       // at a terminal: when the feed began
 	typists     typists
+	userGroups  *userGroups
 
 	keysAtOutage []byte // what the profile had stored when the last server was lost; nil while one serves
 
@@ -94,7 +95,8 @@ func Run(ctx context.Context, a *app.App, verbs Verbs) error {
 }
 
 func newShell(ctx context.Context, s *cluster.Session, verbs Verbs) *shell {
-	m := &shell{Session: s, ctx: ctx, tasks: newTaskQueue(), nodes: map[string]string{}}
+	m := &shell{Session: s, ctx: ctx, tasks: newTaskQueue(), nodes: map[string]string{}, userGroups: &userGroups{}}
+	m.dialogue.userGroups = m.userGroups
 	m.dialogue.verbs, m.dialogue.paint, m.dialogue.hints = verbs, s.App.Painter(), s.App
 	return m
 }

@@ -80,7 +80,7 @@ func (d *Dialogue) missed(events []event.Event) []Action {
 	mentions := 0
 	skipped := 0
 	for _, e := range events {
-		if e.Kind == event.KindMessage && e.Mention {
+		if e.Kind == event.KindMessage && e.IsMention() {
 			mentions++
 		}
 		if e.Kind == event.KindSkipped && !e.Erased {

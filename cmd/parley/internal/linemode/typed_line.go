@@ -2,6 +2,7 @@ package linemode
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -35,12 +36,12 @@ func (d *Dialogue) command(line string) []Action {
 // wordsForAll are the words that mention many members, behind an @.
 var wordsForAll = []string{"channel", "everyone", "here"}
 
-// callsMembers reports whether a line begins with @here or its like, as a text for the prompt's room or group. In a pipe such a
-// word names an account, as scripts expect.
+// callsMembers reports whether a line begins with @here, its like, or a user group, as a text for the prompt's room or group.
+// In a pipe such a word names an account, as scripts expect.
 func (d *Dialogue) callsMembers(line string) bool {
 	word, _ := CutWord(line)
 	word, at := strings.CutPrefix(strings.ToLower(strings.TrimRight(word, ",:;.!?")), "@")
-	return at && d.terminal && format.HasMembers(d.to) && slices.Contains(wordsForAll, word)
+	return at && d.terminal && format.HasMembers(d.to) && (slices.Contains(wordsForAll, word) || d.userGroups.has(word))
 }
 
 // CutWord splits off the first word. What follows the space after it is kept byte for byte.
@@ -109,6 +110,9 @@ func (d *Dialogue) met(in met) []Action {
 	case p != nil && p.Code == "E_NO_SUCH_USER":
 		d.mode = atWork
 		hint := problem.DidYouMean("@", in.like, `\list shows who is here`)
+		if d.userGroups.has(in.name) {
+			hint = fmt.Sprintf("it is a user group, which #ROOM @%s TEXT mentions in a room", in.name)
+		}
 		return slices.Concat(d.failure(in.err, noRecipient), d.unsaid(in.name, text), d.hint("there is no %s: %s", in.name, hint))
 	}
 	d.mode = atWork

@@ -21,6 +21,8 @@ type Verb struct {
 	Emoji     bool                           // it takes an emoji, so Tab offers their names
 	Paths     bool                           // it takes files, so Tab offers paths
 	Words     []string                       // it takes one of these, so Tab offers them
+
+	NamesFollow bool // behind the first of Words, Tab offers user groups and people
 }
 
 // Call is a typed line that begins with a verb.

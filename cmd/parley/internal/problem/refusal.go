@@ -33,6 +33,8 @@ type Details struct {
 	Removes bool   // the message was to be removed
 	Bot     bool   // Name is that of a bot, or was to be
 	root    uint64 // E_IS_REPLY: the first message of its thread
+
+	UserGroup string // the one that was asked for
 }
 
 // sentence is what a code means to people; {name} and the like are filled in from details.
@@ -171,6 +173,10 @@ var sentences = map[string]sentence{
 	"E_NOT_A_BOT":      {exit.Refused, "{name} is a person, and has no token", "parley bot list shows the bots"},
 	"E_IS_BOT":         {exit.Refused, "a bot has a token, and no password", "an administrator makes a new one: parley bot token {bare}"},
 
+	"E_NO_SUCH_USER_GROUP":   {exit.NoSuch, "no such user group", "parley usergroup list shows them"},
+	"E_USER_GROUP_FULL":      {exit.Refused, "the user group is full", "name fewer people, or take some out first"},
+	"E_TOO_MANY_USER_GROUPS": {exit.Refused, "the cluster has too many user groups", "parley usergroup delete NAME deletes one"},
+
 	"E_BAD_SETTING": {exit.Data, "there is no such setting, or it cannot have that value", "parley settings lists them"},
 
 	"E_BAD_NOTIFY_SETTING": {exit.Data, "the cluster does not take that notification setting", "parley notifications shows the present ones"},
@@ -253,6 +259,12 @@ var fixedLimits = map[[2]string]struct{ text, hint string }{
 	{"E_BAD_TEXT", "display-name"}:  {"that cannot be a display name", lineRule},
 	{"E_BAD_TEXT", "title"}:         {"that cannot be a title", lineRule},
 	{"E_BAD_TEXT", "status"}:        {"that cannot be a status", lineRule},
+
+	{"E_USER_GROUP_FULL", "user-group-members"}:  {"a user group may have {n} members", ""},
+	{"E_USER_GROUP_FULL", "user-group-managers"}: {"a user group may have {n} managers", "name fewer people"},
+	{"E_TOO_MANY_USER_GROUPS", "user-groups"}:    {"the cluster may have {n} user groups", ""},
+	{"E_TOO_LARGE", "description"}:               {"a description may have {n} characters", "shorten it"},
+	{"E_BAD_TEXT", "description"}:                {"that cannot be a description", lineRule},
 }
 
 const lineRule = "it is one line of UTF-8 that begins with a visible character, and has no control characters or marks of direction"
@@ -318,6 +330,9 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	if code == "E_BAD_NAME" {
 		d.Name = cmp.Or(d.Name, d.Room)
 		s.hint = nameRule(d.Name, class == session.Rejected)
+	}
+	if d.UserGroup != "" {
+		s = s.aboutUserGroup(code, d)
 	}
 	if code == "E_IS_REPLY" && d.root != 0 {
 		s.hint = fmt.Sprintf("its thread begins with message %d: give that number", d.root)

@@ -221,17 +221,18 @@ func (p *Profile) LockFeed() (*client.FileLock, error) { return p.dirs.lock(p.na
 
 // Event is a message as this device shows it.
 func (d *Device) Event(members [2]chat.UID, names [2]string, pos replica.Pos, m *chat.Message) event.Event {
-	fromOthers := !m.Notice && m.Author != d.UID
 	var files []event.File
 	if m.Files != nil {
 		files = event.FilesOf(m.Files.List...)
 	}
-	return event.Event{
+	e := event.Event{
 		Epoch: pos.Epoch, Pos: m.Index, Kind: event.KindMessage, Me: uint64(d.UID),
 		Members: event.MembersOf(members, m.Conversation), Names: names,
 		Seq: m.Seq, From: uint64(m.Author), Date: m.Date, Body: m.Body, ReplyTo: m.ReplyTo, Files: files,
 		Conversation: m.Conversation, Notice: m.Notice, Edited: m.Edited != 0,
 		Placement: m.Placement, Activity: m.Activity, RemovedBy: m.RemovedBy, AuthorErased: m.AuthorErased, Program: m.Program,
-		Mention: fromOthers && format.HasMembers(names[0]) && (chat.Mentions(m.Body, d.Account) || chat.ReachOf(m.Body) != chat.ReachesNamed),
+		MentionTold: m.Mention, MentionedAs: m.MentionedAs,
 	}
+	e.GuessMention(d.Account, false)
+	return e
 }

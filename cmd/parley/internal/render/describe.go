@@ -122,6 +122,8 @@ func about(cmd chat.Command) (string, problem.Details) {
 		return "bot " + word(c.Hash == chat.InviteHash{}, "revoke ", "token ") + c.Name, problem.Details{Name: c.Name, Bot: true}
 	case chat.SetBotOption:
 		return "bot set " + c.Name, problem.Details{Name: c.Name, Bot: true}
+	case chat.ChangeUserGroup:
+		return aboutUserGroup(c)
 	case chat.SetChoice:
 		return word(c.Value == "", "remove the choice ", "choose ") + c.Key, problem.Details{}
 	case chat.DropFile:

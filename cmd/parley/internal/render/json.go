@@ -38,7 +38,7 @@ type MessageJSON struct {
 
 	Edited  bool         `json:"edited,omitempty"`
 	Unsent  bool         `json:"unsent,omitempty"`  // it has lost its text: the body is empty
-	Mention bool         `json:"mention,omitempty"` // of this account, in a room
+	Mention bool         `json:"mention,omitempty"` // of this account, in a room; also where only the text or the quote suggests it
 	Quote   *event.Quote `json:"quote,omitempty"`   // of message reply, in a room, if it can be read
 
 	Thread uint64 `json:"thread,omitempty"` // it is a reply in the thread of this message, which reply names too
@@ -52,6 +52,9 @@ type MessageJSON struct {
 	AuthorErased bool   `json:"author_erased,omitempty"`
 
 	Program bool `json:"program,omitempty"` // a bot or a webhook wrote it
+
+	MentionsMe  bool     `json:"mentions_me,omitempty"`  // as the servers have decided, in any conversation
+	MentionedAs []string `json:"mentioned_as,omitempty"` // the user groups through which it does
 }
 
 // RoomJSON is a room in a list, or with a state what happened to it or to a member.
@@ -149,6 +152,7 @@ type ReceiptJSON struct {
 	Emoji  string `json:"emoji,omitempty"`
 
 	Files []event.File `json:"files,omitempty"` // that this run has sent
+	UnreachedFields
 }
 
 // Placed adds where a message is shown, if it is a reply in a thread.
@@ -229,7 +233,8 @@ func EventObject(e *event.Event) any {
 	}
 	m := MessageJSON{V: 1, T: t, Pos: e.Pos, Conv: conv, Seq: e.Seq, From: e.Author(),
 		At: TimeJSON(e.Date), Body: e.Body, Reply: e.ReplyTo, Mine: e.Own(),
-		Edited: e.Edited && !e.Unsent(), Unsent: e.Unsent(), Mention: e.Mention && !e.Unsent(), Quote: e.Quote,
+		Edited: e.Edited && !e.Unsent(), Unsent: e.Unsent(), Mention: e.IsMention() || (e.Mention && e.InRoom() && !e.Unsent()),
+		Quote: e.Quote, MentionsMe: e.MentionsMe(), MentionedAs: commaList(e.MentionedAs),
 		Thread: e.Root(), Also: e.Placement == chat.InBoth, ActivityFields: activityFields(e.Activity), Files: e.Files,
 		RemovedBy: e.RemovedBy, AuthorErased: e.AuthorErased, Program: e.Program}
 	if e.Recreated != 0 {
@@ -309,7 +314,8 @@ func SentObject(to string, r replica.Reply) ReceiptJSON {
 		state = "sent"
 	}
 	j := ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(r.Pos.Index), Conv: format.Address(NameIn(to, &r)), Seq: r.Result.Seq,
-		At: TimeJSON(r.Result.Date), Chain: hex.EncodeToString(r.Result.Chain[:]), Suspended: r.Result.Label}
+		At: TimeJSON(r.Result.Date), Chain: hex.EncodeToString(r.Result.Chain[:]), Suspended: r.Result.Label,
+		UnreachedFields: UnreachedOf(r.Result)}
 	if date := r.Result.Recreated; date != 0 {
 		j.Recreated = TimeJSON(date)
 	}

@@ -59,7 +59,7 @@ func (p Painter) body(e *event.Event) string {
 	if e.Unsent() {
 		return "(" + Fate(e.AsQuote()) + ")"
 	}
-	text := p.withFiles(e.Body, e.Files, e.Mention)
+	text := p.withFiles(e.Body, e.Files, e.IsMention())
 	if p.People || e.InRoom() {
 		text = p.InReplyTo(e.ReplyTo, e.Placement, e.Quote) + text
 	}

@@ -1,8 +1,10 @@
 package tui
 
 import (
+	"fmt"
 	"strings"
 
+	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/editor"
 	"parley/cmd/parley/internal/render"
 )
@@ -78,8 +80,8 @@ func (c *completion) next() {
 	}
 }
 
-// view is the row of words, from the one that Tab has put in.
-func (c *completion) view() string {
+// view is the row of words, from the one that Tab has put in. A user group has its size, and the first word says who is in it.
+func (c *completion) view(groups cluster.UserGroups) string {
 	const most = 20
 	if len(c.words) == 0 {
 		return ""
@@ -90,8 +92,15 @@ func (c *completion) view() string {
 		if strings.HasPrefix(word, ":") {
 			word = render.Emoji(word) + " " + word
 		}
-		parts = append(parts, oneLine(word[strings.LastIndexByte(strings.TrimSuffix(word, "/"), '/')+1:]))
+		part := oneLine(word[strings.LastIndexByte(strings.TrimSuffix(word, "/"), '/')+1:])
+		if g, isGroup := groups.AtEnd(word); isGroup && len(parts) > 0 {
+			part += faint(fmt.Sprintf(" (%d)", len(g.Members)))
+		}
+		parts = append(parts, part)
 	}
 	parts[0] = reversed(" " + parts[0] + " ")
+	if about := groups.About(c.words[first]); about != "" {
+		parts[0] += " " + faint(about)
+	}
 	return faint("Tab ") + strings.Join(parts, "  ")
 }

@@ -144,9 +144,16 @@ func (m *model) confirmPartner(yes func()) {
 	})
 }
 
-// confirmReach asks before a text notifies all members of a large room.
+// confirmReach asks before a text notifies many members of a large room, or a user group that may not be meant.
 func (m *model) confirmReach(c *conversation, text string, yes func()) {
-	if question := cluster.ReachQuestionFor(c.Summary); question != "" && cluster.ReachesRoom(c.Name, text) {
+	question := ""
+	if cluster.ReachesRoom(c.Name, text) {
+		question = cluster.ReachQuestionFor(c.Summary)
+	}
+	if question == "" && cluster.MayMention(text) {
+		question = m.userGroups.Question(m.knownPeople(), c.Summary, text)
+	}
+	if question != "" {
 		m.confirm(question, yes)
 	} else {
 		yes()
@@ -158,13 +165,17 @@ func (m *model) withAccountNames(text, earlier string) string {
 	if !cluster.MayMention(text) {
 		return text
 	}
+	return m.knownPeople().WithUserGroups(m.userGroups.Names("")).WithAccountNames(text, earlier)
+}
+
+func (m *model) knownPeople() markup.Directory {
 	var people []markup.Person
 	for _, l := range m.list.directory {
 		if !chat.IsRoom(l.name) {
 			people = append(people, markup.Person{Name: l.name, DisplayName: l.about})
 		}
 	}
-	return markup.NewDirectory(people).WithAccountNames(text, earlier)
+	return markup.NewDirectory(people)
 }
 
 // tellOfNames says which names of a sent text reach nobody. The cause may be an outdated directory.

@@ -163,7 +163,7 @@ func (m *model) drawDialog(d *dialog, width, height int) (s sheet) {
 	for i := s.firstItem; i < min(len(d.items), s.firstItem+room); i++ {
 		lines = append(lines, m.drawItem(d.items[i], inner, i == d.chosen))
 	}
-	if note := cmp.Or(m.ruler.cut(m.completion.view(), inner), d.note); len(d.items) == 0 && note != "" {
+	if note := cmp.Or(m.ruler.cut(m.completion.view(m.userGroups), inner), d.note); len(d.items) == 0 && note != "" {
 		lines = append(lines, m.ruler.wrap(note, inner)...)
 	}
 	title := bold(d.title)

@@ -8,6 +8,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"parley/cmd/parley/internal/attention"
+	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
@@ -44,6 +45,7 @@ type model struct {
 	outgoing   []*outgoing
 	changes    []*change
 	completion completion
+	userGroups cluster.UserGroups
 	typists    []typist
 	typedAt    time.Time // when the others were last told that this account types
 	marks      readMarks
@@ -159,6 +161,8 @@ func (m *model) fromBackend(msg tea.Msg) {
 		if m.startsOffline() && m.main.in.Name == "" && m.dialog() == nil {
 			m.openFirst()
 		}
+	case cluster.UserGroups:
+		m.userGroups = msg
 	case linemode.Alert:
 		m.cmds = append(m.cmds, tea.Raw(string(msg)))
 	case linemode.Attached:

@@ -166,7 +166,7 @@ func (m *model) draw(e *event.Event, s shape) (rows []row) {
 		}
 	}
 	kind := textRow
-	if e.Mention {
+	if e.IsMention() {
 		kind = mentionRow
 	}
 	if s.heading && !e.Notice {

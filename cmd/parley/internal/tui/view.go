@@ -224,7 +224,7 @@ func (m *model) title(p *pane) string {
 
 // belowMessages has the completions, or who types and whether the conversation goes on.
 func (m *model) belowMessages(p *pane) string {
-	if words := m.completion.view(); words != "" && p == m.active && m.dialog() == nil {
+	if words := m.completion.view(m.userGroups); words != "" && p == m.active && m.dialog() == nil {
 		return " " + words
 	}
 	var names []string

@@ -229,7 +229,7 @@ func (m *model) newsOf(e *event.Event) string {
 	switch a := e.Activity; {
 	case a != nil && a.Unread > 0:
 		return urgent(fmt.Sprintf("%d new", a.Unread))
-	case e.Mention && c != nil && m.list.facts.IsNewMention(&c.Summary, e, m.marks.Replies()):
+	case e.IsMention() && c != nil && m.list.facts.IsNewMention(&c.Summary, e, m.marks.Replies()):
 		return urgent("new")
 	}
 	return ""

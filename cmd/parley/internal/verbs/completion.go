@@ -33,11 +33,13 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 		switch {
 		case kind == argHistories:
 			return []string{"jsonl"}, cobra.ShellCompDirectiveFilterFileExt
-		case kind == argConversations:
+		case kind == argConversations, kind == argPeople:
 			return a.people(cmd, list, begun)
 		case len(list) >= len(kinds):
 		case kind == argPerson, kind == argConversation:
 			return a.people(cmd, list, begun)
+		case kind == argUserGroup:
+			return a.userGroups(cmd, begun), cobra.ShellCompDirectiveNoFileComp
 		case kind == argRoom:
 			return a.rooms(cmd, list, begun)
 		case kind == argNumber:
@@ -71,7 +73,8 @@ func (a completer) people(cmd *cobra.Command, _ []string, begun string) ([]strin
 	return a.namesOnTab(cmd.Context(), begun), cobra.ShellCompDirectiveNoFileComp
 }
 
-func (a completer) namesOnTab(ctx context.Context, begun string) (names []string) {
+// connect gives a session that prints nothing and sends no command, or nil.
+func (a completer) connect() *cluster.Session {
 	if _, err := os.Stat(a.Dirs.File(a.Settings.Profile, "device")); err != nil {
 		return nil // nobody is logged in, and nothing shall be made for that
 	}
@@ -83,6 +86,34 @@ func (a completer) namesOnTab(ctx context.Context, begun string) (names []string
 	a.Settings.Quiet = true
 	s.HoldOutbox = true // what waits in the outbox is not sent by a Tab
 	if err := s.Connect(); err != nil {
+		return nil
+	}
+	return s
+}
+
+// userGroups completes the name of a user group, with an @ or without. Shells that can, show who is in it.
+func (a completer) userGroups(cmd *cobra.Command, begun string) (names []string) {
+	if a.Configure(cmd.Flags()) != nil {
+		return nil
+	}
+	s := a.connect()
+	if s == nil {
+		return nil
+	}
+	defer s.Close()
+	ctx, cancel := context.WithTimeout(cmd.Context(), a.Settings.Scaled(tabPatience))
+	defer cancel()
+	list, _ := cluster.LookUpUserGroups(ctx, s.Link)
+	prefix := strings.TrimPrefix(begun, "@")
+	for _, name := range list.Names(prefix) {
+		names = append(names, cobra.CompletionWithDesc(begun+name[min(len(prefix), len(name)):], list.About("@"+name)))
+	}
+	return names
+}
+
+func (a completer) namesOnTab(ctx context.Context, begun string) (names []string) {
+	s := a.connect()
+	if s == nil {
 		return nil
 	}
 	defer s.Close()

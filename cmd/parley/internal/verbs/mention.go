@@ -19,8 +19,8 @@ import (
 func mentionsCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: `Print the messages of rooms and groups that mention you, newest first: by your name, with @here while
-you were online, with @channel or @everyone, or by quoting a message of yours.`,
+		Long: `Print the messages of rooms and groups that mention you, newest first: by your name or a user group,
+with @here while you were online, with @channel or @everyone, or by quoting a message of yours.`,
 	}
 	return withLimit(usualHits, cmd, func(cmd *cobra.Command, _ []string, limit int) error {
 		return runSingle(cmd.Context(), a, listMentions(limit))
@@ -66,12 +66,20 @@ func unlistedMentions(s *cluster.Session, rooms []chat.Summary, list []event.Eve
 	return notes
 }
 
-// confirmReach asks a person before a text notifies everybody in a large room. A script is never asked.
+// confirmReach asks a person before a text notifies everybody in a large room, or a user group that may not be meant.
+// A script is never asked.
 func confirmReach(ctx context.Context, s *cluster.Session, to, body string) error {
-	if !s.CanAsk() || !cluster.ReachesRoom(to, body) {
+	if !s.CanAsk() {
 		return nil
 	}
-	if question := s.ReachQuestion(ctx, to, cluster.LookUpWithin); question != "" {
+	question := ""
+	if cluster.ReachesRoom(to, body) {
+		question = s.ReachQuestion(ctx, to, cluster.LookUpWithin)
+	}
+	if question == "" {
+		question = s.UserGroupQuestion(ctx, to, body)
+	}
+	if question != "" {
 		return s.Confirm(ctx, question)
 	}
 	return nil

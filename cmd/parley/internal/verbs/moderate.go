@@ -274,7 +274,7 @@ func editedSince(r replica.Report) bool { return r.Message.Edited > r.ID && !r.M
 
 func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 	e := s.HitEvent(one.Hit, replica.Pos{})
-	e.Mention = false
+	e.DropMention()
 	text := fmt.Sprintf("report %d by %s, %s", one.ID, safe.Text(one.By), format.Clock(one.Date))
 	if one.Reason != "" {
 		text += ": " + safe.Line(one.Reason, chat.MaxReason)

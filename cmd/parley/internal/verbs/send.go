@@ -34,7 +34,8 @@ standard input. With --lines each line of standard input is a message: empty one
 if it has to stop, it says at which line.
 
 A room is '#ops', in quotes, or --room ops. There, @alice in the text mentions her, and @channel
-all members; at a terminal, a large room asks first. ada,bob is a group of you and those people.
+all members; at a terminal, a large room asks first. @oncall mentions the members of that user group.
+ada,bob is a group of you and those people.
 At a terminal, a display name such as @João mentions too, and send tells of names that reach nobody.
 
 --thread NUMBER replies in the thread of that message, or in the one that the message is a reply in.

@@ -261,7 +261,7 @@ func showUnread(ctx context.Context, s *cluster.Session, name string) error {
 		shown, err := s.Messages(ctx, replica.History{Conversation: c.ID, After: c.Read, WithoutReplies: people && c.Mentions == 0}, int(c.Last-c.Read))
 		if people { // the conversation's mark also clears the mentions in threads that are not printed below
 			shown = slices.DeleteFunc(shown, func(e event.Event) bool {
-				return e.Placement == chat.InThread && (!e.Mention || threads.Unread(&e))
+				return e.Placement == chat.InThread && (!e.IsMention() || threads.Unread(&e))
 			})
 		}
 		if err := cmp.Or(err, printMessages(s, s.Painter(), shown)); err != nil {

@@ -28,6 +28,8 @@ type verb struct {
 	section   linemode.Section                                          // where it stands there
 	typed     func(*linemode.Dialogue, linemode.Call) []linemode.Action // what it does in line mode
 	multiline bool                                                      // the typed line may hold pasted line ends
+
+	namesFollow bool // in line mode, Tab offers user groups and people behind the first of words
 }
 
 // group is a heading of parley --help.
@@ -59,6 +61,8 @@ const (
 	argWord      // one of the row's words
 	argPaths     // any number of files to send
 	argHistories // any number of files
+	argUserGroup
+	argPeople // any number of them
 )
 
 // commandWords matches a verb's use up to its arguments.
@@ -117,7 +121,7 @@ func LineMode() (list linemode.Verbs) {
 		if v.line != "" {
 			list = append(list, linemode.Verb{Usage: v.line, Help: v.help, Section: v.section, Do: v.typed, Command: v.path(),
 				Multiline: v.multiline, RoomOnly: slices.Equal(v.arguments, []argument{argRoom}), Emoji: slices.Contains(v.arguments, argEmoji),
-				Paths: slices.Contains(v.arguments, argPaths), Words: v.words})
+				Paths: slices.Contains(v.arguments, argPaths), Words: v.words, NamesFollow: v.namesFollow})
 		}
 	}
 	return list

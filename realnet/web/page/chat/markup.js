@@ -62,6 +62,22 @@ export function broadcastIn(text) {
   return BROADCASTS.find((name) => names.includes(name));
 }
 
+/** isTold says that a server has decided whether a message mentions its reader. @param {{mention?: string}} m */
+export const isTold = (m) => m.mention === 'MENTION_YES' || m.mention === 'MENTION_NO';
+
+/**
+ * mentionsReader is the server's word. Without one it guesses, as chat.Message.MentionsReader does.
+ * @param {{body: string, author: number, notice: boolean, mention?: string}} m
+ * @param {{uid: number, name: string}} me
+ * @param {boolean} isShared in its conversation, @channel and quotes mention
+ * @param {unknown} [quotesMe]
+ */
+export function mentionsReader(m, me, isShared, quotesMe) {
+  if (!m.body || m.notice || m.author === me.uid) return false;
+  if (isTold(m)) return m.mention === 'MENTION_YES';
+  return mentions(m.body, me.name) || (isShared && Boolean(quotesMe || broadcastIn(m.body)));
+}
+
 /** roomAt is no part of MARKS, because it is slow to compile and most texts name no room. @param {string} text */
 const roomAt = (text) =>
   text.match(/^#(?=(?:\p{N}[\p{N}._-]*)?\p{L})[\p{L}\p{M}\p{N}._-]*[\p{L}\p{M}\p{N}]/u)?.[0] ?? '';

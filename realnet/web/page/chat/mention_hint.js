@@ -16,6 +16,7 @@ import { changeRoom } from './rooms.js';
 import { whoCannotRead } from './suspended.js';
 import { listed } from './text.js';
 import { typedNames } from './typed_names.js';
+import { readUserGroups, userGroupOf } from './usergroups.js';
 
 const MAX_NAMES = 10; // of one text; each costs a query
 const LATE_MS = 3000; // a message that was sent later than this may not be the one that the user has in mind
@@ -80,11 +81,11 @@ export class MentionHint {
    * check looks at a text that the user has sent to c.
    * @param {Conversation} c
    * @param {string} text
-   * @param {string} [replaced] the text before an edit
-   * @param {number} [root] of its thread
-   * @param {boolean} [isLate] so it is named, and what was told of the messages before it stays
+   * @param {string | undefined} replaced the text before an edit
+   * @param {Receipt} receipt it names the members of user groups who were not reached
+   * @param {boolean} isLate so it is named, and what was told of the messages before it stays
    */
-  async check(c, text, replaced, root = 0, isLate = false) {
+  async check(c, text, replaced, { root = 0, unreached = '', unreachedCount = 0 }, isLate) {
     const earlier = [state.me.name.toLowerCase(), ...mentionedNames(replaced ?? '')];
     const added = mentionedNames(text).filter((name) => !earlier.includes(name));
     let lead = isLate ? `Your message to ${titleOf(c)} is sent. ` : '';
@@ -99,7 +100,13 @@ export class MentionHint {
     const strays = typedNames(text, []).filter(({ account, typed }) => !account && !replaced?.includes(typed));
     if (strays.length > 0)
       tell(`${someOf(strays.map(({ typed }) => isolated(typed)))} reached nobody. Type @, and choose from the list.`);
-    const names = added.filter((name) => !isBroadcast(name));
+    if (added.some((name) => !personOf(name) && !userGroupOf(name) && !isBroadcast(name)))
+      await readUserGroups().catch(() => {});
+    const empty = added.filter((name) => userGroupOf(name)?.members.length === 0).map((name) => `@${name}`);
+    if (empty.length > 0) tell(`${someOf(empty)} reached nobody: the user group has no members.`);
+    if (unreachedCount > MAX_NAMES) tell(`${unreachedCount} members of the user group were not reached.`);
+    const named = [...added, ...(unreached ? unreached.toLowerCase().split(',') : [])];
+    const names = [...new Set(named)].filter((name) => !isBroadcast(name) && !userGroupOf(name));
     if (names.length === 0) return;
     const nonMembers = await notMembers(c, names);
     const { accounts, unknown } = await lookUp(nonMembers.slice(0, MAX_NAMES));
@@ -182,7 +189,7 @@ async function tellOfSent() {
   const isLate = Date.now() - r.added > LATE_MS;
   const replaced = r.command?.edit && `${r.untold}\n`;
   const failure = await findConversation(r.conversation || Number(r.command?.edit?.in?.id))
-    .then((c) => c && new MentionHint().check(c, r.comment ?? r.words ?? r.text ?? '', replaced, r.root, isLate))
+    .then((c) => c && new MentionHint().check(c, r.comment ?? r.words ?? r.text ?? '', replaced, r, isLate))
     .catch((/** @type {{code: string}} */ error) => error.code); // the conversation may have gone
   await update((box) => {
     if (!isLoss(failure ?? '')) delete box.receipts.find(({ id }) => id === r.id)?.untold;

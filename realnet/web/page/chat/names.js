@@ -3,9 +3,10 @@
 import { el } from '../lib/dom.js';
 import { hasBroadcasts, knowsLevel7, on, state } from '../lib/state.js';
 import { askNow } from '../net/connection.js';
-import { BROADCASTS } from './markup.js';
-import { nameOf, onPeople, personOf, showPerson } from './people.js';
+import { BROADCASTS, nameIn } from './markup.js';
+import { nameOf, onPeople, personOf, showFromDirectory, showPerson } from './people.js';
 import { endsName } from './typed_names.js';
+import { userGroupOf } from './usergroups.js';
 
 const FRESH_MS = 300000;
 const PER_LOOK = 20; // rooms; each costs a query
@@ -16,6 +17,8 @@ const MAX_ENDS = 4; // of one name
 const rooms = new Map();
 /** @type {WeakMap<Element, string[]>} the names that a link to a room may have, the longest first */
 const readings = new WeakMap();
+/** @type {WeakSet<Element>} the names of user groups through which a message has mentioned the user */
+const mine = new WeakSet();
 let timer = 0;
 
 /** @param {string} typed */
@@ -41,6 +44,21 @@ export function renderName(typed) {
   return whole;
 }
 
+/**
+ * markMentions lets a server's word decide which names in a text stand for the user.
+ * @param {HTMLElement} body @param {{author: number, mention?: string, mentionedAs?: string}} m
+ */
+export function markMentions(body, { author, mention, mentionedAs }) {
+  body.classList.toggle('unmentioned', mention === 'MENTION_NO' && author !== state.me.uid);
+  const names = mentionedAs ? mentionedAs.split(',').map((name) => `@${nameIn(name)}`) : [];
+  for (const node of names.length > 0 ? shown(body) : [])
+    if (names.includes(node.dataset.name ?? '')) {
+      mine.add(node);
+      mark(node);
+    }
+  return body;
+}
+
 /** shorterNames end where the script changes, because no space follows the room in #designを見て. @param {string} typed */
 const shorterNames = (typed) =>
   [...typed.slice(0, MAX_ROOM_NAME + 2).matchAll(/(?<=\p{L}.*)(?<![._-])\p{L}/gu)]
@@ -64,14 +82,16 @@ function mark(node) {
   endAtRoom(node);
   const name = node.dataset.name?.replace('@', '') ?? '';
   // an older server has no directory
-  const exists = name[0] === '#' ? rooms.get(name)?.id : personOf(name) || !knowsLevel7();
-  node.className = !exists ? '' : name === state.me.name?.toLowerCase() ? 'named me' : 'named';
-  if (exists) node.setAttribute('href', `#/to/${encodeURIComponent(name)}`);
+  const exists = name[0] === '#' ? rooms.get(name)?.id : personOf(name) || userGroupOf(name) || !knowsLevel7();
+  const isMe = mine.has(node) || (exists && name === state.me.name?.toLowerCase());
+  node.className = isMe ? 'named me' : exists ? 'named' : '';
+  if (exists) node.setAttribute('href', userGroupOf(name) ? '' : `#/to/${encodeURIComponent(name)}`);
   else node.removeAttribute('href');
   if (exists && node.closest('article:not(:focus-within)')) node.tabIndex = -1; // as row.js has done for the other links
 }
 
-const shown = () => /** @type {HTMLElement[]} */ ([...document.querySelectorAll('a[data-name]')]);
+/** @param {ParentNode} parent */
+const shown = (parent = document) => /** @type {HTMLElement[]} */ ([...parent.querySelectorAll('a[data-name]')]);
 
 // lookSoon asks about the rooms that texts name, the last ones first.
 function lookSoon() {
@@ -107,13 +127,16 @@ function lookSoon() {
  * @param {string} name
  */
 function openCard(event, name) {
-  if (!personOf(name) || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  const group = userGroupOf(name);
+  if (!group && (!personOf(name) || event.ctrlKey || event.metaKey || event.shiftKey)) return;
   event.preventDefault();
   event.stopPropagation();
-  showPerson(name);
+  if (group) showFromDirectory('User group', (loaded) => loaded.showUserGroup(group.id));
+  else showPerson(name);
 }
 
 onPeople(() => shown().forEach(mark));
+on('userGroups', () => shown().forEach(mark));
 on('listed', lookSoon);
 on('changed', (c) => {
   const name = c.name.toLowerCase();

@@ -7,6 +7,7 @@ import { broadcastIn } from './markup.js';
 import { everybody, titleOf } from './people.js';
 import { listed } from './text.js';
 import { directoryOf, typedNames, withAccount } from './typed_names.js';
+import { userGroupNames, userGroupsIn } from './usergroups.js';
 
 const SMALL_ROOM = 20; // members
 const MAX_CHOICES = 8;
@@ -58,11 +59,19 @@ export async function mayPost(c, text) {
     return false;
   const name = c.members > SMALL_ROOM && hasBroadcasts() && broadcastIn(text);
   const others = `${(c.members - 1).toLocaleString()} other members of ${titleOf(c)}`;
-  return (
-    !name ||
-    offerChoice(
+  if (name)
+    return offerChoice(
       `Send with @${name}?`,
       `It notifies ${name === 'here' ? `those of the ${others} who are online` : `all ${others}`}.`,
+      'Send',
+    );
+  const groups = userGroupsIn(text);
+  const most = Math.min(new Set(groups.flatMap((group) => group.members.map((m) => m.uid))).size, c.members);
+  return (
+    most <= SMALL_ROOM ||
+    offerChoice(
+      `Send with ${listed(groups.slice(0, MAX_CHOICES).map((group) => `@${group.name}`))}?`,
+      `It notifies up to ${most.toLocaleString()} members of ${titleOf(c)}.`,
       'Send',
     )
   );
@@ -75,7 +84,7 @@ export async function mayPost(c, text) {
  * @param {string} [earlier] the text before an edit
  */
 export async function withAccountNames(text, earlier) {
-  for (const name of typedNames(text, everybody(), earlier).reverse()) {
+  for (const name of typedNames(text, everybody(), earlier, userGroupNames()).reverse()) {
     const meant = name.account || name.fits.length === 0 ? name : await askWhom(name);
     if (!meant) return null;
     text = withAccount(text, meant);

@@ -15,20 +15,20 @@ import './activity_lists.js';
 import { filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
 import { hasChoices, isSaved } from './choices.js';
 import { isWritable } from './conversations.js';
+import { mentionsReader } from './markup.js';
+import { markMentions } from './names.js';
 import { authorOf, avatarOf, hasAccount, headingOf, labelOf, nameOf, showPerson } from './people.js';
 import { linkToMessage, linkToThread } from './places.js';
 import { ACTIONS, offerActions, renderReactions } from './row_actions.js';
 import { rootOf } from './span.js';
 import { statusOf } from './status.js';
 import {
-  broadcastIn,
   clock,
   dateAndTime,
   dayAndTime,
   dayKey,
   dayTitle,
   listed,
-  mentions,
   renderLine,
   renderText,
   timeOf,
@@ -88,7 +88,7 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     previous.author === m.author &&
     date - previous.date < GROUP_MS &&
     previous.seq !== inThread;
-  const mentionable = !isMine(m) && (isRoom(c) || c.group);
+  const quotesMe = refers === 'quote' && quoted && isMine(quoted) && !quoted.notice;
   const thread = linkToThread(conversation, root || seq);
   return {
     conversation,
@@ -113,10 +113,9 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     fromServers: !author && c.name === '#parley',
     follows: author > 0 && !program && continues && !isNew && !refers && !pinnedBy,
     edited: m.edited > 0,
-    mentionable: mentionable ? state.me.name : '', // the row is marked if its body mentions this name
-    broadcasts: hasBroadcasts(),
-    answersMe:
-      mentionable && hasBroadcasts() && refers === 'quote' && body !== '' && quoted && isMine(quoted) && !quoted.notice,
+    mention: m.mention,
+    mentionedAs: m.mentionedAs,
+    mentioned: (isRoom(c) || c.group) && mentionsReader(m, state.me, hasBroadcasts(), quotesMe),
     quote: quoted && describeQuote(quoted, root ? `${thread}/${seq}` : linkToMessage(quoted)),
     linked,
     alsoIn: inThread && m.placement === 'PLACEMENT_BOTH' ? (isRoom(c) ? c.name : 'the conversation') : '',
@@ -207,10 +206,9 @@ export const renderRow = (row, id, act, item = el('li')) =>
 /** @param {HTMLElement} message @param {Row} row @param {Act} act */
 function drawMessage(message, row, act) {
   const { body, notice, fromServers } = row;
-  const isMention = row.mentionable && (mentions(body, row.mentionable) || (row.broadcasts && broadcastIn(body)));
   const classes = {
     follows: row.follows,
-    mentioned: row.answersMe || isMention,
+    mentioned: row.mentioned,
     warning: isWarning(row),
     resolved: fromServers && !isWarning(row),
   };
@@ -287,7 +285,10 @@ function renderContent(keep, m, linked, id, act) {
   const text = textOf(m);
   const hashes = linked.map(({ hash }) => hash);
   return [
-    text && keep(['text', text, hashes], () => renderFolded(renderText(text, hashes), m.index, id, act)),
+    text &&
+      keep(['text', text, hashes, m.mention, m.mentionedAs], () =>
+        renderFolded(markMentions(renderText(text, hashes), m), m.index, id, act),
+      ),
     linked.map((other) =>
       drawLinked(
         keep(other.hash, () => el('div.linked')),

@@ -12,7 +12,6 @@ import { forwardIn, ownHash } from './own_links.js';
 import { labelOf, nameOf } from './people.js';
 
 export { fold } from '../lib/fold.js';
-export { broadcastIn, mentions } from './markup.js';
 
 const MAX_ELEMENTS = 2000; // of one text; 20,000 take a browser a second
 const CLOCK_MS = 3000;

@@ -54,18 +54,28 @@ function longestName(rest, called) {
   return longest;
 }
 
-/** @param {string} rest what follows an @ @param {ReturnType<typeof directoryOf>} called */
-function readName(rest, called) {
-  const accountOf = (/** @type {string} */ name) => called(name).find((p) => fold(p.name) === fold(name));
+/** @param {string} rest what follows an @ @param {ReturnType<typeof directoryOf>} called @param {string[]} userGroups */
+function readName(rest, called, userGroups) {
+  /** @param {string} name @returns {Called | undefined} */
+  const accountOf = (name) =>
+    userGroups.includes(fold(name))
+      ? { name: fold(name), displayName: 'user group' }
+      : called(name).find((p) => fold(p.name) === fold(name));
   const [run = ''] = rest.match(/^[\w.-]+/) ?? [];
   const word = continuesWord(rest.charAt(run.length)) ? '' : accountOf(run) ? run : nameIn(run);
   const [account, typed] = [accountOf(word), longestName(rest, called)];
   if (BROADCASTS.includes(fold(word)) || (!typed && !account && /[a-z]/i.test(word)))
     return { typed: word, account: word, fits: [] };
-  if (account && typed.length <= word.length) return { typed: word, account: word, fits: [account] };
+  const isUserGroup = userGroups.includes(fold(word));
+  const mayMeanPerson = isUserGroup && typed === word && word !== account?.name;
+  if (account && typed.length <= word.length && !mayMeanPerson) return { typed: word, account: word, fits: [account] };
   if (!typed)
     return { typed: rest.match(/^\p{L}(?:[._-]*[\p{L}\p{M}\p{N}]){0,31}/u)?.[0] ?? '', account: '', fits: [] };
-  const isRival = account && (word === account.name || / \p{Ll}[^ ]*$|[,:!?]/u.test(typed));
+  const isRival =
+    account &&
+    (word === account.name ||
+      / \p{Ll}[^ ]*$|[,:!?]/u.test(typed) ||
+      (isUserGroup && (typed === word || called(typed).length > 1)));
   const fits = [...new Set([...called(typed), ...(isRival ? [account] : [])])];
   const mayBeCode = typed === word && !wholeNamesOf(fits[0]).includes(fold(typed));
   const isCertain = fits.length === 1 && !mayBeCode && endsName(typed, rest.slice(typed.length));
@@ -77,14 +87,15 @@ function readName(rest, called) {
  * @param {string} text
  * @param {Called[]} people
  * @param {string} earlier the text before an edit, whose ＠ stay
+ * @param {string[]} userGroups their names, in lower case
  * @returns {TypedName[]}
  */
-export function typedNames(text, people, earlier = '') {
+export function typedNames(text, people, earlier = '', userGroups = []) {
   const narrow = text.replaceAll('＠', '@');
   const places = placesOfAts(narrow);
   const called = directoryOf(places.length > 0 ? people : []);
   return places.flatMap((start) => {
-    const name = readName(narrow.slice(start + 1), called);
+    const name = readName(narrow.slice(start + 1), called, userGroups);
     const typed = text[start] + name.typed;
     return !name.typed || (typed[0] === '＠' && earlier.includes(typed)) ? [] : { ...name, start, typed };
   });

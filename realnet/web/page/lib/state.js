@@ -56,6 +56,8 @@ export const state = {
  * @property {[]} drafted a draft was begun, or has ended
  * @property {[]} notifyChanged the settings for notifications, the device's subscription or the account's
  *   choices are others now
+ * @property {[]} userGroupsChanged a server says so
+ * @property {[]} userGroups the page has read them anew
  * @property {[]} upgraded another feature level is in force
  * @property {[]} renamed the team has another name
  * @property {[]} returnedToPanel Back has shown the results again, which may be stale
@@ -87,6 +89,8 @@ const listeners = {
   composing: [],
   typed: [],
   seen: [],
+  userGroupsChanged: [],
+  userGroups: [],
   upgraded: [],
   opened: [],
   counted: [],

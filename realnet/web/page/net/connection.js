@@ -54,6 +54,7 @@ export { request } from './servers.js';
  * @property {'reports'} listReports
  * @property {'listing'} listRooms
  * @property {'settings'} listSettings
+ * @property {'userGroups'} listUserGroups
  * @property {'preview'} previewErasure
  * @property {'found'} search
  * @property {'notify'} showNotify
@@ -466,6 +467,7 @@ function takePushes(pushes) {
     if (push.activity) emit('activity', push.activity);
     if (push.notifyChanged) emit('notifyChanged');
     if (push.erased || push.event?.kind === 'EVENT_KIND_ERASED') emit('erasing');
+    if (push.userGroupsChanged) emit('userGroupsChanged');
     if (push.typist) emit('typist', push.typist);
     if (!push.event) continue; // only events have numbers to acknowledge
     const { n, kind, index, conversation, to } = push.event;

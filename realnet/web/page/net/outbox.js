@@ -51,8 +51,8 @@
  *   its first attempt sets after
  */
 /**
- * @typedef {Line & Anchor & {seq?: number}} Receipt seq: the number of its message in conversation.
- *   Earlier versions have not noted it
+ * @typedef {Line & Anchor & {seq?: number, unreached?: string, unreachedCount?: number}} Receipt
+ *   seq: the number of its message in conversation. Earlier versions have not noted it. unreached: see Result
  */
 /** @typedef {{id: string, device: string, connection: string, rollbacks: number, call: Sent.Call}} Attempt */
 /** @typedef {{id: string, code: string, reply?: Received.Reply}} Settled */
@@ -423,9 +423,10 @@ const Outbox = (() => {
   function settle(box, code, reply) {
     const line = /** @type {Line} */ (box.lines.shift());
     if (line.text && !code && reply) {
-      const { conversation = line.conversation, seq } = reply.result ?? {};
+      const { conversation = line.conversation, seq, unreached, unreachedCount } = reply.result ?? {};
+      const missed = unreached && { unreached, unreachedCount };
       box.receipts = box.receipts
-        .concat({ ...line, conversation, seq, epoch: box.epoch, index: reply.index, check: reply.check })
+        .concat({ ...line, ...missed, conversation, seq, epoch: box.epoch, index: reply.index, check: reply.check })
         .slice(-MAX_RECEIPTS);
     }
     const givenUp = line.givenUp === code ? '' : line.givenUp;

@@ -5,6 +5,7 @@ import { $, el, fill, theDialog } from '../../lib/dom.js';
 import { on, sleep } from '../../lib/state.js';
 import { Refusal, addRefusals } from '../../net/refusals.js';
 import { erasing } from '../../chat/on_demand.js';
+import { hasUserGroups } from '../../chat/usergroups.js';
 import { accountsSection } from './accounts.js';
 import { clusterSection } from './cluster.js';
 import { hooksSection } from './hooks.js';
@@ -14,6 +15,7 @@ import { reportsSection } from './reports.js';
 import { retentionSection } from './retention.js';
 import { roomsSection } from './rooms.js';
 import { settingsSection } from './settings.js';
+import { userGroupsSection } from './usergroups.js';
 
 export { manageAccount } from './accounts.js';
 export { deleteRoom } from './erasure.js';
@@ -32,6 +34,7 @@ const SECTIONS = new Map([
   ['accounts', { title: 'Accounts', make: accountsSection }],
   ['invites', { title: 'Invites', make: invitesSection }],
   ['rooms', { title: 'Rooms', make: roomsSection }],
+  ['usergroups', { title: 'User groups', make: userGroupsSection }],
   ['webhooks', { title: 'Webhooks', make: hooksSection }],
   ['reports', { title: 'Reports', make: reportsSection }],
   ['retention', { title: 'Retention', make: retentionSection }],
@@ -63,6 +66,7 @@ export async function showSection(name, signal) {
   const problem = el('p.problem', { role: 'status' });
   const body = el('div.parts', { ariaBusy: 'true' }, content);
   for (const link of links) link.ariaCurrent = link.hash === location.hash ? 'page' : null;
+  for (const link of links) link.hidden = link.hash.endsWith('usergroups') && !hasUserGroups();
   if (!tabs.isConnected) fill($('admin-body'), tabs, sheet);
   // the section has the number too
   erasing().then(
@@ -106,4 +110,5 @@ document.addEventListener('visibilitychange', () => wake());
 on('online', () => wake());
 on('zoneChanged', () => wake());
 on('erased', () => wake());
+on('userGroupsChanged', () => wake());
 on('push', ({ message }) => (message?.unsent || message?.author === 0) && wake()); // 0: the line about a report

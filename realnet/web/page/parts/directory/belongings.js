@@ -70,6 +70,7 @@ export function renderConsequences(b, change) {
     b.bots.length > 0 &&
       `${who} got the tokens of these bots, and can read and write with them until they are revoked: ${list(b.bots)}.`,
     b.admin && b.otherBots.length > 0 && `It is not known who got the tokens of these bots: ${list(b.otherBots)}.`,
+    deletes && b.userGroups?.length > 0 && `This takes them out of these user groups: ${list(b.userGroups)}.`,
     b.invites.length > 0 && `This ends ${count(b.invites.length, 'invite')}.`,
     b.resetLinks > 0 && `This ends ${count(b.resetLinks, 'reset link')}.`,
     deletes && b.groups > 0 && `This closes ${count(b.groups, 'group')}, which the others can still read.`,

@@ -4,8 +4,10 @@ import { button, clearErrors, dialog, el, fill, showError } from '../../lib/dom.
 import { knowsLevel7, state } from '../../lib/state.js';
 import { Refusal } from '../../net/refusals.js';
 import { labelOf, nameOf } from '../../chat/people.js';
+import { hasUserGroups } from '../../chat/usergroups.js';
 import { showCard, writeTo } from './card.js';
 import { PeopleList, renderPerson } from './list.js';
+import { showUserGroups } from './usergroup_dialogs.js';
 
 const MAX_OTHERS = 8;
 
@@ -18,7 +20,8 @@ export function showDirectory() {
     label: 'Find by name, title or role',
     row: (name) => personButton(name, () => showCard(name, () => back(name))),
   });
-  const show = () => dialog('Directory', list.field, list.element);
+  const groups = hasUserGroups() && el('div.buttons', button('User groups', showUserGroups));
+  const show = () => dialog('Directory', groups, list.field, list.element);
   /** @param {string} name */
   function back(name) {
     show();

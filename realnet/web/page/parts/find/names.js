@@ -3,13 +3,15 @@
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Option } from './list.js' */
-import { el } from '../../lib/dom.js';
+import { el, isolated } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
 import { hasBroadcasts, isRoom, knowsLevel7, sleep, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { outage } from '../../net/outage.js';
 import { isWritable, joined, linkTo } from '../../chat/conversations.js';
 import { avatarOf, everybody, othersIn, personOf, titleOf, updateDirectory } from '../../chat/people.js';
 import { fold } from '../../chat/text.js';
+import { allUserGroups, readUserGroups } from '../../chat/usergroups.js';
 import { countOf } from '../../chat/waiting.js';
 
 /**
@@ -91,6 +93,20 @@ const broadcasts = (typed, c) =>
     }))
     .filter(({ fit }) => fit <= BEGINNING);
 
+/** userGroupOptions stand behind those members too. @param {string} typed */
+const userGroupOptions = (typed) =>
+  allUserGroups().map(({ name, description, members }) => ({
+    text: `@${name.toLowerCase()}`,
+    label: name,
+    icon: () => el('span.hash', '@'),
+    note: [count(members.length, 'member'), description && isolated(description)].filter(Boolean).join(' · '),
+    href: '',
+    unread: 0,
+    fit: fitOf(typed, name),
+    near: true,
+    lastIndex: -1.5,
+  }));
+
 // A Directory lives while a list is open, and asks each question once.
 export class Directory {
   /** @type {Map<string, Page<unknown>>} the answers for beginnings */
@@ -126,6 +142,9 @@ export class Directory {
     });
     // no event tells of new ones
     this.#ask(this.#answers, 'display names', () => updateDirectory(askNow).then(() => ({ items: [], more: false })));
+    // nor of those that a guest sees through a new member of her rooms
+    if (c && state.me.guest)
+      this.#ask(this.#answers, 'user groups', () => readUserGroups(askNow).then(() => ({ items: [], more: false })));
     const partners = new Map(
       joined()
         .filter((o) => !isRoom(o) && !o.group && isWritable(o))
@@ -153,7 +172,7 @@ export class Directory {
           lastIndex: isMe ? -1 : (partner?.lastIndex ?? 0),
         };
       }),
-      ...(c ? broadcasts(typed, c) : []),
+      ...(c ? [...userGroupOptions(typed), ...broadcasts(typed, c)] : []),
     ]);
   }
 

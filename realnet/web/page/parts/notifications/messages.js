@@ -9,12 +9,13 @@ import { hasBroadcasts, isGroup, isRoom, on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { summaryOf } from '../../chat/attachments.js';
 import { alertsOf, joined, levelOf, linkTo, pushedMessage, threadMessages } from '../../chat/conversations.js';
+import { broadcastIn, isTold, mentionsReader } from '../../chat/markup.js';
 import { labelOf, titleOf } from '../../chat/people.js';
 import { linkToMessage } from '../../chat/places.js';
 import { isPresent } from '../../chat/presence.js';
 import { panes } from '../../chat/routes.js';
 import { isShownIn, rootOf } from '../../chat/span.js';
-import { awaitEmoji, broadcastIn, mentions, plainText } from '../../chat/text.js';
+import { awaitEmoji, plainText } from '../../chat/text.js';
 import { isSilent, onSettings, settings, whenFresh } from './account.js';
 import { hasWebPush, isOn } from './device.js';
 import { show, threadActivity } from './shown.js';
@@ -73,19 +74,19 @@ async function worthTelling(c, messages) {
 }
 
 /**
- * mentioning asks a server where the text does not tell: only it knows whom `@here` has reached, and whom
- * a reply quotes.
+ * mentioning gives the messages that mention the user. An older server does not say so with each, but its list of
+ * mentions tells whom `@here` has reached, and whom a reply quotes.
  * @param {{id: number, name: string}} c
  * @param {Message[]} messages
  */
 async function mentioning(c, messages) {
-  const toAll = (/** @type {Message} */ m) =>
-    hasBroadcasts() && (broadcastIn(m.body) ?? 'here') !== 'here' && isShared(c);
+  const isUnsure = (/** @type {Message} */ m) =>
+    !isTold(m) && hasBroadcasts() && (broadcastIn(m.body) ?? (m.replyTo && !rootOf(m) && 'here')) === 'here';
   // 0: a warning of the servers
-  const named = messages.filter((m) => m.author === 0 || toAll(m) || mentions(m.body, state.me.name));
-  const others = messages.filter(
-    (m) => !named.includes(m) && hasBroadcasts() && (broadcastIn(m.body) || (m.replyTo && !rootOf(m))),
+  const named = messages.filter(
+    (m) => m.author === 0 || mentionsReader(m, state.me, hasBroadcasts() && isShared(c) && !isUnsure(m)),
   );
+  const others = messages.filter((m) => !named.includes(m) && isUnsure(m));
   const before = (others.at(-1)?.index ?? 0) + 1;
   const reply =
     others.length > 0 &&

@@ -10,9 +10,11 @@ import { allChoices, restoreChoices } from '../../chat/choices.js';
 import { NO_CONVERSATION, joined } from '../../chat/conversations.js';
 import { confirmed } from '../../chat/drafts.js';
 import { everybody, isDirectoryShort, onPeople, othersIn, restorePeople } from '../../chat/people.js';
+import { allUserGroups, takeUserGroups } from '../../chat/usergroups.js';
 
 const FORMAT = 1; // a page ignores a visit in any other format
 const SAVE_MS = 5000;
+const MAX_IN_USER_GROUPS = 2000;
 
 let timer = 0;
 
@@ -24,6 +26,12 @@ function describePeople() {
     .map(({ uid, name, displayName, admin, guest, bot, suspended, unclaimed }) => {
       return { uid, name, displayName, admin, guest, bot, suspended, unclaimed };
     });
+}
+
+// User groups are stored so that their names are not taken for people's. Many would fill the storage.
+function describeUserGroups() {
+  const all = allUserGroups().map((group) => ({ ...group, description: '' }));
+  return all.reduce((size, group) => size + 1 + group.members.length, 0) <= MAX_IN_USER_GROUPS ? all : [];
 }
 
 function describeVisit() {
@@ -40,6 +48,7 @@ function describeVisit() {
     people: describePeople(),
     hasEverybody: isDirectoryShort(),
     choices: allChoices(),
+    userGroups: describeUserGroups(),
     confirmed: [...confirmed],
   };
 }
@@ -82,6 +91,7 @@ export function restoreVisit() {
   Object.assign(state, { index, check, resumedIndex: index, hasList: true });
   for (const identity of visit.confirmed) confirmed.add(identity);
   restoreChoices(visit.choices);
+  takeUserGroups(visit.userGroups ?? []);
   restorePeople(
     visit.people.map((p) => ({ ...p, title: '', status: '', photo: '', online: false })),
     visit.hasEverybody,
@@ -93,6 +103,7 @@ export function restoreVisit() {
 on('listed', saveSoon);
 on('counted', saveSoon);
 on('typed', saveSoon); // the draft may quote another message now
+on('userGroups', saveSoon);
 onPeople(saveSoon);
 // A phone may end a hidden page without another event.
 document.addEventListener('visibilitychange', () => document.hidden && timer && save());

@@ -16,7 +16,7 @@ const FORMATTING = [
   ['Quote', '> text', 'Ctrl+Shift+9'],
   ['Heading', '# text'],
   ['Table', 'a | b\n--|--\n1 | 2'],
-  ['Mention', '@name @here @channel'],
+  ['Mention', '@name @usergroup @here @channel'],
   ['Room, emoji', '#room :tada:'],
 ];
 

@@ -1,0 +1,143 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/internal/markup"
+	"parley/realnet/client"
+)
+
+// UserGroups are those that an account sees, by name. A list is never changed, so goroutines may share it.
+type UserGroups []chat.UserGroup
+
+// UserGroups reads all of them. An older cluster is a problem.
+func (s *Session) UserGroups(ctx context.Context) (UserGroups, error) {
+	return readUserGroups(func(q replica.Query) (replica.Reply, error) { return s.Query(ctx, q, problem.Details{}) })
+}
+
+// LookUpUserGroups reads them for completion and advice. An older cluster has none. ok is false if no server has answered.
+func LookUpUserGroups(ctx context.Context, link app.Link) (_ UserGroups, ok bool) {
+	list, err := readUserGroups(func(q replica.Query) (replica.Reply, error) {
+		reply, err := link.Ask(ctx, q, true)
+		return reply, problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{})
+	})
+	return list, err == nil || problem.HasCode(err, string(replica.OlderServer))
+}
+
+func readUserGroups(ask func(replica.Query) (replica.Reply, error)) (list UserGroups, _ error) {
+	for q := (replica.ListUserGroups{}); ; q.After = list[len(list)-1].Name {
+		reply, err := ask(q)
+		if err != nil || reply.UserGroups == nil {
+			return nil, err
+		}
+		list = append(list, reply.UserGroups.List...)
+		if !reply.UserGroups.More || len(reply.UserGroups.List) == 0 {
+			return list, nil
+		}
+	}
+}
+
+// TakeUserGroupsChanged reports whether the feed has told of a change since the last call.
+func (r *Reader) TakeUserGroupsChanged() bool {
+	changed := r.userGroupsChanged
+	r.userGroupsChanged = false
+	return changed
+}
+
+// Find takes a name in any case, without its @.
+func (list UserGroups) Find(name string) (_ chat.UserGroup, found bool) {
+	i := slices.IndexFunc(list, func(g chat.UserGroup) bool { return format.SameName(g.Name, name) })
+	if i < 0 {
+		return chat.UserGroup{}, false
+	}
+	return list[i], true
+}
+
+// Names gives those that begin with prefix. They are in lower case, in which no name is taken for a person's.
+func (list UserGroups) Names(prefix string) (names []string) {
+	for _, g := range list {
+		if name := strings.ToLower(g.Name); strings.HasPrefix(name, strings.ToLower(prefix)) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// AtEnd finds the one that a completed word ends in, as "(@oncall" does.
+func (list UserGroups) AtEnd(word string) (_ chat.UserGroup, found bool) {
+	at := strings.LastIndexByte(word, '@')
+	if at < 0 {
+		return chat.UserGroup{}, false
+	}
+	return list.Find(word[at+1:])
+}
+
+// About says who is meant by such a word, in one safe line. It is empty for any other word.
+func (list UserGroups) About(word string) string {
+	g, found := list.AtEnd(word)
+	if !found {
+		return ""
+	}
+	about := format.Count(len(g.Members), "member")
+	if len(g.Members) > 0 {
+		about += ": " + render.SomeNames(render.UserGroupNames(g.Members), len(g.Members))
+	}
+	if g.Description != "" {
+		about = safe.Line(g.Description, 40) + "; " + about
+	}
+	return about
+}
+
+// Question is what to ask before a text is sent that mentions user groups: if one of them may be meant as a person's name, or
+// if they reach many people in a large room. It is empty otherwise.
+func (list UserGroups) Question(people markup.Directory, c chat.Summary, body string) string {
+	reached := map[chat.UID]bool{}
+	var names []string
+	for _, n := range people.WithUserGroups(list.Names("")).TypedNames(body, body) {
+		name := "@" + n.UserGroup()
+		if name == "@" || (n.Account != "" && slices.Contains(names, name)) {
+			continue
+		}
+		if n.Account == "" {
+			return safe.Text(fmt.Sprintf("%s mentions the user group %s, and not %s. Send it?", n.Typed, name, OneOf(n.Fits[:len(n.Fits)-1])))
+		}
+		names = append(names, name)
+		g, _ := list.Find(name[1:])
+		for _, m := range g.Members {
+			reached[m.UID] = true
+		}
+	}
+	if most := min(len(reached), c.Members); c.Member && most > smallRoom {
+		return fmt.Sprintf("%s may notify %d members of %s. Send it?", render.SomeNames(names, len(names)), most, safe.Text(c.Name))
+	}
+	return ""
+}
+
+// UserGroupQuestion is UserGroups.Question with what the servers say. If none answers in time, nothing is asked.
+func (s *Session) UserGroupQuestion(ctx context.Context, to, body string) string {
+	if !MayMention(body) {
+		return ""
+	}
+	ctx, cancel := s.Briefly(ctx)
+	defer cancel()
+	list, _ := LookUpUserGroups(ctx, s.Link)
+	if !slices.ContainsFunc(list, func(g chat.UserGroup) bool { return chat.Mentions(body, g.Name) }) {
+		return ""
+	}
+	people, _ := s.Directory(ctx)
+	var c chat.Summary
+	if chat.IsRoom(to) {
+		c, _ = s.Summary(ctx, to)
+	}
+	return list.Question(people, c, body)
+}

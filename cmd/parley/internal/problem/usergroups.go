@@ -1,0 +1,34 @@
+package problem
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+
+	"parley/cmd/internal/shell"
+	"parley/cmd/parley/internal/exit"
+)
+
+// userGroupSentences replace those of sentences where a user group was to be changed. {group} is its name.
+var userGroupSentences = map[string]sentence{
+	"E_NO_SUCH_USER_GROUP": {exit.NoSuch, "no such user group @{group}", sentences["E_NO_SUCH_USER_GROUP"].hint},
+	"E_NAME_TAKEN":         {exit.Taken, "an account or a user group has the name {name}", "choose another one"},
+	"E_NO_SUCH_USER":       {exit.NoSuch, "no such user {label}: nothing was changed", "parley list shows all names"},
+	"E_NOT_ALLOWED":        {exit.Refused, "you may not change the members of @{group}", "parley usergroup show {group} says who may"},
+}
+
+// aboutUserGroup puts a refusal into the words of a command that changes a user group.
+func (s sentence) aboutUserGroup(code string, d Details) sentence {
+	s = cmp.Or(userGroupSentences[code], s)
+	switch {
+	case code == "E_NOT_ALLOWED" && d.Label != "":
+		s.text = strconv.Quote(d.Label) + " is a guest, and cannot manage a user group"
+		s.hint = "name a member of the team, or a bot"
+	case code == "E_BAD_NAME":
+		s.text = "{name} cannot be the name of a user group"
+		s.hint = sentences[code].hint + "; here, channel, everyone, parley and system are reserved"
+	}
+	s.text = strings.ReplaceAll(s.text, "{group}", d.UserGroup)
+	s.hint = strings.ReplaceAll(s.hint, "{group}", shell.Word(d.UserGroup))
+	return s
+}

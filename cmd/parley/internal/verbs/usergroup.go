@@ -1,0 +1,401 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+var (
+	oneUserGroup       = []argument{argUserGroup}
+	userGroupAndPeople = []argument{argUserGroup, argPeople}
+)
+
+// userGroupVerbs are the rows of the table for user groups.
+var userGroupVerbs = []verb{
+	{use: "usergroup", short: "List and manage user groups, such as @oncall", group: groupMessages, command: parentCommand,
+		line: `\usergroup [NAME]`, help: "user groups, or who is in one; also add NAME PERSON…", section: linemode.Anywhere, namesFollow: true,
+		words: []string{"list", "show", "create", "add", "remove", "set", "managers", "rename", "describe", "delete"}, typed: typedUserGroup},
+	{use: "usergroup list", short: "Print the user groups", command: userGroupCommand("list")},
+	{use: "usergroup show NAME", short: "Print a user group's members, and who may change them", arguments: oneUserGroup,
+		command: userGroupCommand("show")},
+	{use: "usergroup create NAME [PERSON…]", short: "For administrators: make a user group", arguments: []argument{argText, argPeople},
+		command: userGroupCommand("create")},
+	{use: "usergroup add NAME PERSON…", short: "Add people to a user group", arguments: userGroupAndPeople,
+		command: userGroupCommand("add")},
+	{use: "usergroup remove NAME PERSON…", short: "Take people out of a user group", arguments: userGroupAndPeople,
+		command: userGroupCommand("remove")},
+	{use: "usergroup set NAME [PERSON…]", short: "Replace all members of a user group, in one step", arguments: userGroupAndPeople,
+		command: userGroupCommand("set")},
+	{use: "usergroup managers NAME [PERSON…]", short: "For administrators: choose who else may change the members",
+		arguments: userGroupAndPeople, command: userGroupCommand("managers")},
+	{use: "usergroup rename NAME NEW", short: "For administrators: give a user group another name", arguments: oneUserGroup,
+		command: userGroupCommand("rename")},
+	{use: "usergroup describe NAME TEXT…", short: "For administrators: set a user group's description, or remove it with ''",
+		arguments: oneUserGroup, command: userGroupCommand("describe")},
+	{use: "usergroup delete NAME", short: "For administrators: delete a user group", arguments: oneUserGroup,
+		command: userGroupCommand("delete")},
+}
+
+// userGroupAction is what follows parley usergroup.
+type userGroupAction struct {
+	op          chat.UserGroupOp // 0: it only reads
+	state       string           // for JSON
+	least, most int              // words, with the group's name
+	flags       []string
+	long        string
+	example     string
+}
+
+// anyNumber is userGroupAction.most for a list of people, or a text.
+const anyNumber = 1 << 20
+
+const whoChangesMembers = "Administrators may do this, and those whom parley usergroup managers names."
+
+var userGroupActions = map[string]userGroupAction{
+	"list": {long: "Print each user group's name, size, members and description. A guest sees only the people whom she sees anyway."},
+	"show": {least: 1, most: 1},
+	"create": {op: chat.CreateUserGroup, state: "created", least: 1, most: anyNumber, flags: []string{"description"},
+		long: `Make a user group. @NAME in a message then mentions those of its members who are in that conversation.
+User groups share their names with accounts, and cannot be called here, channel or everyone.`,
+		example: "  parley usergroup create oncall ada bob --description 'Answers the pager this week'"},
+	"add": {op: chat.AddToUserGroup, state: "added", least: 2, most: anyNumber,
+		long: "Add people to a user group. Somebody who is in it already is no error.\n" + whoChangesMembers},
+	"remove": {op: chat.RemoveFromUserGroup, state: "removed", least: 2, most: anyNumber,
+		long: "Take people out of a user group. Somebody who is not in it is no error.\n" + whoChangesMembers},
+	"set": {op: chat.SetUserGroupMembers, state: "members set", least: 1, most: anyNumber, flags: []string{"nobody"},
+		long: `Replace all members in one step, so that each mention reaches either the old ones or the new ones.
+If a name is wrong, nothing changes. ` + whoChangesMembers,
+		example: "  parley usergroup set oncall cy\n  parley usergroup set oncall --nobody"},
+	"managers": {op: chat.SetUserGroupManagers, state: "managers set", least: 1, most: anyNumber, flags: []string{"nobody", "members"},
+		long:    "Choose who may change the members, beside the administrators. This replaces the earlier choice. A bot can be a manager.",
+		example: "  parley usergroup managers oncall rota-bot\n  parley usergroup managers oncall nora --members"},
+	"rename": {op: chat.RenameUserGroup, state: "renamed", least: 2, most: 2,
+		long: "Give a user group another name. The old one mentions nobody from then on, and is free. Earlier messages stay as they are."},
+	"describe": {op: chat.DescribeUserGroup, state: "described", least: 2, most: anyNumber},
+	"delete": {op: chat.DeleteUserGroup, state: "deleted", least: 1, most: 1, flags: []string{"yes"},
+		long: "Delete a user group, and free its name. Earlier mentions stay. A terminal asks first; a script is not asked."},
+}
+
+// userGroupCall is a command as it was typed, in a shell or in line mode.
+type userGroupCall struct {
+	action      string
+	words       []string // the group's name first
+	description string
+	nobody      bool
+	members     bool
+	yes         bool
+}
+
+func userGroupCommand(name string) func(*app.App) *cobra.Command {
+	return func(a *app.App) *cobra.Command {
+		action := userGroupActions[name]
+		call := userGroupCall{action: name}
+		cmd := &cobra.Command{
+			Args:    args(cobra.RangeArgs(action.least, action.most)),
+			Long:    action.long,
+			Example: action.example,
+			RunE: func(cmd *cobra.Command, list []string) error {
+				call.words = list
+				planner, err := call.plan()
+				if err != nil {
+					return err
+				}
+				return runPlan(cmd.Context(), a, planner, cluster.Consent{Yes: call.yes})
+			},
+		}
+		for _, flag := range action.flags {
+			switch flag {
+			case "description":
+				cmd.Flags().StringVar(&call.description, flag, "", "one line of `TEXT` that says what it is for")
+			case "nobody":
+				cmd.Flags().BoolVar(&call.nobody, flag, false, "in the place of PERSON: leave nobody")
+			case "members":
+				cmd.Flags().BoolVar(&call.members, flag, false, "the members may change the members too")
+			case "yes":
+				cmd.Flags().BoolVar(&call.yes, flag, false, "do not ask")
+			}
+		}
+		return cmd
+	}
+}
+
+const userGroupUsage = `it is \usergroup [NAME], \usergroup create|add|remove|set|managers NAME PERSON…, ` +
+	`\usergroup rename NAME NEW, \usergroup describe NAME TEXT or \usergroup delete NAME`
+
+func typedUserGroup(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	call, ok := parseUserGroupCall(c.Rest)
+	if !ok {
+		return d.Invalid(c.Line, userGroupUsage)
+	}
+	planner, err := call.plan()
+	if err != nil {
+		return d.Refuse(err)
+	}
+	return d.RunPlan(planner, cluster.Consent{Yes: call.yes})
+}
+
+// parseUserGroupCall reads what follows \usergroup. A description takes the rest of the line.
+func parseUserGroupCall(line string) (call userGroupCall, ok bool) {
+	words := strings.Fields(line)
+	if len(words) == 0 {
+		words = []string{"list"}
+	}
+	if _, known := userGroupActions[words[0]]; !known {
+		words = slices.Insert(words, 0, "show")
+	}
+	call = userGroupCall{action: words[0], words: words[1:]}
+	action := userGroupActions[call.action]
+	for _, flag := range action.flags {
+		switch i := slices.Index(call.words, "--"+flag); {
+		case flag == "description" && i >= 0:
+			call.description = unquoted(strings.Join(call.words[i+1:], " "))
+			call.words = call.words[:i]
+		case flag == "nobody":
+			call.words, call.nobody = cutFlag(call.words, "--nobody")
+		case flag == "members":
+			call.words, call.members = cutFlag(call.words, "--members")
+		case flag == "yes":
+			call.words, call.yes = cutFlag(call.words, "--yes")
+		}
+	}
+	if action.op == chat.DescribeUserGroup && len(call.words) > 1 {
+		call.words = []string{call.words[0], unquoted(strings.Join(call.words[1:], " "))}
+	}
+	return call, action.least <= len(call.words) && len(call.words) <= action.most
+}
+
+// unquoted takes off the quotes that a shell would need around a text.
+func unquoted(text string) string {
+	if len(text) >= 2 && strings.IndexAny(text, `'"`) == 0 && strings.IndexByte(text[1:], text[0]) == len(text)-2 {
+		return text[1 : len(text)-1]
+	}
+	return text
+}
+
+// plan checks what needs no server. Only a deletion has a question.
+func (c userGroupCall) plan() (cluster.Planner, error) {
+	do := listUserGroups
+	if c.action != "list" {
+		cmd, err := c.command()
+		switch {
+		case err != nil:
+			return nil, err
+		case cmd.Op == chat.DeleteUserGroup:
+			return planUserGroupDeletion(cmd), nil
+		case c.action == "show":
+			do = showUserGroup(cmd.Name)
+		default:
+			do = changeUserGroup(cmd, userGroupActions[c.action].state)
+		}
+	}
+	return func(context.Context, *cluster.Session) (cluster.Plan, error) { return cluster.Plan{Do: do}, nil }, nil
+}
+
+func (c userGroupCall) command() (cmd chat.ChangeUserGroup, err error) {
+	cmd = chat.ChangeUserGroup{Op: userGroupActions[c.action].op, Description: c.description, MembersManage: c.members}
+	if cmd.Name, err = userGroupName(c.words[0]); err != nil {
+		return cmd, err
+	}
+	switch rest := c.words[1:]; cmd.Op {
+	case chat.RenameUserGroup:
+		cmd.NewName, err = userGroupName(rest[0])
+	case chat.DescribeUserGroup:
+		cmd.Description = strings.Join(rest, " ")
+	default:
+		cmd.People, err = c.people(rest)
+	}
+	if err == nil && !utf8.ValidString(cmd.Description) {
+		err = problem.Refusal(0, string(chat.BadText), descriptionLimit).Local()
+	}
+	if err == nil && utf8.RuneCountInString(cmd.Description) > chat.MaxUserGroupDescription {
+		err = problem.Refusal(0, string(chat.TooLarge), descriptionLimit).Local()
+	}
+	return cmd, err
+}
+
+var descriptionLimit = problem.Details{Label: fmt.Sprint("description=", chat.MaxUserGroupDescription)}
+
+func userGroupName(typed string) (string, error) {
+	name := strings.TrimPrefix(typed, "@")
+	if !format.ValidName(name) {
+		return "", problem.Refusal(0, string(chat.BadName), problem.Details{Name: name, UserGroup: name}).Local()
+	}
+	return name, nil
+}
+
+// people joins names, which may have an @ and commas. An empty list needs a flag: it is most likely a shell variable that is not set.
+func (c userGroupCall) people(words []string) (string, error) {
+	var names []string
+	for _, word := range words {
+		for name := range strings.SplitSeq(strings.TrimSuffix(word, ","), ",") {
+			name = strings.TrimPrefix(name, "@")
+			if !format.ValidName(name) {
+				return "", problem.Refusal(0, string(chat.BadName), problem.Details{Name: name}).Local()
+			}
+			names = append(names, name)
+		}
+	}
+	replaces := slices.Contains(userGroupActions[c.action].flags, "nobody")
+	switch {
+	case c.nobody && (len(names) > 0 || c.members):
+		return "", problem.Usage("--nobody stands in the place of all people: give one or the other")
+	case replaces && len(names) == 0 && !c.nobody && !c.members:
+		return "", problem.Usage("nobody is named: give at least one PERSON, or --nobody")
+	case len(names) > chat.MaxUserGroupMembers:
+		limit := problem.Details{Label: fmt.Sprint("user-group-members=", chat.MaxUserGroupMembers)}
+		return "", problem.Refusal(0, string(chat.UserGroupFull), limit).Local()
+	}
+	return strings.Join(names, ","), nil
+}
+
+// userGroupJSON is a user group as it is.
+type userGroupJSON struct {
+	V             int              `json:"v"`
+	T             string           `json:"t"` // usergroup
+	ID            chat.UserGroupID `json:"id"`
+	Name          string           `json:"name"`
+	Description   string           `json:"description"`
+	Members       []string         `json:"members"`
+	Managers      []string         `json:"managers"`
+	MembersManage bool             `json:"members_manage"`
+	MayChange     bool             `json:"may_change"` // this account may change the members
+}
+
+// userGroupChangeJSON says what was done to one.
+type userGroupChangeJSON struct {
+	V     int              `json:"v"`
+	T     string           `json:"t"` // usergroup_change
+	State string           `json:"state"`
+	ID    chat.UserGroupID `json:"id"`
+	Name  string           `json:"name"` // after the change
+	Pos   uint64           `json:"pos"`
+}
+
+func userGroupObject(g chat.UserGroup) userGroupJSON {
+	return userGroupJSON{V: 1, T: "usergroup", ID: g.ID, Name: g.Name, Description: g.Description, Members: render.UserGroupNames(g.Members),
+		Managers: render.UserGroupNames(g.Managers), MembersManage: g.MembersManage, MayChange: g.MayChange}
+}
+
+func listUserGroups(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+	list, err := s.UserGroups(ctx)
+	rows := make([][]string, len(list))
+	for i, g := range list {
+		members := render.SomeNames(render.UserGroupNames(g.Members), len(g.Members))
+		rows[i] = []string{"@" + safe.Text(g.Name), format.Count(len(g.Members), "member"), members, safe.Text(g.Description)}
+	}
+	for i, line := range overview.Table(rows) {
+		r.Add(userGroupObject(list[i]), line)
+	}
+	if len(list) == 0 {
+		r.Notes = []string{"no user groups"}
+	}
+	return r, err
+}
+
+func findUserGroup(ctx context.Context, s *cluster.Session, name string) (chat.UserGroup, error) {
+	d := problem.Details{UserGroup: name}
+	reply, err := s.Query(ctx, replica.ListUserGroups{Only: name}, d)
+	found, err := listOf(reply.UserGroups, err)
+	switch {
+	case err != nil:
+		return chat.UserGroup{}, err
+	case len(found.List) == 0:
+		return chat.UserGroup{}, problem.Refusal(session.Rejected, string(chat.NoSuchUserGroup), d)
+	}
+	return found.List[0], nil
+}
+
+func showUserGroup(name string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		g, err := findUserGroup(ctx, s, name)
+		if err != nil {
+			return r, err
+		}
+		var members []string
+		for _, m := range g.Members {
+			members = append(members, m.Name)
+			if m.Suspended {
+				members[len(members)-1] += " (suspended)"
+			}
+		}
+		lines := []string{
+			strings.TrimSpace("@" + g.Name + "  " + g.Description),
+			strings.TrimSuffix(format.Count(len(members), "member")+": "+strings.Join(members, ", "), ": "),
+			"who may change them: " + whoManages(render.UserGroupNames(g.Managers), g.MembersManage),
+		}
+		for i := range lines {
+			lines[i] = safe.Text(lines[i])
+		}
+		r.Add(userGroupObject(g), strings.Join(lines, "\n"))
+		return r, nil
+	}
+}
+
+func whoManages(managers []string, members bool) string {
+	all := append([]string{"administrators"}, managers...)
+	if members {
+		all = append(all, "its members")
+	}
+	return strings.Join(all, ", ")
+}
+
+func planUserGroupDeletion(cmd chat.ChangeUserGroup) cluster.Planner {
+	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
+		g, err := findUserGroup(ctx, s, cmd.Name)
+		byID := cmd
+		byID.ID = g.ID // the name may pass to another one while the question is open
+		warning := fmt.Sprintf("@%s has %s, and will mention nobody", safe.Text(g.Name), format.Count(len(g.Members), "member"))
+		do := changeUserGroup(byID, userGroupActions["delete"].state)
+		return cluster.Plan{Warning: []string{warning}, Question: "Delete it?", Scripted: true, Do: do}, err
+	}
+}
+
+func changeUserGroup(cmd chat.ChangeUserGroup, state string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		reply, err := s.Decide(ctx, cmd, render.DetailsOf(cmd))
+		done := userGroupChangeJSON{V: 1, T: "usergroup_change", State: state, ID: chat.UserGroupID(reply.Result.Seq), Name: reply.Result.Label,
+			Pos: uint64(reply.Pos.Index)}
+		return cluster.Decided(reply, done, safe.Text(userGroupNews(cmd, "@"+done.Name))), err
+	}
+}
+
+// userGroupNews says what holds after a change, also if it held before.
+func userGroupNews(cmd chat.ChangeUserGroup, name string) string {
+	people := strings.FieldsFunc(cmd.People, func(r rune) bool { return r == ',' })
+	names := cmp.Or(render.SomeNames(people, len(people)), "nobody")
+	switch cmd.Op {
+	case chat.CreateUserGroup:
+		return fmt.Sprintf("%s is created. It mentions %s.", name, names)
+	case chat.RenameUserGroup:
+		return fmt.Sprintf("@%s is now called %s.", cmd.Name, name)
+	case chat.DescribeUserGroup:
+		return fmt.Sprintf("The description of %s is changed.", name)
+	case chat.DeleteUserGroup:
+		return name + " is deleted."
+	case chat.SetUserGroupManagers:
+		return fmt.Sprintf("Who may change the members of %s: %s.", name, whoManages(people, cmd.MembersManage))
+	case chat.AddToUserGroup:
+		return fmt.Sprintf("%s now also mentions %s.", name, names)
+	case chat.RemoveFromUserGroup:
+		return fmt.Sprintf("%s no longer mentions %s.", name, names)
+	}
+	return fmt.Sprintf("%s now mentions %s.", name, names)
+}

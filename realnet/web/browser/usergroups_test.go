@@ -1,0 +1,132 @@
+//go:build slow || nightly
+
+package browser
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/internal/tier"
+)
+
+// A mention of a user group marks the row and the word for those whom it reached, and notifies them. A later change moves no mark.
+// The open page completes a new group, shows its members, and offers to add those who were not reached.
+func TestMentionOfUserGroup(t *testing.T) {
+	tier.Slow(t)
+	c := startCluster(t, 1)
+	bob := c.named("bob", "Bob Okafor")
+	c.named("cy", "Cy Young")
+	ada := open(t, c.url).signUp("ada")
+	bob.createRoom("#ops", "ada")
+	ada.until(recordNotifications)
+	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", Description: "Answers the pager", People: "ada,cy"})
+	bob.say("#ops", "@oncall the disk is full")
+	ada.until("shown.join() === 'Bob Okafor in #ops: @oncall the disk is full'")
+	c.give(chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: "oncall", People: "bob,cy"})
+	bob.say("#ops", "@oncall is mine now")
+	ada.openConversation("#ops")
+	ada.until("all('.named[href]').length === 2 && all('.named.me').length === 1 && texts('.mentioned .body').join().endsWith('is full')")
+
+	ada.write("textarea", "@onc")
+	ada.sees("[role=option]", "2 members")
+	ada.lookIfAsked("usergroup-completion")
+	ada.keys("\tthanks\r")
+	ada.sees(".absent", "Cy Young is not here")
+	ada.lookIfAsked("usergroup-mentions")
+	ada.until("all('.named')[0].focus(), true")
+	ada.keys("\r")
+	ada.listsPeople("Bob Okafor", "Cy Young")
+	ada.seesNo(".changes")
+	ada.lookIfAsked("usergroup-card")
+}
+
+// An administrator makes, changes and deletes a user group. A manager changes its members without the administration, and sees each
+// change of others at once.
+func TestManagingUserGroups(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.named("cy", "Cy Young")
+	bob := open(t, c.url).signUp("bob")
+	ada.clicks("Administration", "User groups", "Create a user group")
+	for name, cause := range map[string]string{"cy": "An account or another user group", "here": "reserved"} {
+		ada.submit("name", name)
+		ada.sees(".error", cause)
+	}
+	ada.submit("name", "oncall", "description", strings.Repeat("é", 141))
+	ada.sees(".error", "140 characters")
+	ada.submit("name", "@oncall", "description", "Answers the <b>pager</b>")
+	ada.sees("p", "Answers the <b>pager</b>")
+	ada.clicks("Add a member", "Cy Young")
+	ada.sees("h3", "1 member")
+	ada.look("usergroup-manage")
+
+	bob.clicks("Directory", "User groups")
+	bob.sees(".rows", "1 member")
+	bob.look("usergroup-list")
+	bob.click("@oncall")
+	bob.listsPeople("Cy Young")
+	bob.seesNo(".changes")
+	ada.clicks("Choose", "Add a manager", "bob")
+	ada.sees(".setting", "Administrators and bob")
+	bob.click("Replace all")
+	bob.submit("name", "bob, nobody")
+	bob.sees(".error", "No account is called nobody")
+	bob.submit("name", "@bob ada")
+	bob.click("Remove ada")
+	bob.listsPeople("bob")
+	ada.listsPeople("bob")
+	ada.clicks("Choose", "Its members may too")
+	ada.until("(await import('/chat/usergroups.js')).userGroupOf('oncall').membersManage")
+	ada.look("usergroup-managers")
+	ada.clicks("Done", "Rename or describe")
+	ada.submit("name", "duty")
+	bob.sees("h3", "@duty")
+	ada.sees("h3", "@duty")
+	ada.click("Close")
+	ada.sees(".row", "@duty")
+	ada.look("usergroup-admin")
+	ada.clicks("@duty", "Delete")
+	ada.sees("h2", "Delete @duty?")
+	ada.click("Delete")
+	bob.sees("p", "This user group was deleted")
+	ada.sees("p", "0 user groups")
+}
+
+// The page asks before a large user group, and where a name may be a person's. An empty group is told of, and a copy mentions nobody.
+func TestQuestionsAboutUserGroups(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	dev := c.named("dp", "Dev Patel")
+	staff := []string{"dp"}
+	for i := range 20 {
+		staff = append(staff, fmt.Sprint("member", i))
+		c.person(chat.Signup{Name: staff[i+1]})
+	}
+	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "staff", People: strings.Join(staff, ",")})
+	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "dev"})
+	ada := open(t, c.url).signUp("ada")
+	ada.until("(await import('/chat/usergroups.js')).userGroupOf('dev')")
+	ada.say("@staff lunch")
+	ada.sees("p", "up to 21 members of #general")
+	ada.click("Cancel")
+	ada.say("@Dev look")
+	ada.sees("p", "user group")
+	ada.click("@dp")
+	ada.shows("@Dev Patel look")
+	ada.say("@dev look")
+	ada.sees("#toast", "@dev reached nobody: the user group has no members")
+
+	dev.say("ada", "for @staff only")
+	ada.openConversation("Dev Patel")
+	ada.beginForward("for @staff only", "general")
+	ada.click("Send a copy")
+	ada.openConversation("#general")
+	ada.sees(".body", "for ＠staff only")
+
+	ada.until("(await import('/lib/state.js')).state.hello.levelInForce = 9")
+	ada.click("Directory")
+	ada.sees(".rows", "Dev Patel")
+	ada.until("!texts('button').includes('User groups')")
+}

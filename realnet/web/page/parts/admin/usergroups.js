@@ -1,0 +1,38 @@
+// All user groups. Their cards, on which they are changed, are in parts/directory.
+
+/** @import { Section } from './admin.js' */
+import { button, el } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { askNow } from '../../net/connection.js';
+import { Refusal } from '../../net/refusals.js';
+import { showFromDirectory } from '../../chat/people.js';
+import { allUserGroups, hasUserGroups, readUserGroups } from '../../chat/usergroups.js';
+import { row, searchList } from './elements.js';
+
+/** @returns {Section} */
+export function userGroupsSection() {
+  const { content, update } = searchList({
+    label: 'Find by name or member',
+    async page() {
+      if (!hasUserGroups()) throw new Refusal('E_OLDER_SERVER');
+      await readUserGroups(askNow);
+      return { items: allUserGroups() };
+    },
+    words: (group) => [group.name, ...group.members.map((member) => member.name)],
+    summary: (all) => count(all.length, 'user group'),
+    render: ({ id, name, members, description }) =>
+      row(`admin-usergroup-${id}`, () => showFromDirectory('User group', (loaded) => loaded.showUserGroup(id)), {
+        title: `@${name}`,
+        text: [count(members.length, 'member'), description && [' · ', el('bdi', description)]],
+      }),
+  });
+  const create = () => showFromDirectory('Create a user group', (loaded) => loaded.editUserGroup());
+  return {
+    content: [
+      el('p.hint', 'A user group lets people mention several others by one name, such as @oncall.'),
+      hasUserGroups() && el('div.buttons', button('Create a user group', create, '.primary')),
+      content,
+    ],
+    update,
+  };
+}

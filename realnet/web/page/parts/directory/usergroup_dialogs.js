@@ -1,0 +1,320 @@
+// The list of user groups, and the card of one. Who may change a group does so on its card.
+
+/** @import { Refusal } from '../../net/refusals.js' */
+/** @import { UserGroup } from '../../chat/usergroups.js' */
+import {
+  button,
+  checkbox,
+  confirm,
+  dialog,
+  el,
+  field,
+  fill,
+  focusKeeper,
+  formDialog,
+  inputOf,
+  leadBackHere,
+  load,
+  showError,
+  thisDialog,
+} from '../../lib/dom.js';
+import { fold } from '../../lib/fold.js';
+import { count } from '../../lib/numbers.js';
+import { on, state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { NAME_RULE, addRefusals } from '../../net/refusals.js';
+import { aboutMessage, runNow } from '../../net/sender.js';
+import { grant } from '../../chat/namesake.js';
+import { everybody, labelOf, oneLine, personOf } from '../../chat/people.js';
+import { listed } from '../../chat/text.js';
+import { allUserGroups, readUserGroups } from '../../chat/usergroups.js';
+import { showCard } from './card.js';
+import { chooseOne } from './choosing.js';
+import { byShownName, renderPerson } from './list.js';
+
+/** @typedef {'CREATE' | 'RENAME' | 'DESCRIBE' | 'DELETE' | 'MANAGERS' | 'ADD' | 'REMOVE' | 'MEMBERS'} Op */
+
+const MAX_DESCRIPTION = 140; // characters
+const DELETED = 'This user group was deleted.';
+
+/** @param {{result?: {label: string}}} reply */
+const limitOf = (reply) => Number(reply.result?.label.split('=')[1]).toLocaleString();
+
+addRefusals({
+  E_NO_SUCH_USER_GROUP: DELETED,
+  E_TOO_MANY_USER_GROUPS: (reply) => `There may be ${limitOf(reply)} user groups. Delete one first.`,
+  E_USER_GROUP_FULL: (reply) =>
+    `A user group may have ${limitOf(reply)} ${reply.result?.label.includes('managers') ? 'managers' : 'members'}.`,
+});
+
+/** @type {Record<string, string | undefined>} codes that mean something more exact here */
+const CAUSES = {
+  E_BAD_NAME:
+    'That name cannot be used. See the rule below it. here, channel, everyone, parley and system are reserved.',
+  E_BAD_TEXT: `A description is one line of up to ${MAX_DESCRIPTION} visible characters.`,
+  E_NAME_TAKEN: 'An account or another user group has that name.',
+  E_NOT_ALLOWED: 'You may not change the members of this user group.',
+  E_TOO_LARGE: `A description may have ${MAX_DESCRIPTION} characters.`,
+};
+
+let drawAgain = () => {};
+on('userGroups', () => drawAgain());
+
+/**
+ * follow draws a part of the present dialog at once, when a server has answered, and after each change.
+ * @param {HTMLElement} asking @param {() => void} draw
+ */
+function follow(asking, draw) {
+  const isShown = thisDialog();
+  drawAgain = () => {
+    if (!isShown()) return;
+    const refocus = focusKeeper();
+    draw();
+    refocus();
+  };
+  draw();
+  return load(asking, () => readUserGroups(askNow).then(() => null));
+}
+
+/** change gives the group's id. @param {Op} op @param {Sent.ChangeUserGroup} fields */
+async function change(op, fields) {
+  // After a restore, the id may be that of another group.
+  const about = fields.id ? aboutMessage(state) : undefined;
+  const reply = await runNow({ changeUserGroup: { op: `USER_GROUP_OP_${op}`, ...fields } }, null, about).catch(
+    (/** @type {Refusal} */ error) => {
+      throw Object.assign(error, { message: CAUSES[error.code] ?? error.message });
+    },
+  );
+  await readUserGroups(askNow).catch(() => {}); // or the next connection shows it
+  return reply.result?.seq ?? 0;
+}
+
+/** thenShow returns to the card after an action, unless the user has left. @param {() => Promise<number>} action */
+async function thenShow(action) {
+  const isShown = thisDialog();
+  const id = await action();
+  if (isShown()) showUserGroup(id);
+}
+
+/** @param {Received.UserGroupMember[]} people */
+const namesOf = (people) => people.map((p) => p.name);
+
+/** describeUserGroup is its line in a list. @param {UserGroup} group */
+const describeUserGroup = (group) => [
+  count(group.members.length, 'member'),
+  group.description && [' · ', el('bdi', group.description)],
+];
+
+export function showUserGroups() {
+  const rows = el('ul.rows.people');
+  const [status, asking] = [el('small', { role: 'status' }), el('div.asking')];
+  let typed = '';
+  function draw() {
+    const found = allUserGroups().filter((g) =>
+      fold([g.name, g.description, ...namesOf(g.members)].join(' ')).includes(typed),
+    );
+    fill(
+      rows,
+      found.map((g) =>
+        el(
+          'li',
+          Object.assign(
+            button(
+              el('span.about', el('span.name', `@${g.name}`), el('small', describeUserGroup(g))),
+              () => {
+                leadBackHere('the user groups', showUserGroups);
+                showUserGroup(g.id);
+              },
+              '.quiet',
+            ),
+            { id: `usergroup-${g.id}` },
+          ),
+        ),
+      ),
+    );
+    fill(status, count(found.length, 'user group'), !state.me.admin && '. Administrators make them.');
+  }
+  const find = field('Find by name, description or member', 'find', {
+    required: false,
+    oninput(event) {
+      typed = fold(inputOf(event).value.trim()).replace(/^@/, '');
+      draw();
+    },
+  });
+  const create = state.me.admin && button('Create a user group', () => editUserGroup());
+  dialog('User groups', find, el('div.found', rows, el('div.buttons', create, status), asking));
+  return follow(asking, draw);
+}
+
+/** showUserGroup follows the group through a rename. @param {number} id */
+export function showUserGroup(id) {
+  const [card, asking] = [el('div.parts'), el('div.asking')];
+  dialog('User group', card, asking);
+  return follow(asking, () => {
+    const group = allUserGroups().find((g) => g.id === id);
+    fill(card, group ? renderUserGroup(group) : el('p.hint', DELETED));
+  });
+}
+
+/** An id lets a control keep the focus when it is drawn anew. @param {string} label @param {() => unknown} action */
+const control = (label, action) =>
+  Object.assign(button(label, action), { id: `usergroup-${label.replaceAll(' ', '-')}` });
+
+/** @param {UserGroup} group */
+function renderUserGroup(group) {
+  const { id, name, description, mayChange } = group;
+  const members = namesOf(group.members);
+  const managers = ['Administrators', ...namesOf(group.managers).map(labelOf)];
+  return [
+    el(
+      'div.profile',
+      el('span.avatar.several', { ariaHidden: 'true' }, '@'),
+      el(
+        'div',
+        el('h3', `@${name}`),
+        description && el('p', el('bdi', description)),
+        el('p.hint', 'It mentions those of its members who are in the conversation.'),
+      ),
+    ),
+    el('h3', count(members.length, 'member')),
+    renderPeople(group, members, mayChange && ((people) => change('REMOVE', { id, people }))),
+    state.me.guest && el('p.hint', 'As a guest, you see the people in your rooms.'),
+    mayChange &&
+      el(
+        'div.buttons',
+        control('Add a member', () =>
+          addSomebody(`Add to @${name}`, members, (people) => change('ADD', { id, people })),
+        ),
+        control('Replace all', () => replaceMembers(group)),
+      ),
+    !state.me.guest &&
+      el(
+        'div.setting',
+        el(
+          'p',
+          el('b', 'Who may change the members'),
+          ' ',
+          el('span.hint', `${listed(group.membersManage ? [...managers, 'its members'] : managers)}.`),
+        ),
+        state.me.admin && control('Choose', () => showManagers(id)),
+      ),
+    state.me.admin &&
+      el(
+        'div.buttons',
+        control('Rename or describe', () => editUserGroup(group)),
+        control('Delete', () =>
+          confirm(`Delete @${name}?`, 'It will mention nobody, and its name becomes free.', 'Delete', () =>
+            change('DELETE', { id }),
+          ),
+        ),
+      ),
+  ];
+}
+
+/** @param {UserGroup} group @param {string[]} names @param {false | ((name: string) => unknown)} remove */
+const renderPeople = (group, names, remove) =>
+  el(
+    'ul.rows.people',
+    [...names].sort(byShownName).map((name) =>
+      el(
+        'li',
+        Object.assign(
+          button(renderPerson(name), () => showCard(name, () => showUserGroup(group.id)), '.quiet'),
+          { id: `person-${name}` },
+        ),
+        remove &&
+          el(
+            'span.changes',
+            Object.assign(
+              button('Remove', () => remove(name), '.quiet'),
+              { ariaLabel: `Remove ${labelOf(name)}` },
+            ),
+          ),
+      ),
+    ),
+  );
+
+/** @param {string} title @param {string[]} present @param {(name: string) => Promise<number>} add */
+const addSomebody = (title, present, add) =>
+  chooseOne(
+    title,
+    (name) => present.includes(name),
+    (name) => grant(name, title, () => thenShow(() => add(name))),
+  );
+
+/** replaceMembers takes one step, so that no mention meets half a change. @param {UserGroup} group */
+function replaceMembers({ id, name, members }) {
+  const value = namesOf(members).join(', ');
+  const hint = 'Account names, with commas between them. They replace the present members in one step.';
+  formDialog(`Members of @${name}`, field('Members', 'name', { value, required: false }, hint), 'Save', (values) => {
+    const people = values.name.split(/[\s,@]+/).filter(Boolean);
+    return thenShow(() =>
+      change('MEMBERS', { id, people: people.join() }).catch((/** @type {Refusal} */ error) => {
+        const unknown = error.code === 'E_NO_SUCH_USER' && people.find((other) => !personOf(other));
+        throw Object.assign(error, unknown && { message: `No account is called ${unknown}. Nothing was changed.` });
+      }),
+    );
+  });
+}
+
+/** @param {number} id */
+function showManagers(id) {
+  const [part, asking] = [el('div.parts'), el('div.asking')];
+  dialog('Who may change the members', part, asking);
+  return follow(asking, () => {
+    const group = allUserGroups().find((g) => g.id === id);
+    if (!group) return void fill(part, el('p.hint', DELETED));
+    const managers = namesOf(group.managers);
+    /** @param {string[]} people */
+    const set = (people, membersManage = group.membersManage) =>
+      change('MANAGERS', { id, people: people.join(), membersManage });
+    const guests = everybody().flatMap((p) => (p.guest ? p.name : []));
+    fill(
+      part,
+      el('p.hint', `Administrators may always change who is in @${group.name}. A bot can be a manager too.`),
+      renderPeople(group, managers, (name) => set(managers.filter((other) => other !== name))),
+      checkbox('Its members may too', 'members', {
+        id: 'usergroup-members',
+        checked: group.membersManage,
+        onchange: (event) =>
+          set(managers, inputOf(event).checked).catch((error) => {
+            drawAgain();
+            showError(error);
+          }),
+      }),
+      el(
+        'div.buttons',
+        control('Add a manager', () =>
+          addSomebody('Add a manager', [...managers, ...guests], (name) => set([...managers, name])),
+        ),
+        control('Done', () => showUserGroup(id)),
+      ),
+    );
+  });
+}
+
+/** editUserGroup creates one, or sends what was changed of one. @param {UserGroup} [group] */
+export function editUserGroup(group) {
+  formDialog(
+    group ? `Change @${group.name}` : 'Create a user group',
+    [
+      field('Name', 'name', { value: group?.name ?? '', maxLength: 33 }, NAME_RULE),
+      field('Description', 'description', {
+        value: group?.description ?? '',
+        required: false,
+        maxLength: 2 * MAX_DESCRIPTION,
+        autocapitalize: 'sentences',
+      }),
+    ],
+    group ? 'Save' : 'Create',
+    (values) =>
+      thenShow(async () => {
+        const [name, description] = [values.name.trim().replace(/^@/, ''), oneLine(values.description)];
+        if (!group) return change('CREATE', { name, description });
+        const { id } = group;
+        if (name !== group.name) await change('RENAME', { id, newName: name });
+        if (description !== group.description) await change('DESCRIBE', { id, description });
+        return id;
+      }),
+  );
+}
