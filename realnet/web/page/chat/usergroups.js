@@ -1,7 +1,7 @@
 // The user groups in memory. They are read after the first screen, and again when the feed tells of a change.
 // Their dialogs are in parts/directory/usergroup_dialogs.js.
 
-import { emit, firstScreen, on, state } from '../lib/state.js';
+import { emit, firstScreen, hasLevel10, on } from '../lib/state.js';
 import { ask } from '../net/connection.js';
 import { mentionedNames } from './markup.js';
 
@@ -13,8 +13,6 @@ let readsBegun = 0;
 let readTaken = 0; // the one of those whose answer the map has
 let isDue = false;
 let isReading = false;
-
-export const hasUserGroups = () => state.hello.levelInForce >= 10;
 
 /** @param {string} name */
 export const userGroupOf = (name) => userGroups.get(name.toLowerCase());
@@ -38,7 +36,7 @@ export async function readUserGroups(query = ask) {
   const mine = ++readsBegun;
   /** @type {UserGroup[]} */
   const all = [];
-  for (let more = hasUserGroups(); more;) {
+  for (let more = hasLevel10(); more;) {
     const page = (await query({ listUserGroups: { after: all.at(-1)?.name } })).userGroups;
     all.push(...page.list);
     ({ more } = page);

@@ -2,10 +2,9 @@
 
 /** @import { Child } from '../../lib/dom.js' */
 import { $, el, fill, theDialog } from '../../lib/dom.js';
-import { on, sleep } from '../../lib/state.js';
+import { hasLevel10, on, sleep } from '../../lib/state.js';
 import { Refusal, addRefusals } from '../../net/refusals.js';
 import { erasing } from '../../chat/on_demand.js';
-import { hasUserGroups } from '../../chat/usergroups.js';
 import { accountsSection } from './accounts.js';
 import { clusterSection } from './cluster.js';
 import { hooksSection } from './hooks.js';
@@ -66,7 +65,7 @@ export async function showSection(name, signal) {
   const problem = el('p.problem', { role: 'status' });
   const body = el('div.parts', { ariaBusy: 'true' }, content);
   for (const link of links) link.ariaCurrent = link.hash === location.hash ? 'page' : null;
-  for (const link of links) link.hidden = link.hash.endsWith('usergroups') && !hasUserGroups();
+  for (const link of links) link.hidden = link.hash.endsWith('usergroups') && !hasLevel10();
   if (!tabs.isConnected) fill($('admin-body'), tabs, sheet);
   // the section has the number too
   erasing().then(

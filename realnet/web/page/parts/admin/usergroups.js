@@ -3,10 +3,11 @@
 /** @import { Section } from './admin.js' */
 import { button, el } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
+import { hasLevel10 } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { showFromDirectory } from '../../chat/people.js';
-import { allUserGroups, hasUserGroups, readUserGroups } from '../../chat/usergroups.js';
+import { allUserGroups, readUserGroups } from '../../chat/usergroups.js';
 import { row, searchList } from './elements.js';
 
 /** @returns {Section} */
@@ -14,7 +15,7 @@ export function userGroupsSection() {
   const { content, update } = searchList({
     label: 'Find by name or member',
     async page() {
-      if (!hasUserGroups()) throw new Refusal('E_OLDER_SERVER');
+      if (!hasLevel10()) throw new Refusal('E_OLDER_SERVER');
       await readUserGroups(askNow);
       return { items: allUserGroups() };
     },
@@ -30,7 +31,7 @@ export function userGroupsSection() {
   return {
     content: [
       el('p.hint', 'A user group lets people mention several others by one name, such as @oncall.'),
-      hasUserGroups() && el('div.buttons', button('Create a user group', create, '.primary')),
+      hasLevel10() && el('div.buttons', button('Create a user group', create, '.primary')),
       content,
     ],
     update,

@@ -1,10 +1,9 @@
 // The dialogs with a list of people: the directory, choosing one person, and choosing whom to write to.
 
 import { button, clearErrors, dialog, el, fill, showError } from '../../lib/dom.js';
-import { knowsLevel7, state } from '../../lib/state.js';
+import { hasLevel10, knowsLevel7, state } from '../../lib/state.js';
 import { Refusal } from '../../net/refusals.js';
 import { labelOf, nameOf } from '../../chat/people.js';
-import { hasUserGroups } from '../../chat/usergroups.js';
 import { showCard, writeTo } from './card.js';
 import { PeopleList, renderPerson } from './list.js';
 import { showUserGroups } from './usergroup_dialogs.js';
@@ -20,7 +19,7 @@ export function showDirectory() {
     label: 'Find by name, title or role',
     row: (name) => personButton(name, () => showCard(name, () => back(name))),
   });
-  const groups = hasUserGroups() && el('div.buttons', button('User groups', showUserGroups));
+  const groups = hasLevel10() && el('div.buttons', button('User groups', showUserGroups));
   const show = () => dialog('Directory', groups, list.field, list.element);
   /** @param {string} name */
   function back(name) {
