@@ -79,6 +79,9 @@ var everyCall = map[string]struct {
 	"list_people":    {query: replica.ListPeople{}},
 	"drop_file":      {command: chat.DropFile{File: 1}},
 	"set_photo":      {command: chat.SetPhoto{}},
+	"add_emoji":      {command: chat.AddEmoji{Name: "party", File: 1}},
+	"remove_emoji":   {command: chat.RemoveEmoji{Name: "party"}},
+	"list_emoji":     {query: replica.ListEmoji{}},
 	"typing":         {query: replica.Typing{In: chat.Where{Name: chat.General}}},
 
 	"set_notify":       {command: chat.SetNotify{Parts: chat.NotifyText}},
@@ -89,6 +92,10 @@ var everyCall = map[string]struct {
 	"list_factors":     {query: replica.ListFactors{}},
 	"set_choice":       {command: chat.SetChoice{Key: "star:1", Value: "1"}},
 	"list_choices":     {query: replica.ListChoices{}},
+	"schedule":         {command: chat.Schedule{Kind: chat.Reminder, Due: 1, Body: "x"}},
+	"change_scheduled": {command: chat.ChangeScheduled{ID: 1, Parts: chat.ScheduledText, Body: "x"}},
+	"manage_scheduled": {command: chat.ManageScheduled{ID: 1, Op: chat.CancelScheduled}},
+	"list_scheduled":   {query: replica.ListScheduled{}},
 	"set_room_option":  {command: chat.SetRoomOption{Room: chat.Where{Name: chat.General}, Option: chat.AutoJoin, On: true}},
 	"ask_push_key":     {command: chat.AskPushKey{}},
 	"subscribe":        {command: chat.Subscribe{Endpoint: "http://127.0.0.1:1/push"}},
@@ -107,6 +114,9 @@ var everyCall = map[string]struct {
 	"preview_erasure": {query: replica.PreviewErasure{Kind: replica.PreviewAccount, Name: "victim"}, admin: true},
 	"list_reports":    {query: replica.ListReports{}, admin: true},
 	"list_actions":    {query: replica.ListActions{}, admin: true},
+
+	"change_user_group": {command: chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall"}, admin: true},
+	"list_user_groups":  {query: replica.ListUserGroups{}},
 
 	"offboard":        {command: chat.Offboard{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
 	"take_hook":       {command: chat.TakeHook{ID: 1}},

@@ -2,6 +2,7 @@ package chat
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -28,6 +29,9 @@ type ImportSite struct {
 	States  []ImportedState // one for each of Conversations
 	Notes   []NoteImport
 	Deleted []string // the sources of imported rooms that were deleted at level Upkeep
+
+	UserGroups []UserGroup // whose names are taken too
+	Emoji      []string    // the names of the custom ones, in order
 }
 
 // ImportedAccount is the account that a source stands for, as it is now.
@@ -113,6 +117,10 @@ func (s *State) ImportSite() ImportSite {
 	for _, c := range s.conversations {
 		site.Pairs = append(site.Pairs, c.uids())
 	}
+	site.UserGroups = s.UserGroups(0)
+	for _, f := range s.files.emoji.byName {
+		site.Emoji = append(site.Emoji, f.Name)
+	}
 	return site
 }
 
@@ -145,7 +153,7 @@ func (s *State) ImportedNames(ids map[string]bool) map[string]string {
 	return names
 }
 
-// ImportedNumbers gives the UID or ConversationID under which each of these ids was imported. It checks no rights.
+// ImportedNumbers gives the UID, ConversationID or UserGroupID under which each of these ids was imported. It checks no rights.
 func (s *State) ImportedNumbers(ids map[string]bool) map[string]uint64 {
 	numbers := map[string]uint64{}
 	for _, a := range s.imports.accounts {
@@ -154,6 +162,12 @@ func (s *State) ImportedNumbers(ids map[string]bool) map[string]uint64 {
 	for _, c := range s.imports.conversations {
 		if r := s.roomByID(c.id); r == nil || !r.isDeleted() {
 			addBySourceID(numbers, ids, c.source, uint64(c.id))
+		}
+	}
+	for _, n := range s.imports.notes {
+		if source, isGroup := strings.CutPrefix(n.Key, UserGroupNote); isGroup {
+			id, _ := strconv.ParseUint(n.Note, 10, 63) // anything else names no group
+			addBySourceID(numbers, ids, source, id)
 		}
 	}
 	return numbers

@@ -55,6 +55,10 @@ type State struct {
 	erasure erasure
 	reports []*report // the open ones, by position
 
+	agendas agendas // see Schedules
+
+	userGroups userGroups
+
 	programs programs
 	bots     rowSet[botRecord]
 

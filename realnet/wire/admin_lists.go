@@ -31,10 +31,16 @@ func decodeLists(w *Reply, r *replica.Reply) (err error) {
 		r.Reports, err = decodeReports(w.Reports)
 	case w.Actions != nil:
 		r.Actions, err = decodeActions(w.Actions)
+	case w.Scheduled != nil:
+		r.Scheduled, err = decodeScheduledList(w.Scheduled)
 	case w.Factors != nil:
 		r.Factors, err = decodeFactors(w.Factors)
 	case w.Choices != nil:
 		r.Choices, err = decodeChoices(w.Choices)
+	case w.UserGroups != nil:
+		r.UserGroups, err = decodeUserGroups(w.UserGroups)
+	case w.Emoji != nil:
+		r.Emoji, err = decodeEmojiList(w.Emoji)
 	case w.Hooks != nil:
 		r.Hooks, err = decodeHooks(w.Hooks)
 	}

@@ -182,7 +182,7 @@ func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
 	used := slices.ContainsFunc(s.reactions, func(r reaction) bool { return r.emoji == own.emoji })
 	m.metIf(s.in.HasImported(c.Seq, Now), coverage.ImportedChanged)
 	switch {
-	case !used && !slices.Contains(Emoji(), c.Emoji):
+	case !used && !slices.Contains(Emoji(), c.Emoji) && !m.isCustomReaction(c.Emoji):
 		return refusal(chat.BadEmoji)
 	case c.Remove:
 		s.reactions = slices.DeleteFunc(s.reactions, func(r reaction) bool { return r == own })
@@ -192,6 +192,7 @@ func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
 		m.observer.Met(coverage.ReactionLimitReached)
 		return m.settings.refusalBy("max-reactions", chat.TooManyReactions)
 	case !used:
+		m.metIf(m.isCustomReaction(c.Emoji), coverage.EmojiGiven)
 		s.emoji = append(s.emoji, c.Emoji)
 		fallthrough
 	default:
@@ -240,7 +241,8 @@ func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
 		}
 	}
 	s.follow(by, r.Seq)
-	for _, a := range when(!s.in.IsDirect(), s.in.namedBy(by, c.Body, m.at.Level)) {
+	called := append(s.in.namedBy(by, c.Body, m.at.Level), s.in.followersThrough(m.want.message.mentionsAt(m.at.Index).groups, by)...)
+	for _, a := range when(!s.in.IsDirect(), called) {
 		s.follow(a, r.Seq-1)
 	}
 	s.followers = slices.DeleteFunc(s.followers, func(f follower) bool {
@@ -257,7 +259,11 @@ func (m *Model) firstFollowers(e *Entry, root *subject) []*Account {
 		return []*Account{m.Account(v.pair()[0]), m.Account(v.pair()[1])}
 	}
 	author := m.Account(root.msg.Author) // nil for a warning
-	return append(when(author != nil, []*Account{author}), m.namedByRoot(e, root)...)
+	list := append(when(author != nil, []*Account{author}), m.namedByRoot(e, root)...)
+	if author.Erased(Now) {
+		return list
+	}
+	return append(list, root.in.followersThrough(m.groupsRead(root.msg, root.msg.versions()), author)...)
 }
 
 // namedByRoot lists whom the newest text of a root names that the leader can have read. If that was overwritten, it

@@ -13,7 +13,6 @@ import (
 
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
 	"parley/core/replica"

@@ -89,8 +89,8 @@ func (c *completion) view(groups cluster.UserGroups) string {
 	first := max(0, c.taken-1) % len(c.words)
 	var parts []string
 	for _, word := range c.words[first:min(len(c.words), first+most)] {
-		if strings.HasPrefix(word, ":") {
-			word = render.Emoji(word) + " " + word
+		if picture := render.Emoji(word); strings.HasPrefix(word, ":") && picture != "" && picture != word {
+			word = picture + " " + word
 		}
 		part := oneLine(word[strings.LastIndexByte(strings.TrimSuffix(word, "/"), '/')+1:])
 		if g, isGroup := groups.AtEnd(word); isGroup && len(parts) > 0 {

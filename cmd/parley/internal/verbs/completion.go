@@ -44,8 +44,8 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 			return a.rooms(cmd, list, begun)
 		case kind == argNumber:
 			return []string{"last"}, cobra.ShellCompDirectiveNoFileComp
-		case kind == argEmoji:
-			return emojiOnTab(begun), cobra.ShellCompDirectiveNoFileComp
+		case kind == argEmoji, kind == argCustomEmoji:
+			return a.emojiOnTab(cmd, begun, kind == argEmoji), cobra.ShellCompDirectiveNoFileComp
 		case kind == argWord:
 			return words, cobra.ShellCompDirectiveNoFileComp
 		case kind == argRole:
@@ -56,9 +56,14 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 }
 
 // emojiOnTab completes the name of an emoji, with its colons if the first one is typed.
-func emojiOnTab(begun string) []string {
+func (a completer) emojiOnTab(cmd *cobra.Command, begun string, withStandard bool) (names []string) {
 	prefix, colons := strings.CutPrefix(begun, ":")
-	names := render.EmojiNames(prefix)
+	if a.Configure(cmd.Flags()) == nil {
+		a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) { names = cluster.EmojiOnTab(ctx, s.Link, prefix) })
+	}
+	if withStandard {
+		names = append(names, render.EmojiNames(prefix)...)
+	}
 	for i := 0; colons && i < len(names); i++ {
 		names[i] = ":" + names[i] + ":"
 	}
@@ -70,55 +75,33 @@ func (a completer) people(cmd *cobra.Command, _ []string, begun string) ([]strin
 	if a.Configure(cmd.Flags()) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return a.namesOnTab(cmd.Context(), begun), cobra.ShellCompDirectiveNoFileComp
+	var names []string
+	a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) { names = namesOnTab(ctx, s, begun) })
+	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// connect gives a session that prints nothing and sends no command, or nil.
-func (a completer) connect() *cluster.Session {
+// connected calls ask with a session, unless nobody is logged in.
+func (a completer) connected(ctx context.Context, ask func(context.Context, *cluster.Session)) {
 	if _, err := os.Stat(a.Dirs.File(a.Settings.Profile, "device")); err != nil {
-		return nil // nobody is logged in, and nothing shall be made for that
+		return // nobody is logged in, and nothing shall be made for that
 	}
 	s, err := cluster.Open(a.App)
 	if err != nil || !s.Profile.Device.Known() {
-		return nil
+		return
 	}
 	a.Settings.Stale = true
 	a.Settings.Quiet = true
 	s.HoldOutbox = true // what waits in the outbox is not sent by a Tab
 	if err := s.Connect(); err != nil {
-		return nil
-	}
-	return s
-}
-
-// userGroups completes the name of a user group, with an @ or without. Shells that can, show who is in it.
-func (a completer) userGroups(cmd *cobra.Command, begun string) (names []string) {
-	if a.Configure(cmd.Flags()) != nil {
-		return nil
-	}
-	s := a.connect()
-	if s == nil {
-		return nil
-	}
-	defer s.Close()
-	ctx, cancel := context.WithTimeout(cmd.Context(), a.Settings.Scaled(tabPatience))
-	defer cancel()
-	list, _ := cluster.LookUpUserGroups(ctx, s.Link)
-	prefix := strings.TrimPrefix(begun, "@")
-	for _, name := range list.Names(prefix) {
-		names = append(names, cobra.CompletionWithDesc(begun+name[min(len(prefix), len(name)):], list.About("@"+name)))
-	}
-	return names
-}
-
-func (a completer) namesOnTab(ctx context.Context, begun string) (names []string) {
-	s := a.connect()
-	if s == nil {
-		return nil
+		return
 	}
 	defer s.Close()
 	ctx, cancel := context.WithTimeout(ctx, a.Settings.Scaled(tabPatience))
 	defer cancel()
+	ask(ctx, s)
+}
+
+func namesOnTab(ctx context.Context, s *cluster.Session, begun string) (names []string) {
 	if chat.IsRoom(begun) {
 		for _, room := range cluster.RoomsOnTab(ctx, s.Link, begun) {
 			names = append(names, begun+room[len(format.NormalRoom(begun)):])
@@ -130,6 +113,21 @@ func (a completer) namesOnTab(ctx context.Context, begun string) (names []string
 	_ = s.Names(ctx, replica.List{Prefix: prefix}, cluster.NamesPage, func(name string) error {
 		names = append(names, at+prefix+name[min(len(prefix), len(name)):]) // a shell drops what does not begin as typed
 		return nil
+	})
+	return names
+}
+
+// userGroups completes the name of a user group, with an @ or without. A shell that can also shows who is in it.
+func (a completer) userGroups(cmd *cobra.Command, begun string) (names []string) {
+	if a.Configure(cmd.Flags()) != nil {
+		return nil
+	}
+	a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
+		list, _ := cluster.LookUpUserGroups(ctx, s.Link)
+		prefix := strings.TrimPrefix(begun, "@")
+		for _, name := range list.Names(prefix) {
+			names = append(names, cobra.CompletionWithDesc(begun+name[min(len(prefix), len(name)):], list.About("@"+name)))
+		}
 	})
 	return names
 }
