@@ -62,15 +62,17 @@ func TestMentionOfUserGroup(t *testing.T) {
 	p.play([]step{
 		{"ada", 0, "send #ops @oncall one", `\AS\[#ops\] @oncall one\n\z`},
 		{"ada", 0, "send #ops @oncall two --json", `"unreached":\["cy"\],"unreached_count":1`},
-		{"ada", 0, "send #ops @here three", ""},
+		{"ada", 0, "send #ops @channel three", ""},
 		{"ada", 0, "send bob @oncall four", ""},
 	})
 	p.operate(chat.ChangeUserGroup{Op: chat.RemoveFromUserGroup, Name: "oncall", People: "bob"})
 	p.play([]step{
 		{"ada", 0, "send #ops @oncall five", ""},
 		{"bob", 0, "read --peek --json", `one","mention":true,"mentions_me":true,"mentioned_as":\["oncall"\]}`},
-		{"bob", 0, "read --json", `three","mention":true}\n.*four","mentions_me":true,.*\n.*five"}\n\z`}, // from the inbox
-		{"bob", 0, "mentions", `\A.* two\n.* one\n\z`},
+		{"bob", 0, "read --json", `four","mentions_me":true,.*\n.*five"}\n\z`}, // from the inbox
+		{"bob", 0, "mentions", `\A.* three\n.* two\n.* one\n\z`},
+		{"cy", 0, "room join ops", ""},
+		{"cy", 0, "history #ops --json", `two"}\n.*three","mention":true}\n`}, // the older field goes by the text, as scripts expect
 	})
 }
 

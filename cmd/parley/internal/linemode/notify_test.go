@@ -38,7 +38,9 @@ func TestAlertsFollowLevels(t *testing.T) {
 		rings string // at default, everything, mentions, nothing
 	}{
 		"direct":         {direct, "xx--"},
-		"direct mention": {changed(direct, func(e *event.Event) { e.Body = "hi @ada" }), "xxx-"},
+		"direct mention": {changed(direct, func(e *event.Event) { e.MentionTold = chat.Mentioned }), "xxx-"},
+		"user group":     {changed(plain, func(e *event.Event) { e.MentionTold = chat.Mentioned }), "xxx-"},
+		"not meant":      {changed(inOps(2, 3, "hi @ada"), func(e *event.Event) { e.MentionTold = chat.NotMentioned }), "-x--"},
 		"warning":        {changed(plain, func(e *event.Event) { e.From = 0 }), "xxx-"},
 		"group":          {changed(plain, func(e *event.Event) { e.Names[0] = "ada,bob,cy" }), "xx--"},
 		"room":           {plain, "-x--"},

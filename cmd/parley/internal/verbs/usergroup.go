@@ -60,38 +60,38 @@ type userGroupAction struct {
 	state       string           // for JSON
 	least, most int              // words, with the group's name
 	flags       []string
-	long        string
-	example     string
+
+	Long, Example string // as in cobra.Command
 }
 
 // anyNumber is userGroupAction.most for a list of people, or a text.
 const anyNumber = 1 << 20
 
-const whoChangesMembers = "Administrators may do this, and those whom parley usergroup managers names."
+const whoChangesMembers = "Administrators may do this, and the user group's managers."
 
 var userGroupActions = map[string]userGroupAction{
-	"list": {long: "Print each user group's name, size, members and description. A guest sees only the people whom she sees anyway."},
+	"list": {Long: "Print each user group's name, size, members and description. A guest sees only the people whom she sees anyway."},
 	"show": {least: 1, most: 1},
 	"create": {op: chat.CreateUserGroup, state: "created", least: 1, most: anyNumber, flags: []string{"description"},
-		long: `Make a user group. @NAME in a message then mentions those of its members who are in that conversation.
+		Long: `Make a user group. @NAME in a message then mentions those of its members who are in that conversation.
 User groups share their names with accounts, and cannot be called here, channel or everyone.`,
-		example: "  parley usergroup create oncall ada bob --description 'Answers the pager this week'"},
+		Example: "  parley usergroup create oncall ada bob --description 'Answers the pager this week'"},
 	"add": {op: chat.AddToUserGroup, state: "added", least: 2, most: anyNumber,
-		long: "Add people to a user group. Somebody who is in it already is no error.\n" + whoChangesMembers},
+		Long: "Add people to a user group. Somebody who is in it already is no error.\n" + whoChangesMembers},
 	"remove": {op: chat.RemoveFromUserGroup, state: "removed", least: 2, most: anyNumber,
-		long: "Take people out of a user group. Somebody who is not in it is no error.\n" + whoChangesMembers},
+		Long: "Take people out of a user group. Somebody who is not in it is no error.\n" + whoChangesMembers},
 	"set": {op: chat.SetUserGroupMembers, state: "members set", least: 1, most: anyNumber, flags: []string{"nobody"},
-		long: `Replace all members in one step, so that each mention reaches either the old ones or the new ones.
+		Long: `Replace all members in one step, so that each mention reaches either the old ones or the new ones.
 If a name is wrong, nothing changes. ` + whoChangesMembers,
-		example: "  parley usergroup set oncall cy\n  parley usergroup set oncall --nobody"},
+		Example: "  parley usergroup set oncall cy\n  parley usergroup set oncall --nobody"},
 	"managers": {op: chat.SetUserGroupManagers, state: "managers set", least: 1, most: anyNumber, flags: []string{"nobody", "members"},
-		long:    "Choose who may change the members, beside the administrators. This replaces the earlier choice. A bot can be a manager.",
-		example: "  parley usergroup managers oncall rota-bot\n  parley usergroup managers oncall nora --members"},
+		Long:    "Choose who may change the members, beside the administrators. This replaces the earlier choice. A bot can be a manager.",
+		Example: "  parley usergroup managers oncall rota-bot\n  parley usergroup managers oncall nora --members"},
 	"rename": {op: chat.RenameUserGroup, state: "renamed", least: 2, most: 2,
-		long: "Give a user group another name. The old one mentions nobody from then on, and is free. Earlier messages stay as they are."},
+		Long: "Give a user group another name. The old one mentions nobody from then on, and is free. Earlier messages stay as they are."},
 	"describe": {op: chat.DescribeUserGroup, state: "described", least: 2, most: anyNumber},
 	"delete": {op: chat.DeleteUserGroup, state: "deleted", least: 1, most: 1, flags: []string{"yes"},
-		long: "Delete a user group, and free its name. Earlier mentions stay. A terminal asks first; a script is not asked."},
+		Long: "Delete a user group, and free its name. Earlier mentions stay. A terminal asks first; a script is not asked."},
 }
 
 // userGroupCall is a command as it was typed, in a shell or in line mode.
@@ -110,8 +110,8 @@ func userGroupCommand(name string) func(*app.App) *cobra.Command {
 		call := userGroupCall{action: name}
 		cmd := &cobra.Command{
 			Args:    args(cobra.RangeArgs(action.least, action.most)),
-			Long:    action.long,
-			Example: action.example,
+			Long:    action.Long,
+			Example: action.Example,
 			RunE: func(cmd *cobra.Command, list []string) error {
 				call.words = list
 				planner, err := call.plan()
