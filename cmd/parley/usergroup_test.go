@@ -28,7 +28,7 @@ func TestUserGroupCommands(t *testing.T) {
 		{"ada", exit.Data, "usergroup create a/b", "cannot be the name of a user group"},
 		{"ada", exit.Data, "usergroup create oncall --description " + strings.Repeat("é", 141), "may have 140 characters"},
 		{"ada", exit.NoSuch, "usergroup create oncall ada nobody", `no such user "nobody"`},
-		{"ada", 0, "usergroup create @oncall @ada --description Pager --json", `"t":"usergroup_change","state":"created","id":\d+,"name":"oncall"`},
+		{"ada", 0, "usergroup create @oncall @ada --description Pager --json", `_change","state":"created","id":\d+,"name":"oncall"`},
 		{"ada", exit.NoSuch, "usergroup add other bob", "no such user group @other"},
 		{"rota", exit.Refused, "usergroup set oncall bob", "you may not change the members of @oncall"},
 		{"ada", exit.Usage, "usergroup managers oncall", "--nobody"},
@@ -39,11 +39,13 @@ func TestUserGroupCommands(t *testing.T) {
 		{"bob", 0, "usergroup add oncall ada,rota", "also mentions ada, rota"},
 		{"bob", 0, "usergroup remove oncall rota", "no longer mentions rota"},
 		{"bob", 0, "usergroup list", `\A@oncall  2 members  ada, bob  Pager\n\z`},
-		{"bob", 0, "usergroup show ONCALL --json", `"members":\["ada","bob"\],"managers":\["rota"\],"members_manage":true,"may_change":true`},
+		{"bob", 0, "usergroup show ONCALL --json",
+			`"members":\["ada","bob"\],"managers":\["rota"\],"members_manage":true,"may_change":true`},
 		{"ada", 0, "usergroup describe oncall Answers first", "description"},
 		{"ada", 0, "usergroup rename oncall duty", "@oncall is now called @duty"},
 		{"bob", exit.NoSuch, "usergroup show oncall", "no such user group @oncall"},
-		{"bob", 0, "usergroup show duty", `\A@duty  Answers first\n2 members: ada, bob\nwho may change them: administrators, rota, its members\n\z`},
+		{"bob", 0, "usergroup show duty",
+			`\A@duty  Answers first\n2 members: ada, bob\nwho may change them: administrators, rota, its members\n\z`},
 		{"ada", 0, "actions", "rota .*oncall"},
 	})
 	p.completes("bob", "usergroup add @d", "@duty\tAnswers first; 2 members: ada, bob")
@@ -81,7 +83,7 @@ type withoutUserGroups struct{ app.Link }
 
 func (l withoutUserGroups) Ask(ctx context.Context, q replica.Query, stale bool) (replica.Reply, error) {
 	if _, isNew := q.(replica.ListUserGroups); isNew {
-		return replica.Reply{Class: session.NotApplied, Code: string(replica.OlderServer), Why: "n1 runs an older version: upgrade it first"}, nil
+		return replica.Reply{Class: session.NotApplied, Code: string(replica.OlderServer), Why: "n1 runs an older version"}, nil
 	}
 	return l.Link.Ask(ctx, q, stale)
 }

@@ -158,7 +158,8 @@ func (d Directory) nameIn(rest string) TypedName {
 		return TypedName{Typed: beginsWord.FindString(rest)}
 	}
 	n := TypedName{Typed: typed, Fits: d.Called(typed)}
-	isRival := word == account.Name || likeSentence.MatchString(typed) || (account.UserGroup && (typed == word || len(n.Fits) > 1))
+	staysUserGroup := account.UserGroup && (typed == word || len(n.Fits) > 1) // so the writer must hear of it
+	isRival := word == account.Name || likeSentence.MatchString(typed) || staysUserGroup
 	if exists && !slices.Contains(n.Fits, account) && isRival {
 		n.Fits = append(slices.Clip(n.Fits), account)
 	}

@@ -75,7 +75,7 @@ func TestPageKnowsLatinLetters(t *testing.T) {
 // The terminal and the page read any mix of names and marks in the same way.
 func FuzzTypedNames(f *testing.F) {
 	f.Add("@", []byte{3, 0, 4, 6})
-	all := append(strings.Fields("＠ @ jo João 田中 愛子 さん Иван Ольга 王伟 please here oncall Silva park \u0301"), words...)
+	all := append(strings.Fields("＠ @ jo João 田中 愛子 さん Иван Ольга 王伟 please here dev Dev Patel \u0301"), words...)
 	page := inPage(f)
 	f.Fuzz(func(t *testing.T, text string, more []byte) {
 		for _, b := range more {

@@ -109,7 +109,8 @@ func (list UserGroups) Question(people markup.Directory, c chat.Summary, body st
 			continue
 		}
 		if n.Account == "" {
-			return safe.Text(fmt.Sprintf("%s mentions the user group %s, and not %s. Send it?", n.Typed, name, OneOf(n.Fits[:len(n.Fits)-1])))
+			others := OneOf(n.Fits[:len(n.Fits)-1])
+			return safe.Text(fmt.Sprintf("%s mentions the user group %s, and not %s. Send it?", n.Typed, name, others))
 		}
 		names = append(names, name)
 		g, _ := list.Find(name[1:])

@@ -41,7 +41,8 @@ var wordsForAll = []string{"channel", "everyone", "here"}
 func (d *Dialogue) callsMembers(line string) bool {
 	word, _ := CutWord(line)
 	word, at := strings.CutPrefix(strings.ToLower(strings.TrimRight(word, ",:;.!?")), "@")
-	return at && d.terminal && format.HasMembers(d.to) && (slices.Contains(wordsForAll, word) || d.userGroups.has(word))
+	callsMany := slices.Contains(wordsForAll, word) || d.userGroups.has(word)
+	return at && d.terminal && format.HasMembers(d.to) && callsMany
 }
 
 // CutWord splits off the first word. What follows the space after it is kept byte for byte.

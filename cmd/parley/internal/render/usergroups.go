@@ -47,7 +47,8 @@ func (u UnreachedFields) Note() string {
 	if u.UnreachedCount == 0 {
 		return ""
 	}
-	return "the user group's mention does not reach " + SomeNames(u.Unreached, int(u.UnreachedCount)) + ": not in this conversation, or suspended"
+	names := SomeNames(u.Unreached, int(u.UnreachedCount))
+	return "the user group's mention does not reach " + names + ": not in this conversation, or suspended"
 }
 
 func commaList(text string) []string {

@@ -31,8 +31,9 @@ var (
 // userGroupVerbs are the rows of the table for user groups.
 var userGroupVerbs = []verb{
 	{use: "usergroup", short: "List and manage user groups, such as @oncall", group: groupMessages, command: parentCommand,
-		line: `\usergroup [NAME]`, help: "user groups, or who is in one; also add NAME PERSON…", section: linemode.Anywhere, namesFollow: true,
-		words: []string{"list", "show", "create", "add", "remove", "set", "managers", "rename", "describe", "delete"}, typed: typedUserGroup},
+		line: `\usergroup [NAME]`, help: "user groups, or who is in one; also add NAME PERSON…", section: linemode.Anywhere,
+		words:       []string{"list", "show", "create", "add", "remove", "set", "managers", "rename", "describe", "delete"},
+		namesFollow: true, typed: typedUserGroup},
 	{use: "usergroup list", short: "Print the user groups", command: userGroupCommand("list")},
 	{use: "usergroup show NAME", short: "Print a user group's members, and who may change them", arguments: oneUserGroup,
 		command: userGroupCommand("show")},
@@ -371,8 +372,8 @@ func planUserGroupDeletion(cmd chat.ChangeUserGroup) cluster.Planner {
 func changeUserGroup(cmd chat.ChangeUserGroup, state string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		reply, err := s.Decide(ctx, cmd, render.DetailsOf(cmd))
-		done := userGroupChangeJSON{V: 1, T: "usergroup_change", State: state, ID: chat.UserGroupID(reply.Result.Seq), Name: reply.Result.Label,
-			Pos: uint64(reply.Pos.Index)}
+		done := userGroupChangeJSON{V: 1, T: "usergroup_change", State: state, ID: chat.UserGroupID(reply.Result.Seq),
+			Name: reply.Result.Label, Pos: uint64(reply.Pos.Index)}
 		return cluster.Decided(reply, done, safe.Text(userGroupNews(cmd, "@"+done.Name))), err
 	}
 }

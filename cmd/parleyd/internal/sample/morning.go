@@ -31,7 +31,7 @@ func (t *team) writeMorning() {
 	kwame.reply("#engineering", question, "Only the download that stops at 99%. I have a fix in review.")
 	maxi.reply("#engineering", question, "The translations came in last night. @ada do you want to read the German ones?")
 	kwame.share("#engineering", "The log of the failed download, for the curious.", "download.log", []byte(downloadLog))
-	t.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", Description: "Answers the pager this week", People: "ada,ben,priya"})
+	t.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", Description: "Answers the pager", People: "ada,ben,priya"})
 	t.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "oncall", MembersManage: true})
 	kwame.say("#alerts", "@oncall the disk of tiles-2 fills up every night. May I order a larger one?")
 	maxi.share("#design", "Downloads per week, since the new button. @ada is this clear enough for the board?", "downloads.png", chart())

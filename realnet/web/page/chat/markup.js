@@ -62,12 +62,12 @@ export function broadcastIn(text) {
   return BROADCASTS.find((name) => names.includes(name));
 }
 
-/** isTold says that a server has decided whether a message mentions its reader. @param {{mention?: string}} m */
+/** isTold says that a server has decided whether a message mentions its reader. @param {{mention?: Received.Mention}} m */
 export const isTold = (m) => m.mention === 'MENTION_YES' || m.mention === 'MENTION_NO';
 
 /**
  * mentionsReader is the server's word. Without one it guesses, as chat.Message.MentionsReader does.
- * @param {{body: string, author: number, notice: boolean, mention?: string}} m
+ * @param {{body: string, author: number, notice: boolean, mention?: Received.Mention}} m
  * @param {{uid: number, name: string}} me
  * @param {boolean} isShared in its conversation, @channel and quotes mention
  * @param {unknown} [quotesMe]

@@ -46,7 +46,7 @@ export function renderName(typed) {
 
 /**
  * markMentions lets a server's word decide which names in a text stand for the user.
- * @param {HTMLElement} body @param {{author: number, mention?: string, mentionedAs?: string}} m
+ * @param {HTMLElement} body @param {{author: number, mention?: Received.Mention, mentionedAs?: string}} m
  */
 export function markMentions(body, { author, mention, mentionedAs }) {
   body.classList.toggle('unmentioned', mention === 'MENTION_NO' && author !== state.me.uid);

@@ -68,9 +68,9 @@ function follow(asking, draw) {
   const isShown = thisDialog();
   drawAgain = () => {
     if (!isShown()) return;
-    const refocus = focusKeeper();
+    const [focused, refocus] = [document.activeElement, focusKeeper()];
     draw();
-    refocus();
+    if (!focused?.isConnected) refocus();
   };
   draw();
   return load(asking, () => readUserGroups(askNow).then(() => null));

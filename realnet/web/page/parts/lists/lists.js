@@ -63,7 +63,7 @@ export function showMentions(part) {
       renderItem(item, linkToMessage(item.m), isUnseen(item.m) && el('span.replies', el('span.badge.mention', 'new'))),
     lacks: (items) => unlistedMentions(rooms, items),
     empty:
-      'Nobody has mentioned you yet. Messages with your name, a user group of yours, @channel or @here, and replies to you are listed here.',
+      'Nobody has mentioned you yet. Messages with your name or user group, @channel or @here, and replies to you are listed here.',
   });
 }
 
