@@ -3,10 +3,9 @@
 import { button, clearErrors, dialog, el, fill, showError } from '../../lib/dom.js';
 import { hasLevel10, knowsLevel7, state } from '../../lib/state.js';
 import { Refusal } from '../../net/refusals.js';
-import { labelOf, nameOf } from '../../chat/people.js';
+import { labelOf, nameOf, showFromDirectory } from '../../chat/people.js';
 import { showCard, writeTo } from './card.js';
 import { PeopleList, renderPerson } from './list.js';
-import { showUserGroups } from './usergroup_dialogs.js';
 
 const MAX_OTHERS = 8;
 
@@ -19,6 +18,7 @@ export function showDirectory() {
     label: 'Find by name, title or role',
     row: (name) => personButton(name, () => showCard(name, () => back(name))),
   });
+  const showUserGroups = () => showFromDirectory('User groups', (loaded) => loaded.showUserGroups());
   const groups = hasLevel10() && el('div.buttons', button('User groups', showUserGroups));
   const show = () => dialog('Directory', groups, list.field, list.element);
   /** @param {string} name */

@@ -11,4 +11,4 @@ export { createBot, renderHook, renderTokenActions } from './programs.js';
 export { offerBotSettings } from './bot_settings.js';
 export { renderErasure } from './room_settings.js';
 export { browseRooms, createRoom, hasOwner, renderRoom, showDetails } from './rooms.js';
-export { editUserGroup, showUserGroup } from './usergroup_dialogs.js';
+export { editUserGroup, showUserGroup, showUserGroups } from './usergroup_dialogs.js';
