@@ -212,6 +212,13 @@ func (c userGroupCall) plan() (cluster.Planner, error) {
 
 func (c userGroupCall) command() (cmd chat.ChangeUserGroup, err error) {
 	cmd = chat.ChangeUserGroup{Op: userGroupActions[c.action].op, Description: c.description, MembersManage: c.members}
+	names := c.words
+	if cmd.Op == chat.DescribeUserGroup {
+		names = names[:1]
+	}
+	if slices.ContainsFunc(names, func(word string) bool { return strings.Trim(word, "@,") == "" }) {
+		return cmd, problem.Usage("a name is empty: nothing was changed")
+	}
 	if cmd.Name, err = userGroupName(c.words[0]); err != nil {
 		return cmd, err
 	}
@@ -246,7 +253,7 @@ func userGroupName(typed string) (string, error) {
 func (c userGroupCall) people(words []string) (string, error) {
 	var names []string
 	for _, word := range words {
-		for name := range strings.SplitSeq(strings.TrimSuffix(word, ","), ",") {
+		for name := range strings.FieldsFuncSeq(word, func(r rune) bool { return r == ',' }) {
 			name = strings.TrimPrefix(name, "@")
 			if !format.ValidName(name) {
 				return "", problem.Refusal(0, string(chat.BadName), problem.Details{Name: name}).Local()
