@@ -33,11 +33,13 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 		switch {
 		case kind == argHistories:
 			return []string{"jsonl"}, cobra.ShellCompDirectiveFilterFileExt
-		case kind == argConversations:
+		case kind == argConversations, kind == argPeople:
 			return a.people(cmd, list, begun)
 		case len(list) >= len(kinds):
 		case kind == argPerson, kind == argConversation:
 			return a.people(cmd, list, begun)
+		case kind == argUserGroup:
+			return a.userGroups(cmd, begun), cobra.ShellCompDirectiveNoFileComp
 		case kind == argRoom:
 			return a.rooms(cmd, list, begun)
 		case kind == argScheduled:
@@ -113,6 +115,21 @@ func namesOnTab(ctx context.Context, s *cluster.Session, begun string) (names []
 	_ = s.Names(ctx, replica.List{Prefix: prefix}, cluster.NamesPage, func(name string) error {
 		names = append(names, at+prefix+name[min(len(prefix), len(name)):]) // a shell drops what does not begin as typed
 		return nil
+	})
+	return names
+}
+
+// userGroups completes the name of a user group, with an @ or without. A shell that can also shows who is in it.
+func (a completer) userGroups(cmd *cobra.Command, begun string) (names []string) {
+	if a.Configure(cmd.Flags()) != nil {
+		return nil
+	}
+	a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
+		list, _ := cluster.LookUpUserGroups(ctx, s.Link)
+		prefix := strings.TrimPrefix(begun, "@")
+		for _, name := range list.Names(prefix) {
+			names = append(names, cobra.CompletionWithDesc(begun+name[min(len(prefix), len(name)):], list.About("@"+name)))
+		}
 	})
 	return names
 }
