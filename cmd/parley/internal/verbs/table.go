@@ -11,7 +11,8 @@ import (
 
 // table has every verb. The single commands, line mode, both kinds of help and both kinds of completion are made from it.
 // Rows stand in the order in which \help and Tab show them; parley --help sorts by name.
-var table = slices.Concat(mainVerbs, peopleVerbs, choiceVerbs, laterVerbs, notifyVerbs, erasureVerbs, hookVerbs, botVerbs, userGroupVerbs, emojiVerbs)
+var table = slices.Concat(mainVerbs, peopleVerbs, choiceVerbs, laterVerbs, notifyVerbs, erasureVerbs, hookVerbs, botVerbs,
+	userGroupVerbs, emojiVerbs)
 
 // The arguments of the commands that are about a message.
 var (

@@ -53,7 +53,8 @@
  */
 /**
  * @typedef {Line & Anchor & {seq?: number, unreached?: string, unreachedCount?: number}} Receipt
- *   seq: the number of its message in conversation. Earlier versions have not noted it, and what is scheduled has none. unreached: see Result
+ *   seq: the number of its message in conversation. Earlier versions have not noted it, and what is
+ *   scheduled has none. unreached: see Result
  */
 /** @typedef {{id: string, device: string, connection: string, rollbacks: number, call: Sent.Call}} Attempt */
 /** @typedef {{id: string, code: string, reply?: Received.Reply}} Settled */
@@ -424,7 +425,12 @@ const Outbox = (() => {
   function settle(box, code, reply) {
     const line = /** @type {Line} */ (box.lines.shift());
     if (line.text && !code && reply) {
-      const { conversation = line.conversation, seq, unreached, unreachedCount } = (!line.command?.schedule && reply.result) || {};
+      const {
+        conversation = line.conversation,
+        seq,
+        unreached,
+        unreachedCount,
+      } = (!line.command?.schedule && reply.result) || {};
       const missed = unreached && { unreached, unreachedCount };
       box.receipts = box.receipts
         .concat({ ...line, ...missed, conversation, seq, epoch: box.epoch, index: reply.index, check: reply.check })
