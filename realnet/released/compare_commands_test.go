@@ -90,7 +90,7 @@ var notCompared = map[string]map[string]string{
 	"it is a dialogue with somebody who signs in at the provider": {"parleyd sso": "test"},
 
 	"it prints help, which TestReleasedCommandsAndFlags compares": {
-		"parley":  "bot completion device factor help hook mark room user",
+		"parley":  "bot completion device emoji factor help hook mark room user usergroup",
 		"parleyd": "backup bot completion help import log room user",
 	},
 	"it prints a script of package cobra, which only a shell reads": {

@@ -39,7 +39,12 @@ func describeLevels(highest uint8) (lines []string) {
 	for _, c := range chat.Commands() {
 		v := reflect.New(reflect.TypeOf(c)).Elem()
 		note(chat.LevelOf(c), "command %s %d", v.Type().Name(), chat.InfoOf(c).Kind)
-		setEachField(v, v.Type().Name(), func(name string) { note(chat.LevelOf(v.Interface().(chat.Command)), "field %s", name) })
+		setEachField(v, v.Type().Name(), func(name string, field reflect.Value) {
+			isForReaders := strings.HasSuffix(name, ".Message.Mention") || strings.HasSuffix(name, ".Message.MentionedAs")
+			if level := chat.LevelOf(v.Interface().(chat.Command)); !isForReaders || reachesLog(v, field) {
+				note(level, "field %s", name)
+			}
+		})
 	}
 	for _, s := range chat.New(chat.DefaultSettings()).DescribeSettings() {
 		note(chat.LevelOf(chat.Set{Name: s.Name, Value: s.Value}), "setting %s", s.Name)
@@ -52,10 +57,17 @@ func describeLevels(highest uint8) (lines []string) {
 	return lines
 }
 
+// reachesLog says whether the bytes of a command change when one of its fields is cleared. It leaves the field cleared.
+func reachesLog(command, field reflect.Value) bool {
+	with := chat.EncodeCommand(command.Interface().(chat.Command))
+	field.SetZero()
+	return !slices.Equal(with, chat.EncodeCommand(command.Interface().(chat.Command)))
+}
+
 // setEachField calls visit once for each field of v, at any depth, while only that field is set.
-func setEachField(v reflect.Value, name string, visit func(name string)) {
+func setEachField(v reflect.Value, name string, visit func(name string, field reflect.Value)) {
 	if !v.CanSet() {
-		visit(name)
+		visit(name, v)
 		return
 	}
 	defer v.SetZero()
@@ -84,7 +96,7 @@ func setEachField(v reflect.Value, name string, visit func(name string)) {
 	default:
 		v.Set(reflect.ValueOf(1).Convert(v.Type()))
 	}
-	visit(name)
+	visit(name, v)
 }
 
 // Each field of a release's wire protocol keeps its name, number and type. Package wire holds its golden file to the .proto.

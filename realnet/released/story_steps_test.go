@@ -70,9 +70,12 @@ func (c chapter) steps() (steps []storyStep) {
 	return steps
 }
 
+// nextRelease is the name of the steps that no release has yet.
+const nextRelease = "0.6"
+
 // stepsOf returns the steps for the comparison with a release.
 func (c chapter) stepsOf(release string) []storyStep {
-	names := releaseNames()
+	names := append(releaseNames(), nextRelease)
 	known := names[:slices.Index(names, release)+1]
 	if !slices.Contains(known, c.since) {
 		return nil

@@ -80,6 +80,12 @@ func TestReleasedStory(t *testing.T) {
 	})
 }
 
+// The steps of the next release have nothing to be compared with yet, but they run, and end as they say.
+func TestStoryOfTheNextRelease(t *testing.T) {
+	tier.Nightly(t, "promises")
+	tellStory(t, "today", nextRelease, today)
+}
+
 // tellWithinOneDay tells the story with two versions, unless the earlier one's transcript is known.
 // It does so again after midnight, because a message from yesterday is printed with its date.
 func tellWithinOneDay(t *testing.T, release string, earlier, later binaries, known transcript) (was, is transcript) {
@@ -201,7 +207,10 @@ func TestStoryNamesReleases(t *testing.T) {
 	var major, minor int
 	_, err := fmt.Sscanf(names[len(names)-1], "%d.%d", &major, &minor)
 	check(t, err)
-	names = append(names, fmt.Sprintf("%d.%d", major, minor+1))
+	if want := fmt.Sprintf("%d.%d", major, minor+1); nextRelease != want {
+		t.Errorf("nextRelease is %s, want %s", nextRelease, want)
+	}
+	names = append(names, nextRelease)
 	for _, c := range story {
 		for _, step := range c.steps() {
 			for _, name := range without([]string{c.since, step.since}, names) {
