@@ -5,7 +5,7 @@ import { knowsLevel7, state } from '../lib/state.js';
 
 export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - between them. No spaces.';
 
-/** @typedef {Partial<Pick<Received.Reply, 'why' | 'afterMs'> & {result: Partial<Received.Result> | null}>} Details */
+/** @typedef {Partial<Pick<Received.Reply, 'why' | 'afterMs'> & {result: Partial<Received.Result> & {label: string}}>} Details */
 
 /**
  * needsUpgrade says that an error comes from a call which the servers do not know yet.
