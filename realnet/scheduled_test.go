@@ -35,7 +35,8 @@ func TestReminderSurvivesItsLeader(t *testing.T) {
 	c.release(0)
 	berlin, _ := time.LoadLocation("Europe/Berlin")
 	minute := (time.Now().In(berlin).Hour() + 12) % 24 * 60
-	daily := chat.Schedule{Kind: chat.Reminder, Body: "tea", Repeat: chat.Repeat{Zone: "Europe/Berlln", Minute: minute, Days: chat.EveryDay}}
+	daily := chat.Schedule{Kind: chat.Reminder, Body: "tea"}
+	daily.Repeat = chat.Repeat{Zone: "Europe/Berlln", Minute: minute, Days: chat.EveryDay}
 	if r := c.do(c.bob, daily, chat.BadTime); r.Label != "zone" {
 		t.Errorf("a misspelt zone is refused as %q", r.Label)
 	}

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -270,7 +269,9 @@ func (c *wallClock) hear(m *Machine, from raft.ID, msg *ClockMessage) {
 	}
 }
 
-func (r *clockRound) hasAnswered(voter raft.ID) bool { return r.hasReached(voter, math.MinInt64) }
+func (r *clockRound) hasAnswered(voter raft.ID) bool {
+	return slices.ContainsFunc(r.answers, func(a clockAnswer) bool { return a.from == voter })
+}
 
 func (r *clockRound) hasReached(voter raft.ID, date int64) bool {
 	return slices.ContainsFunc(r.answers, func(a clockAnswer) bool { return a.from == voter && a.date >= date })
