@@ -51,7 +51,7 @@ func wantPlaces(t *testing.T) {
 			`Void LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
 		{ofClients, "realnet/web/page", "{ %s: ", ``},
 		{ofOperators, "cmd/parleyd cmd/internal realnet/trust", "chat.%s{",
-			`SetPassword SetDomain BeginOrder UpdateOrder EndProviderSession NoteRefusal NoteDelivery`},
+			`SetPassword SetDomain BeginOrder UpdateOrder EndProviderSession NoteRefusal NoteDelivery RemoveEmoji`},
 		{signIns, "realnet/web/frames.go", "Get%s()", ``},
 		{signIns, "cmd/parley/internal/cluster/login.go", "chat.%s{", ``},
 		{signIns, "sim/internal/check/accounts.go", "chat.%s", ``},

@@ -47,7 +47,6 @@ func TestEmojiCommands(t *testing.T) {
 		{"bob", exit.NoInput, "emoji add x1 $D/absent.png", `no such file`},
 		{"bob", exit.NoInput, "emoji add $D/out", `has no files`},
 		{"bob", 0, "emoji list", `\A:party: +png +1×1 +by ada\n:了解: +png +2×2 +by bob\n\z`},
-		{"bob", 0, "__complete --timeout 10m emoji remove p", `\Aparty\n:`},
 		{"ada", 0, "send #ops :party:", `:party:`},
 		{"bob", 0, "react #ops last Party", `You reacted :party: `},
 		{"bob", 0, "react #ops last 了解", `You reacted :了解: `},
@@ -59,6 +58,10 @@ func TestEmojiCommands(t *testing.T) {
 	p.operate(chat.Set{Name: "add-emoji", Value: "admins"})
 	p.play([]step{{"ada", exit.Refused, "emoji add $D/one.png", `only administrators may add emoji`}})
 	p.stores(1)
+	tab := parley(t, filepath.Join(p.dir, "bob"), p.servers.addresses(), "__complete", "--timeout", "10m", "emoji", "remove", "了")
+	if offered, err := tab.Output(); !strings.HasPrefix(string(offered), "了解\n:") {
+		t.Errorf("a shell's Tab offers %q; error %v", offered, err)
+	}
 }
 
 // A folder goes on after a refusal and past the rate limit, can be repeated, and gives away no location.
