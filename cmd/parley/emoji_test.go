@@ -53,7 +53,7 @@ func TestEmojiCommands(t *testing.T) {
 		{"bob", exit.Refused, "emoji remove party", `only the member who added "party"`},
 		{"ada", 0, "emoji remove :party:", `:party: is removed`},
 		{"ada", exit.NoSuch, "emoji remove party", `no custom emoji is called "party"`},
-		{"ada", 0, "history #ops", `:party: bob`},
+		{"ada", 0, "history #ops --json", `"emoji":":party:","count":1`},
 	})
 	p.operate(chat.Set{Name: "add-emoji", Value: "admins"})
 	p.play([]step{{"ada", exit.Refused, "emoji add $D/one.png", `only administrators may add emoji`}})
