@@ -56,7 +56,7 @@ func TestEmojiCommands(t *testing.T) {
 		{"ada", 0, "history #ops --json", `"emoji":":party:","count":1`},
 	})
 	p.operate(chat.Set{Name: "add-emoji", Value: "admins"})
-	p.play([]step{{"ada", exit.Refused, "emoji add $D/one.png", `only administrators may add emoji`}})
+	p.play([]step{{"ada", exit.Refused, "emoji add x1 $D/one.png", `only administrators may add emoji`}})
 	p.stores(1)
 	tab := parley(t, filepath.Join(p.dir, "bob"), p.servers.addresses(), "__complete", "--timeout", "10m", "emoji", "remove", "了")
 	if offered, err := tab.Output(); !strings.HasPrefix(string(offered), "了解\n:") {
