@@ -316,3 +316,11 @@ func TestADiaryIsReplayed(t *testing.T) {
 		t.Errorf("the log is %q, %v", text, err)
 	}
 }
+
+// A report can show a server that repairs its log, and so has none in memory.
+func TestReportOfAServerThatRepairsItsLog(t *testing.T) {
+	log := filepath.Join(t.TempDir(), "run.log")
+	if r := parleysim(t, "report", "--plan=../../sim/testdata/regress/mending-stops.json", "--log="+log); r.code != exitOK {
+		t.Errorf("the report fails: %+v", r)
+	}
+}
