@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -41,5 +43,36 @@ func TestUserGroupAtTerminal(t *testing.T) {
 	line.press("three\r")
 	line.see("S[#ops] ")
 	line.see("does not reach cy")
+	p.operate(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: "oncall", NewName: "dev"})
+	line.tabsUntil("@de", "@dev  Builds it")
+	line.press("\x15@Dev four\r")
+	line.see("@Dev mentions the user group @dev")
 	p.play([]step{{"bob", 0, "history #ops", `@dev one\n.*@oncall +three\n\z`}})
+}
+
+// A person is told whom a user group has missed, whichever way the text goes out.
+func TestUnreachedAreToldEverywhere(t *testing.T) {
+	tier.Slow(t)
+	const told = "does not reach cy: not in #ops"
+	p := newInProcess(t)
+	p.as("cy", 0, "signup cy")
+	p.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", People: "cy"})
+	file := filepath.Join(p.dir, "log.txt")
+	ok(t, os.WriteFile(file, []byte("full"), 0o600))
+	p.sit("ada", "send", "#ops", "--file", file, "@oncall").see(told)
+	p.sit("ada", "send", "#ops", "--thread", "2", "@oncall").see(told)
+	p.sit("ada", "send", "bob", "@oncall").see("not in the conversation with bob")
+	p.sit("ada", "send", "oncall", "look").see("it is a user group")
+	p.as("ada", 0, "send #ops look")
+	p.sit("ada", "edit", "#ops", "last", "look, @oncall", "--plain").see(told)
+
+	plain := p.sit("ada", "--plain")
+	plain.press("#ops @oncall\r")
+	plain.see(told)
+
+	p.as("bob", 0, "send #ops mine")
+	screen := p.sit("bob", "tui", "#ops")
+	screen.see("mine")
+	screen.press("\x1b[A\x05 @oncall\r")
+	screen.see(told)
 }

@@ -79,6 +79,30 @@ func TestMentionOfUserGroup(t *testing.T) {
 	})
 }
 
+// A guest sees only the user groups and members that she shares a room with. She is told of nobody else, and changes nothing.
+func TestGuestSeesPartOfUserGroups(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	p.as("cy", 0, "signup cy")
+	p.as("gil", 0, "signup gil")
+	p.as("gil", 0, "room leave general")
+	p.operate(chat.SetRole{Name: "gil", Guest: true})
+	p.as("ada", 0, "room invite ops gil")
+	p.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", People: "bob,cy,gil"})
+	p.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "oncall", People: "cy", MembersManage: true})
+	p.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "owners", People: "cy"})
+	p.play([]step{
+		{"gil", 0, "usergroup list", `\A@oncall  2 members  bob, gil\n\z`},
+		{"gil", 0, "usergroup show oncall --json", `"members":\["bob","gil"\],"managers":\[\],.*"may_change":false`},
+		{"gil", exit.NoSuch, "usergroup show owners", "no such user group"},
+		{"gil", exit.Refused, "usergroup remove oncall bob", "you may not change"},
+		{"gil", 0, "send #ops @oncall @owners look --json", `!unreached`},
+		{"bob", 0, "send #ops @oncall seen --json", `"unreached":\["cy"\]`},
+		{"gil", 0, "mentions", `@oncall seen\n\z`},
+	})
+	p.completes("gil", "usergroup show o", "oncall\t2 members: bob, gil")
+}
+
 // withoutUserGroups is a link to servers below feature level 10.
 type withoutUserGroups struct{ app.Link }
 

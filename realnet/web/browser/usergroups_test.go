@@ -30,7 +30,7 @@ func TestMentionOfUserGroup(t *testing.T) {
 	ada.until("all('.named[href]').length === 2 && all('.named.me').length === 1 && texts('.mentioned .body').join().endsWith('is full')")
 
 	ada.write("textarea", "@onc")
-	ada.sees("[role=option]", "2 members")
+	ada.sees("[role=option]", "2 members: Bob Okafor, Cy Young")
 	ada.lookIfAsked("usergroup-completion")
 	ada.keys("\tthanks\r")
 	ada.sees(".absent", "Cy Young is not here")
@@ -129,4 +129,38 @@ func TestQuestionsAboutUserGroups(t *testing.T) {
 	ada.click("Directory")
 	ada.sees(".rows", "Dev Patel")
 	ada.until("!texts('button').includes('User groups')")
+}
+
+// A guest sees the user groups and members that she shares a room with, and more once her room grows. The longest name and
+// description fit a phone.
+func TestGuestSeesPartOfUserGroups(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	bob := c.named("bob", "Bob Okafor")
+	c.named("cy", "Cy Young")
+	c.named("hidden", "Hidden Person")
+	c.person(chat.Signup{Name: "gil"}).do(chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{Name: chat.General}})
+	bob.createRoom("#ops", "gil")
+	c.give(chat.SetRole{Name: "gil", Guest: true})
+	long := "oncall-" + strings.Repeat("w", 25)
+	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: long, Description: strings.Repeat("W", 140), People: "bob,hidden"})
+	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "owners", People: "cy,hidden"})
+	bob.say("#ops", "@owners @"+long)
+	gil := open(t, c.url).signIn("gil", password)
+	gil.openConversation("#ops")
+	gil.until("texts('.named[href]').join() === $[0]", "@"+long)
+	bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: "#ops"}, User: "cy"})
+	gil.until("all('.named[href]').length === 2")
+
+	gil.write("textarea", "@oncall")
+	gil.sees("[role=option]", "1 member: Bob Okafor")
+	gil.look("usergroup-completion-long")
+	gil.is("all('.options').every((list) => list.scrollWidth <= list.clientWidth)")
+	gil.until("all('.named')[1].focus(), true")
+	gil.keys("\r")
+	gil.listsPeople("Bob Okafor")
+	gil.seesNo(".changes, .setting")
+	gil.look("usergroup-guest")
+	c.give(chat.ChangeUserGroup{Op: chat.RemoveFromUserGroup, Name: long, People: "bob"})
+	gil.sees("p", "You see nobody in this user group")
 }

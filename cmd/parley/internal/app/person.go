@@ -6,12 +6,6 @@ import (
 	"golang.org/x/term"
 )
 
-// StderrIsTerminal reports whether notes go to a screen.
-func (a *App) StderrIsTerminal() bool {
-	out, isFile := a.Stderr.(*os.File)
-	return isFile && term.IsTerminal(int(out.Fd()))
-}
-
 // CanAsk reports whether a command that scripts use, too, may stop for a question. A script that was started at a terminal shows
 // itself by its flags or its pipes.
 func (a *App) CanAsk() bool {

@@ -79,9 +79,7 @@ func (s *Session) ShowSent(sent chat.Send, r replica.Reply, files ...event.File)
 	if r.Result.Label != "" && !s.Settings.JSON {
 		s.Note("%s", render.Suspended(r.Result.Label))
 	}
-	if note := render.UnreachedOf(r.Result).Note(); note != "" && s.StderrIsTerminal() && !s.Settings.JSON {
-		s.Note("%s", note)
-	}
+	s.TellUnreached(render.NameIn(to, &r), r.Result)
 	line := p.Sent(render.NameIn(to, &r), "")
 	if p.People && sent.Placement != chat.InConversation {
 		line += p.InReplyTo(sent.ReplyTo, sent.Placement, nil)

@@ -117,6 +117,7 @@ func (s *Session) late(cmd chat.Command, r *replica.Reply) {
 	case i >= 0 && IsReadMark(s.earlier[i]):
 	case r.Code == "" && isSend:
 		s.Note("an earlier message was acknowledged: number %d in %s", r.Result.Seq, safe.Text(format.Address(render.NameIn(send.To, r))))
+		s.TellUnreached(render.NameIn(send.To, r), r.Result)
 		s.Warn("the message was sent, but its receipt is not kept", s.Profile.KeepReceipt(send, *r))
 	case r.Code != "" && i >= 0 && !s.earlier[i].Void:
 		what := "an earlier command has no effect:"

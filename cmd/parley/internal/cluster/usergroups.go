@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -13,7 +12,6 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/markup"
 	"parley/realnet/client"
 )
 
@@ -98,47 +96,9 @@ func (list UserGroups) About(word string) string {
 	return about
 }
 
-// Question is what to ask before a text is sent that mentions user groups: if one of them may be meant as a person's name, or
-// if they reach many people in a large room. It is empty otherwise.
-func (list UserGroups) Question(people markup.Directory, c chat.Summary, body string) string {
-	reached := map[chat.UID]bool{}
-	var names []string
-	for _, n := range people.WithUserGroups(list.Names("")).TypedNames(body, body) {
-		name := "@" + n.UserGroup()
-		if name == "@" || (n.Account != "" && slices.Contains(names, name)) {
-			continue
-		}
-		if n.Account == "" {
-			others := OneOf(n.Fits[:len(n.Fits)-1])
-			return safe.Text(fmt.Sprintf("%s mentions the user group %s, and not %s. Send it?", n.Typed, name, others))
-		}
-		names = append(names, name)
-		g, _ := list.Find(name[1:])
-		for _, m := range g.Members {
-			reached[m.UID] = true
-		}
+// TellUnreached tells a person whom the user groups of a message or an edit have missed. A script reads that in the JSON.
+func (s *Session) TellUnreached(conversation string, r chat.Result) {
+	if r.UnreachedCount > 0 && s.StdoutIsTerminal() && !s.Settings.JSON {
+		s.Note("%s", render.Unreached(conversation, r))
 	}
-	if most := min(len(reached), c.Members); c.Member && most > smallRoom {
-		return fmt.Sprintf("%s may notify %d members of %s. Send it?", render.SomeNames(names, len(names)), most, safe.Text(c.Name))
-	}
-	return ""
-}
-
-// UserGroupQuestion is UserGroups.Question with what the servers say. If none answers in time, nothing is asked.
-func (s *Session) UserGroupQuestion(ctx context.Context, to, body string) string {
-	if !MayMention(body) {
-		return ""
-	}
-	ctx, cancel := s.Briefly(ctx)
-	defer cancel()
-	list, _ := LookUpUserGroups(ctx, s.Link)
-	if !slices.ContainsFunc(list, func(g chat.UserGroup) bool { return chat.Mentions(body, g.Name) }) {
-		return ""
-	}
-	people, _ := s.Directory(ctx)
-	var c chat.Summary
-	if chat.IsRoom(to) {
-		c, _ = s.Summary(ctx, to)
-	}
-	return list.Question(people, c, body)
 }

@@ -18,21 +18,23 @@ func (e *Editor) complete() {
 	word := inCommon(words)
 	plain, explained := e.explain(words)
 	if len(words) == 1 && len(explained) == 1 {
-		e.mu.Lock()
-		e.display.print(explained[0])
-		e.mu.Unlock()
+		e.printAbove(explained[0])
 	}
 	switch {
 	case len(words) == 1 && !strings.HasPrefix(line.text[line.pos:], " ") && !strings.HasSuffix(word, "/"): // a folder goes on
 		word += " "
 	case len(words) > 1 && len(word) <= line.pos-begin:
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		e.display.print(strings.TrimSpace(inColumns(plain, e.display.width) + "\n" + strings.Join(explained, "\n")))
+		e.printAbove(strings.TrimSpace(inColumns(plain, e.display.width) + "\n" + strings.Join(explained, "\n")))
 		return
 	}
 	line.delete(begin, line.pos)
 	line.insert(word)
+}
+
+func (e *Editor) printAbove(text string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.display.print(text)
 }
 
 // explain gives a line to each word that the question says more of, up to mostExplained.

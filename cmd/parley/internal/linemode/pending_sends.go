@@ -161,9 +161,6 @@ func (d *Dialogue) answered(in sendDone) []Action {
 	if r.Label != "" {
 		acts = append(acts, note{render.Suspended(r.Label)})
 	}
-	if text := render.UnreachedOf(*r).Note(); text != "" && d.terminal {
-		acts = append(acts, note{text})
-	}
 	return append(acts, d.shown(others)...)
 }
 

@@ -6,7 +6,7 @@ import (
 	"parley/cmd/parley/internal/cluster"
 )
 
-// At a terminal, typed names become those of accounts, and a large room asks before a text notifies all its members.
+// At a terminal, typed names become those of accounts, and a large room asks before a text notifies many of its members.
 
 type (
 	// countMembers asks whom a message reaches, membersCounted answers. question is empty unless there is something to ask.
@@ -34,12 +34,7 @@ func (m *shell) countMembers(ctx context.Context, l pendingSend) membersCounted 
 	defer cancel()
 	out := membersCounted{letter: l}
 	out.letter.body, out.notes = m.WithAccountNames(ctx, l.to, l.body, "")
-	if cluster.ReachesRoom(l.to, out.letter.body) {
-		out.question = m.ReachQuestion(ctx, l.to, slowAfter)
-	}
-	if out.question == "" {
-		out.question = m.UserGroupQuestion(ctx, l.to, out.letter.body)
-	}
+	out.question = m.MentionQuestion(ctx, l.to, out.letter.body, m.userGroups.known())
 	return out
 }
 

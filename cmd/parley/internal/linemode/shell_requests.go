@@ -54,6 +54,9 @@ func (m *shell) answered(l pendingSend, o client.Outcome) {
 		m.Link.Start(client.Request{Command: chat.DropFile{File: l.files[i].ID}})
 	}
 	m.step(sendDone{l.id, o.Reply, err})
+	if o.Reply.Result.UnreachedCount > 0 && m.hasPerson() {
+		m.tell(render.Unreached(render.NameIn(l.to, &o.Reply), o.Reply.Result))
+	}
 	var p *problem.Error
 	if errors.As(err, &p) && m.dialogue.me != "" {
 		switch p.Code { // the feed will say so too, perhaps much later

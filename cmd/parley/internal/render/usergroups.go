@@ -42,13 +42,14 @@ func UnreachedOf(r chat.Result) UnreachedFields {
 	return UnreachedFields{commaList(r.Unreached), r.UnreachedCount}
 }
 
-// Note is the same for people. It is empty if all were reached.
-func (u UnreachedFields) Note() string {
-	if u.UnreachedCount == 0 {
-		return ""
+// Unreached is the same for people. It names the conversation, because the answer may come long after the message was written.
+func Unreached(conversation string, r chat.Result) string {
+	place := safe.Text(conversation)
+	if !chat.IsRoom(conversation) {
+		place = "the conversation with " + place
 	}
-	names := SomeNames(u.Unreached, int(u.UnreachedCount))
-	return "the user group's mention does not reach " + names + ": not in this conversation, or suspended"
+	names := SomeNames(commaList(r.Unreached), int(r.UnreachedCount))
+	return fmt.Sprintf("the user group's mention does not reach %s: not in %s, or suspended", names, place)
 }
 
 func commaList(text string) []string {

@@ -147,11 +147,8 @@ func (m *model) confirmPartner(yes func()) {
 // confirmReach asks before a text notifies many members of a large room, or a user group that may not be meant.
 func (m *model) confirmReach(c *conversation, text string, yes func()) {
 	question := ""
-	if cluster.ReachesRoom(c.Name, text) {
-		question = cluster.ReachQuestionFor(c.Summary)
-	}
-	if question == "" && cluster.MayMention(text) {
-		question = m.userGroups.Question(m.knownPeople(), c.Summary, text)
+	if cluster.MayMention(text) {
+		question = cluster.MentionQuestionFor(c.Summary, text, m.knownPeople(), m.userGroups)
 	}
 	if question != "" {
 		m.confirm(question, yes)

@@ -185,9 +185,7 @@ func revise(m messageRef, body string) cluster.Job {
 		}
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: format.Address(name), Seq: seq}
 		receipt.UnreachedFields = render.UnreachedOf(reply.Result)
-		if note := receipt.UnreachedFields.Note(); note != "" && s.Painter().People {
-			notes = append(notes, note)
-		}
+		s.TellUnreached(name, reply.Result)
 		r := cluster.Decided(reply, receipt,
 			fmt.Sprintf("Message %d to %s %s", seq, s.Painter().WithoutNameColours().Conversation(name), text))
 		r.Notes = notes

@@ -72,14 +72,7 @@ func confirmReach(ctx context.Context, s *cluster.Session, to, body string) erro
 	if !s.CanAsk() {
 		return nil
 	}
-	question := ""
-	if cluster.ReachesRoom(to, body) {
-		question = s.ReachQuestion(ctx, to, cluster.LookUpWithin)
-	}
-	if question == "" {
-		question = s.UserGroupQuestion(ctx, to, body)
-	}
-	if question != "" {
+	if question := s.MentionQuestion(ctx, to, body, nil); question != "" {
 		return s.Confirm(ctx, question)
 	}
 	return nil

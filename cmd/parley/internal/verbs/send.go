@@ -85,7 +85,7 @@ does not know the later ones. A repeated run uploads nothing, and its files must
 				return err
 			}
 			defer s.Close()
-			defer func() { suggestRoom(cmd.Context(), s, o.to, err) }()
+			defer func() { suggestRecipient(cmd.Context(), s, o.to, err) }()
 			o.to = s.WholeName(o.to)
 			meant, err := confirmRecipient(cmd.Context(), s, o.to)
 			if err != nil {
@@ -130,15 +130,18 @@ does not know the later ones. A repeated run uploads nothing, and its files must
 	return cmd
 }
 
-// suggestRoom changes the hint of err for a person who has left out the # of a room.
-func suggestRoom(ctx context.Context, s *cluster.Session, name string, err error) {
+// suggestRecipient changes the hint of err for a person who has left out the # of a room, or writes to a user group.
+func suggestRecipient(ctx context.Context, s *cluster.Session, name string, err error) {
 	if !s.Painter().People || !format.ValidName(name) || !problem.HasCode(err, string(chat.NoSuchUser)) {
 		return
 	}
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
+	refusal := problem.From(err)
 	if room, _ := s.Summary(ctx, format.Room(name)); room.Member {
-		problem.From(err).Hint = fmt.Sprintf("parley send %s TEXT writes to the room of that name", shell.Word(room.Name))
+		refusal.Hint = fmt.Sprintf("parley send %s TEXT writes to the room of that name", shell.Word(room.Name))
+	} else if _, err := findUserGroup(ctx, s, name); err == nil {
+		refusal.Hint = fmt.Sprintf("it is a user group: write @%s in a message to a room", name)
 	}
 }
 

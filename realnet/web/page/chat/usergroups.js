@@ -1,7 +1,7 @@
 // The user groups in memory. They are read after the first screen, and again when the feed tells of a change.
 // Their dialogs are in parts/directory/usergroup_dialogs.js.
 
-import { emit, firstScreen, hasLevel10, on } from '../lib/state.js';
+import { emit, firstScreen, hasLevel10, on, state } from '../lib/state.js';
 import { ask } from '../net/connection.js';
 import { mentionedNames } from './markup.js';
 
@@ -9,6 +9,8 @@ import { mentionedNames } from './markup.js';
 
 /** @type {Map<string, UserGroup>} by name, in lower case */
 const userGroups = new Map();
+/** @type {Map<number, number>} for a guest, the members of each conversation */
+const sizes = new Map();
 let readsBegun = 0;
 let readTaken = 0; // the one of those whose answer the map has
 let isDue = false;
@@ -57,9 +59,18 @@ async function refresh() {
   refresh();
 }
 
-for (const event of /** @type {const} */ (['online', 'upgraded', 'userGroupsChanged']))
-  on(event, () => {
-    isDue = true;
-    refresh();
-  });
+function readSoon() {
+  isDue = true;
+  refresh();
+}
+
+on('online', readSoon);
+on('upgraded', readSoon);
+on('userGroupsChanged', readSoon);
+// A guest sees the user groups of the people in her rooms, so those change with her rooms.
+on('changed', (c) => {
+  const size = state.me.guest ? c.members : 0;
+  if (size !== (sizes.get(c.id) ?? 0)) readSoon();
+  sizes.set(c.id, size);
+});
 document.addEventListener('visibilitychange', refresh);

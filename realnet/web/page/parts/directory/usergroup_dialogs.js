@@ -1,5 +1,6 @@
 // The list of user groups, and the card of one. Who may change a group does so on its card.
 
+/** @import { Child } from '../../lib/dom.js' */
 /** @import { Refusal } from '../../net/refusals.js' */
 /** @import { UserGroup } from '../../chat/usergroups.js' */
 import {
@@ -62,18 +63,34 @@ on('userGroups', () => drawAgain());
 
 /**
  * follow draws a part of the present dialog at once, when a server has answered, and after each change.
- * @param {HTMLElement} asking @param {() => void} draw
+ * @param {HTMLElement} asking @param {(isRead: boolean) => void} draw isRead: the groups were read since the dialog opened
  */
 function follow(asking, draw) {
   const isShown = thisDialog();
   drawAgain = () => {
     if (!isShown()) return;
-    const [focused, refocus] = [document.activeElement, focusKeeper()];
-    draw();
+    const focused = document.activeElement;
+    const refocus = focusKeeper();
+    draw(true);
     if (!focused?.isConnected) refocus();
   };
-  draw();
+  draw(false);
   return load(asking, () => readUserGroups(askNow).then(() => null));
+}
+
+/**
+ * showFollowing shows a dialog about one user group, and follows it through a rename.
+ * @param {string} title @param {number} id @param {(group: UserGroup) => Child} render
+ */
+function showFollowing(title, id, render) {
+  const part = el('div.parts');
+  const asking = el('div.asking');
+  dialog(title, part, asking);
+  return follow(asking, (isRead) => {
+    const group = allUserGroups().find((g) => g.id === id);
+    const why = state.me.guest ? 'You see nobody in this user group, or it was deleted.' : DELETED;
+    fill(part, group ? render(group) : isRead && el('p.hint', why));
+  });
 }
 
 /** change gives the group's id. @param {Op} op @param {Sent.ChangeUserGroup} fields */
@@ -107,7 +124,8 @@ const describeUserGroup = (group) => [
 
 export function showUserGroups() {
   const rows = el('ul.rows.people');
-  const [status, asking] = [el('small', { role: 'status' }), el('div.asking')];
+  const status = el('small', { role: 'status' });
+  const asking = el('div.asking');
   let typed = '';
   function draw() {
     const found = allUserGroups().filter((g) =>
@@ -146,15 +164,8 @@ export function showUserGroups() {
   return follow(asking, draw);
 }
 
-/** showUserGroup follows the group through a rename. @param {number} id */
-export function showUserGroup(id) {
-  const [card, asking] = [el('div.parts'), el('div.asking')];
-  dialog('User group', card, asking);
-  return follow(asking, () => {
-    const group = allUserGroups().find((g) => g.id === id);
-    fill(card, group ? renderUserGroup(group) : el('p.hint', DELETED));
-  });
-}
+/** @param {number} id */
+export const showUserGroup = (id) => showFollowing('User group', id, renderUserGroup);
 
 /** An id lets a control keep the focus when it is drawn anew. @param {string} label @param {() => unknown} action */
 const control = (label, action) =>
@@ -196,7 +207,7 @@ function renderUserGroup(group) {
           ' ',
           el('span.hint', `${listed(group.membersManage ? [...managers, 'its members'] : managers)}.`),
         ),
-        state.me.admin && control('Choose', () => showManagers(id)),
+        state.me.admin && control('Choose', () => showFollowing('Who may change the members', id, renderManagers)),
       ),
     state.me.admin &&
       el(
@@ -227,7 +238,7 @@ const renderPeople = (group, names, remove) =>
             'span.changes',
             Object.assign(
               button('Remove', () => remove(name), '.quiet'),
-              { ariaLabel: `Remove ${labelOf(name)}` },
+              { id: `remove-${name}`, ariaLabel: `Remove ${labelOf(name)}` },
             ),
           ),
       ),
@@ -257,40 +268,34 @@ function replaceMembers({ id, name, members }) {
   });
 }
 
-/** @param {number} id */
-function showManagers(id) {
-  const [part, asking] = [el('div.parts'), el('div.asking')];
-  dialog('Who may change the members', part, asking);
-  return follow(asking, () => {
-    const group = allUserGroups().find((g) => g.id === id);
-    if (!group) return void fill(part, el('p.hint', DELETED));
-    const managers = namesOf(group.managers);
-    /** @param {string[]} people */
-    const set = (people, membersManage = group.membersManage) =>
-      change('MANAGERS', { id, people: people.join(), membersManage });
-    const guests = everybody().flatMap((p) => (p.guest ? p.name : []));
-    fill(
-      part,
-      el('p.hint', `Administrators may always change who is in @${group.name}. A bot can be a manager too.`),
-      renderPeople(group, managers, (name) => set(managers.filter((other) => other !== name))),
-      checkbox('Its members may too', 'members', {
-        id: 'usergroup-members',
-        checked: group.membersManage,
-        onchange: (event) =>
-          set(managers, inputOf(event).checked).catch((error) => {
-            drawAgain();
-            showError(error);
-          }),
-      }),
-      el(
-        'div.buttons',
-        control('Add a manager', () =>
-          addSomebody('Add a manager', [...managers, ...guests], (name) => set([...managers, name])),
-        ),
-        control('Done', () => showUserGroup(id)),
+/** @param {UserGroup} group */
+function renderManagers(group) {
+  const { id } = group;
+  const managers = namesOf(group.managers);
+  /** @param {string[]} people */
+  const set = (people, membersManage = group.membersManage) =>
+    change('MANAGERS', { id, people: people.join(), membersManage });
+  const guests = everybody().flatMap((p) => (p.guest ? p.name : []));
+  return [
+    el('p.hint', `Administrators may always change who is in @${group.name}. A bot can be a manager too.`),
+    renderPeople(group, managers, (name) => set(managers.filter((other) => other !== name))),
+    checkbox('Its members may too', 'members', {
+      id: 'usergroup-members',
+      checked: group.membersManage,
+      onchange: (event) =>
+        set(managers, inputOf(event).checked).catch((error) => {
+          drawAgain();
+          showError(error);
+        }),
+    }),
+    el(
+      'div.buttons',
+      control('Add a manager', () =>
+        addSomebody('Add a manager', [...managers, ...guests], (name) => set([...managers, name])),
       ),
-    );
-  });
+      control('Done', () => showUserGroup(id)),
+    ),
+  ];
 }
 
 /** editUserGroup creates one, or sends what was changed of one. @param {UserGroup} [group] */
@@ -309,7 +314,8 @@ export function editUserGroup(group) {
     group ? 'Save' : 'Create',
     (values) =>
       thenShow(async () => {
-        const [name, description] = [values.name.trim().replace(/^@/, ''), oneLine(values.description)];
+        const name = values.name.trim().replace(/^@/, '');
+        const description = oneLine(values.description);
         if (!group) return change('CREATE', { name, description });
         const { id } = group;
         if (name !== group.name) await change('RENAME', { id, newName: name });

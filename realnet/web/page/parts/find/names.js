@@ -9,9 +9,9 @@ import { hasBroadcasts, isRoom, knowsLevel7, sleep, state } from '../../lib/stat
 import { askNow } from '../../net/connection.js';
 import { outage } from '../../net/outage.js';
 import { isWritable, joined, linkTo } from '../../chat/conversations.js';
-import { avatarOf, everybody, othersIn, personOf, titleOf, updateDirectory } from '../../chat/people.js';
+import { avatarOf, everybody, labelOf, othersIn, personOf, titleOf, updateDirectory } from '../../chat/people.js';
 import { fold } from '../../chat/text.js';
-import { allUserGroups, readUserGroups } from '../../chat/usergroups.js';
+import { allUserGroups } from '../../chat/usergroups.js';
 import { countOf } from '../../chat/waiting.js';
 
 /**
@@ -27,6 +27,7 @@ const INSIDE = 3;
 const NONE = 4;
 
 const PAGE = 500; // names that are asked for at once. If there are more, the server is also asked for each beginning
+const NAMED_MEMBERS = 4; // of a user group, in its row
 const WAIT_MS = 2000; // so long a key waits for the server
 
 const BROADCASTS = { here: 'members who are online', channel: 'all members', everyone: 'all members' };
@@ -93,13 +94,21 @@ const broadcasts = (typed, c) =>
     }))
     .filter(({ fit }) => fit <= BEGINNING);
 
+/** @param {Received.UserGroupMember[]} members */
+function whoIsMeant(members) {
+  const size = count(members.length, 'member');
+  const labels = members.slice(0, NAMED_MEMBERS).map((member) => labelOf(member.name));
+  if (members.length > NAMED_MEMBERS) labels.push('…');
+  return members.length > 0 ? `${size}: ${labels.join(', ')}` : size;
+}
+
 /** userGroupOptions stand behind those members too. @param {string} typed */
 const userGroupOptions = (typed) =>
   allUserGroups().map(({ name, description, members }) => ({
     text: `@${name.toLowerCase()}`,
     label: name,
-    icon: () => el('span.hash', '@'),
-    note: [count(members.length, 'member'), description && isolated(description)].filter(Boolean).join(' · '),
+    icon: () => el('span.hash.usergroup', '@'),
+    note: [whoIsMeant(members), description && isolated(description)].filter(Boolean).join(' · '),
     href: '',
     unread: 0,
     fit: fitOf(typed, name),
@@ -142,9 +151,6 @@ export class Directory {
     });
     // no event tells of new ones
     this.#ask(this.#answers, 'display names', () => updateDirectory(askNow).then(() => ({ items: [], more: false })));
-    // nor of those that a guest sees through a new member of her rooms
-    if (c && state.me.guest)
-      this.#ask(this.#answers, 'user groups', () => readUserGroups(askNow).then(() => ({ items: [], more: false })));
     const partners = new Map(
       joined()
         .filter((o) => !isRoom(o) && !o.group && isWritable(o))
