@@ -244,6 +244,7 @@ func (s *Server) goesOn(f *subscription) {
 	}
 	s.toldActivities(f)
 	s.toldNotifyChanges(f)
+	s.toldItemChanges(f)
 	s.toldErasures(f)
 	s.toldUserGroups(f)
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Reads; pos++ {

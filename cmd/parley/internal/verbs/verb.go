@@ -62,6 +62,7 @@ const (
 	argWord      // one of the row's words
 	argPaths     // any number of files to send
 	argHistories // any number of files
+	argScheduled // the ID of a scheduled message or a reminder
 	argUserGroup
 	argPeople // any number of them
 )
