@@ -65,6 +65,8 @@ func TestUnreachedAreToldEverywhere(t *testing.T) {
 	p.sit("ada", "send", "oncall", "look").see("it is a user group")
 	p.as("ada", 0, "send #ops look")
 	p.sit("ada", "edit", "#ops", "last", "look, @oncall", "--plain").see(told)
+	p.as("ada", 0, "send #ops --at 2h @oncall")
+	p.sit("ada", "later", "send", "last").see(told)
 
 	plain := p.sit("ada", "--plain")
 	plain.press("#ops @oncall\r")
@@ -74,5 +76,5 @@ func TestUnreachedAreToldEverywhere(t *testing.T) {
 	screen := p.sit("bob", "tui", "#ops")
 	screen.see("mine")
 	screen.press("\x1b[A\x05 @oncall\r")
-	screen.see(told)
+	screen.see("does not reach cy")
 }

@@ -194,6 +194,7 @@ func (action laterAction) job(id string, rest typedTime) cluster.Job {
 			return r, err
 		}
 		reply, err := s.Decide(ctx, c, problem.Details{Name: item.To})
+		s.TellUnreached(item.To, reply.Result)
 		r.Lines = []cluster.JobLine{s.ScheduledLine(item, state, reply)}
 		r.Pos = uint64(reply.Pos.Index)
 		return r, err

@@ -79,8 +79,8 @@ func (o *scheduling) lookUp(ctx context.Context, s *cluster.Session) (p cluster.
 			p.Question = s.Painter().Recreated(meant.Name, meant.Namesake) + ". Write to the new account?"
 		}
 	}
-	if cluster.ReachesRoom(o.To, o.Body) {
-		p.Question = s.ReachQuestion(ctx, o.To, cluster.LookUpWithin)
+	if p.Question == "" {
+		p.Question = s.MentionQuestion(ctx, o.To, o.Body, nil)
 	}
 	if p.Question != "" {
 		p.Warning = []string{"it is for " + due.String()}
