@@ -65,8 +65,8 @@ func TestUnreachedAreToldEverywhere(t *testing.T) {
 	p.sit("ada", "send", "oncall", "look").see("it is a user group")
 	p.as("ada", 0, "send #ops look")
 	p.sit("ada", "edit", "#ops", "last", "look, @oncall", "--plain").see(told)
-	p.as("ada", 0, "send #ops --at 2h @oncall")
-	p.sit("ada", "later", "send", "last").see(told)
+	scheduled, _ := p.as("ada", 0, "send #ops --at 2h @oncall")
+	p.sit("ada", "later", "send", strings.Fields(scheduled)[0]).see(told)
 
 	plain := p.sit("ada", "--plain")
 	plain.press("#ops @oncall\r")

@@ -38,14 +38,14 @@ import { byShownName, renderPerson } from './list.js';
 const MAX_DESCRIPTION = 140; // characters
 const DELETED = 'This user group was deleted.';
 
-/** @param {{result?: {label: string}}} reply */
-const limitOf = (reply) => Number(reply.result?.label.split('=')[1]).toLocaleString();
+/** @param {{result?: {label?: string} | null}} reply */
+const limitOf = (reply) => Number(reply.result?.label?.split('=')[1]).toLocaleString();
 
 addRefusals({
   E_NO_SUCH_USER_GROUP: DELETED,
   E_TOO_MANY_USER_GROUPS: (reply) => `There may be ${limitOf(reply)} user groups. Delete one first.`,
   E_USER_GROUP_FULL: (reply) =>
-    `A user group may have ${limitOf(reply)} ${reply.result?.label.includes('managers') ? 'managers' : 'members'}.`,
+    `A user group may have ${limitOf(reply)} ${reply.result?.label?.includes('managers') ? 'managers' : 'members'}.`,
 });
 
 /** @type {Record<string, string | undefined>} codes that mean something more exact here */
@@ -164,14 +164,14 @@ export function showUserGroups() {
   return follow(asking, draw);
 }
 
-/** @param {number} id */
+/** @param {number} id @returns {Promise<void>} */
 export const showUserGroup = (id) => showFollowing('User group', id, renderUserGroup);
 
 /** An id lets a control keep the focus when it is drawn anew. @param {string} label @param {() => unknown} action */
 const control = (label, action) =>
   Object.assign(button(label, action), { id: `usergroup-${label.replaceAll(' ', '-')}` });
 
-/** @param {UserGroup} group */
+/** @param {UserGroup} group @returns {Child} */
 function renderUserGroup(group) {
   const { id, name, description, mayChange } = group;
   const members = namesOf(group.members);
