@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"reflect"
+	"strings"
 	"testing"
 )
 
@@ -48,6 +49,16 @@ func TestEveryFieldHasAName(t *testing.T) {
 			if !named[v.Addr().Pointer()] {
 				t.Errorf("shape.go lacks the field %s of %T", field.Name, of)
 			}
+		}
+	}
+}
+
+// A call gains no field that it does not use, because the judges of earlier releases refuse what they do not know.
+func TestCallsKeepTheirFields(t *testing.T) {
+	text := dump(script(t, never0, "d1 room join #ops = 13#1 uid=11 @13\n d1 admin resume bob = @14"))
+	for _, want := range []string{`"kind":"join","to":"#ops"}`, `"kind":"resume","name":"bob","conv":[]}`} {
+		if !strings.Contains(text, want) {
+			t.Errorf("no line ends in %s:\n%s", want, text)
 		}
 	}
 }

@@ -45,6 +45,7 @@ func TestScheduledAnswers(t *testing.T) {
 
 		{forBob + sawS1 + "d1 room cancel seq=20", isGone, "= seq=20"},
 		{forBob + sawS1 + "d1 room change-text seq=20 body=s2", isGone, "= seq=20"},
+		{forBob + "d1 room cancel seq=20", isGone, "= seq=21"},
 		{forBob + "d2 room cancel seq=20", isGone, "= seq=20"},
 		{forBob + cancelled + "d1 room cancel seq=20", isGone, "= seq=20"},
 		{forBob + "d1 room cancel seq=20 ! E_GONE @22;" + bobReads, "= 1:11:s1@21 last 1", "= last 0"},
@@ -221,7 +222,10 @@ func TestManyWaitingItems(t *testing.T) {
 	} {
 		for _, meta := range []Meta{never0, withoutPositions(never0)} {
 			h := script(t, meta, strings.ReplaceAll(annAndBob+"phase whole;"+many.String()+text, ";", "\n"))
-			if r := Check(h, Options{Budget: 5000}); r.Verdict != want {
+			if n := len(newRecord(h).ops); n > 520 {
+				t.Fatalf("%s: %d operations are searched", text, n)
+			}
+			if r := Check(h, Options{}); r.Verdict != want {
 				t.Errorf("%s: want %v, got %v", text, want, r)
 			}
 		}
