@@ -27,15 +27,18 @@ type Event struct {
 	More      bool      `json:"more,omitempty"` // N is not complete without what follows
 
 	Conversation chat.ConversationID `json:"conv,omitempty"`
-	Notice       bool                `json:"notice,omitempty"` // the message tells what its author did to the room
-	Edited       bool                `json:"edited,omitempty"` // without a body: taken back
-	Mention      bool                `json:"mention,omitempty"`
+	Notice       bool                `json:"notice,omitempty"`  // the message tells what its author did to the room
+	Edited       bool                `json:"edited,omitempty"`  // without a body: taken back
+	Mention      bool                `json:"mention,omitempty"` // a guess, by the text and the quote. See MentionsMe
 	Quote        *Quote              `json:"quote,omitempty"`
 	Change       chat.EventKind      `json:"change,omitempty"` // of a membership
 	Placement    chat.Placement      `json:"placement,omitempty"`
 	QuotesMe     bool                `json:"quotes_me,omitempty"` // so it is a mention, whatever an edit makes of its text
 	Files        []File              `json:"files,omitempty"`
 	Program      bool                `json:"program,omitempty"` // a bot or a webhook wrote it
+
+	MentionTold chat.Mention `json:"mention_told,omitempty"` // what the server says, which counts before Mention
+	MentionedAs string       `json:"mentioned_as,omitempty"` // see chat.Message
 
 	RemovedBy    string `json:"removed_by,omitempty"`    // it has lost its text to this owner or administrator …
 	AuthorErased bool   `json:"author_erased,omitempty"` // … or with its author's account
@@ -100,9 +103,20 @@ func (e *Event) Mine() bool { return e.From == e.Me && e.Members[0] != e.Members
 // Own reports whether this account wrote it, be it to itself.
 func (e *Event) Own() bool { return e.HasText() && e.From == e.Me }
 
+// ServersName is the author of reminders. No account can have this name.
+const ServersName = "parley"
+
+// FromServers reports whether it is a reminder, or a notice about a scheduled message. Those come as notes to oneself without an author.
+func (e *Event) FromServers() bool {
+	return e.HasText() && e.From == 0 && e.Members[0] != 0 && e.Members[0] == e.Members[1]
+}
+
 // Author is the name of who said it.
 func (e *Event) Author() string {
-	if e.From == e.Members[0] && !e.InRoom() { // in a room both are 0 if the servers said it
+	if e.FromServers() {
+		return ServersName
+	}
+	if e.From == e.Members[0] && e.From != 0 { // in a room or a hit, both are 0 if the servers said it
 		return e.Names[0]
 	}
 	return e.Names[1]
@@ -142,6 +156,8 @@ func (e *Event) Follow(edit *Event) (replaced bool) {
 		replaced = e.Body != edit.Body
 		e.Body, e.Files, e.Edited, e.Mention = edit.Body, edit.Files, true, edit.Mention || e.QuotesMe
 		e.RemovedBy, e.AuthorErased = edit.RemovedBy, edit.AuthorErased
+		e.MentionTold = edit.MentionTold
+		e.MentionedAs = edit.MentionedAs
 	case e.ReplyTo == edit.Seq && e.Quote != nil:
 		replaced, e.Quote = e.Quote.Body != edit.Body, edit.AsQuote()
 	}

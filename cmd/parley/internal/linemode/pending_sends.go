@@ -161,6 +161,9 @@ func (d *Dialogue) answered(in sendDone) []Action {
 	if r.Label != "" {
 		acts = append(acts, note{render.Suspended(r.Label)})
 	}
+	if text := render.UnreachedOf(*r).Note(); text != "" && d.terminal {
+		acts = append(acts, note{text})
+	}
 	return append(acts, d.shown(others)...)
 }
 
@@ -269,7 +272,7 @@ func (d *Dialogue) shown(events []event.Event) []Action {
 			d.heard = e.Peer()
 		}
 		d.noteShown(e)
-		acts = append(acts, d.line(e)...)
+		acts = slices.Concat(acts, d.line(e), d.answerHint(e))
 	}
 	return acts
 }

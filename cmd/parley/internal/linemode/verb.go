@@ -21,6 +21,8 @@ type Verb struct {
 	Emoji     bool                           // it takes an emoji, so Tab offers their names; with Words, only custom ones
 	Paths     bool                           // it takes files, so Tab offers paths; with Words, behind the first
 	Words     []string                       // it takes one of these, so Tab offers them
+
+	NamesFollow bool // behind the first of Words, Tab offers user groups and people
 }
 
 // Call is a typed line that begins with a verb.
@@ -80,6 +82,7 @@ const (
 	InConversation                    // about the conversation in the prompt
 	InRoom                            // about the room in the prompt
 	ForList                           // stars, closed conversations and saved messages
+	ForLater                          // scheduled messages and reminders
 	ForNotifications
 	ForAdministrators
 )
@@ -90,6 +93,7 @@ var headings = [...]string{
 	InConversation:    "\nIn the conversation of the prompt (N is a message's number, . the last):\n",
 	InRoom:            "\nIn the room of the prompt, or with #ROOM first:\n",
 	ForList:           "\nYour list, on all your devices:\n",
+	ForLater:          "\nSending later, and reminders:\n",
 	ForNotifications:  "\nNotifications, on all your devices:\n",
 	ForAdministrators: "\nFor administrators:\n",
 }

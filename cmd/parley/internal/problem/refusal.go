@@ -34,6 +34,8 @@ type Details struct {
 	Removes bool   // the message was to be removed
 	Bot     bool   // Name is that of a bot, or was to be
 	root    uint64 // E_IS_REPLY: the first message of its thread
+
+	UserGroup string // the one that was asked for
 }
 
 // sentence is what a code means to people; {name} and the like are filled in from details.
@@ -176,12 +178,23 @@ var sentences = map[string]sentence{
 	"E_NOT_A_BOT":      {exit.Refused, "{name} is a person, and has no token", "parley bot list shows the bots"},
 	"E_IS_BOT":         {exit.Refused, "a bot has a token, and no password", "an administrator makes a new one: parley bot token {bare}"},
 
+	"E_NO_SUCH_USER_GROUP":   {exit.NoSuch, "no such user group", "parley usergroup list shows them"},
+	"E_USER_GROUP_FULL":      {exit.Refused, "the user group is full", "name fewer people, or take some out first"},
+	"E_TOO_MANY_USER_GROUPS": {exit.Refused, "the cluster has too many user groups", "parley usergroup delete NAME deletes one"},
+
 	"E_BAD_SETTING": {exit.Data, "there is no such setting, or it cannot have that value", "parley settings lists them"},
 
 	"E_BAD_NOTIFY_SETTING": {exit.Data, "the cluster does not take that notification setting", "parley notifications shows the present ones"},
 	"E_BAD_CHOICE":         {exit.Data, "the cluster does not take that choice", "use a short key and value in ASCII"},
 	"E_TOO_MANY_CHOICES": {exit.Refused, "this account has too many stars and saved messages",
 		"parley saved lists the messages; parley unsave CONV NUMBER removes one"},
+
+	"E_BAD_TIME":           {exit.Data, "the cluster does not take that time", "give another one"},
+	"E_TOO_MANY_SCHEDULED": {exit.Refused, "too many messages and reminders are scheduled", "parley later shows yours; cancel some"},
+	"E_GONE": {exit.NoSuch, "nothing waits under that ID: it has been sent, is cancelled or done, or never was",
+		"parley later shows what waits"},
+	"E_BAD_SCHEDULE": {exit.Data, "that cannot be done to this kind of item",
+		"put-off and done are for your own reminders; the end of a status can only be moved or cancelled"},
 
 	// Only devices that get pushes, such as the page, get these.
 	"E_PUSH_OFF":         {exit.Refused, "this cluster sends no pushes at present", "ask whoever runs the servers"},
@@ -240,6 +253,8 @@ var limitSentences = map[string]struct{ text, remedy string }{
 	"cluster-rooms":       {"the cluster has {n} active rooms", "somebody must archive one first"},
 	"cluster-memberships": {"the rooms of the cluster have {n} members in all", "somebody must leave a room first"},
 	"max-reactions":       {"a message may have {n} different emoji", "choose one that it has already"},
+	"max-scheduled":       {"you have {n} scheduled messages and reminders", "cancel one, or mark one as done"},
+	"cluster-scheduled":   {"the cluster has {n} scheduled messages and reminders", "try again when some are sent"},
 	"daily-bytes":         {"this account may write {n} bytes in a day, and this text would exceed that", "it can write again within 24 hours"},
 }
 
@@ -252,12 +267,21 @@ var fixedLimits = map[[2]string]struct{ text, hint string }{
 	{"E_TOO_MANY_HOOKS", "room-hooks"}:           {"a room may have {n} webhooks", ""},
 	{"E_TOO_MANY_HOOKS", "own-hooks"}:            {"one account may make {n} webhooks", "ask another owner of {room} to make it"},
 
+	{"E_TOO_MANY_SCHEDULED", "scheduled-bytes"}: {"your scheduled texts may have {n} bytes in all", ""},
+	{"E_TOO_LARGE", "reminder"}:                 {"a reminder may have {n} bytes", "shorten it"},
+
 	{"E_TOO_LARGE", "display-name"}: {"a display name may have {n} characters", "shorten it"},
 	{"E_TOO_LARGE", "title"}:        {"a title may have {n} characters", "shorten it"},
 	{"E_TOO_LARGE", "status"}:       {"a status may have {n} characters", "shorten it"},
 	{"E_BAD_TEXT", "display-name"}:  {"that cannot be a display name", lineRule},
 	{"E_BAD_TEXT", "title"}:         {"that cannot be a title", lineRule},
 	{"E_BAD_TEXT", "status"}:        {"that cannot be a status", lineRule},
+
+	{"E_USER_GROUP_FULL", "user-group-members"}:  {"a user group may have {n} members", ""},
+	{"E_USER_GROUP_FULL", "user-group-managers"}: {"a user group may have {n} managers", "name fewer people"},
+	{"E_TOO_MANY_USER_GROUPS", "user-groups"}:    {"the cluster may have {n} user groups", ""},
+	{"E_TOO_LARGE", "description"}:               {"a description may have {n} characters", "shorten it"},
+	{"E_BAD_TEXT", "description"}:                {"that cannot be a description", lineRule},
 }
 
 const lineRule = "it is one line of UTF-8 that begins with a visible character, and has no control characters or marks of direction"
@@ -324,6 +348,9 @@ func Refusal(class session.Class, code string, d Details) *Error {
 		d.Name = cmp.Or(d.Name, d.Room)
 		s.hint = nameRule(d.Name, class == session.Rejected)
 	}
+	if d.UserGroup != "" {
+		s = s.aboutUserGroup(code, d)
+	}
 	if code == "E_IS_REPLY" && d.root != 0 {
 		s.hint = fmt.Sprintf("its thread begins with message %d: give that number", d.root)
 	}
@@ -355,6 +382,9 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	}
 	if code != "E_LOGGED_IN_ELSEWHERE" {
 		s = s.naming(code, d.Label)
+	}
+	if code == "E_BAD_TIME" {
+		s = s.aboutTime(d.Label)
 	}
 	if d.File != "" {
 		s = s.aboutFile(code, d.Label)

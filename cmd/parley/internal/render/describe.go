@@ -50,6 +50,12 @@ func about(cmd chat.Command) (string, problem.Details) {
 			return fmt.Sprintf("send %s --thread %d%s", c.To, c.ReplyTo, word(c.Placement == chat.InBoth, " --also", "")), problem.Details{Name: c.To, Seq: c.ReplyTo}
 		}
 		return "send " + c.To, problem.Details{Name: c.To}
+	case chat.Schedule:
+		return aboutSchedule(c)
+	case chat.ChangeScheduled:
+		return fmt.Sprint("later ", word(c.Parts == chat.ScheduledText, "edit ", "move "), c.ID), problem.Details{}
+	case chat.ManageScheduled:
+		return fmt.Sprintf("later %s %d", cmp.Or(scheduledOps[c.Op], "change"), c.ID), problem.Details{}
 	case chat.Block:
 		return "block " + c.Name, problem.Details{}
 	case chat.Unblock:
@@ -126,6 +132,8 @@ func about(cmd chat.Command) (string, problem.Details) {
 		return "bot " + word(c.Hash == chat.InviteHash{}, "revoke ", "token ") + c.Name, problem.Details{Name: c.Name, Bot: true}
 	case chat.SetBotOption:
 		return "bot set " + c.Name, problem.Details{Name: c.Name, Bot: true}
+	case chat.ChangeUserGroup:
+		return aboutUserGroup(c)
 	case chat.SetChoice:
 		return word(c.Value == "", "remove the choice ", "choose ") + c.Key, problem.Details{}
 	case chat.DropFile:

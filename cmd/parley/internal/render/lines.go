@@ -59,7 +59,7 @@ func (p Painter) body(e *event.Event) string {
 	if e.Unsent() {
 		return "(" + Fate(e.AsQuote()) + ")"
 	}
-	text := p.withFiles(e.Body, e.Files, e.Mention)
+	text := p.withFiles(e.Body, e.Files, e.IsMention())
 	if p.People || e.InRoom() {
 		text = p.InReplyTo(e.ReplyTo, e.Placement, e.Quote) + text
 	}
@@ -218,8 +218,8 @@ func StatusLine(s *client.ServerStatus) string {
 // PendingLine is a line of the outbox.
 func PendingLine(line client.PendingLine) string {
 	text := fmt.Sprintf("%4d  %s", line.DSeq, safe.Text(Describe(line.Command)))
-	if send, ok := line.Command.(chat.Send); ok {
-		text += "  " + safe.Text(send.Body)
+	if body := BodyOf(line.Command); body != "" {
+		text += "  " + safe.Text(body)
 	}
 	if line.Secret {
 		text += "  (waits for its password)"

@@ -8,6 +8,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"parley/cmd/parley/internal/attention"
+	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
@@ -44,10 +45,12 @@ type model struct {
 	outgoing   []*outgoing
 	changes    []*change
 	completion completion
+	userGroups cluster.UserGroups
 	typists    []typist
 	typedAt    time.Time // when the others were last told that this account types
 	marks      readMarks
 	forwards   forwards
+	later      later
 
 	dialogs []*dialog // the last one is shown, and gets the keys
 	output  output
@@ -74,6 +77,7 @@ func newModel(b backend, me, first string, now time.Time) *model {
 	m.active = m.main
 	m.list.stale = stale{all: true, choices: true}
 	m.people.known = map[string]person{}
+	m.later = later{zone: func() (*time.Location, error) { return m.now.Location(), nil }, onFault: map[string]func(){}}
 	m.presence.Sign(now)
 	return m
 }
@@ -154,11 +158,14 @@ func (m *model) fromBackend(msg tea.Msg) {
 		m.printed(msg)
 		m.noteQuoted(msg.Quoted)
 		m.leaveClosed(msg)
+		m.laterEnded(msg)
 	case linemode.State:
 		m.state = msg
 		if m.startsOffline() && m.main.in.Name == "" && m.dialog() == nil {
 			m.openFirst()
 		}
+	case cluster.UserGroups:
+		m.userGroups = msg
 	case linemode.Alert:
 		m.cmds = append(m.cmds, tea.Raw(string(msg)))
 	case linemode.Attached:

@@ -224,7 +224,7 @@ func (m *model) title(p *pane) string {
 
 // belowMessages has the completions, or who types and whether the conversation goes on.
 func (m *model) belowMessages(p *pane) string {
-	if words := m.completion.view(); words != "" && p == m.active && m.dialog() == nil {
+	if words := m.completion.view(m.userGroups); words != "" && p == m.active && m.dialog() == nil {
 		return " " + words
 	}
 	var names []string
@@ -243,7 +243,7 @@ func (m *model) belowMessages(p *pane) string {
 	case p.hasUnreadAbove() && m.dialog() == nil:
 		right = accent("↑ unread") + faint(" "+m.keys.spelled("end")+" skips ")
 	default:
-		right = m.leadBelow(p)
+		right = cmp.Or(m.leadBelow(p), m.scheduledBelow(p))
 	}
 	return m.ruler.spread(" "+m.paint.Typists(names), right, p.width)
 }

@@ -33,13 +33,17 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 		switch {
 		case kind == argHistories:
 			return []string{"jsonl"}, cobra.ShellCompDirectiveFilterFileExt
-		case kind == argConversations:
+		case kind == argConversations, kind == argPeople:
 			return a.people(cmd, list, begun)
 		case len(list) >= len(kinds):
 		case kind == argPerson, kind == argConversation:
 			return a.people(cmd, list, begun)
+		case kind == argUserGroup:
+			return a.userGroups(cmd, begun), cobra.ShellCompDirectiveNoFileComp
 		case kind == argRoom:
 			return a.rooms(cmd, list, begun)
+		case kind == argScheduled:
+			return a.scheduledIDs(cmd)
 		case kind == argNumber:
 			return []string{"last"}, cobra.ShellCompDirectiveNoFileComp
 		case kind == argEmoji, kind == argCustomEmoji:
@@ -115,6 +119,21 @@ func namesOnTab(ctx context.Context, s *cluster.Session, begun string) (names []
 	return names
 }
 
+// userGroups completes the name of a user group, with an @ or without. A shell that can also shows who is in it.
+func (a completer) userGroups(cmd *cobra.Command, begun string) (names []string) {
+	if a.Configure(cmd.Flags()) != nil {
+		return nil
+	}
+	a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
+		list, _ := cluster.LookUpUserGroups(ctx, s.Link)
+		prefix := strings.TrimPrefix(begun, "@")
+		for _, name := range list.Names(prefix) {
+			names = append(names, cobra.CompletionWithDesc(begun+name[min(len(prefix), len(name)):], list.About("@"+name)))
+		}
+	})
+	return names
+}
+
 // rooms completes the name of a room, with a # or without.
 func (a completer) rooms(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 	names, directive := a.people(cmd, nil, format.Room(begun))
@@ -136,7 +155,10 @@ func (a completer) profiles(cmd *cobra.Command, _ []string, _ string) ([]string,
 // choices are what flags that take a word know.
 var choices = map[string][]string{
 	"color": {"auto", "always", "never"}, "notify": {"off", "bell", "desktop"}, "from": {"cursor", "now"}, "wait": {"applied"},
+	"at": timesOnTab, "until": timesOnTab, "message": {"last"},
 }
+
+var timesOnTab = []string{"20m", "1h", "noon", "tomorrow", "monday"}
 
 // completeFlags says what may stand behind the flags of a command and of those below it. Where neither a file nor
 // anything else is known to be meant, nothing is offered.
@@ -148,7 +170,7 @@ func (a completer) completeFlags(cmd *cobra.Command) {
 			complete = a.profiles
 		case f.Name == "room":
 			complete = a.rooms
-		case f.Name == "in":
+		case f.Name == "in", f.Name == "about":
 			complete = a.people
 		case strings.Contains(f.Usage, "`FILE`"), strings.Contains(f.Usage, "`OUT`"):
 			complete = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)
