@@ -45,6 +45,7 @@ type machines struct {
 	plan     plan
 	unit     virtual.Unit
 	net      *virtual.Network
+	watchdog *virtual.Watchdog
 	certFile string // the page's certificate and its key
 	trusted  *x509.CertPool
 	accepted atomic.Int64

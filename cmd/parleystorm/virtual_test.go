@@ -112,6 +112,7 @@ func chosenSeeds(one, span string) (seeds []uint64, err error) {
 type outcome struct {
 	*storm
 	story       strings.Builder
+	watchdog    virtual.Watchdog
 	err         error
 	virtualTime time.Duration
 	realTime    time.Duration
@@ -149,7 +150,7 @@ func runVirtual(t *testing.T, seed uint64, p plan) *outcome {
 	forgetCrashes := noteCrashesIn(dir, seed)
 	o.runBubble(t, dir, seed, cmp.Or(p.begins, firstDate), func() {
 		o.storm = newStorm(context.Background(), options{seed: seed}, dir, io.MultiWriter(log, &o.story))
-		o.err = o.runOn(p, unit)
+		o.err = o.runOn(p, unit, &o.watchdog)
 	}, p.length()+time.Hour)
 	forgetCrashes()
 	if o.err == nil {
@@ -164,8 +165,7 @@ func runVirtual(t *testing.T, seed uint64, p plan) *outcome {
 
 // runBubble abandons the storm if it stops the clock, takes longer than limit, or leaves a goroutine behind.
 func (o *outcome) runBubble(t *testing.T, dir string, seed uint64, begins time.Time, storm func(), limit time.Duration) {
-	var watchdog virtual.Watchdog
-	defer watchClock(&watchdog, dir, seed)()
+	defer watchClock(&o.watchdog, dir, seed)()
 	defer func() {
 		if deadlock := recover(); deadlock != nil {
 			leak := checkError{nothingLeaks, fmt.Errorf("after all servers have ended: %v", deadlock)}
@@ -174,7 +174,7 @@ func (o *outcome) runBubble(t *testing.T, dir string, seed uint64, begins time.T
 	}()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(begins))
-		go watchdog.Tick(t.Context())
+		go o.watchdog.Tick(t.Context())
 		overdue := time.AfterFunc(limit, func() {
 			abandon(fmt.Errorf("the storm itself still waits after %v", limit), virtual.Stacks(), dir, seed)
 		})
@@ -186,7 +186,7 @@ func (o *outcome) runBubble(t *testing.T, dir string, seed uint64, begins time.T
 }
 
 // runOn is the part inside the bubble. Its first failure leaves the stacks of all goroutines.
-func (s *storm) runOn(p plan, unit virtual.Unit) error {
+func (s *storm) runOn(p plan, unit virtual.Unit, watchdog *virtual.Watchdog) error {
 	cancel := s.fail
 	defer cancel(nil)
 	keepStacks := sync.OnceFunc(func() {
@@ -200,6 +200,7 @@ func (s *storm) runOn(p plan, unit virtual.Unit) error {
 	if err != nil {
 		return notRunError{err}
 	}
+	c.watchdog = watchdog
 	run := p.script
 	if run == nil {
 		run = (*machines).run

@@ -11,15 +11,22 @@ import (
 // Watchdog notices, in real time, that the clock of a bubble has stopped. That happens while one goroutine waits for a mutex
 // or a real socket, or never waits at all. The zero value is ready.
 type Watchdog struct {
-	ticks atomic.Int64
+	ticks     atomic.Int64
+	skipUntil atomic.Int64 // Unix milliseconds in the bubble
 }
 
 // Tick shows the bubble's clock to the watchdog until ctx ends. Call it inside the bubble.
 // Its timer keeps synctest from seeing a deadlock, so every wait in the bubble needs a time limit of its own.
 func (w *Watchdog) Tick(ctx context.Context) {
-	for sleep(ctx, time.Second) == nil {
+	for sleep(ctx, max(time.Second, time.Until(time.UnixMilli(w.skipUntil.Load())))) == nil {
 		w.ticks.Add(1)
 	}
+}
+
+// Skip sleeps inside the bubble while nothing else runs. It saves the ticks, of which a week has 600,000.
+func (w *Watchdog) Skip(d time.Duration) {
+	w.skipUntil.Store(time.Now().Add(d).UnixMilli())
+	time.Sleep(d)
 }
 
 // Watch returns the stacks of all goroutines when a second of the bubble has taken longer than patience, or nil when ctx ends.
