@@ -222,7 +222,7 @@ func (c *crowd) fillSchedule(name string) {
 	limit := pick(c, "max-scheduled", "cluster-scheduled")
 	c.cancelItems(name)
 	c.set(limit, pick(c, "1", "2"), "max-body", "5000")
-	for _, length := range []int{4001, 4000, 4000, 100} {
+	for _, length := range []int{0, 4001, 4000, 4000, 100} {
 		c.do(name, chat.Schedule{Kind: chat.Reminder, Due: c.soon(), Body: (c.text() + " " + c.filler(length))[:length]})
 	}
 	c.commit()
