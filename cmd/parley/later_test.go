@@ -14,6 +14,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
 	"parley/internal/tier"
+	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
@@ -67,6 +68,48 @@ func TestSendLater(t *testing.T) {
 	})
 }
 
+// An edit adds and removes files, and keeps what it does not name.
+func TestEditScheduledFiles(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	a := filepath.Join(p.dir, "a.txt")
+	b := filepath.Join(p.dir, "b.txt")
+	ok(t, os.WriteFile(a, []byte("one"), 0o600))
+	ok(t, os.WriteFile(b, []byte("two"), 0o600))
+	id := p.schedules("send bob --at 1h my text", "")
+	reminder := p.schedules("remind 1h tea", "")
+	p.play([]step{
+		{"ada", 0, "later edit " + id + " --file " + a + " --file " + b, `my text\n.*a.txt.*\n.*b.txt`},
+		{"ada", exit.NoSuch, "later edit " + id + " --remove-file c.txt", `no file "c.txt"`},
+		{"ada", exit.Data, "later edit " + reminder + " --file " + a, "only a scheduled message"},
+		{"ada", 0, "later edit " + id + " --remove-file a.txt --file " + a + " new", `: new\n.*b.txt.*\n.*a.txt`},
+	})
+	p.stdin = "\\later edit " + id + " --remove-file b.txt\n\\later edit " + id + " -- --file is text\n"
+	p.play([]step{
+		{"ada", 0, "", "--file is text"},
+		{"ada", 0, "later send " + id, ""},
+		{"bob", 0, "history ada --json", `"body":"--file is text\\n\[file: a.txt\]"`},
+	})
+}
+
+// What people guess from other commands works, and a repeat does not end by a slip.
+func TestGuessesAtLater(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	id := p.schedules("remind tomorrow -- may be late", anyTime+"  reminder: may be late")
+	p.schedules("remind @ada --at tomorrow 3 eggs", anyTime+"  reminder: 3 eggs")
+	daily := p.schedules("remind every day 9:00 pills --zone UTC", "")
+	p.play([]step{
+		{"ada", 0, "later list", "3 eggs"},
+		{"ada", exit.Data, "later move " + daily + " tomorrow 10:00", `"every day at 09:00"`},
+		{"ada", 0, "later move " + daily + " every day 10:00 --zone UTC", "every day at 10:00"},
+		{"ada", 0, "later send " + id, ""},
+		{"ada", exit.NoSuch, "later edit " + id + " new", "has come already"},
+		{"ada", 0, "later snooze last 20m", "scheduled"},
+		{"ada", 0, "later delete " + id, "cancelled"},
+	})
+}
+
 // A wrong time schedules nothing and sends nothing, and says why.
 func TestWrongTimes(t *testing.T) {
 	tier.Slow(t)
@@ -79,7 +122,13 @@ func TestWrongTimes(t *testing.T) {
 		{"ada", exit.Usage, "send bob --zone UTC hello", "goes with --at"},
 		{"ada", exit.Usage, "send bob --at 1h --lines", "schedules one message"},
 		{"ada", exit.NoSuch, "send nobody --at 1h hello", "no such user"},
-		{"ada", exit.Data, "remind tomorrow 3 eggs", "put it in quotes"},
+		{"ada", exit.Data, "remind tomorrow 3 eggs", "put -- behind it"},
+		{"ada", exit.Data, "remind me to make tea in 20 minutes", "the time comes first"},
+		{"ada", exit.Data, "remind in 1h 2 days left", "may belong to the text"},
+		{"ada", exit.Data, "remind tomorrow 9:00 PST call", "is not a time"},
+		{"ada", exit.Usage, "send bob --at tomorrow 14:00 hello", "write --at 'tomorrow 14:00'"},
+		{"ada", exit.Usage, "remind --at in 20 minutes tea", "write --at 'in 20 minutes'"},
+		{"ada", exit.Usage, "later edit 5 --at noon", "parley later move ID TIME"},
 		{"ada", exit.Usage, "remind tomorrow", "needs a time and a text"},
 		{"ada", exit.Usage, "remind --about bob 1h", "go together"},
 		{"ada", exit.Data, "remind --about #ops --message 9 1h", "there is no message 9"},
@@ -201,6 +250,25 @@ func TestTimePassesInTheOutbox(t *testing.T) {
 	late.Due = time.Now().Add(time.Hour).UnixMilli()
 	p.leaveInOutbox("ada", late)
 	p.run("ada outbox retry", 0, "  scheduled  ", "message to ada: my text")
+}
+
+// What was to be scheduled when a session ended is kept, and scheduled once if its writer says so. If its time has passed, it stays.
+func TestResendScheduleOfEndedSession(t *testing.T) {
+	tier.Slow(t)
+	p := startProfiles(t)
+	p.run("ada signup ada", 0)
+	c := chat.Schedule{Kind: chat.ScheduledMessage, Due: time.Now().Add(time.Hour).UnixMilli(), To: "ada", Body: "in time"}
+	p.leaveInOutbox("ada", chat.Schedule{Kind: chat.Reminder, Due: 1, Body: "too late"}, c)
+	_, err := realnet.Operate(t.Context(), p.servers.nodes[0].home, chat.EndDevices{Name: "ada", All: true})
+	ok(t, err)
+	p.run("ada login ada", 0, "unsent: send ada --at", "in time", "too late")
+	for range 2 {
+		p.run("ada outbox resend", exit.Data, "has passed")
+	}
+	p.run("ada outbox", 0, "too late")
+	if list := p.run("ada later", 0, "in time"); strings.Count(list, "\n") != 1 {
+		t.Errorf("the list is\n%s", list)
+	}
 }
 
 // Line mode has verbs for all of it. \send stays as it is, and so does a line that only sounds like a request.

@@ -144,7 +144,7 @@ func (d Dialogue) pathFollows(line string) bool {
 	_, rest := CutWord(line)
 	verb := d.verbBefore(line)
 	behindWord := len(verb.Words) == 0 || strings.HasPrefix(strings.TrimLeft(rest, " "), verb.Words[0]+" ")
-	behindFlag := verb.name() == "schedule" && strings.Contains(rest, " --file ")
+	behindFlag := (verb.name() == "schedule" || verb.name() == "later") && strings.Contains(rest, " --file ")
 	takesPaths := (verb.Paths && behindWord) || behindFlag
 	return takesPaths && !strings.Contains(" "+rest, " -- ")
 }

@@ -89,15 +89,14 @@ func (d *Dialogue) lost(line string) []Action {
 
 // remedy is what helps against a problem. Where line mode has a verb for a command of the shell, it names the verb.
 func (d *Dialogue) remedy(p *problem.Error) []Action {
+	hintedCommand, _ := CutWord(strings.TrimPrefix(p.Hint, "parley "))
 	switch {
 	case d.fullScreen && d.lastCall.Verb == "join" && p.Code == "E_NO_SUCH_ROOM":
 		room := safe.Text(format.Room(strings.TrimSpace(d.lastCall.Rest)))
 		return d.hint(`\create %s makes it, and \rooms lists the others; a private room needs an invitation`, room)
 	case !strings.HasPrefix(p.Hint, "parley "):
 		return d.shellHint(p.Hint)
-	case strings.HasPrefix(p.Hint, "parley room "), strings.HasPrefix(p.Hint, "parley device "), strings.HasPrefix(p.Hint, "parley settings "):
-		return d.hint("%s", safe.Text(d.verbs.shortHint(p.Hint)))
-	case strings.HasPrefix(p.Hint, "parley later "):
+	case slices.Contains([]string{"room", "device", "settings", "later"}, hintedCommand):
 		return d.hint("%s", safe.Text(d.verbs.shortHint(p.Hint)))
 	case p.Code == "E_NO_SUCH_MESSAGE", p.Code == "E_NOT_ALLOWED":
 		return d.hint(`\reply or \edit alone shows the numbers`)

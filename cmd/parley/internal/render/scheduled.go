@@ -26,14 +26,21 @@ type Scheduled struct {
 func ScheduledOf(c chat.Schedule, id chat.ScheduledID, zone *time.Location, files []event.File) Scheduled {
 	item := chat.Scheduled{ID: id, Kind: c.Kind, State: chat.Pending, Due: c.Due, Repeat: c.Repeat, To: c.To, Body: c.Body,
 		ReplyTo: c.ReplyTo, Placement: c.Placement, About: c.About, AboutSeq: c.AboutSeq}
+	s := Scheduled{Scheduled: item, Zone: zone}
+	s.SetFiles(files)
+	return s
+}
+
+// SetFiles replaces its files.
+func (s *Scheduled) SetFiles(files []event.File) {
+	s.Files = nil
 	if len(files) > 0 {
-		item.Files = &chat.Attachments{}
+		s.Files = &chat.Attachments{}
 	}
 	for _, f := range files {
-		item.Files.List = append(item.Files.List, chat.File{ID: f.ID, Name: f.Name, Size: f.Size, Type: f.Type, Sum: f.Key().Sum,
+		s.Files.List = append(s.Files.List, chat.File{ID: f.ID, Name: f.Name, Size: f.Size, Type: f.Type, Sum: f.Key().Sum,
 			Width: f.Width, Height: f.Height})
 	}
-	return Scheduled{Scheduled: item, Zone: zone}
 }
 
 // FileList has its files.
@@ -55,6 +62,9 @@ func (s Scheduled) Repeats() bool { return s.Repeat != chat.Repeat{} }
 
 // IsOwnReminder reports whether it reminds its writer.
 func (s Scheduled) IsOwnReminder() bool { return s.Kind == chat.Reminder && s.To == "" }
+
+// IsOver reports whether it is a reminder that has come, and will not come again unless it is put off.
+func (s Scheduled) IsOver() bool { return s.State == chat.Reminded && s.Due == 0 }
 
 // IsStuck reports whether it was not sent at its time, and waits for its writer.
 func (s Scheduled) IsStuck() bool { return s.State == chat.Failed || s.State == chat.Held }

@@ -53,6 +53,8 @@ func actionTable() []action {
 			when: (*model).hasTyped, do: func(m *model) { m.draft().Insert("\n") }},
 		{name: "send-later", keys: "alt+e", where: inField, help: "send it later, at a time that you type", do: (*model).sendLater,
 			hint: saysIf((*model).hasTyped, "later")},
+		{name: "send-file-later", keys: "alt+e", where: inDialog, help: "send the file later, whose path you have typed",
+			do: (*model).sendFileLater, when: (*model).asksForFile, hint: says("later")},
 		{name: "text-new-line", keys: "ctrl+j alt+enter shift+enter", where: inDialog, help: "begin a new line in a scheduled text",
 			hint: says("new line"), when: (*model).editsLines, do: func(m *model) { m.dialog().insert("\n") }},
 		{name: "text-up", keys: "up", where: inDialog, help: "a line up there", when: (*model).editsLines,

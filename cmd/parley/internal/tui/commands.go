@@ -8,12 +8,12 @@ import (
 	"parley/cmd/parley/internal/linemode"
 )
 
-// command has line mode do a verb in the active place. An upload is the next message, so it takes the draft's quote.
+// command has line mode do a verb in the active place. Files are the next message, so they take the draft's quote.
 func (m *model) command(line string) {
 	m.output = output{}
 	c := linemode.Command{Place: m.active.forShell(), Line: line}
 	word, _ := linemode.CutWord(line[1:])
-	if d := m.draft(); word == "upload" && d.about != nil && !d.editing {
+	if d := m.draft(); (word == "upload" || word == "schedule") && d.about != nil && !d.editing {
 		c.ReplyTo = d.about.Seq
 		d.cancel()
 	}
@@ -63,11 +63,15 @@ func (m *model) typedCommand(d *draft) {
 		m.command(line) // line mode suggests a verb
 		return
 	}
+	if word == "schedule" || word == "remind" { // their times are easily refused
+		m.commandFromDraft(m.active, "/"+line[1:])
+		return
+	}
 	d.remember()
 	d.Clear()
 	m.output = output{}
 	switch name := format.Bare(strings.TrimSpace(rest)); {
-	case word == "later" && strings.TrimSpace(rest) == "":
+	case word == "later" && (name == "" || name == "list"):
 		m.showLater()
 	case word == "query" && name == "":
 		m.askWhereTo()

@@ -106,7 +106,7 @@ func (m *model) askForTime(title string, offers []string, mayRepeat bool, then f
 func (m *model) timeItem(text string, due when.Time, isOffer bool, then func(at string)) item {
 	it := item{left: safe.Text(due.String()), choose: func() { then(text) }}
 	aMinuteAgo, _ := when.Parse(text, m.now.Add(-time.Minute).In(due.At.Location()))
-	if isDelay := due.At.Sub(aMinuteAgo.At) == time.Minute; !isDelay && due.Every == (chat.Repeat{}) {
+	if isDelay := due.At.Sub(aMinuteAgo.At) == time.Minute; !isDelay && !due.Repeats() {
 		it.choose = func() { then(due.At.Format(time.RFC3339)) }
 	}
 	if isOffer {
@@ -123,7 +123,7 @@ func (m *model) readTime(text string, mayRepeat bool) (_ when.Time, refusal stri
 	if e, refused := errors.AsType[*when.Error](err); refused {
 		return due, safe.Text(e.Msg) + "\n" + faint("Try "+e.Example+".")
 	}
-	if due.Every != (chat.Repeat{}) && !mayRepeat {
+	if due.Repeats() && !mayRepeat {
 		return due, "This needs a single time. /remind sets reminders that repeat."
 	}
 	return due, ""
@@ -154,31 +154,62 @@ func (m *model) sendLater() {
 
 // scheduleDraft asks for the time. content is what follows that in the verb's line.
 func (m *model) scheduleDraft(p *pane, content string) {
+	m.confirmPartner(func() {
+		m.askWhenToSend(p, func(at string) { m.commandFromDraft(p, "/schedule "+at+content) })
+	})
+}
+
+func (m *model) askWhenToSend(p *pane, then func(at string)) {
 	title := "Send to " + p.in.label + ": when?"
 	if p.root != 0 {
 		title = "Reply in the thread: when?"
 	}
-	schedule := func(at string) {
-		d := m.draftAt(p.place)
-		c := linemode.Command{Place: p.forShell(), Line: "/schedule " + at + content}
-		if d.about != nil {
-			c.ReplyTo = d.about.Seq
-		}
-		typed := d.Text()
-		files := d.dropped
-		d.remember()
-		*d = draft{entered: d.entered}
-		m.saving.due = true
-		m.commandWithText(c, func() {
-			d := m.draftAt(p.place)
-			d.giveBack(typed)
-			d.dropped = append(d.dropped, files...)
-			if c.ReplyTo != 0 && d.about == nil {
-				m.restoreQuote(p.place, c.ReplyTo)
-			}
-		})
+	m.askForTime(title, timesToSend, false, then)
+}
+
+// asksForFile reports whether the dialog is that of Ctrl+O, with something typed.
+func (m *model) asksForFile() bool {
+	return m.dialog().completesAs == uploadVerb && strings.TrimSpace(m.dialog().field.Text()) != ""
+}
+
+// sendFileLater leaves the dialog for the file open until the time is chosen.
+func (m *model) sendFileLater() {
+	file := m.dialog()
+	m.askWhenToSend(m.active, func(at string) {
+		m.close(file)
+		m.command("/schedule " + at + " --file " + file.field.Text())
+	})
+}
+
+// commandFromDraft does a verb that has the draft's text, and empties the draft. If the verb is refused, the draft comes back.
+func (m *model) commandFromDraft(p *pane, line string) {
+	// The outbox gets a command only after the one before it, and after its uploads. Until then a crash would lose the text.
+	isAway := m.state.Trouble != ""
+	if isAway && (m.state.Busy != "" || strings.Contains(line, " --file ")) {
+		m.print("This has to wait until the servers are back. The draft stays.")
+		return
 	}
-	m.confirmPartner(func() { m.askForTime(title, timesToSend, false, schedule) })
+	d := m.draftAt(p.place)
+	c := linemode.Command{Place: p.forShell(), Line: line}
+	kept := draft{about: d.about}
+	if strings.HasPrefix(line, "/schedule ") && d.about != nil {
+		c.ReplyTo = d.about.Seq
+		kept.about = nil
+	}
+	typed := d.Text()
+	files := d.dropped
+	d.remember()
+	kept.entered = d.entered
+	*d = kept
+	m.saving.due = true
+	m.commandWithText(c, func() {
+		d := m.draftAt(p.place)
+		d.giveBack(typed)
+		d.dropped = append(d.dropped, files...)
+		if c.ReplyTo != 0 && d.about == nil {
+			m.restoreQuote(p.place, c.ReplyTo)
+		}
+	})
 }
 
 // reminderThatMade finds the reminder that has come as a message, if that waits for an answer.
@@ -301,14 +332,18 @@ func (m *model) offerActions(one chat.Scheduled) {
 		}
 	}
 	hasCome := s.State == chat.Reminded
-	isOver := hasCome && s.Due == 0
+	isOver := s.IsOver()
 	offer(s.About.Name != "", faint("…"), func() {
 		m.openMessageAt(event.MessageID{Conversation: s.About.ID, Seq: s.AboutSeq})
 	})
 	offer(hasCome, "put it off", func() { m.askForTime("Again: when?", timesToRemind, false, func(at string) { verb("put-off", at) }) })
 	offer(hasCome, "done", func() { verb("done", "") })
 	offer(!isOver, "change the time", func() {
-		m.askForTime("The new time", timesToSend, s.Kind == chat.Reminder, func(at string) { verb("move", at) })
+		offers := timesToSend
+		if s.Repeats() {
+			offers = []string{when.Every(s.Repeat), "every day 9:00", "every weekday 9:00"}
+		}
+		m.askForTime("The new time", offers, s.Kind == chat.Reminder, func(at string) { verb("move", at) })
 	})
 	offer(!isOver && s.Kind != chat.StatusEnd, "change the text", func() { m.askForText(s.ID, s.Text()) })
 	offer(!hasCome && s.Kind != chat.StatusEnd, "send it now", func() { verb("send", "") })
@@ -342,7 +377,7 @@ func (m *model) askForText(id chat.ScheduledID, text string) {
 	d.field.Set(text)
 	d.entered = func(text string) {
 		m.close(d)
-		c := linemode.Command{Place: m.active.forShell(), Line: fmt.Sprintf("/later edit %d %s", id, cmp.Or(text, "''"))}
+		c := linemode.Command{Place: m.active.forShell(), Line: fmt.Sprintf("/later edit %d -- %s", id, text)}
 		m.commandWithText(c, func() { m.askForText(id, text) })
 	}
 	m.push(d)

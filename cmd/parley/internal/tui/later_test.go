@@ -60,6 +60,34 @@ func TestSendDraftLater(t *testing.T) {
 	w.hasDone("#general 1 /schedule in 1 hour -- reply")
 }
 
+// A file that Ctrl+O asks for can be sent later too.
+func TestSendFileLater(t *testing.T) {
+	w := newTeam(t)
+	w.chatter(general, 1)
+	w.start(100, 24).press("up ^r ^o a.png alt+e esc")
+	w.sees("a.png", 1)
+	w.press("alt+e enter")
+	w.hasDone("quote 1", "#general 0 /schedule in 1 hour --file a.png")
+	w.sees("a.png", 0)
+}
+
+// A typed reminder returns to the field if it is refused. A draft stays there while the outbox cannot take it.
+func TestScheduledTextIsKept(t *testing.T) {
+	w := newTeam(t).start(100, 24)
+	const line = "/remind tomorrow may be late"
+	w.tell(tea.PasteMsg{Content: line})
+	w.press("enter")
+	w.hasDone("#general 0 " + line)
+	w.sees(line, 0)
+	w.tell(linemode.Printed{Ends: &linemode.Command{Line: line}, Failed: true, Lines: []string{"refused"}})
+	w.sees(line, 1)
+
+	w.tell(linemode.State{Trouble: "no majority", Busy: "/schedule 1h -- first"})
+	w.press("^u second alt+e enter")
+	w.hasDone()
+	w.sees("second", 1)
+}
+
 // The conversation and the sidebar say what waits, and the list leads to each action. A new row does not take the choice.
 func TestListOfScheduled(t *testing.T) {
 	w := newTeam(t).start(100, 30)
@@ -73,7 +101,7 @@ func TestListOfScheduled(t *testing.T) {
 	w.hasScheduled(failed, waits)
 	w.sees("1 scheduled, not sent", 1)
 	w.press("enter down enter ^j c up left x enter")
-	const line = "/later edit 7 a\nxb\nc"
+	const line = "/later edit 7 -- a\nxb\nc"
 	w.hasDone("#general 0 " + line)
 	w.tell(linemode.Printed{Ends: &linemode.Command{Line: line}, Failed: true})
 	w.sees("xb", 1)

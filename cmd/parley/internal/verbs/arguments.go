@@ -16,6 +16,9 @@ import (
 // takesText marks the commands whose last arguments are text: anything may stand there. Its value is what comes before.
 const takesText = "text"
 
+// keepsDashes marks those of them that get a "--" behind their first argument as an argument, because it shows where the text begins.
+const keepsDashes = "dashes"
+
 // flagLike is what is meant as a flag, known or not: -5, "->" and what has a space in it are not.
 var flagLike = regexp.MustCompile(`^--?[A-Za-z][A-Za-z0-9-]*(=\S*)?$`)
 
@@ -36,6 +39,9 @@ func separate(root *cobra.Command, args []string, atTerminal bool) []string {
 		known, valueFollows := knownFlag(cmd.Flags(), arg)
 		switch {
 		case arg == "--":
+			if cmd.Annotations[keepsDashes] != "" && len(text) > 1 {
+				text = append(text, arg)
+			}
 			text = append(text, rest...)
 			rest = nil
 		case valueFollows && len(rest) > 0:

@@ -1,6 +1,7 @@
 package verbs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -18,7 +19,7 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
-	"parley/cmd/parley/internal/textinput"
+	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
 )
 
@@ -39,28 +40,29 @@ var laterVerbs = append([]verb{
 		words: []string{"edit", "move", "send", "cancel", "put-off", "done"}, typed: typedLater, multiline: true},
 }, laterRows()...)
 
-// laterAction is a word behind later.
+// laterAction is a word behind later that takes an ID, and at most a time. later_edit.go has edit.
 type laterAction struct {
 	word, takes, short string // takes is what follows the ID
+	aliases            []string
 	do                 laterStep
 }
 
-// laterStep changes item to what it is afterwards, and gives the command and the state to show. rest is what follows the ID.
-type laterStep func(ctx context.Context, s *cluster.Session, item *render.Scheduled, rest typedTime) (c chat.Command, state string, _ error)
+// laterStep changes item to what it is afterwards, and gives the command and the state to show.
+type laterStep func(ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime) (c chat.Command, state string, _ error)
 
 var laterActions = []laterAction{
-	{"edit", " TEXT…", "Change the text; the files stay", editScheduled},
-	{"move", " TIME", "Give it another time; one that has failed or is held is then tried again", moveScheduled},
-	{"send", "", "Send it now", manage(chat.SendScheduledNow, "sent")},
-	{"cancel", "", "Delete it, so that it is never sent", manage(chat.CancelScheduled, "cancelled")},
-	{"put-off", " [TIME]", "Have your reminder come again at TIME, or in an hour (snooze)", putOff},
-	{"done", "", "Mark a reminder as done; a repeating one goes on", manage(chat.ReminderDone, "done")},
+	{"move", " TIME", "Give it another time; one that has failed or is held is then tried again", nil, moveScheduled},
+	{"send", "", "Send it now", nil, sendNow},
+	{"cancel", "", "Delete it, so that it is never sent", []string{"delete", "remove"}, cancelScheduled},
+	{"put-off", " [TIME]", "Have your reminder come again at TIME, or in an hour", []string{"snooze"}, putOff},
+	{"done", "", "Mark a reminder as done; a repeating one goes on", nil, markDone},
 }
 
-func laterRows() (rows []verb) {
+func laterRows() []verb {
+	id := []argument{argScheduled}
+	rows := []verb{{use: "later edit ID [TEXT…]", short: "Change its text or its files", arguments: id, command: laterEditCommand}}
 	for _, action := range laterActions {
-		rows = append(rows, verb{use: "later " + action.word + " ID" + action.takes, short: action.short,
-			arguments: []argument{argScheduled}, command: action.command})
+		rows = append(rows, verb{use: "later " + action.word + " ID" + action.takes, short: action.short, arguments: id, command: action.command})
 	}
 	return rows
 }
@@ -68,7 +70,12 @@ func laterRows() (rows []verb) {
 func laterCommand(a *app.App) *cobra.Command {
 	var at typedTime
 	cmd := &cobra.Command{
-		Args: noArgs,
+		Args: func(cmd *cobra.Command, list []string) error {
+			if slices.Equal(list, []string{"list"}) { // as other commands have it
+				return nil
+			}
+			return noArgs(cmd, list)
+		},
 		Long: `Print what you have scheduled with parley send --at, parley remind and parley me --until. Nobody else sees it.
 Each line begins with an ID and a state:
 
@@ -82,34 +89,36 @@ In place of an ID, last is the reminder that came last.`,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listScheduled(at)) },
 	}
 	at.zoneFlag(cmd)
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if err.Error() == "unknown flag: --at" {
+			return &problem.Error{Exit: exit.Usage, Text: err.Error(), Hint: "parley later move ID TIME gives it another time"}
+		}
+		return badFlag(cmd, err)
+	})
 	return cmd
 }
 
 func (action laterAction) command(a *app.App) *cobra.Command {
-	var rest typedTime
+	var at typedTime
 	cmd := &cobra.Command{
+		Aliases: action.aliases,
 		Args: args(func(_ *cobra.Command, list []string) error {
 			if len(list) == 0 || !action.fits(len(list) > 1) {
 				return fmt.Errorf("%d arguments", len(list))
 			}
 			return nil
 		}),
-		RunE: func(cmd *cobra.Command, list []string) (err error) {
-			if rest.text, err = messageText(a, list[1:]); err != nil {
+		RunE: func(cmd *cobra.Command, list []string) error {
+			if err := noneEmpty(cmd, list); err != nil {
 				return err
 			}
-			if len(list) > 1 && action.word == "put-off" && rest.text == "" {
-				return noneEmpty(cmd, []string{""})
-			}
-			return runSingle(cmd.Context(), a, action.job(list[0], rest))
+			at.text = strings.Join(list[1:], " ")
+			return runSingle(cmd.Context(), a, action.do.job(list[0], at))
 		},
 	}
-	if strings.Contains(action.takes, "TEXT") {
-		cmd.Annotations = map[string]string{takesText: "ID"}
-	}
-	if strings.Contains(action.takes, "TIME") {
+	if action.takes != "" {
 		cmd.Long = action.short + ".\n\n" + timeHelp
-		rest.zoneFlag(cmd)
+		at.zoneFlag(cmd)
 	}
 	return cmd
 }
@@ -122,19 +131,19 @@ func (action laterAction) fits(hasRest bool) bool {
 func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	word, rest := linemode.CutWord(strings.TrimLeft(c.Rest, " "))
 	id, rest := linemode.CutWord(strings.TrimLeft(rest, " "))
-	i := slices.IndexFunc(laterActions, func(action laterAction) bool { return action.word == word })
+	i := slices.IndexFunc(laterActions, func(action laterAction) bool { return action.word == word || slices.Contains(action.aliases, word) })
 	switch {
-	case word == "":
+	case word == "", word == "list" && id == "":
 		return d.Run(listScheduled(typedTime{}))
+	case word == "edit":
+		return typedLaterEdit(d, c, id, rest)
 	case i < 0:
 		return d.Invalid(c.Line, `it is \later alone, or with edit, move, send, cancel, put-off or done, and an ID`)
 	case id == "" || !laterActions[i].fits(strings.TrimSpace(rest) != ""):
 		return d.Invalid(c.Line, `it is \later `+word+" ID"+laterActions[i].takes+"; last is the reminder that came last")
-	case word == "edit" && rest == "''":
-		rest = ""
 	}
 	return d.Run(func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		r, err := laterActions[i].job(id, typedTime{text: rest})(ctx, s)
+		r, err := laterActions[i].do.job(id, typedTime{text: rest})(ctx, s)
 		r.Pos = 0 // so that a message that is sent now is shown when the feed brings it
 		return r, err
 	})
@@ -151,17 +160,17 @@ func listScheduled(at typedTime) cluster.Job {
 			return r, err
 		}
 		items := make([]render.Scheduled, len(list))
-		err = cluster.Together(len(list), func(i int) error {
+		for i := range list {
 			items[i] = render.Scheduled{Scheduled: list[i], Zone: zone}
-			return addQuote(ctx, s, &items[i])
-		})
+		}
+		r.Failed = cluster.Together(len(items), func(i int) error { return addQuote(ctx, s, &items[i]) })
 		for _, item := range items {
 			r.Add(item.Object(item.StateWord()), s.Painter().ScheduledLine(item, item.StateWord()))
 		}
 		if len(list) == 0 {
 			r.Notes = []string{"nothing is scheduled"}
 		}
-		return r, err
+		return r, nil
 	}
 }
 
@@ -178,15 +187,15 @@ func addQuote(ctx context.Context, s *cluster.Session, item *render.Scheduled) e
 }
 
 // job reads the item first, to show it with its text. The cluster still decides whether the command is in time.
-func (action laterAction) job(id string, rest typedTime) cluster.Job {
+func (step laterStep) job(id string, at typedTime) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		var item render.Scheduled
-		item.Zone, _ = rest.location(s) // who reads a time in it says what is wrong
+		item.Zone, _ = at.location(s) // a step that reads a time says what is wrong with the zone
 		sameHistory := s.SameHistory()
 		if item.Scheduled, err = findScheduled(ctx, s, id); err != nil {
 			return r, err
 		}
-		c, state, err := action.do(ctx, s, &item, rest)
+		c, state, err := step(ctx, s, &item, at)
 		if err != nil {
 			return r, err
 		}
@@ -221,61 +230,71 @@ func findScheduled(ctx context.Context, s *cluster.Session, word string) (found 
 	return found, err
 }
 
-func editScheduled(ctx context.Context, s *cluster.Session, item *render.Scheduled, rest typedTime) (chat.Command, string, error) {
-	text := rest.text
-	files := item.FileList()
-	if mayBeEmpty := len(files) > 0 || item.AboutSeq != 0; text != "" || !mayBeEmpty {
-		if err := textinput.CheckBody(text); err != nil {
-			return nil, "", err
-		}
-	}
-	if item.To != "" && s.CanAsk() {
-		var notes []string
-		text, notes = s.WithAccountNames(ctx, item.To, text, item.Body)
-		noteAll(s, notes)
-	}
-	item.Body = event.WithFiles(text, files)
-	return chat.ChangeScheduled{ID: item.ID, Parts: chat.ScheduledText, Body: item.Body, Files: cluster.Attach(chat.Send{}, files).Files},
-		item.StateWord(), nil
+// hasCome refuses what cannot be done to a reminder that is over. The cluster would say that there is no such ID.
+func hasCome(id chat.ScheduledID) error {
+	return &problem.Error{Exit: exit.NoSuch, Code: string(chat.Gone), Text: "that reminder has come already",
+		Hint: fmt.Sprintf("parley later put-off %d TIME has it come again", id)}
 }
 
 func moveScheduled(ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime) (chat.Command, string, error) {
-	at.mayRepeat = item.Kind == chat.Reminder
-	hasCome := item.State == chat.Reminded && item.Due == 0
-	due, err := at.read(ctx, s, time.Now())
-	item.State = chat.Pending
-	item.Cause = ""
-	item.Due = due.At.UnixMilli()
-	item.Repeat = due.Every
-	if hasCome && !item.Repeats() {
-		return chat.ManageScheduled{ID: item.ID, Op: chat.PutOffReminder, Due: item.Due}, item.StateWord(), err
+	if item.IsOver() {
+		return putOff(ctx, s, item, at)
 	}
-	return chat.ChangeScheduled{ID: item.ID, Parts: chat.ScheduledTime, Due: item.Due, Repeat: item.Repeat}, item.StateWord(), err
+	at.mayRepeat = item.Kind == chat.Reminder
+	due, err := at.read(ctx, s, time.Now())
+	if err != nil {
+		return nil, "", err
+	}
+	if item.Repeats() && !due.Repeats() {
+		return nil, "", badTime("this reminder repeats, and a single time would end that",
+			fmt.Sprintf("write a repeat, such as %q", when.Every(item.Repeat)))
+	}
+	setDue(item, due)
+	item.Repeat = due.Every
+	return chat.ChangeScheduled{ID: item.ID, Parts: chat.ScheduledTime, Due: item.Due, Repeat: item.Repeat}, item.StateWord(), nil
 }
 
 func putOff(ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime) (chat.Command, string, error) {
-	if strings.TrimSpace(at.text) == "" {
-		at.text = "in 1 hour"
-	}
+	at.text = cmp.Or(strings.TrimSpace(at.text), "in 1 hour")
+	at.mayRepeat = true // to refuse it in other words
 	due, err := at.read(ctx, s, time.Now())
-	item.State = chat.Pending
-	item.Cause = ""
-	item.Due = due.At.UnixMilli()
-	return chat.ManageScheduled{ID: item.ID, Op: chat.PutOffReminder, Due: item.Due}, item.StateWord(), err
+	if err != nil {
+		return nil, "", err
+	}
+	if due.Repeats() {
+		return nil, "", badTime("a reminder is put off to a single time", "for one that repeats, set a new reminder")
+	}
+	setDue(item, due)
+	return chat.ManageScheduled{ID: item.ID, Op: chat.PutOffReminder, Due: item.Due}, item.StateWord(), nil
 }
 
-// manage makes an action that needs only the ID. A reminder that has come cannot be cancelled any more, so that marks it as done.
-func manage(op chat.ScheduledOp, state string) laterStep {
-	return func(_ context.Context, _ *cluster.Session, item *render.Scheduled, _ typedTime) (chat.Command, string, error) {
-		if op == chat.CancelScheduled && item.State == chat.Reminded && item.Due == 0 {
-			return chat.ManageScheduled{ID: item.ID, Op: chat.ReminderDone}, "done", nil
-		}
-		if op == chat.SendScheduledNow && !item.Repeats() {
-			item.Due = 0
-			item.LastDue = time.Now().UnixMilli()
-		}
-		return chat.ManageScheduled{ID: item.ID, Op: op}, state, nil
+func setDue(item *render.Scheduled, due when.Time) {
+	item.State = chat.Pending
+	item.Cause = ""
+	item.Due = due.DueMs()
+}
+
+func sendNow(_ context.Context, _ *cluster.Session, item *render.Scheduled, _ typedTime) (chat.Command, string, error) {
+	if item.IsOver() {
+		return nil, "", hasCome(item.ID)
 	}
+	if !item.Repeats() {
+		item.Due = 0
+		item.LastDue = time.Now().UnixMilli()
+	}
+	return chat.ManageScheduled{ID: item.ID, Op: chat.SendScheduledNow}, "sent", nil
+}
+
+// cancelScheduled marks a reminder that is over as done, because the cluster cannot cancel it any more.
+func cancelScheduled(ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime) (chat.Command, string, error) {
+	if item.IsOver() {
+		return markDone(ctx, s, item, at)
+	}
+	return chat.ManageScheduled{ID: item.ID, Op: chat.CancelScheduled}, "cancelled", nil
+}
+
+func markDone(_ context.Context, _ *cluster.Session, item *render.Scheduled, _ typedTime) (chat.Command, string, error) {
+	return chat.ManageScheduled{ID: item.ID, Op: chat.ReminderDone}, "done", nil
 }
 
 // scheduledIDs completes an ID, with what it stands for.

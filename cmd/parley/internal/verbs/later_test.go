@@ -38,19 +38,22 @@ func TestZoneOfTypedTimes(t *testing.T) {
 	}
 }
 
-// An argument in quotes is the whole time, or belongs to the text.
+// The time ends at --. Without that, an argument in quotes is the whole time or belongs to the text, unless it is the only one.
 func TestArgumentsOfRemind(t *testing.T) {
 	for line, want := range map[string]string{
 		"in|20|minutes|tea|is|ready": ";in 20 minutes;tea is ready",
 		"me|tomorrow 9:00|3|eggs":    ";tomorrow 9:00;3 eggs",
 		"#ops|every day|may|we":      "#ops;every day;may we",
 		"@bob|tomorrow|9:00|3 eggs":  "bob;tomorrow 9:00;3 eggs",
+		"tomorrow|--|may|be|--|late": ";tomorrow;may be -- late",
+		"#ops|--|noon|lunch":         "#ops;noon;lunch",
+		"me in 20 minutes tea":       ";in 20 minutes;tea",
 		"noon|-":                     ";noon;-",
 		"|tea":                       ";;tea",
 		"me":                         ";;",
 	} {
 		var o scheduling
-		words := o.takeArguments(strings.Split(line, "|"))
+		words := o.takeArguments(strings.Split(line, "|"), false)
 		if got := o.To + ";" + o.at.text + ";" + strings.Join(words, " "); got != want {
 			t.Errorf("%s: got %s, want %s", line, got, want)
 		}

@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
@@ -28,7 +31,29 @@ type typedTime struct {
 	text      string
 	zone      string // --zone
 	mayRepeat bool
-	howToEnd  string // if it was parted from a text by its words alone: how else to show where it ends
+	parting   parting
+}
+
+// parting says how a TIME was told from the text behind it.
+type parting uint8
+
+const (
+	alone parting = iota // it is an argument of its own, or no text follows
+	byWords
+	byDashes
+)
+
+// cutTime parts a line into its TIME and its text.
+func cutTime(line string) (t typedTime, text string) {
+	t.text, text = when.Cut(line)
+	first, _, _ := strings.Cut(line, "\n")
+	switch {
+	case slices.Contains(strings.Split(first, " "), "--"):
+		t.parting = byDashes
+	case text != "":
+		t.parting = byWords
+	}
+	return t, text
 }
 
 func (t *typedTime) zoneFlag(cmd *cobra.Command) {
@@ -40,7 +65,7 @@ func localZone(getenv func(string) string) (*time.Location, error) {
 	tz := getenv("TZ")
 	now := format.Now()
 	zone, known := cluster.LoadZone(machineZone(tz, "/etc"))
-	_, noFile := os.Stat(tz)
+	_, noFile := os.Stat(strings.TrimPrefix(tz, ":"))
 	switch abbreviation, _ := now.Zone(); {
 	case known && (tz != "" || sameOffsets(zone, now)):
 		return zone, nil
@@ -89,11 +114,12 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 	switch _, isNamed := cluster.LoadZone(zone.String()); {
 	case isRefused:
 		return due, t.refused(refusal)
-	case due.Every == chat.Repeat{}:
+	case t.parting == byWords && when.MayHoldText(t.text):
+		return due, badTime(fmt.Sprintf("%q is ambiguous: its last words may belong to the text", t.text), dashesHint)
+	case !due.Repeats():
 		return due, nil
 	case !t.mayRepeat:
-		return due, &problem.Error{Exit: exit.Data, Code: string(chat.BadTime), Text: "only a reminder can repeat, and this needs a single time",
-			Hint: "parley remind --help"}
+		return due, badTime("only a reminder can repeat, and this needs a single time", `write a time such as "tomorrow 9:00"`)
 	case isNamed:
 		return due, nil
 	}
@@ -111,12 +137,45 @@ func needsZone(text string, now time.Time) bool {
 	return err != nil || !here.At.Equal(there.At)
 }
 
+const dashesHint = "the time comes first; to show where it ends, put -- behind it"
+
 func (t typedTime) refused(refusal *when.Error) error {
-	p := &problem.Error{Exit: exit.Data, Code: string(chat.BadTime), Text: refusal.Msg, Hint: "write a time such as " + refusal.Example}
-	if t.howToEnd != "" && refusal.Cause != when.Past {
-		p.Hint += "; to show where the time ends, " + t.howToEnd
+	hint := "write a time such as " + refusal.Example
+	switch {
+	case refusal.Cause == when.Past:
+	case t.parting == byWords:
+		hint += "; " + dashesHint
+	case t.parting == byDashes:
+		hint += "; all before the first -- is the time"
 	}
-	return p
+	return badTime(refusal.Msg, hint)
+}
+
+func badTime(text, hint string) error {
+	return &problem.Error{Exit: exit.Data, Code: string(chat.BadTime), Text: text, Hint: hint}
+}
+
+// checkQuoted refuses the value of --at if the arguments behind it go on with the time. Otherwise --at tomorrow 14:00 hello
+// would send "14:00 hello" at 9:00.
+func (t typedTime) checkQuoted(words []string) error {
+	if t.text == "" || len(words) < 2 {
+		return nil
+	}
+	more := singleWords(words[:len(words)-1])
+	whole, _ := when.Cut(t.text + " " + strings.Join(more, " "))
+	if _, err := when.Parse(whole, format.Now()); err != nil || len(whole) <= len(t.text) {
+		return nil
+	}
+	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--at takes one argument, so it got only %q", t.text),
+		Hint: fmt.Sprintf("write --at %s, or put the text in quotes if it begins behind %q", shell.Text(whole), t.text)}
+}
+
+// singleWords gives the arguments before the first one that must have been typed in quotes.
+func singleWords(list []string) []string {
+	if i := slices.IndexFunc(list, func(word string) bool { return len(strings.Fields(word)) != 1 }); i >= 0 {
+		return list[:i]
+	}
+	return list
 }
 
 // readOnce is read for a command with a key, which may be empty. Each run must give the same command, so "in 20 minutes"

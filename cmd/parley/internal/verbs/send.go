@@ -205,7 +205,7 @@ func (o *sending) check(rest []string) error {
 		return &problem.Error{Exit: exit.Usage, Text: "- is standard input only if it stands alone",
 			Hint: fmt.Sprintf("quote the text if the dash belongs to it: parley send %s %s", shell.Word(o.to), shell.Text(strings.Join(rest, " ")))}
 	}
-	return cluster.CheckRecipient(o.to)
+	return cmp.Or(o.at.checkQuoted(rest), cluster.CheckRecipient(o.to))
 }
 
 // checkTime refuses a wrong time before standard input is read, or a file is uploaded.

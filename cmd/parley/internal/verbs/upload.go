@@ -358,9 +358,7 @@ func sameFile(a, b event.File) bool { return a.Name == b.Name && a.SHA256 == b.S
 // typedUpload is \upload. The message then goes its way like a typed one.
 func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	paths, text, whole := linemode.CutPaths(c.Rest)
-	const flag = "--remove-location"
-	removeLocation := slices.Contains(paths, flag)
-	paths = slices.DeleteFunc(paths, func(word string) bool { return word == flag })
+	paths, removeLocation := cutFlag(paths, "--remove-location")
 	to := d.Conversation()
 	switch {
 	case to == "":
@@ -388,7 +386,7 @@ func uploadTyped(ctx context.Context, s *cluster.Session, verb, to, text string,
 	}
 	err := prepare(ctx, s, to, text, list)
 	if p, ok := err.(*problem.Error); ok && p.Exit == exit.NoInput && p.Hint == "" && len(list) > 1 {
-		p.Hint = `a text goes behind --, as in \upload a.png -- look at this`
+		p.Hint = "a text goes behind --, as in " + verb + " a.png -- look at this"
 	}
 	if err != nil {
 		return nil, err

@@ -86,10 +86,16 @@ func ordinal(day int) string {
 	return fmt.Sprint(day, "th")
 }
 
+// DueMs is the date for the cluster. It is rounded up, so that nothing is sent before its time.
+func (t Time) DueMs() int64 { return t.At.Add(time.Millisecond - 1).UnixMilli() }
+
+// Repeats reports whether it is more than a single time.
+func (t Time) Repeats() bool { return t.Every != chat.Repeat{} }
+
 // String says what was understood.
 func (t Time) String() string {
 	switch zone := t.Every.Zone; {
-	case t.Every == chat.Repeat{}:
+	case !t.Repeats():
 		return Instant(t.At)
 	case zone != t.At.Location().String():
 		return fmt.Sprintf("%s (%s), next on %s", Every(t.Every), zone, Instant(t.At))

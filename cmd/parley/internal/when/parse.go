@@ -321,7 +321,7 @@ func number(digits string) int {
 }
 
 const (
-	examples       = `"in 20 minutes", "14:30", "tomorrow 9:00", "mon 2pm" or "1 March 9:00"`
+	examples       = `"in 20 minutes", "14:30", "tomorrow 9:00", "mon 2pm", "1 March 9:00" or "2027-03-01T09:00:00Z"`
 	repeatExamples = `"every day 9:00", "every weekday 9:00", "every mon and thu 10:00" or "every month on the 31st 17:00"`
 )
 

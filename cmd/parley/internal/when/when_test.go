@@ -93,12 +93,44 @@ func TestCut(t *testing.T) {
 		"in tomorow hello":                 "in tomorow|hello",
 		"every mon,thu 10:00, hi":          "every mon,thu 10:00|hi",
 		"tomorrow evening call":            "tomorrow evening|call",
+		"in an hour and a half tea":        "in an hour and a half|tea",
+		"tomorrow 9:00 p.m. call":          "tomorrow 9:00 p.m.|call",
+		"tomorrow 9:00 PST call":           "tomorrow 9:00 PST|call",
+		"noon Asia/Tokyo call":             "noon Asia/Tokyo|call",
+		"noon +01:00 call":                 "noon +01:00|call",
+		"noon +1 from me":                  "noon|+1 from me",
+		"noon tomorrow: call":              "noon tomorrow:|call",
+		"noon this friday call":            "noon this friday|call",
+		"noon this is it":                  "noon|this is it",
+		"noon on mondays call":             "noon on mondays|call",
+		"tomorrow around 3pm call":         "tomorrow around 3pm|call",
 		"noon":                             "noon|",
 		"-- hello":                         "|hello",
 		"":                                 "|",
 	} {
 		if at, text := Cut(line); at+"|"+text != want {
 			t.Errorf("%q: got %q and %q, want %q", line, at, text, want)
+		}
+	}
+}
+
+// A delay whose last part is out of order may have taken words from the text.
+func TestDelayMayHoldText(t *testing.T) {
+	for delay, want := range map[string]bool{
+		"in 1h 2 days": true, "in 20 minutes a second": true, "in 5m 5 minutes": true,
+		"in 1h30m": false, "in an hour and 5 mins": false, "in 1 month 2 weeks at 9am": false, "1 March 2pm": false,
+	} {
+		if got := MayHoldText(delay); got != want {
+			t.Errorf("%s: got %v", delay, got)
+		}
+	}
+}
+
+// A fraction of a millisecond makes a message later, and never earlier.
+func TestDueIsRoundedUp(t *testing.T) {
+	for ns, want := range map[int64]int64{0: 1000, 1: 1001, 1_000_000: 1001} {
+		if got := (Time{At: time.Unix(1, ns)}).DueMs(); got != want {
+			t.Errorf("%d ns: got %d", ns, got)
 		}
 	}
 }

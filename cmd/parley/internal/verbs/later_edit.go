@@ -1,0 +1,196 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/textinput"
+	"parley/core/chat"
+)
+
+// scheduledEdit is a change to the text or the files of a scheduled message or a reminder.
+type scheduledEdit struct {
+	id      string
+	text    string
+	hasText bool     // otherwise the text stays
+	remove  []string // names of its files
+
+	paths          []string // of files to add
+	removeLocation bool
+	added          []event.File // once they are uploaded
+}
+
+// uploader checks and uploads the files for a message.
+type uploader func(ctx context.Context, s *cluster.Session, to string, list []outgoing) ([]event.File, error)
+
+func laterEditCommand(a *app.App) *cobra.Command {
+	var e scheduledEdit
+	cmd := &cobra.Command{
+		Args: args(func(cmd *cobra.Command, list []string) error {
+			if len(e.paths)+len(e.remove) > 0 {
+				return cobra.MinimumNArgs(1)(cmd, list)
+			}
+			return cobra.MinimumNArgs(2)(cmd, list)
+		}),
+		Long: `Change the text of a scheduled message or a reminder, or add and remove a message's files. What you do not name stays.
+A TEXT of - is standard input.`,
+		Example:     "  parley later edit 57 see you at ten\n  parley later edit 57 --remove-file plan.pdf --file plan.pdf",
+		Annotations: map[string]string{takesText: "ID"},
+		RunE: func(cmd *cobra.Command, list []string) (err error) {
+			e.id = list[0]
+			e.hasText = len(list) > 1
+			if e.text, err = messageText(a, list[1:]); err != nil {
+				return err
+			}
+			if len(e.paths) > 0 {
+				cmd.SetContext(withProgress(cmd.Context(), a))
+			}
+			return runSingle(cmd.Context(), a, func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+				if r, err := e.upload(uploadArguments)(ctx, s); err != nil {
+					return r, err
+				}
+				return e.job(ctx, s)
+			})
+		},
+	}
+	cmd.Flags().StringArrayVar(&e.paths, "file", nil, "add a `FILE`; may be repeated")
+	cmd.Flags().StringArrayVar(&e.remove, "remove-file", nil, "remove the file of this `NAME`; may be repeated")
+	cmd.Flags().BoolVar(&e.removeLocation, "remove-location", false, "add photos and videos without where they were taken")
+	return cmd
+}
+
+func uploadArguments(ctx context.Context, s *cluster.Session, to string, list []outgoing) ([]event.File, error) {
+	defer closeFiles(list)
+	if err := prepare(ctx, s, to, "", list); err != nil {
+		return nil, err
+	}
+	return uploadFiles(ctx, s, list, nil)
+}
+
+// typedLaterEdit is \later edit ID [--remove-file NAME…] [--file FILE…] [--] [TEXT]. rest is what follows the ID.
+func typedLaterEdit(d *linemode.Dialogue, c linemode.Call, id, rest string) []linemode.Action {
+	e := &scheduledEdit{id: id}
+	if ok := e.takeLine(rest); !ok {
+		return d.Invalid(c.Line, `it is \later edit ID TEXT, or \later edit ID --remove-file NAME… --file FILE… -- TEXT with any of these parts`)
+	}
+	if len(e.paths) == 0 {
+		return d.Run(e.job)
+	}
+	return d.TransferAndRun(e.upload(func(ctx context.Context, s *cluster.Session, to string, list []outgoing) ([]event.File, error) {
+		return uploadTyped(ctx, s, `\later edit ID --file`, to, "", list)
+	}), e.job)
+}
+
+// takeLine reads what follows the ID, and reports whether that is a change. A -- alone is the empty text.
+func (e *scheduledEdit) takeLine(rest string) (ok bool) {
+	if first, _ := linemode.CutWord(rest); !slices.Contains([]string{"--", "--file", "--remove-file", "--remove-location"}, first) {
+		e.text = rest
+		e.hasText = true
+		return strings.TrimSpace(rest) != ""
+	}
+	words, text, whole := linemode.CutPaths(rest)
+	e.text = text
+	e.hasText = text != "" || len(words) == 0
+	words, e.removeLocation = cutFlag(words, "--remove-location")
+	list := &e.paths
+	for _, word := range words {
+		switch word {
+		case "--file":
+			list = &e.paths
+		case "--remove-file":
+			list = &e.remove
+		default:
+			*list = append(*list, word)
+		}
+	}
+	return whole && (e.hasText || len(e.paths)+len(e.remove) > 0)
+}
+
+// upload is the job that comes first. It reads the item, so that nothing is uploaded for a change that cannot be.
+func (e *scheduledEdit) upload(store uploader) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		if len(e.paths) == 0 {
+			return r, nil
+		}
+		if slices.Contains(e.paths, "-") {
+			return r, problem.Usage("--file needs a path here, and cannot read standard input")
+		}
+		item, err := findScheduled(ctx, s, e.id)
+		if err != nil {
+			return r, err
+		}
+		kept, err := e.keptFiles(render.Scheduled{Scheduled: item})
+		switch n := len(kept) + len(e.paths); {
+		case err != nil:
+			return r, err
+		case item.Kind != chat.ScheduledMessage:
+			return r, &problem.Error{Exit: exit.Data, Code: string(chat.BadSchedule), Text: "only a scheduled message can have files"}
+		case n > chat.MaxFiles:
+			return r, problem.Usage("a message has at most %d files, and these would be %d", chat.MaxFiles, n)
+		}
+		list, err := outgoingFiles(e.paths, "", e.removeLocation)
+		if err == nil {
+			e.added, err = store(ctx, s, item.To, list)
+		}
+		return r, err
+	}
+}
+
+// keptFiles gives the item's files without those that are to be removed.
+func (e *scheduledEdit) keptFiles(item render.Scheduled) ([]event.File, error) {
+	files := item.FileList()
+	for _, name := range e.remove {
+		i := slices.IndexFunc(files, func(f event.File) bool { return f.Name == name })
+		if i < 0 {
+			return nil, &problem.Error{Exit: exit.NoSuch, Text: fmt.Sprintf("it has no file %.100q", name), Hint: "parley later shows its files"}
+		}
+		files = slices.Delete(files, i, i+1)
+	}
+	return files, nil
+}
+
+func (e *scheduledEdit) job(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+	r, err := laterStep(e.change).job(e.id, typedTime{})(ctx, s)
+	s.DropFiles(ctx, e.added, err)
+	return r, err
+}
+
+func (e *scheduledEdit) change(ctx context.Context, s *cluster.Session, item *render.Scheduled, _ typedTime) (chat.Command, string, error) {
+	if item.IsOver() {
+		return nil, "", hasCome(item.ID)
+	}
+	files, err := e.keptFiles(*item)
+	if err != nil {
+		return nil, "", err
+	}
+	files = append(files, e.added...)
+	text := item.Text()
+	if e.hasText {
+		text = e.text
+	}
+	if mayBeEmpty := len(files) > 0 || item.AboutSeq != 0; text != "" || !mayBeEmpty {
+		if err := textinput.CheckBody(text); err != nil {
+			return nil, "", err
+		}
+	}
+	if e.hasText && item.To != "" && s.CanAsk() {
+		var notes []string
+		text, notes = s.WithAccountNames(ctx, item.To, text, item.Body)
+		noteAll(s, notes)
+	}
+	item.Body = event.WithFiles(text, files)
+	item.SetFiles(files)
+	ids := cluster.Attach(chat.Send{}, files).Files
+	return chat.ChangeScheduled{ID: item.ID, Parts: chat.ScheduledText, Body: item.Body, Files: ids}, item.StateWord(), nil
+}

@@ -1,0 +1,185 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/when"
+	"parley/core/chat"
+)
+
+// parley remind, and its verbs in line mode.
+
+const remindHelp = `Remind yourself at a TIME: the text comes as a message from parley, and notifies as a direct message does.
+With '#ROOM' or @NAME first, it is sent there in your name. parley later shows your reminders, and changes them.
+
+` + timeHelp + `
+A reminder can repeat: "every day 9:00", "every weekday 9:00", "every mon and thu 10:00" or
+"every month on the 31st 17:00". A repeat follows the summer time of its zone.
+
+The text begins where the words of a time end. If it begins with a number, a day or a month, put -- before it.`
+
+func remindCommand(a *app.App) *cobra.Command {
+	o := &scheduling{Schedule: chat.Schedule{Kind: chat.Reminder}}
+	var about, number string
+	cmd := &cobra.Command{
+		Args: args(func(cmd *cobra.Command, list []string) error {
+			if cmd.Flags().Changed("at") { // one about a message needs no more
+				return nil
+			}
+			return cobra.MinimumNArgs(1)(cmd, list)
+		}),
+		Long: remindHelp,
+		Example: `  parley remind in 20 minutes tea is ready
+  parley remind '#ops' 'every weekday 9:45' stand-up
+  parley remind --about '#ops' --message 12 tomorrow`,
+		Annotations: map[string]string{takesText: "TIME", keepsDashes: "yes"},
+		RunE: func(cmd *cobra.Command, list []string) (err error) {
+			words := o.takeArguments(list, cmd.Flags().Changed("at"))
+			if o.Body, err = messageText(a, words); err != nil {
+				return err
+			}
+			var m messageRef
+			switch isAbout := cmd.Flags().Changed("about"); {
+			case isAbout != cmd.Flags().Changed("message"):
+				return problem.Usage("--about CONV and --message NUMBER go together")
+			case isAbout && o.To != "":
+				return problem.Usage("a reminder about a message is only for yourself")
+			case len(o.key) > 200:
+				return problem.Usage("--id: a key has at most 200 bytes")
+			case o.at.text == "", !isAbout && len(words) == 0:
+				return wrongArguments(cmd, "a reminder needs a time and a text")
+			case isAbout:
+				m, err = parseMessage([]string{about, number})
+			}
+			if err == nil && cmd.Flags().Changed("at") {
+				err = o.at.checkQuoted(words)
+			}
+			if err = cmp.Or(err, o.check(m.name == "")); err != nil {
+				return err
+			}
+			return runSingle(cmd.Context(), a, o.remind(m, !isStdin(words)))
+		},
+	}
+	cmd.Flags().StringVar(&o.at.text, "at", "", "the `TIME`, in place of the argument")
+	cmd.Flags().StringVar(&about, "about", "", "remind of a message in `CONV`; the text may then be left out")
+	cmd.Flags().StringVar(&number, "message", "", "with --about: the `NUMBER` of that message, or last")
+	cmd.Flags().StringVar(&o.key, "id", "", "set it once, however often this is run with the same `KEY`")
+	o.at.zoneFlag(cmd)
+	return cmd
+}
+
+// takeArguments reads [me|#ROOM|@NAME] TIME [--], and gives the words of the text. With hasTime, --at has given the time.
+func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string) {
+	o.at.mayRepeat = true
+	o.To, list = cutConversation(list)
+	if len(list) > 0 && list[0] == "me" && o.To == "" {
+		list = list[1:]
+	}
+	dashes := slices.Index(list, "--")
+	switch {
+	case dashes > 0 && !hasTime:
+		o.at.text = strings.Join(list[:dashes], " ")
+		o.at.parting = byDashes
+		return list[dashes+1:]
+	case dashes >= 0:
+		list = slices.Concat(list[:dashes], list[dashes+1:])
+	}
+	if hasTime || len(list) == 0 {
+		return list
+	}
+	if len(list) == 1 { // all stands in one pair of quotes
+		at, text := cutTime(strings.TrimPrefix(list[0], "me "))
+		o.at.text = at.text
+		o.at.parting = at.parting
+		if text == "" {
+			return nil
+		}
+		return []string{text}
+	}
+	unquoted := singleWords(list)
+	at, _ := when.Cut(strings.Join(unquoted, " "))
+	n := max(1, len(strings.Fields(at)))
+	o.at.text = strings.Join(list[:n], " ")
+	if len(unquoted) > 0 && n < len(list) {
+		o.at.parting = byWords
+	}
+	return list[n:]
+}
+
+// remind is the job of a reminder, which may be about a message. With mayAsk it puts a terminal's questions itself.
+func (o *scheduling) remind(about messageRef, mayAsk bool) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
+		if o.To != "" {
+			o.To = s.WholeName(o.To)
+		}
+		if about.name != "" {
+			if o.About, o.AboutSeq, err = about.find(ctx, s); err != nil {
+				return r, err
+			}
+		}
+		if mayAsk && s.CanAsk() && o.key == "" { // each run with a key must give the same command
+			p, err := o.lookUp(ctx, s)
+			if err == nil && p.Question != "" {
+				err = s.Confirm(ctx, p.Question)
+			}
+			if err != nil {
+				return r, err
+			}
+		}
+		return o.job(ctx, s)
+	}
+}
+
+// typedRemind is \remind [me|#ROOM|@NAME] TIME TEXT. Without a name it is for oneself, wherever the prompt stands.
+func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	o := &scheduling{Schedule: chat.Schedule{Kind: chat.Reminder}}
+	to, rest := cutRecipient(c.Rest)
+	if to != "" {
+		o.To = d.Whole(to)
+	} else {
+		rest = strings.TrimPrefix(strings.TrimLeft(rest, " "), "me ")
+	}
+	o.at, o.Body = cutTime(rest)
+	o.at.mayRepeat = true
+	if o.at.text == "" || o.Body == "" {
+		return d.Invalid(c.Line, `it is \remind TIME TEXT, as in \remind in 20 minutes tea; \remind #ROOM TIME TEXT reminds a room`)
+	}
+	if err := o.check(true); err != nil {
+		return d.Refuse(err)
+	}
+	return d.Warn(o.lookUp, func(d *linemode.Dialogue) []linemode.Action { return d.Run(o.job) })
+}
+
+// typedRemindAbout is \remind-about [#ROOM|@NAME] N TIME [TEXT].
+func typedRemindAbout(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	const how = `\remind-about N TIME [TEXT] reminds you of message N; . is the last one`
+	name, rest := cutRecipient(c.Rest)
+	number, rest := linemode.CutWord(strings.TrimLeft(rest, " "))
+	m, _, isNumber := typedMessage(d, []string{number}, 0)
+	if name != "" {
+		m = messageRef{name: name, seq: m.seq}
+	}
+	o := &scheduling{Schedule: chat.Schedule{Kind: chat.Reminder}}
+	o.at, o.Body = cutTime(rest)
+	o.at.mayRepeat = true
+	switch err := o.check(false); {
+	case m.name == "":
+		return d.Invalid(c.Line, whichConversation)
+	case strings.TrimSpace(c.Rest) == "":
+		return d.Run(showNumbers(d, how))
+	case !isNumber || o.at.text == "":
+		return d.Invalid(c.Line, how)
+	case err != nil:
+		return d.Refuse(err)
+	}
+	return d.Run(o.remind(m, false))
+}

@@ -1,0 +1,82 @@
+package verbs
+
+import (
+	"context"
+	"strings"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// A status that ends by itself.
+
+// statusUntil sets a status that ends by itself. Without a text, the present status is meant.
+func statusUntil(at typedTime, text string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		o := &scheduling{Schedule: chat.Schedule{Kind: chat.StatusEnd, Body: strings.TrimSpace(text)}, at: at}
+		if o.Body == "" {
+			page, err := directoryPage(ctx, s, replica.ListPeople{Only: s.Profile.Device.Account})
+			if err != nil {
+				return r, err
+			}
+			if len(page.List) == 0 || page.List[0].Status == "" {
+				return r, &problem.Error{Exit: exit.Usage, Text: "you have no status that could end", Hint: "give its text too"}
+			}
+			o.Body = page.List[0].Status
+		}
+		if err := statusPart.check(o.Body); err != nil {
+			return r, err
+		}
+		return o.job(ctx, s)
+	}
+}
+
+// typedStatusUntil is \status-until TIME [TEXT].
+func typedStatusUntil(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	at, text := cutTime(c.Rest)
+	if at.text == "" {
+		return d.Invalid(c.Line, `it is \status-until TIME [TEXT], as in \status-until 14:00 at lunch`)
+	}
+	return d.Run(statusUntil(at, text))
+}
+
+// profileUntil is parley me with --until. The status comes first, so that a wrong time changes nothing.
+func profileUntil(at typedTime, texts map[string]string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		status, given := texts[statusPart.word]
+		if given && strings.TrimSpace(status) == "" {
+			return cluster.JobResult{}, problem.Usage("--until needs a status that is not empty")
+		}
+		ends, err := statusUntil(at, status)(ctx, s)
+		delete(texts, statusPart.word)
+		if err != nil || len(texts) == 0 {
+			return ends, err
+		}
+		rest, err := ownProfile(texts)(ctx, s)
+		ends.Failed = err
+		ends.Lines = append(ends.Lines, rest.Lines...)
+		return ends, nil
+	}
+}
+
+// statusEnd says at a terminal when the status ends, if it does and a server tells soon.
+func statusEnd(ctx context.Context, s *cluster.Session, status string) (notes []string) {
+	if status == "" || !s.Painter().People {
+		return nil
+	}
+	ctx, cancel := s.Briefly(ctx)
+	defer cancel()
+	list, _ := s.Scheduled(ctx)
+	zone, _ := localZone(s.Getenv)
+	for _, item := range list {
+		if item.Kind == chat.StatusEnd {
+			notes = append(notes, "the status ends on "+render.Scheduled{Scheduled: item, Zone: zone}.When())
+		}
+	}
+	return notes
+}
