@@ -74,6 +74,9 @@ const (
 	reductionBudget       = 500_000
 )
 
+// mostReduced is how many unseen deliveries a reduction can follow. It keeps a configuration for each set of them.
+const mostReduced = 32
+
 // few is how many definite operations a core should have at most.
 const few = 3
 
@@ -96,6 +99,9 @@ func (ev *evidence) convict(h *History, most int, o Options, r *Report) bool {
 // specification.
 func (ev *evidence) reduce(h *History, r *Report, budget int) *Core {
 	known, loose := ev.resolve()
+	if unseen := slices.DeleteFunc(slices.Clone(loose), func(o *operation) bool { return o.source == nil }); len(unseen) > mostReduced {
+		return nil
+	}
 	var compiler compiler // what it made of one part is let go before the next
 	for _, part := range ev.suspects(slices.Concat(known, ev.relevant(loose), ev.raises()), r) {
 		c := &reduction{evidence: ev}
@@ -303,13 +309,13 @@ func compact(steps []*step) []*step {
 func (c *reduction) perTrial() int { return min(c.left/4, 64*len(c.rest)+reductionBudget/16) }
 
 // forgotten is the step without its answer: it may happen at any time after its call, or never.
-// A step that changes nothing is none at all, then. Whose a uid is stands in the answer to a signup,
+// A step that changes nothing is none at all, then. Whose a uid or an id is stands in the answer that gave it,
 // so that is kept.
 func (c *reduction) forgotten(st *step) *step {
 	switch {
 	case st.isRead() || c.sp.pure(st):
 		return nil
-	case st.asksForAccount() || st.beginsImport() || st.optional && st.ret == forever:
+	case st.asksForAccount(), st.beginsImport(), st.makesItem(), st.namesUserGroup(), st.optional && st.ret == forever:
 		return st
 	}
 	o := *st.operation

@@ -7,24 +7,26 @@ type field[T any] struct {
 	name     string
 	key      literal // as it stands in a line, behind another field
 	code     code    // of events only
-	optional bool    // left out when zero
+	optional bool    // left out when zero, unless it is:
+	written  bool
 	at       func(*T) any
 }
 
 // A shape is the fields of one kind of object, in the order in which they are written.
 type shape[T any] []field[T]
 
-// shapeOf reads a list of names; a question mark makes one optional.
+// shapeOf reads a list of names; a question mark makes one optional. With an exclamation mark before that, it is always written.
 func shapeOf(names string) shape[Event] {
 	var s shape[Event]
 	for name := range strings.FieldsSeq(names) {
 		name, optional := strings.CutSuffix(name, "?")
+		name, written := strings.CutSuffix(name, "!")
 		c, known := codeOf[name]
 		if !known {
 			panic("linearizability: no field " + name)
 		}
 		json, _, _ := strings.Cut(name, ":")
-		s = append(s, field[Event]{json, newLiteral(`,"` + json + `":`), c, optional, c.in})
+		s = append(s, field[Event]{json, newLiteral(`,"` + json + `":`), c, optional, written, c.in})
 	}
 	return s
 }
@@ -38,11 +40,11 @@ var arguments = map[Op]shape[Event]{
 	OpVoid:    shapeOf("e id p t op dev dseq"),
 	OpBlock:   shapeOf("e id p t op dev dseq name"),
 	OpUnblock: shapeOf("e id p t op dev dseq name"),
-	OpAdmin:   shapeOf("e id p t op dev dseq kind name to? room? uid? seconds? conv? seq? body? root? both? edited? names?"),
+	OpAdmin:   shapeOf("e id p t op dev dseq kind name to? room? uid? seconds? conv!? seq? body? root? both? edited? names?"),
 	OpSend:    shapeOf("e id p t op dev dseq to body root? both?"),
 	OpHistory: shapeOf("e id p t op dev conv after limit"),
 	OpList:    shapeOf("e id p t op dev prefix after:key limit"),
-	OpRoom:    shapeOf("e id p t op dev dseq? kind to? room? name? seq? body? root? both? after? before? limit?"),
+	OpRoom:    shapeOf("e id p t op dev dseq? kind to? room? name? seq? body? root? both? after? before? limit? conv? repeats?"),
 }
 
 var results = map[Op]shape[Event]{
@@ -210,6 +212,7 @@ const (
 	cEdited
 	cBoth
 	cErase
+	cRepeats
 	cNever
 
 	cConv
@@ -228,7 +231,7 @@ var codeOf = map[string]code{
 	"prefix": cPrefix, "code": cCode, "why": cWhy, "kind": cKind, "on": cOn,
 	"takeover": cTakeover, "more": cMore, "close_others": cCloseOthers, "edited": cEdited, "never": cNever,
 	"conv": cConv, "rows": cRows, "names": cNames, "root": cRoot, "before": cBefore, "both": cBoth,
-	"first": cFirst, "seconds": cSeconds, "erase": cErase,
+	"first": cFirst, "seconds": cSeconds, "erase": cErase, "repeats": cRepeats,
 }
 
 func (c code) isNumber() bool { return c <= cLines }
@@ -345,6 +348,8 @@ func (e *Event) flag(c code) *bool {
 		return &e.Both
 	case cErase:
 		return &e.Erase
+	case cRepeats:
+		return &e.Repeats
 	case cMore:
 		return &e.More
 	}

@@ -179,7 +179,7 @@ var rooms = []room{
 		"internal/onetime internal/openid realnet realnet/emoji realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
-		tests:   "core/raft internal/attentiontest internal/passkeytest realnet/realnettest realnet/trust " + goja},
+		tests:   "core/raft internal/attentiontest internal/passkeytest internal/whentest realnet/realnettest realnet/trust " + goja},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet/trust realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},
@@ -225,7 +225,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "cmd/internal/shell core/replica core/chat core/session realnet/client realnet/trust",
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
 	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
-	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
+	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica", tests: "internal/mentiontest"},
 	{name: "cmd/parley/internal/attention", ours: inParley("event") + "core/chat"},
 	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe when") +
 		"internal/markup cmd/internal/overview core/chat core/replica realnet/emoji linearizability/crosscheck " +

@@ -2,7 +2,6 @@ package chatmodel
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,8 +16,10 @@ import (
 // ForEmoji ends the type of an upload that a server has checked as an emoji.
 const ForEmoji = ";use=emoji"
 
-// emojiName has all that workloads draw beyond ASCII.
-var emojiName = regexp.MustCompile(`^[a-z0-9_+'é-]{1,100}$`)
+// isEmojiName knows the one letter beyond ASCII that workloads draw.
+func isEmojiName(name string) bool {
+	return name != "" && len(name) <= 100 && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789_+'-é") == ""
+}
 
 // IsEmoji says that the file is a custom emoji at a position.
 func (f *File) IsEmoji(pos uint64) bool { return f.emoji && f.has(pos) && !f.Waits(pos) }
@@ -47,7 +48,13 @@ func (m *Model) whyNoAdder(a *Account, pos uint64) string {
 	return cmp.Or(when(a.guest.at(pos), "guest"), when(m.settings.texts["add-emoji"].at(pos) == "admins", "add-emoji=admins"))
 }
 
-func (f *File) mayBeRemovedBy(a *Account, pos uint64) bool {
+// MayAddEmoji says that an account has the right, and that the team has room for one more.
+func (m *Model) MayAddEmoji(a *Account) bool {
+	return m.whyNoAdder(a, Now) == "" && len(m.CustomEmoji(Now)) < m.sizes.CustomEmoji
+}
+
+// MayBeRemovedBy says that an account may remove the emoji f. nil is an operator.
+func (f *File) MayBeRemovedBy(a *Account, pos uint64) bool {
 	return a == nil || a.admin.at(pos) || (f.Owner == a && !a.guest.at(pos))
 }
 
@@ -57,7 +64,7 @@ func (m *Model) addEmoji(by *Account, c chat.AddEmoji) chat.Result {
 	case why != "":
 		m.observer.Met(coverage.EmojiForbidden)
 		return chat.Result{Code: chat.NotAllowed, Label: why}
-	case !emojiName.MatchString(c.Name):
+	case !isEmojiName(c.Name):
 		return refusal(chat.BadEmojiName)
 	case m.emojiNamed(c.Name, Now) != nil:
 		m.observer.Met(coverage.EmojiNameTaken)
@@ -82,7 +89,7 @@ func (m *Model) removeEmoji(by *Account, c chat.RemoveEmoji) chat.Result {
 	switch {
 	case f == nil:
 		return refusal(chat.NoSuchEmoji)
-	case !f.mayBeRemovedBy(by, Now):
+	case !f.MayBeRemovedBy(by, Now):
 		m.observer.Met(coverage.EmojiKept)
 		return refusal(chat.NotAllowed)
 	}
@@ -102,7 +109,7 @@ func (m *Model) listEmoji(a *Account, q replica.ListEmoji, pos uint64) *replica.
 	files, more := pageOf(files, q.Limit, 500, 500)
 	want := &replica.EmojiList{More: more && q.Only == "", MayAdd: m.whyNoAdder(a, pos) == ""}
 	for _, f := range files {
-		e := chat.CustomEmoji{Name: f.file.Name, File: f.At(pos), MayRemove: f.mayBeRemovedBy(a, pos)}
+		e := chat.CustomEmoji{Name: f.file.Name, File: f.At(pos), MayRemove: f.MayBeRemovedBy(a, pos)}
 		e.File.Type = strings.TrimSuffix(e.File.Type, ForEmoji)
 		isErased := f.Owner != nil && f.Owner.erased != 0 && f.Owner.erased <= pos
 		if f.Owner != nil && !isErased && !a.guest.at(pos) {

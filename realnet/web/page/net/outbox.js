@@ -40,6 +40,7 @@
  *   dialog?: boolean,
  *   about?: About | null,
  *   code?: string,
+ *   result?: {label: string},
  *   untold?: string,
  *   comment?: string,
  *   formerIDs?: string[],
@@ -51,8 +52,9 @@
  *   its first attempt sets after
  */
 /**
- * @typedef {Line & Anchor & {seq?: number}} Receipt seq: the number of its message in conversation.
- *   Earlier versions have not noted it
+ * @typedef {Line & Anchor & {seq?: number, unreached?: string, unreachedCount?: number}} Receipt
+ *   seq: the number of its message in conversation. Earlier versions have not noted it, and what is
+ *   scheduled has none. unreached: see Result
  */
 /** @typedef {{id: string, device: string, connection: string, rollbacks: number, call: Sent.Call}} Attempt */
 /** @typedef {{id: string, code: string, reply?: Received.Reply}} Settled */
@@ -423,15 +425,22 @@ const Outbox = (() => {
   function settle(box, code, reply) {
     const line = /** @type {Line} */ (box.lines.shift());
     if (line.text && !code && reply) {
-      const { conversation = line.conversation, seq } = reply.result ?? {};
+      const {
+        conversation = line.conversation,
+        seq,
+        unreached,
+        unreachedCount,
+      } = (!line.command?.schedule && reply.result) || {};
+      const missed = unreached && { unreached, unreachedCount };
       box.receipts = box.receipts
-        .concat({ ...line, conversation, seq, epoch: box.epoch, index: reply.index, check: reply.check })
+        .concat({ ...line, ...missed, conversation, seq, epoch: box.epoch, index: reply.index, check: reply.check })
         .slice(-MAX_RECEIPTS);
     }
     const givenUp = line.givenUp === code ? '' : line.givenUp;
     if (line.files && code.includes('FILE'))
       box.held.push({ ...line, dseq: 0, tries: 0, givenUp, round: (line.round ?? 0) + 1 });
-    else if (line.text && code && line.givenUp !== 'E_CANCELLED') box.failed.push({ ...line, code });
+    else if (line.text && code && line.givenUp !== 'E_CANCELLED')
+      box.failed.push({ ...line, code, result: { label: reply?.result?.label ?? '' } });
     return { id: line.id, code, reply };
   }
 
@@ -466,6 +475,11 @@ const Outbox = (() => {
     return line.code ? line.code !== 'E_UNKNOWN' : line.tries === 0 && !line.givenUp;
   }
 
+  /** messagesOf gives the parts of a line's commands that have a new message, for now or for later. @param {Line} line */
+  function messagesOf({ command, about }) {
+    return [command, about?.instead].flatMap((c) => c?.send ?? c?.schedule ?? []);
+  }
+
   /**
    * correct gives a text other words, and says whether it could. The line keeps its place and its files.
    * @param {Box} box @param {string} id @param {string} words
@@ -475,8 +489,7 @@ const Outbox = (() => {
     if (!line?.text || !isCorrectable(line)) return false;
     const { length } = line.words ?? line.text;
     const reworded = (text = '') => [words, text.slice(length).replace(/^\n/, '')].filter(Boolean).join('\n');
-    for (const part of [line.command?.send, line.command?.edit, line.about?.instead?.send])
-      if (part) part.body = reworded(part.body);
+    for (const part of [...messagesOf(line), line.command?.edit]) if (part) part.body = reworded(part.body);
     line.text = reworded(line.text);
     if (line.words !== undefined) line.words = words;
     delete line.comment;
@@ -522,7 +535,7 @@ const Outbox = (() => {
     for (const line of [...box.lines.filter((l) => l.dseq === 0), ...box.held, ...box.failed]) {
       if (line.id !== id) continue;
       line.to = name;
-      for (const command of [line.command, line.about?.instead]) if (command?.send) command.send.to = name;
+      for (const message of messagesOf(line)) message.to = name;
     }
     return [];
   }
@@ -541,6 +554,7 @@ const Outbox = (() => {
     answer,
     cancel,
     isCorrectable,
+    messagesOf,
     correct,
     discard,
     resend,

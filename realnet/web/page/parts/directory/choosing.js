@@ -1,9 +1,9 @@
 // The dialogs with a list of people: the directory, choosing one person, and choosing whom to write to.
 
 import { button, clearErrors, dialog, el, fill, showError } from '../../lib/dom.js';
-import { knowsLevel7, state } from '../../lib/state.js';
+import { hasLevel10, knowsLevel7, state } from '../../lib/state.js';
 import { Refusal } from '../../net/refusals.js';
-import { labelOf, nameOf } from '../../chat/people.js';
+import { labelOf, nameOf, showFromDirectory } from '../../chat/people.js';
 import { showCard, writeTo } from './card.js';
 import { PeopleList, renderPerson } from './list.js';
 
@@ -18,7 +18,9 @@ export function showDirectory() {
     label: 'Find by name, title or role',
     row: (name) => personButton(name, () => showCard(name, () => back(name))),
   });
-  const show = () => dialog('Directory', list.field, list.element);
+  const showUserGroups = () => showFromDirectory('User groups', (loaded) => loaded.showUserGroups());
+  const groups = hasLevel10() && el('div.buttons', button('User groups', showUserGroups));
+  const show = () => dialog('Directory', groups, list.field, list.element);
   /** @param {string} name */
   function back(name) {
     show();
