@@ -97,6 +97,7 @@ func TestGuessesAtLater(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
 	id := p.schedules("remind tomorrow -- may be late", anyTime+"  reminder: may be late")
+	p.schedules("send bob --at 1h 1.2.3 is out", anyTime+"  message to bob: 1.2.3 is out")
 	p.schedules("remind @ada --at tomorrow 3 eggs", anyTime+"  reminder: 3 eggs")
 	daily := p.schedules("remind every day 9:00 pills --zone UTC", "")
 	p.play([]step{
@@ -122,12 +123,13 @@ func TestWrongTimes(t *testing.T) {
 		{"ada", exit.Usage, "send bob --zone UTC hello", "goes with --at"},
 		{"ada", exit.Usage, "send bob --at 1h --lines", "schedules one message"},
 		{"ada", exit.NoSuch, "send nobody --at 1h hello", "no such user"},
-		{"ada", exit.Data, "remind tomorrow 3 eggs", "put -- behind it"},
+		{"ada", exit.Data, "remind tomorrow 3 eggs", "TIME -- TEXT"},
 		{"ada", exit.Data, "remind me to make tea in 20 minutes", "the time comes first"},
 		{"ada", exit.Data, "remind in 1h 2 days left", "may belong to the text"},
 		{"ada", exit.Data, "remind tomorrow 9:00 PST call", "is not a time"},
-		{"ada", exit.Usage, "send bob --at tomorrow 14:00 hello", "write --at 'tomorrow 14:00'"},
-		{"ada", exit.Usage, "remind --at in 20 minutes tea", "write --at 'in 20 minutes'"},
+		{"ada", exit.Usage, "send bob --at tomorrow 14:00 hello", `write --at "tomorrow 14:00"`},
+		{"ada", exit.Usage, "remind --at in 20 minutes tea", `write --at "in 20 minutes"`},
+		{"ada", exit.Usage, "remind bob in 20 minutes tea", "write @bob"},
 		{"ada", exit.Usage, "later edit 5 --at noon", "parley later move ID TIME"},
 		{"ada", exit.Usage, "remind tomorrow", "needs a time and a text"},
 		{"ada", exit.Usage, "remind --about bob 1h", "go together"},

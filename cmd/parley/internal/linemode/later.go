@@ -38,6 +38,8 @@ func (d *Dialogue) answerHint(e *event.Event) []Action {
 		return nil
 	case strings.HasPrefix(e.Body, "Reminder"):
 		return d.hint(`\later done last, or \later put-off last TIME`)
+	case strings.Contains(e.Body, "parley later"): // a notice that only says "late" leaves nothing to do
+		return d.hint(`\later shows what is not sent, with its text`)
 	}
-	return d.hint(`\later shows what is not sent, with its text`)
+	return nil
 }

@@ -217,7 +217,7 @@ func (w *team) Do(c linemode.Command) {
 
 func (w *team) Answer(text string)          { w.note("answer", text) }
 func (w *team) Interrupt()                  { w.note("interrupt") }
-func (w *team) IsVerb(word string) bool     { return word == "send" }
+func (w *team) IsVerb(word string) bool     { return word == "send" || word == "remind" }
 func (w *team) typing(replica.Typing) error { return nil }
 
 func (w *team) revise(in string, seq uint64, body string) error {

@@ -81,8 +81,9 @@ func uploadArguments(ctx context.Context, s *cluster.Session, to string, list []
 // typedLaterEdit is \later edit ID [--remove-file NAME…] [--file FILE…] [--] [TEXT]. rest is what follows the ID.
 func typedLaterEdit(d *linemode.Dialogue, c linemode.Call, id, rest string) []linemode.Action {
 	e := &scheduledEdit{id: id}
-	if ok := e.takeLine(rest); !ok {
-		return d.Invalid(c.Line, `it is \later edit ID TEXT, or \later edit ID --remove-file NAME… --file FILE… -- TEXT with any of these parts`)
+	ok := e.takeLine(rest)
+	if !ok {
+		return d.Invalid(c.Line, `it is \later edit ID TEXT, or \later edit ID [--remove-file NAME…] [--file FILE…] [-- TEXT]`)
 	}
 	if len(e.paths) == 0 {
 		return d.Run(e.job)

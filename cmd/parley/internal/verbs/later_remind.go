@@ -3,6 +3,7 @@ package verbs
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -10,6 +11,8 @@ import (
 
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/when"
@@ -44,25 +47,16 @@ func remindCommand(a *app.App) *cobra.Command {
 		Annotations: map[string]string{takesText: "TIME", keepsDashes: "yes"},
 		RunE: func(cmd *cobra.Command, list []string) (err error) {
 			words := o.takeArguments(list, cmd.Flags().Changed("at"))
-			if o.Body, err = messageText(a, words); err != nil {
+			if err := o.checkArguments(cmd, words); err != nil {
 				return err
 			}
 			var m messageRef
-			switch isAbout := cmd.Flags().Changed("about"); {
-			case isAbout != cmd.Flags().Changed("message"):
-				return problem.Usage("--about CONV and --message NUMBER go together")
-			case isAbout && o.To != "":
-				return problem.Usage("a reminder about a message is only for yourself")
-			case len(o.key) > 200:
-				return problem.Usage("--id: a key has at most 200 bytes")
-			case o.at.text == "", !isAbout && len(words) == 0:
-				return wrongArguments(cmd, "a reminder needs a time and a text")
-			case isAbout:
-				m, err = parseMessage([]string{about, number})
+			if cmd.Flags().Changed("about") {
+				if m, err = parseMessage([]string{about, number}); err != nil {
+					return err
+				}
 			}
-			if err == nil && cmd.Flags().Changed("at") {
-				err = o.at.checkQuoted(words)
-			}
+			o.Body, err = messageText(a, words)
 			if err = cmp.Or(err, o.check(m.name == "")); err != nil {
 				return err
 			}
@@ -113,6 +107,34 @@ func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string)
 		o.at.parting = byWords
 	}
 	return list[n:]
+}
+
+// checkArguments refuses wrong usage. words are those of the text.
+func (o *scheduling) checkArguments(cmd *cobra.Command, words []string) error {
+	switch isAbout := cmd.Flags().Changed("about"); {
+	case isAbout != cmd.Flags().Changed("message"):
+		return problem.Usage("--about CONV and --message NUMBER go together")
+	case isAbout && o.To != "":
+		return problem.Usage("a reminder about a message is only for yourself")
+	case len(o.key) > 200:
+		return problem.Usage("--id: a key has at most 200 bytes")
+	case o.at.text == "list" && len(words) == 0:
+		return &problem.Error{Exit: exit.Usage, Text: "remind has no list of its own", Hint: "parley later shows your reminders"}
+	case o.at.text == "", !isAbout && len(words) == 0:
+		return wrongArguments(cmd, "a reminder needs a time and a text")
+	case cmd.Flags().Changed("at"):
+		return o.at.checkQuoted(words)
+	case o.To == "" && isNameBeforeTime(o.at.text, words):
+		return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not a time", o.at.text),
+			Hint: fmt.Sprintf("to remind a person or a room, write @%[1]s or '#%[1]s'", o.at.text)}
+	}
+	return nil
+}
+
+// isNameBeforeTime reports whether a name stands in the place of TIME, as it does in parley send.
+func isNameBeforeTime(first string, rest []string) bool {
+	next, _ := when.Cut(strings.Join(rest, " "))
+	return format.ValidName(first) && !isTime(first) && !isTime(first+" "+next) && isTime(next)
 }
 
 // remind is the job of a reminder, which may be about a message. With mayAsk it puts a terminal's questions itself.

@@ -137,16 +137,16 @@ func needsZone(text string, now time.Time) bool {
 	return err != nil || !here.At.Equal(there.At)
 }
 
-const dashesHint = "the time comes first; to show where it ends, put -- behind it"
+const dashesHint = "the time comes first, and -- can show where it ends: TIME -- TEXT"
 
 func (t typedTime) refused(refusal *when.Error) error {
 	hint := "write a time such as " + refusal.Example
 	switch {
 	case refusal.Cause == when.Past:
 	case t.parting == byWords:
-		hint += "; " + dashesHint
+		hint = dashesHint + "; " + hint
 	case t.parting == byDashes:
-		hint += "; all before the first -- is the time"
+		hint = "all before the first -- is the time; " + hint
 	}
 	return badTime(refusal.Msg, hint)
 }
@@ -163,11 +163,18 @@ func (t typedTime) checkQuoted(words []string) error {
 	}
 	more := singleWords(words[:len(words)-1])
 	whole, _ := when.Cut(t.text + " " + strings.Join(more, " "))
-	if _, err := when.Parse(whole, format.Now()); err != nil || len(whole) <= len(t.text) {
+	if len(whole) <= len(t.text) || !isTime(whole) {
 		return nil
 	}
 	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--at takes one argument, so it got only %q", t.text),
 		Hint: fmt.Sprintf("write --at %s, or put the text in quotes if it begins behind %q", shell.Text(whole), t.text)}
+}
+
+// isTime reports whether a text means an instant, even if one in the past.
+func isTime(text string) bool {
+	_, err := when.Parse(text, format.Now())
+	refusal, isRefused := errors.AsType[*when.Error](err)
+	return !isRefused || refusal.Cause == when.Past
 }
 
 // singleWords gives the arguments before the first one that must have been typed in quotes.

@@ -52,8 +52,8 @@ func isPartOfTime(word string) bool {
 	_, isUnit := units[word]
 	isNumber := strings.IndexAny(word, "0123456789") == 0
 	isName := named(weekdays, word) >= 0 || named(months, word) >= 0 || slices.Contains(weekdays, strings.TrimSuffix(word, "s"))
-	isWord := slices.Contains(closers, word) || slices.Contains(unsupported, word)
-	return isUnit || isNumber || isName || isWord || zonePattern.MatchString(word)
+	isWord := slices.Contains(closers, word) || slices.Contains(unsupported, word) || zonePattern.MatchString(word)
+	return isUnit || isNumber || isName || isWord
 }
 
 // MayHoldText reports whether a delay that Cut has found may end with words of the text, as in "in 1h 2 days left" or
