@@ -7,7 +7,7 @@ import (
 )
 
 // Processor time at a speed of 100 %. Each is a function's time in the profiles of real servers, divided by its count.
-// sim/docs/load.md has the figures, and says how to measure them again.
+// sim/docs/load.md says how to measure them again.
 const (
 	handshakeCost = 1408 * time.Microsecond
 	requestCost   = 536 * time.Microsecond
