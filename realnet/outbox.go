@@ -258,6 +258,9 @@ func replySize(w *wire.Reply) int {
 	for _, a := range w.GetActions().GetActions() {
 		n += partOverhead + len(a.GetText())
 	}
+	for _, s := range w.GetScheduled().GetList() {
+		n += partOverhead + len(s.GetBody())
+	}
 	for _, g := range w.GetUserGroups().GetList() {
 		n += partOverhead + len(g.GetDescription()) + 64*(len(g.GetMembers())+len(g.GetManagers()))
 	}

@@ -58,3 +58,12 @@ func TestBeatsHideTheCrowdFromStrangers(t *testing.T) {
 		}
 	}
 }
+
+// The texts of scheduled messages count against what a slow client may be owed.
+func TestReplySizeCountsScheduledTexts(t *testing.T) {
+	const length = 10_000
+	list := &wire.ScheduledList{List: []*wire.Scheduled{{Body: make([]byte, length)}}}
+	if size := replySize(&wire.Reply{Scheduled: list}); size < length {
+		t.Errorf("a list with a text of %d bytes counts as %d", length, size)
+	}
+}

@@ -29,7 +29,7 @@ type ScheduledState uint8
 // The states of an item.
 const (
 	Pending  ScheduledState = iota + 1
-	Failed                  // it was refused when it was due. It does not repeat until it gets a new time
+	Failed                  // it was refused when it was due
 	Held                    // it was due in a restored cluster, and the old one may have sent it
 	Reminded                // it is the writer's own reminder, and is not marked as done
 	SentLate                // it has gone, and stays only until its writer is told

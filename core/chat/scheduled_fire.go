@@ -83,19 +83,30 @@ func (c Fire) apply(s *State, x execution) {
 		l.keepSent(it, x.out)
 		noteReferences(x.at, x.out)
 	default:
-		it.Due = 0
-		it.State = Failed
-		it.Cause = result.Code
-		it.Label = result.Label
-		it.noteUntold(a, Failed)
-		l.put(it, x.out)
+		l.keepFailed(it, result, x.out)
 	}
+}
+
+// keepFailed stores an item that was refused. If the cause passes by itself, one that repeats keeps its next time. Its writer then
+// hears only of the first failure in a row, because notices are written even into a full feed.
+func (l Schedules) keepFailed(it item, refusal Result, out *Outcome) {
+	passes := refusal.Code == QueueFull || refusal.Code == DailyLimit
+	if !passes {
+		it.Due = 0
+	}
+	if !passes || it.State != Failed {
+		it.noteUntold(l.s.byUID(it.account), Failed)
+	}
+	it.State = Failed
+	it.Cause = refusal.Code
+	it.Label = refusal.Label
+	l.put(it, out)
 }
 
 // deliver sends an item as if one of its writer's devices had asked for it, but takes no lease.
 func (c Fire) deliver(l Schedules, x execution, it *item) {
 	a := l.s.byUID(it.account)
-	link, _ := l.s.linkOf(a)
+	link, _ := l.s.links.find(rowKey{uint64(a.uid)}) // also of a former provider: replacing that lets nobody back in
 	evidence, err := DecodeEvidence([]byte(c.Evidence))
 	switch {
 	case a.suspended:
@@ -126,11 +137,7 @@ func (l Schedules) isHeld(it *item, fork uint64) bool {
 func (l Schedules) deliver(x execution, it *item) {
 	s := l.s
 	if it.isOwnReminder() {
-		if x.caller().queued() >= s.queueLimit() {
-			x.out.Result = Result{Code: QueueFull}
-			return
-		}
-		l.writeToSelf(x.at, x.caller(), l.reminderText(it), x.out)
+		l.remind(x, l.reminderText(it))
 		return
 	}
 	c, code := l.sendOf(it)
@@ -149,6 +156,23 @@ func (l Schedules) deliver(x execution, it *item) {
 	}
 	if x.out.Result.Code == OK {
 		s.attachFiles(files, x.out.Message, x.out)
+	}
+}
+
+// remind writes the caller's own reminder, within the limits of a message to oneself.
+func (l Schedules) remind(x execution, text string) {
+	s := l.s
+	a := x.caller()
+	switch {
+	case a.queued() >= s.queueLimit():
+		x.out.Result = Result{Code: QueueFull}
+	case s.settings.SendPerSec == 0: // that turns the daily limit off
+		l.writeToSelf(x.at, a, text, x.out)
+	default:
+		if day, ok := s.dayWith(x, a.uid, int64(len(text))+rowBytes); ok {
+			l.writeToSelf(x.at, a, text, x.out)
+			s.keepDay(a.uid, day, x.out)
+		}
 	}
 }
 
@@ -269,11 +293,15 @@ func (l Schedules) writeToSelf(at Stamp, a *account, text string, out *Outcome) 
 }
 
 // ownerOf is the account whose erasure takes a message's text: its author, or the one whom the servers have reminded with it.
+// The note for a lost message has no author either, and below level Everyday it must fare as it does on older servers.
 func (s *State) ownerOf(msg *Message) UID {
-	if c := s.byID[msg.Conversation]; msg.Author == 0 && c != nil && c.members[0] == c.members[1] {
+	if msg.Author != 0 || s.level < Everyday {
+		return msg.Author
+	}
+	if c := s.byID[msg.Conversation]; c != nil && c.members[0] == c.members[1] {
 		return c.members[0].uid
 	}
-	return msg.Author
+	return 0
 }
 
 // noteUntold notes what the writer has to be told. A bot reads its list instead.
@@ -344,7 +372,14 @@ func (l Schedules) describe(it *item) string {
 	case Held:
 		return text + "is held: the servers were restored from a backup, so it may have been sent or cancelled already."
 	}
-	return fmt.Sprintf("%swas not sent: %s (%s).", text, causeInWords(it.Cause), it.Cause)
+	text += fmt.Sprintf("was not sent: %s (%s).", causeInWords(it.Cause), strings.TrimSpace(string(it.Cause)+" "+it.Label))
+	switch {
+	case it.Due != 0:
+		text += " It comes again at its next time."
+	case it.repeats():
+		text += " It does not repeat until you give it a new time."
+	}
+	return text
 }
 
 func causeInWords(cause Code) string {

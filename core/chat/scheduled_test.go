@@ -165,16 +165,18 @@ func TestScheduledMessageFailsAsASendWould(t *testing.T) {
 
 // Nothing is sent in the name of somebody whom the provider has removed, or of a bot whose token is revoked.
 func TestNothingIsSentForWhoHasLeft(t *testing.T) {
-	w := withSchedules(t)
-	id := w.schedule(Schedule{To: "bob", Body: "hi"})
-	w.s.links.put(w.s, providerLink{account: w.uid("ada"), issuer: w.s.provider.Issuer, subject: "ada", removed: true})
-	w.s.ApplyInternal(Stamp{Index: 99, Date: w.at.Date + dayMs, Level: Everyday}, w.fireOf(w.uid("ada"), id), &w.out)
-	equal(t, "removed", w.out.Result, Result{Code: Suspended, Label: "provider"})
+	for _, issuer := range []string{"", "https://former.example"} { // the present provider, and one that was replaced since
+		w := withSchedules(t)
+		id := w.schedule(Schedule{To: "bob", Body: "hi"})
+		w.s.links.put(w.s, providerLink{account: w.uid("ada"), issuer: issuer, subject: "ada", removed: true})
+		w.s.ApplyInternal(Stamp{Index: 99, Date: w.at.Date + dayMs, Level: Everyday}, w.fireOf(w.uid("ada"), id), &w.out)
+		equal(t, "removed", w.out.Result, Result{Code: Suspended, Label: "provider"})
+	}
 
 	l := withLeaver(t, Everyday)
 	later := Schedule{Kind: ScheduledMessage, Due: hourMs + l.at.Date, To: "bob", Body: "hi"}
 	l.internal(Post{Hash: botHash, Date: l.at.Date, Since: l.at.Index, Command: string(EncodeCommand(later))})
-	id = ScheduledID(l.out.Result.Seq)
+	id := ScheduledID(l.out.Result.Seq)
 	repeated, _ := l.s.Posted(botHash, PostKey{})
 	equal(t, "the id in a repeated answer", repeated.Seq, l.at.Index)
 	l.operated(Offboard{Name: "lea", UID: l.lea}, OK)
@@ -299,6 +301,49 @@ func TestRepeatingReminderAfterAnOutage(t *testing.T) {
 	c.Next = 0
 	w.internal(c)
 	equal(t, "in an unknown zone", w.written()+w.items(), "failed #ops stand-up E_BAD_TIME zone")
+}
+
+// A refusal that passes by itself costs a repeating reminder only that time. Its writer hears of the first one in a row.
+func TestRepeatingReminderOutlastsAPassingRefusal(t *testing.T) {
+	for _, c := range []struct{ to, setting, tight, wide, want string }{
+		{"#ops", "daily-bytes", "100", "10000", "failed due #ops tea E_DAILY_LIMIT daily-bytes=100"},
+		{"", "daily-bytes", "100", "10000", "failed due tea E_DAILY_LIMIT daily-bytes=100"},
+		{"bob", "max-queue", "1", "10000", "failed due bob tea E_QUEUE_FULL"},
+	} {
+		w := withSchedules(t)
+		w.send("cy", "bob", "unread")
+		id := w.schedule(Schedule{Kind: Reminder, To: c.to, Body: "tea", Repeat: Repeat{"UTC", 540, EveryDay, 0}})
+		w.operated(Set{c.setting, c.tight}, OK)
+		w.fire(id)
+		equal(t, "the list", w.items(), c.want)
+		notice := w.tellAda()
+		_, cause, _ := strings.Cut(c.want, "tea ")
+		equal(t, notice, strings.Contains(notice, "("+cause+"). It comes again at its next time."), true)
+		w.fire(id)
+		equal(t, "the second time", w.items()+w.tellAda(), c.want)
+		w.operated(Set{c.setting, c.wide}, OK)
+		w.fire(id)
+		equal(t, "the third time", strings.HasSuffix(w.written(), ": Reminder: tea"), true)
+	}
+}
+
+// Any other refusal stops a repeating reminder, and the notice says so.
+func TestRepeatingReminderStops(t *testing.T) {
+	w := withSchedules(t)
+	id := w.schedule(Schedule{Kind: Reminder, To: "#ops", Body: "tea", Repeat: Repeat{"UTC", 540, EveryDay, 0}})
+	w.must(dev("ada"), ChangeRoom{Op: LeaveRoom, Room: ops})
+	w.fire(id)
+	equal(t, "the list", w.items(), "failed #ops tea E_NO_SUCH_ROOM")
+	notice := w.tellAda()
+	equal(t, notice, strings.Contains(notice, "It does not repeat until you give it a new time."), true)
+}
+
+// Sending one's own reminder again and again is no way around the daily limit.
+func TestOwnReminderCountsAgainstTheDailyLimit(t *testing.T) {
+	w := withSchedules(t, "daily-bytes", "10000")
+	id := w.schedule(Schedule{Kind: Reminder, Body: strings.Repeat("x", MaxReminder), Repeat: Repeat{"UTC", 540, EveryDay, 0}})
+	w.must(dev("ada"), ManageScheduled{ID: id, Op: SendScheduledNow})
+	w.refused(dev("ada"), ManageScheduled{ID: id, Op: SendScheduledNow}, DailyLimit)
 }
 
 // A status ends by itself, unless it was set again.
@@ -426,4 +471,19 @@ func TestSalvageOfScheduledFiles(t *testing.T) {
 		}
 		equal(t, lost.Name, fmt.Sprint(s.Schedules().Totals().All, s.FileTotals().All.Files), want)
 	}
+}
+
+// A store that does not know how far it was applied counts the last change of an item. A recovered cluster then holds that item.
+func TestReachedCountsTheChangeOfAnItem(t *testing.T) {
+	w := withSchedules(t)
+	id := w.schedule(Schedule{To: "bob", Body: "hi"})
+	w.must(dev("ada"), ChangeScheduled{ID: id, Parts: ScheduledTime, Due: w.at.Date + hourMs})
+	equal(t, "reached", Reached(w.store.hot()), w.at.Index)
+}
+
+// The note for a lost message has no author either. Below level Everyday its text outlasts an erasure, as on older servers.
+func TestOlderLevelErasesNoMessageOfTheServers(t *testing.T) {
+	w := withLeaver(t, Continuity)
+	note := Message{Conversation: w.send("bob", "bob", "hi").Conversation}
+	equal(t, "the owner", w.s.ownerOf(&note), 0)
 }

@@ -129,8 +129,11 @@ func Reached(rows []row.Row) (at uint64) {
 	for _, r := range slices.Concat(by[accountTable], by[mailboxTable], by[editLogTable], by[bucketTable], by[reportTable], by[actionTable], by[importedAccountTable]) {
 		at = max(at, uint64(r.Values[0].Int))
 	}
-	for _, r := range slices.Concat(by[deviceTable], by[oldNameTable], by[erasureTable], by[scheduledTable], by[confirmationTable]) {
+	for _, r := range slices.Concat(by[deviceTable], by[oldNameTable], by[erasureTable], by[confirmationTable]) {
 		at = max(at, uint64(r.Values[1].Int))
+	}
+	for _, r := range by[scheduledTable] {
+		at = max(at, uint64(r.Values[2].Int)) // its version
 	}
 	for _, r := range by[activityTable] {
 		stored, _ := activityOf(r)

@@ -24,7 +24,11 @@ type document struct {
 	author       chat.UID // an edit has neither this …
 	date         int64    // … nor this
 	inThread     bool     // it is a reply, or has replies. With edited, that is all that may have changed
+	reminds      chat.UID // the account to which the servers have written it; 0: it is no reminder or notice of theirs
 }
+
+// owner is the account whose erasure takes the message.
+func (d *document) owner() chat.UID { return cmp.Or(d.author, d.reminds) }
 
 func documentOf(m *chat.Message) document {
 	return document{
@@ -77,7 +81,21 @@ func readBatch(rows Rows, after position, known *erasures) (b *batch, err error)
 	if b.erased, err = known.refresh(rows); err != nil {
 		return nil, err
 	}
-	return b, b.readAudiences(rows)
+	if err := b.readAudiences(rows); err != nil {
+		return nil, err
+	}
+	b.markReminders()
+	return b, nil
+}
+
+// markReminders finds the messages without an author in an account's conversation with itself.
+func (b *batch) markReminders() {
+	for i := range b.documents {
+		d := &b.documents[i]
+		if pair := b.audiences[d.conversation].Pair; !d.edited && d.author == 0 && pair[0] == pair[1] {
+			d.reminds = pair[0]
+		}
+	}
 }
 
 func (b *batch) readMore(rows Rows) error {

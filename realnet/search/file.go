@@ -196,7 +196,7 @@ func (u *update) insert(p *part, d *document, terms string, a chat.Audience) {
 	} else if a.Pair[0] != 0 {
 		readers += " " + accountTerm(a.Pair[0]) + " " + accountTerm(a.Pair[1])
 	}
-	u.exec("INSERT INTO origin VALUES (?, ?, ?, ?, ?, ?)", d.entry, d.author, d.date, d.conversation, d.seq, d.inThread)
+	u.exec("INSERT INTO origin VALUES (?, ?, ?, ?, ?, ?)", d.entry, d.owner(), d.date, d.conversation, d.seq, d.inThread)
 	terms = authorTerm(d.author) + " " + readers + traitTerms(" ", d.traits()) + " " + terms
 	u.exec("INSERT INTO "+p.table+"(rowid, terms) VALUES (?, ?)", d.entry, terms)
 }

@@ -28,7 +28,7 @@ type erasures struct {
 }
 
 func (e *erasures) cover(d *document) bool {
-	return d.seq <= e.through[d.conversation] || e.accounts[d.author]
+	return d.seq <= e.through[d.conversation] || e.accounts[d.owner()]
 }
 
 // refresh gives the erasures that the store has now.

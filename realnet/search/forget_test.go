@@ -328,6 +328,29 @@ func TestRebuildSkipsErasedRows(t *testing.T) {
 	}
 }
 
+// The servers write one's own reminders, as author 0. The index forgets them with the account that they have reminded.
+func TestPurgeForgetsRemindersOfErasedAccount(t *testing.T) {
+	for _, indexedBefore := range []bool{true, false} {
+		h := newHistory(t, 1)
+		h.at.Level = chat.Everyday
+		h.internal(chat.Raise{Level: chat.Everyday})
+		secret, _ := h.text()
+		h.do("p1", chat.Schedule{Kind: chat.Reminder, Due: h.at.Date + 1000, Body: secret}, nil)
+		h.do("p1", chat.ManageScheduled{ID: chat.ScheduledID(h.at.Index), Op: chat.SendScheduledNow}, nil)
+		h.erased = []string{secret}
+		if indexedBefore {
+			h.follow()
+			if len(h.left(h.erased)) == 0 {
+				t.Fatal("the reminder was not indexed")
+			}
+		}
+		uid, _ := h.chat.Lookup("p1")
+		h.operate(chat.EraseUser{Name: "p1", UID: uid})
+		h.follow()
+		h.purge()
+	}
+}
+
 // An index that lacks many messages forgets a text without catching up first.
 func TestPurgeOfLaggingIndex(t *testing.T) {
 	h := newHistory(t, 1)

@@ -114,14 +114,18 @@ func (m *Model) refuseLeaver(a *Account) chat.Result {
 // report notes what the writer is to be told. A bot is told nothing.
 func (it *Item) report(what news) { it.untold = when(!it.Writer.IsProgram(), what) }
 
+// failed follows a refused delivery. t has the terms for the next time, which still comes if the cause passes by itself.
 func (m *Model) failed(it *Item, t Terms, r chat.Result) {
 	m.observer.Met(coverage.ItemFailed)
+	passes := r.Code == chat.QueueFull || r.Code == chat.DailyLimit
+	if isOldNews := passes && it.At(Now).State == chat.Failed; !isOldNews {
+		it.report(wasNotSent)
+	}
 	t.State = chat.Failed
-	t.Due = 0
+	t.Due = when(passes, t.Due)
 	t.cause = r.Code
 	t.label = r.Label
 	m.setTerms(it, t)
-	it.report(wasNotSent)
 }
 
 // sent follows a delivery with a result. t has the terms for the next time.
@@ -218,8 +222,11 @@ func (m *Model) remind(it *Item, body string) chat.Result {
 	default:
 		text += fmt.Sprintf(" about message %d with %s", it.aboutSeq, name)
 	}
-	m.observer.Met(coverage.OwnReminderSent)
-	return m.writeToSelf(it.Writer, text+unlessZero(": %s", body))
+	text += unlessZero(": %s", body)
+	return m.withinDay(&Device{Account: it.Writer}, chat.Send{Body: text}, func() chat.Result {
+		m.observer.Met(coverage.OwnReminderSent)
+		return m.writeToSelf(it.Writer, text)
+	})
 }
 
 // writeToSelf puts a message of the servers into an account's conversation with itself.

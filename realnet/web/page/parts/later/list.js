@@ -93,13 +93,14 @@ function renderTarget(item) {
 }
 
 /** troubleOf says what has not gone as planned. @param {Item} item */
-function troubleOf({ state: outcome, cause, label, lastDue, repeat }) {
+function troubleOf({ state: outcome, cause, label, due, lastDue, repeat }) {
   if (outcome === 'SCHEDULED_STATE_SENT_LATE') return `It was due on ${dueText(lastDue)}, and was sent late.`;
   const lead = `Not sent on ${dueText(lastDue)}.`;
   if (outcome === 'SCHEDULED_STATE_HELD')
     return `${lead} The cluster was restored from a backup, so it may have been sent before. You decide.`;
   if (outcome !== 'SCHEDULED_STATE_FAILED') return '';
-  return `${lead} ${CAUSES[cause] ?? explain(cause, { result: { label } })}${repeat ? ' It repeats again once you change it.' : ''}`;
+  const stopped = repeat && !due ? ' It repeats again once you change it.' : '';
+  return `${lead} ${CAUSES[cause] ?? explain(cause, { result: { label } })}${stopped}`;
 }
 
 /** @param {Item} item @param {string} label @param {() => unknown} action */
