@@ -11,6 +11,10 @@ import (
 	"github.com/gabriel-vasile/mimetype"
 )
 
+// maxScans bounds the time that a progressive JPEG takes: a scan of 14 bytes can make the decoder visit every pixel. Encoders write
+// about ten.
+const maxScans = 100
+
 // CheckWhole says why a small file is no PNG, GIF, JPEG or WebP of at most side×side pixels that is all there.
 // It decodes the first frame. Of an animation's other frames it reads only the lengths, since a few bytes can hold millions of pixels.
 func CheckWhole(file []byte, side uint32) error {
@@ -31,6 +35,10 @@ func CheckWhole(file []byte, side uint32) error {
 	info := Describe(r, r.Size())
 	if max(info.Width, info.Height) > side {
 		return fmt.Errorf("the picture has %d×%d pixels, and may have %d×%[3]d", info.Width, info.Height, side)
+	}
+	const startOfScan = "\xff\xda" // which coded data never has
+	if kind == "image/jpeg" && bytes.Count(file, []byte(startOfScan)) > maxScans {
+		return fmt.Errorf("the JPEG has more than %d scans: save it again", maxScans)
 	}
 	if info.Type != kind || !framesAreWhole(file, kind, side) || !decodes(r, f) {
 		return fmt.Errorf("the %s is cut off or damaged", name)

@@ -27,6 +27,20 @@ func wholePictures() map[string][]byte {
 	return all
 }
 
+// emptyScans is a progressive JPEG. Each of its scans has 14 bytes, and makes the decoder visit every block.
+func emptyScans(side, scans int) []byte {
+	const (
+		start    = "\xff\xd8"
+		quantize = "\xff\xdb\x00\x43\x00"
+		frame    = "\xff\xc2\x00\x0b\x08%s%[1]s\x01\x01\x11\x00"
+		huffman  = "\xff\xc4\x00\x14\x10\x01%s\xe0" // one code, which ends a run of 16,384 blocks
+		scan     = "\xff\xda\x00\x08\x01\x01\x00\x01\x3f\x10\x00\x00\x00\x00"
+		end      = "\xff\xd9"
+	)
+	return []byte(start + quantize + strings.Repeat("\x01", 64) + fmt.Sprintf(frame, []byte{byte(side >> 8), byte(side)}) +
+		fmt.Sprintf(huffman, make([]byte, 15)) + strings.Repeat(scan, scans) + end)
+}
+
 // A whole picture passes, and no beginning of it does.
 func TestCutOffPicturesAreRefused(t *testing.T) {
 	for name, file := range wholePictures() {
@@ -57,6 +71,7 @@ func TestCheckWholeNamesTheCause(t *testing.T) {
 		{asPNG(quarters(2, 65, "RGBW")), "has 2×65 pixels"},
 		{asJPEG(quarters(64, 64, "RGBW"))[:620], "is cut off or damaged"},
 		{growing, "GIF is cut off or damaged"},
+		{emptyScans(64, maxScans+1), "JPEG has more than 100 scans"},
 	} {
 		if got := fmt.Sprint(CheckWhole(c.file, 64)); !strings.Contains(got, c.want) {
 			t.Errorf("got %q, want %q", got, c.want)
