@@ -55,8 +55,7 @@ func (w *writer) writeUserGroups() error {
 // writeEmoji writes a folder that parley emoji add takes too.
 func (w *writer) writeEmoji() error {
 	for _, e := range w.Emoji {
-		name := safename.Of(e.Name + "." + strings.TrimPrefix(e.File.Type, "image/"))
-		missing, err := w.writeFile(e.File, path.Join(slackarchive.EmojiFolder, name), time.Now().UnixMilli())
+		missing, err := w.writeFile(e.File, path.Join(slackarchive.EmojiFolder, emojiFileName(e)), time.Now().UnixMilli())
 		switch {
 		case err != nil:
 			return err
@@ -67,6 +66,15 @@ func (w *writer) writeEmoji() error {
 		}
 	}
 	return nil
+}
+
+// emojiFileName puts a name that is not safe on every disk, such as aux or -_-, in parentheses. emojiname.OfFile drops them again.
+func emojiFileName(e chat.CustomEmoji) string {
+	extension := "." + strings.TrimPrefix(e.File.Type, "image/")
+	if name := e.Name + extension; safename.Of(name) == name {
+		return name
+	}
+	return safename.Of("(" + e.Name + ")" + extension)
 }
 
 // scheduledRecord is a message or a reminder that waits.

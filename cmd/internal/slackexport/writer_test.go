@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/emojiname"
 )
 
 const (
@@ -79,7 +80,7 @@ func write(t *testing.T, from Source) (map[string]string, Summary) {
 		}
 		text, err := io.ReadAll(content)
 		name := short.Replace(f.Name)
-		if _, twice := entries[name]; err != nil || twice || (!strings.HasPrefix(name, "__uploads/") && !json.Valid(text)) {
+		if _, twice := entries[name]; err != nil || twice || (!strings.HasPrefix(name, "__") && !json.Valid(text)) {
 			t.Fatalf("%s: twice %v, error %v:\n%s", name, twice, err, text)
 		}
 		entries[name] = short.Replace(string(text))
@@ -286,6 +287,18 @@ func BenchmarkWrite(b *testing.B) {
 	for b.Loop() {
 		if _, err := Write(b.Context(), io.Discard, b.TempDir(), sourceOf(ops, messages...)); err != nil {
 			b.Fatal(err)
+		}
+	}
+}
+
+// An emoji's file is safe on every disk, and an import reads the same name from it.
+func TestEmojiKeepTheirNames(t *testing.T) {
+	for name, want := range map[string]string{"shipit": "shipit.png", "-_-": "(-_-).png", "aux": "(aux).png"} {
+		from := sourceOf(nil)
+		from.Emoji = []chat.CustomEmoji{{Name: name, File: chat.File{ID: 1, Name: name, Size: int64(len(name)), Type: "image/png"}}}
+		entries, _ := write(t, from)
+		if entries["__emoji/"+want] != name || emojiname.OfFile(want) != name {
+			t.Errorf("%s is not in %s: %q", name, want, slices.Sorted(maps.Keys(entries)))
 		}
 	}
 }
