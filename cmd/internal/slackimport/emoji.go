@@ -25,14 +25,17 @@ func (r *run) bringEmoji() error {
 	line := progress.From(r.ctx)
 	defer line.Start("adding emoji", int64(len(pictures)), progress.Items)()
 	lacking := 0
+	brought := map[string]bool{}
 	for _, f := range pictures {
-		whyNot, err := r.bringOneEmoji(emojiname.OfFile(path.Base(f.Name)), f)
+		name := emojiname.OfFile(path.Base(f.Name))
+		whyNot, err := r.bringOneEmoji(name, f, brought)
 		line.Add(1)
 		if err != nil {
 			return fmt.Errorf("add the emoji %q: %w", f.Name, err)
 		}
 		if whyNot == "" {
 			r.report.Emoji++
+			brought[name] = true
 			continue
 		}
 		lacking++
@@ -44,13 +47,18 @@ func (r *run) bringEmoji() error {
 	return nil
 }
 
-func (r *run) bringOneEmoji(name string, f *slackarchive.File) (whyNot string, err error) {
+func (r *run) bringOneEmoji(name string, f *slackarchive.File, brought map[string]bool) (whyNot string, err error) {
 	key := "emoji " + name
+	_, isThere := slices.BinarySearch(r.site.Emoji, name)
 	switch badName := emojiname.Check(name); {
 	case badName != nil:
 		return badName.Error(), nil
-	case r.notes[key] != "" || slices.Contains(r.site.Emoji, name):
+	case brought[name]:
+		return "another file has its name", nil
+	case r.notes[key] != "" || isThere:
 		return "", r.writeNote(key, true)
+	case emojiname.IsStandard(name):
+		return "a standard emoji has its name", nil
 	case r.site.Level < chat.Everyday:
 		return needsEveryday, nil
 	case f.Size == 0 || f.Size > chat.MaxEmojiBytes:

@@ -202,6 +202,7 @@ func (p *plan) giveFreeNames() takenNames {
 	for _, who := range p.people.all {
 		switch {
 		case who.name != "": // from an earlier import or a match
+		case who.role == chat.AsDeleted && p.userGroupCalled(accountName(who)) != 0: // texts that name the person would name the group
 		case !who.role.Lives(): // only living accounts need unique names
 			who.name = accountName(who)
 		case chat.ValidName(who.wanted):

@@ -17,13 +17,13 @@ var withGroupsAndEmoji = export{
 	"users.json": `[{"id":"U1","team_id":"T1","name":"ada"},{"id":"U2","team_id":"T1","name":"bob"},
 		{"id":"U3","team_id":"T1","name":"gone","deleted":true}]`,
 	"channels.json":       `[{"id":"C1","name":"ops","members":["U1","U2"]}]`,
-	"ops/1970-01-01.json": `[{"ts":"1.000000","user":"U1","text":"<!subteam^S1> :parrot:"}]`,
+	"ops/1970-01-01.json": `[{"ts":"1.000000","user":"U1","text":"<!subteam^S1> :partyparrot:"}]`,
 	"usergroups.json": `[
 		{"id":"S1","handle":"oncall","description":"Who is\npaged","users":["U2","U3","U9"],"parley":{"managers":["U1"]}},
 		{"id":"S2","handle":"bob"}, {"id":"S3","handle":"here"}, {"id":"S4","handle":"old","date_delete":5}]`,
-	"__emoji/Parrot.gif": "GIF89a",
-	"__emoji/logo.png":   "<svg>",
-	"__emoji/.DS_Store":  "litter",
+	"__emoji/PartyParrot.gif": "GIF89a",
+	"__emoji/logo.png":        "<svg>",
+	"__emoji/.DS_Store":       "litter",
 }
 
 // groupsAndEmoji has a line for each.
@@ -44,7 +44,7 @@ func (c *cluster) groupsAndEmoji() (lines []string) {
 	return lines
 }
 
-var importedGroupsAndEmoji = []string{`@oncall "Who is paged" [bob] by [ada]`, ":parrot: GIF89a"}
+var importedGroupsAndEmoji = []string{`@oncall "Who is paged" [bob] by [ada]`, ":partyparrot: GIF89a"}
 
 // An import brings user groups and emoji, and names those that do not fit. What is removed here does not come back.
 func TestUserGroupsAndEmojiComeOnce(t *testing.T) {
@@ -56,13 +56,14 @@ func TestUserGroupsAndEmojiComeOnce(t *testing.T) {
 	wantAll(t, report.shown(), `"bob" is not imported: an account has its name`, `"here" is not imported: its name is not allowed`,
 		`"__emoji/logo.png" is not imported: refused: E_BAD_FILE`)
 	wantAll(t, report.Verdict(), "2 user groups, 1 emoji")
-	wantAll(t, c.shown(), `"@oncall :parrot:"`)
+	wantAll(t, c.shown(), `"@oncall :partyparrot:"`)
 	group, _ := c.s.FindUserGroup(0, 0, "oncall")
 	if got := c.s.ImportedNumbers(map[string]bool{"S1": true})["S1"]; got != uint64(group.ID) {
 		t.Errorf("Slack's id leads to %d, want %d", got, group.ID)
 	}
 
-	for _, cmd := range []chat.Command{chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: "oncall"}, chat.RemoveEmoji{Name: "parrot"}} {
+	deletion := chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: "oncall"}
+	for _, cmd := range []chat.Command{deletion, chat.RemoveEmoji{Name: "partyparrot"}} {
 		if _, err := c.Operate(t.Context(), cmd); err != nil {
 			t.Fatal(err)
 		}
@@ -110,5 +111,35 @@ func TestImportNamesTheUserGroupsThatItLeavesOut(t *testing.T) {
 	shown := newClusterAt(t, chat.Continuity).imports(withGroupsAndEmoji, Options{}).shown()
 	if n := strings.Count(shown, "needs feature level 10"); n != 5 {
 		t.Errorf("the level is named %d times in\n%s", n, shown)
+	}
+}
+
+// A deleted person does not keep the name of a user group either: texts would seem to mention the group, and an edit would.
+func TestDeletedPersonLeavesAUserGroupItsName(t *testing.T) {
+	c := newCluster(t)
+	if _, err := c.Operate(t.Context(), chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "Gone"}); err != nil {
+		t.Fatal(err)
+	}
+	x := channel("ops")
+	x["users.json"] = withGroupsAndEmoji["users.json"]
+	x["ops/1970-01-01.json"] = `[{"ts":"1.000000","user":"U1","text":"ask <@U3>"}]`
+	wantAll(t, c.imports(x, Options{}).shown(), "becomes gone-2: gone is a user group")
+	wantAll(t, c.shown(), `"ask @gone-2"`)
+}
+
+// A dry run, an import and a verification agree on the emoji that no cluster takes: a standard name, or a second file for a name.
+func TestImportNamesTheEmojiThatItLeavesOut(t *testing.T) {
+	c := newCluster(t)
+	x := channel("ops")
+	for _, name := range []string{"partyparrot.gif", "partyparrot.png", "tada.gif"} {
+		x["__emoji/"+name] = "GIF89a"
+	}
+	for _, run := range []way{(*Export).DryRun, (*Export).Import, (*Export).Verify} {
+		report := c.runs(run, x, Options{})
+		wantAll(t, report.shown(), `"__emoji/tada.gif" is not imported: a standard emoji has its name`,
+			`"__emoji/partyparrot.png" is not imported: another file has its name`)
+		if report.Emoji != 1 || report.Outdated != 0 {
+			t.Errorf("%d emoji are imported, and %d are left for an import; want 1 and 0", report.Emoji, report.Outdated)
+		}
 	}
 }
