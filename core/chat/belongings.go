@@ -70,8 +70,9 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 			b.OtherBots = appendBelonging(b, b.OtherBots, p.account.name)
 		}
 	}
+	viewer := newUserGroupViewer(s, asker)
 	for _, g := range s.userGroups.of(a) {
-		if _, sees := newUserGroupViewer(s, asker).show(g); sees {
+		if viewer.seesGroup(g) {
 			b.UserGroups = appendBelonging(b, b.UserGroups, g.name)
 		}
 	}

@@ -30,7 +30,7 @@ type ImportSite struct {
 	Notes   []NoteImport
 	Deleted []string // the sources of imported rooms that were deleted at level Upkeep
 
-	UserGroups []UserGroup // whose names are taken too
+	UserGroups []UserGroup // only their ids, and their names, which are taken too
 	Emoji      []string    // the names of the custom ones, in order
 }
 
@@ -117,7 +117,9 @@ func (s *State) ImportSite() ImportSite {
 	for _, c := range s.conversations {
 		site.Pairs = append(site.Pairs, c.uids())
 	}
-	site.UserGroups = s.UserGroups(0)
+	for _, g := range s.userGroups {
+		site.UserGroups = append(site.UserGroups, UserGroup{ID: g.id, Name: g.name})
+	}
 	for _, f := range s.files.emoji.byName {
 		site.Emoji = append(site.Emoji, f.Name)
 	}

@@ -109,7 +109,7 @@ func (s *State) UserGroupsAfter(viewer UID, after string) func(yield func(UserGr
 	return func(yield func(UserGroup) bool) {
 		v := newUserGroupViewer(s, viewer)
 		for _, g := range following(s.userGroups, fold(after), compareUserGroup) {
-			if shown, sees := v.show(g); sees && !yield(shown) {
+			if v.seesGroup(g) && !yield(v.show(g)) {
 				return
 			}
 		}
@@ -118,52 +118,72 @@ func (s *State) UserGroupsAfter(viewer UID, after string) func(yield func(UserGr
 
 // FindUserGroup returns the one of UserGroups that has this id, or if that is 0 this name.
 func (s *State) FindUserGroup(viewer UID, id UserGroupID, name string) (UserGroup, bool) {
-	if g := s.userGroups.find(id, name); g != nil {
-		return newUserGroupViewer(s, viewer).show(g)
+	v := newUserGroupViewer(s, viewer)
+	if g := s.userGroups.find(id, name); g != nil && v.seesGroup(g) {
+		return v.show(g), true
 	}
 	return UserGroup{}, false
+}
+
+// IdentifyUserGroup returns only the id and the name of what FindUserGroup finds, or zeros. It does not list and sort the people.
+func (s *State) IdentifyUserGroup(viewer UID, id UserGroupID, name string) (UserGroupID, string) {
+	if g := s.userGroups.find(id, name); g != nil && newUserGroupViewer(s, viewer).seesGroup(g) {
+		return g.id, g.name
+	}
+	return 0, ""
 }
 
 // userGroupViewer shows user groups to one account.
 type userGroupViewer struct {
 	s       *State
-	account *account     // nil: an operator
-	sees    map[UID]bool // what is known so far, for a guest; nil for all others. Looked up only
+	account *account        // nil: an operator
+	seen    map[uint64]bool // by uid, what is known so far, for a guest; nil for all others. Looked up only
 }
 
 func newUserGroupViewer(s *State, uid UID) userGroupViewer {
 	v := userGroupViewer{s: s, account: s.byUID(uid)}
 	if v.account != nil && v.account.isGuest() {
-		v.sees = map[UID]bool{}
+		v.seen = map[uint64]bool{}
 	}
 	return v
 }
 
-func (v userGroupViewer) show(g *userGroup) (shown UserGroup, sees bool) {
-	shown = UserGroup{
+func (v userGroupViewer) isGuest() bool { return v.seen != nil }
+
+func (v userGroupViewer) seesAccount(uid uint64) bool {
+	if !v.isGuest() {
+		return true
+	}
+	sees, known := v.seen[uid]
+	if !known {
+		sees = v.s.sees(v.account, v.s.byUID(UID(uid)))
+		v.seen[uid] = sees
+	}
+	return sees
+}
+
+func (v userGroupViewer) seesGroup(g *userGroup) bool {
+	return !v.isGuest() || slices.ContainsFunc(g.members.list(), v.seesAccount)
+}
+
+func (v userGroupViewer) show(g *userGroup) UserGroup {
+	shown := UserGroup{
 		ID: g.id, Name: g.name, Description: g.description, Members: v.people(g.members.list()), Managers: v.people(g.managers.list()),
 		MembersManage: g.membersManage, MayChange: g.mayBeChangedBy(v.account), Created: g.created,
 	}
-	switch {
-	case v.sees == nil:
+	if !v.isGuest() {
 		shown.Changed = g.changed
 		shown.Updated = g.updated
-	case len(shown.Members) == 0:
-		return UserGroup{}, false
 	}
-	return shown, true
+	return shown
 }
 
 // people returns those of some accounts whom the viewer sees, by name.
 func (v userGroupViewer) people(uids []uint64) (list []UserGroupMember) {
 	var seen []*account
 	for _, uid := range uids {
-		a := v.s.byUID(UID(uid))
-		if _, known := v.sees[a.uid]; v.sees != nil && !known {
-			v.sees[a.uid] = v.s.sees(v.account, a)
-		}
-		if v.sees == nil || v.sees[a.uid] {
-			seen = append(seen, a)
+		if v.seesAccount(uid) {
+			seen = append(seen, v.s.byUID(UID(uid)))
 		}
 	}
 	slices.SortFunc(seen, func(a, b *account) int { return compareKey(a, b.key) })

@@ -171,6 +171,8 @@ func TestGuestSeesLittleOfUserGroups(t *testing.T) {
 	w.login(dev("gus"), "gus")
 	w.must(dev("root"), oncall(SetUserGroupManagers, "root"))
 	equal(t, "alone", w.userGroups("gus"), "")
+	_, name := w.s.IdentifyUserGroup(w.uid("gus"), 0, "oncall")
+	equal(t, "its name, alone", name, "")
 	w.must(dev("ada"), ChangeRoom{Op: InviteMember, Room: Where{Name: "#ops"}, User: "gus"})
 	equal(t, "with bob", w.userGroups("gus"), "OnCall: bob")
 	equal(t, "changes", w.s.UserGroups(w.uid("gus"))[0].Changed, 0)
@@ -198,6 +200,24 @@ func TestUserGroupWithALostAccount(t *testing.T) {
 		w.put(row.Effect{Op: row.Put, Row: rowOf(userGroupTable, bad)})
 		if New(Settings{}).Load(w.store.hot()) == nil {
 			t.Errorf("%+v is loaded", bad)
+		}
+	}
+}
+
+// What needs only the names of user groups does not list their people, because it runs in the server's loop.
+func TestNamesOfUserGroupsCostNoPeople(t *testing.T) {
+	w := withOncall(t)
+	many := w.signUpMany(50)
+	for name, read := range map[string]func(){
+		"Belongings":        func() { w.s.Belongings(0, "cy", 0) },
+		"ImportSite":        func() { w.s.ImportSite() },
+		"IdentifyUserGroup": func() { w.s.IdentifyUserGroup(0, 0, "oncall") },
+	} {
+		w.must(dev("root"), oncall(SetUserGroupMembers, "cy"))
+		withOne := testing.AllocsPerRun(1, read)
+		w.must(dev("root"), oncall(AddToUserGroup, many))
+		if withMany := testing.AllocsPerRun(1, read); withMany > withOne+1 { // numberSet.has copies a long set
+			t.Errorf("%s allocates %v times with one member, and %v times with many", name, withOne, withMany)
 		}
 	}
 }

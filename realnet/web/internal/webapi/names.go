@@ -180,8 +180,8 @@ func (v botView) nameOf(number uint64) string {
 // idOf returns the id for the account "ada", the room "#ops" or the user group "@oncall", or nothing.
 func (v botView) idOf(name string) string {
 	if handle, isGroup := strings.CutPrefix(name, "@"); isGroup {
-		if g, found := v.state.FindUserGroup(v.bot, 0, handle); found {
-			return v.api.userGroupID(g.ID)
+		if id, _ := v.state.IdentifyUserGroup(v.bot, 0, handle); id != 0 {
+			return v.api.userGroupID(id)
 		}
 		return ""
 	}

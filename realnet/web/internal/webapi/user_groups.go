@@ -4,6 +4,7 @@ package webapi
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,28 +14,35 @@ import (
 
 func (a *API) userGroupID(id chat.UserGroupID) string { return a.ids.ID('S', uint64(id)) }
 
-// findUserGroup reads an id of the cluster, of its export, or of an import. The viewer 0 sees all.
-func (a *API) findUserGroup(s *chat.State, viewer chat.UID, id string) (chat.UserGroup, bool) {
-	if !strings.HasPrefix(id, "S") || len(id) > maxNameBytes {
-		return chat.UserGroup{}, false
+// userGroupNumbers reads ids of the cluster, of its export, or of an import. An unknown id has 0.
+func (a *API) userGroupNumbers(s *chat.State, ids ...string) map[string]uint64 {
+	numbers := map[string]uint64{}
+	foreign := map[string]bool{}
+	for _, id := range ids {
+		if !strings.HasPrefix(id, "S") {
+			continue
+		}
+		numbers[id] = cmp.Or(a.ids.Number(id), a.exportIDs.Number(id))
+		if numbers[id] == 0 {
+			foreign[id] = true
+		}
 	}
-	number := cmp.Or(a.ids.Number(id), a.exportIDs.Number(id))
-	if number == 0 {
-		number = s.ImportedNumbers(map[string]bool{id: true})[id]
+	if len(foreign) > 0 { // it goes through all that was imported, so once must do
+		maps.Copy(numbers, s.ImportedNumbers(foreign))
 	}
-	return s.FindUserGroup(viewer, chat.UserGroupID(number), "")
+	return numbers
 }
 
-// addUserGroups puts what the ids of a text want to know of user groups into known.
+// addUserGroups puts what the ids of a text want to know of user groups into known. The viewer 0 sees all.
 func (a *API) addUserGroups(s *chat.State, viewer chat.UID, ids *slackIDs, known map[string]string) {
+	numbers := a.userGroupNumbers(s, ids.groups...)
 	for _, text := range ids.groups {
-		name, isName := strings.CutPrefix(text, "@")
-		g, found := a.findUserGroup(s, viewer, text)
-		if isName {
-			g, found = s.FindUserGroup(viewer, 0, name)
+		label, isLabel := strings.CutPrefix(text, "@")
+		if !isLabel {
+			label = ""
 		}
-		if found {
-			known[text] = g.Name
+		if id, name := s.IdentifyUserGroup(viewer, chat.UserGroupID(numbers[text]), label); id != 0 {
+			known[text] = name
 		}
 	}
 }
@@ -44,10 +52,8 @@ func (c *apiCall) userGroup() (g chat.UserGroup, _ error) {
 	text := chat.CutText(strings.TrimSpace(c.args["usergroup"]), maxNameBytes)
 	var found bool
 	err := c.look(func(v botView) {
-		g, found = c.findUserGroup(v.state, v.bot, text)
-		if !found {
-			g, found = v.state.FindUserGroup(v.bot, 0, strings.TrimPrefix(text, "@"))
-		}
+		id := chat.UserGroupID(c.userGroupNumbers(v.state, text)[text])
+		g, found = v.state.FindUserGroup(v.bot, id, strings.TrimPrefix(text, "@"))
 	})
 	if !found {
 		return g, cmp.Or(err, refusedAs("no_such_subteam", ""))
