@@ -11,7 +11,7 @@ import (
 var namesOfFiles = map[string]string{
 	"partyparrot.gif": "partyparrot", "Party Parrot.v2.GIF": "party_parrot_v2", "logo.png.jpeg": "logo", "+1-ish.webp": "+1-ish",
 	"cafe\u0301 (1).png": "café_1", "了解.png": "了解", "README": "readme", "notes.txt": "notes", "a__b_.apng": "a__b_", "???.png": "",
-	":Tada:.png": "tada", "Ünï, <b>.gif": "ünï_b",
+	":Tada:.png": "tada", "Ünï, <b>.gif": "ünï_b", "(aux).png": "aux", "(-_-).png": "-_-",
 }
 
 func TestOfFile(t *testing.T) {
