@@ -62,7 +62,7 @@ func (args apiArguments) asSent(stored string) string {
 
 // convertContent converts what the arguments of a message say into Parley's text. The call's own say who is mentioned.
 func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error) {
-	ids := slackIDs{wanted: map[string]bool{}, known: map[string]string{}}
+	ids := newSlackIDs()
 	size := len(args["text"]) + len(args["blocks"]) + len(args["attachments"]) + len(args["markdown_text"])
 	convert := func() error {
 		content, err := args.content()

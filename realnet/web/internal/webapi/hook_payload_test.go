@@ -77,7 +77,8 @@ var payloads = []struct{ sender, contentType, body, to, text string }{ // text "
 
 // Each sender's way to post gives its text.
 func TestPayloadsOfSenders(t *testing.T) {
-	imported := slackIDs{wanted: map[string]bool{}, known: map[string]string{"U1": "ada", "C1": "#ops"}}
+	imported := newSlackIDs()
+	imported.known = map[string]string{"U1": "ada", "C1": "#ops"}
 	for _, p := range payloads {
 		to, read, err := readPayload(p.contentType, []byte(p.body), imported.names())
 		text := chat.Disarm(read.Text, read.Literals, MaxPayload, func(string) bool { return true })

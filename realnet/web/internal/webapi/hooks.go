@@ -126,7 +126,7 @@ func (a *API) post(r *http.Request, body []byte) hookAnswer {
 			return checked
 		}
 	}
-	ids := slackIDs{wanted: map[string]bool{}}
+	ids := newSlackIDs()
 	to, text, err := a.convert(ctx, r.Header.Get("Content-Type"), body, ids.names())
 	if err == nil && !ids.isEmpty() {
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {

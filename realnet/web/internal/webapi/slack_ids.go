@@ -1,6 +1,7 @@
 package webapi
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,12 +13,13 @@ import (
 // second conversion uses their names.
 type slackIDs struct {
 	wanted map[string]bool // of people and channels
-	groups []string        // the ids of user groups, and behind an @ the labels of people that might name one
+	groups map[string]bool // the ids of user groups, and behind an @ the labels of people that might name one
 	known  map[string]string
 }
 
-// maxGroupsAsked is well above what one text can mention.
-const maxGroupsAsked = 100
+func newSlackIDs() slackIDs {
+	return slackIDs{wanted: map[string]bool{}, groups: map[string]bool{}, known: map[string]string{}}
+}
 
 var slackID = regexp.MustCompile(`^[UWCG][A-Z0-9]+$`)
 
@@ -28,7 +30,7 @@ func (ids *slackIDs) names() slack.Names {
 		User:    func(id string) string { return ids.find(id, false) },
 		Channel: func(id string) string { return ids.find(id, true) },
 		Group:   ids.group,
-		IsGroup: func(name string) bool { return ids.group("@"+name) != "" },
+		IsGroup: ids.mayBeGroup,
 	}
 }
 
@@ -44,15 +46,20 @@ func (ids *slackIDs) find(id string, room bool) string {
 }
 
 func (ids *slackIDs) group(text string) string {
-	if len(ids.groups) < maxGroupsAsked && len(text) <= maxNameBytes && !slices.Contains(ids.groups, text) {
-		ids.groups = append(ids.groups, text)
+	if len(ids.groups) < namesAtOnce && len(text) <= maxNameBytes {
+		ids.groups[text] = true
 	}
 	return ids.known[text]
 }
 
-// unreached returns the first id that names no user group, or nothing.
+// mayBeGroup is also true for a name that was not looked up, because the text has too many.
+func (ids *slackIDs) mayBeGroup(name string) bool {
+	return ids.group("@"+name) != "" || !ids.groups["@"+name]
+}
+
+// unreached returns an id that names no user group, or nothing.
 func (ids *slackIDs) unreached() string {
-	for _, text := range ids.groups {
+	for _, text := range slices.Sorted(maps.Keys(ids.groups)) {
 		if ids.known[text] == "" && !strings.HasPrefix(text, "@") {
 			return text
 		}

@@ -35,8 +35,8 @@ func (a *API) userGroupNumbers(s *chat.State, ids ...string) map[string]uint64 {
 
 // addUserGroups puts what the ids of a text want to know of user groups into known. The viewer 0 sees all.
 func (a *API) addUserGroups(s *chat.State, viewer chat.UID, ids *slackIDs, known map[string]string) {
-	numbers := a.userGroupNumbers(s, ids.groups...)
-	for _, text := range ids.groups {
+	numbers := a.userGroupNumbers(s, slices.Collect(maps.Keys(ids.groups))...)
+	for text := range ids.groups {
 		label, isLabel := strings.CutPrefix(text, "@")
 		if !isLabel {
 			label = ""
