@@ -79,6 +79,10 @@ func (m *Model) CompareItems(s *chat.State) bool {
 		m.broken(ofLater, "an entry leaves other scheduled items than it should", "entry", m.entryText(m.at.Index),
 			"account", m.accountText(a.UID), "got", diff.got, "expected", diff.want)
 	}
+	// A later erasure would have the text purged too, so a search of the disks seldom finds that this one is missing.
+	if s.LastErasure() != m.at.Index && slices.ContainsFunc(m.erasedItemTexts(), func(t ErasedText) bool { return t.Gone == m.at.Index }) {
+		m.broken(ofErasure, "an entry drops a scheduled text, and asks for no purge", "entry", m.entryText(m.at.Index))
+	}
 	return true
 }
 
