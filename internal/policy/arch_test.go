@@ -73,7 +73,7 @@ var rooms = []room{
 	// Each package of the simulator imports only those that stand above it here. Checkers cannot reach the world.
 	{name: "sim/internal/timing", std: simStd},
 	{name: "sim/plan", ours: inSim("timing") + "core/chat core/raft internal/textfile", std: simStd},
-	{name: "sim/internal/describe", ours: machines + " " + judge, std: simStd + " reflect"},
+	{name: "sim/internal/describe", ours: machines + " sim/internal/timing " + judge, std: simStd + " reflect"},
 	{name: "sim/internal/disk", ours: ofSim("describe"), std: simStd, tests: "core/replica/storagetest"},
 	{name: "sim/internal/view", ours: ofSim("disk"), std: simStd},
 	{name: "sim/internal/coverage", ours: ofSim("timing view"), std: simStd},
