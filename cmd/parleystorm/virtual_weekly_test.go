@@ -139,7 +139,7 @@ func (c *machines) wakeAround(at time.Time, fault func(*machines, *server, time.
 	for _, m := range c.byServer {
 		m.clockSkew.Store(0)
 	}
-	c.watchdog.Skip(time.Until(at) - awakeFor - startsWithin)
+	c.watchdog.Sleep(time.Until(at) - awakeFor - startsWithin)
 	if err := restart(); err != nil {
 		return err
 	}

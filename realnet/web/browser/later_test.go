@@ -282,7 +282,7 @@ func TestLaterOnAPhone(t *testing.T) {
 }
 
 // After a restore, the page offers again what was scheduled since the backup. What the backup has is held, and says why.
-func TestScheduledAfterARestore(t *testing.T) {
+func TestLaterListAfterARestore(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()

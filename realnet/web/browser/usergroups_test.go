@@ -133,7 +133,7 @@ func TestQuestionsAboutUserGroups(t *testing.T) {
 
 // A guest sees the user groups and members that she shares a room with, and more once her room grows. The longest name and
 // description fit a phone.
-func TestGuestSeesPartOfUserGroups(t *testing.T) {
+func TestGuestsPageHasPartOfUserGroups(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	bob := c.named("bob", "Bob Okafor")

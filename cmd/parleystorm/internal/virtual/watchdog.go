@@ -23,8 +23,8 @@ func (w *Watchdog) Tick(ctx context.Context) {
 	}
 }
 
-// Skip sleeps inside the bubble while nothing else runs. It saves the ticks, of which a week has 600,000.
-func (w *Watchdog) Skip(d time.Duration) {
+// Sleep waits inside the bubble while nothing else runs. It saves the ticks, of which a week has 600,000.
+func (w *Watchdog) Sleep(d time.Duration) {
 	w.skipUntil.Store(time.Now().Add(d).UnixMilli())
 	time.Sleep(d)
 }
