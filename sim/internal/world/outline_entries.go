@@ -75,7 +75,9 @@ func entryText(e *raft.Entry, previous raft.Term) string {
 }
 
 // hasLogInMemory is false for a server that is down, has not taken its first step, or is repairing its log.
-func (s *Server) hasLogInMemory() bool { return s.Up && s.Status.Raft.ID != 0 && s.Machine.Raft() != nil }
+func (s *Server) hasLogInMemory() bool {
+	return s.Up && s.Status.Raft.ID != 0 && s.Machine.Raft() != nil
+}
 
 // logBounds, logMark and logEntry read the log in memory if there is one, and else the log on the disk.
 func (s *Server) logBounds() (compacted, last raft.Index) {
