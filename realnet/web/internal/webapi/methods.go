@@ -87,8 +87,7 @@ var MethodNames = slices.Sorted(maps.Keys(apiMethods))
 // scopes are those that Slack would demand for the main methods and events. Parley checks none, but frameworks read them.
 const scopes = "app_mentions:read,channels:history,channels:join,channels:manage,channels:read,chat:write," +
 	"files:read,files:write,groups:history,groups:read,groups:write,im:history,im:read,im:write," +
-	"mpim:history,mpim:read,mpim:write,pins:write,reactions:write,team:read,users.profile:read,users:read," +
-	"emoji:read,usergroups:read,usergroups:write"
+	"mpim:history,mpim:read,mpim:write,pins:write,reactions:write,team:read,users.profile:read,users:read"
 
 func atContinuity(run handler) handler { return fromLevel(chat.Continuity, run) }
 
