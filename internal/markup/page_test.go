@@ -78,6 +78,7 @@ var pastes = []struct{ name, plain, html, want string }{
 	{"hidden words", "hi there", `hi <b>there</b><span style="opacity:0"> @channel</span>`, ""},
 	{"a number that only the plain text has", "pay 100 now", `pay <input value=100> <b>now</b>`, ""},
 	{"an emoji", "so good", `so <b>good</b> <img alt=":tada:">`, "so *good* :tada:"},
+	{"a custom emoji in any script", "so good", `so <b>good</b> <img alt=":了解:">`, "so *good* :了解:"},
 	{"a tab in an address", "a b", `a <a href="https://a.example/&#9;@channel">b</a>`, "a [b](https://a.example/%09@channel)"},
 	{"an empty item", "a b", "<ul><li></li></ul>a <b>b</b>", "a *b*"},
 	{"an unknown entity", "Grüße x", `Gr&uuml;&szlig;e <a href="https://a.example">x</a>`, "Grüße x\nhttps://a.example"},

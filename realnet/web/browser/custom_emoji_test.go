@@ -107,6 +107,10 @@ func TestCustomEmojiInTexts(t *testing.T) {
 	ada.keys("\t\r")
 	ada.seesEmoji(".body", ":partyparrot::了解::+1-ish::partyparrot:")
 	ada.lookIfAsked("custom-emoji")
+	ada.click("Search")
+	ada.submit("words", "live")
+	ada.seesEmoji("a.stack", ":partyparrot::了解::+1-ish:")
+	ada.click("Close")
 
 	bob.do(chat.RemoveEmoji{Name: "partyparrot"})
 	ada.seesEmoji("article", ":了解::+1-ish:")

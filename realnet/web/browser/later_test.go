@@ -3,11 +3,14 @@
 package browser
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 )
 
@@ -51,6 +54,8 @@ func TestSendLaterAndRemind(t *testing.T) {
 	ada.click("Schedule for later")
 	ada.submit("when", "3/4")
 	ada.sees(".error", "Countries read 3/4")
+	ada.write("[name=when]", "tomorrow 8:00")
+	ada.until("all('[type=datetime-local]')[0].value.endsWith('T08:00')")
 	ada.submit("when", "tomorrow 9:00")
 	ada.sees(".scheduled", "1 message scheduled")
 	ada.hasDraft("")
@@ -73,6 +78,7 @@ func TestSendLaterAndRemind(t *testing.T) {
 	ada.sees(".at-reminder .linked", "good morning")
 	ada.clickAmong(".at-reminder button", "Done")
 	ada.seesNo(".at-reminder button, .later li")
+	ada.sees(".at-reminder .linked", "good morning")
 }
 
 // What is scheduled without a connection survives a reload, can be corrected, and is scheduled once with its file.
@@ -167,7 +173,64 @@ func TestScheduledReplyFails(t *testing.T) {
 	thread.holds("Who takes the night shift?", "I do, "+markup)
 }
 
-// A first message to somebody is scheduled for a picked date, after the composer's usual questions. A change takes a file away.
+// The view Threads schedules a reply for the card that has the composer.
+func TestSendLaterInThreadsView(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
+	root := bob.say("#general", "a question")
+	bob.reply("#general", root, "what does @ada say?")
+	ada.click("Threads")
+	ada.sees("#followed .composer", "Send")
+	pane{ada, "#followed"}.sendLater("an answer", "tomorrow")
+	ada.sees("#followed .scheduled", "1 message scheduled")
+	ada.makeDue("an answer")
+	ada.sees("#followed .body", "an answer")
+	ada.seesNo(".scheduled")
+}
+
+// A tab of 0.5 shares the outbox. It schedules what today's tab has left there, and sends nothing at once.
+// It cannot put in the files, so their message waits for today's page.
+func TestReleasedTabSharesScheduledLines(t *testing.T) {
+	tier.Nightly(t, "promises")
+	upgrade := install(t, proctest.Named("0.5"))
+	c := startCluster(t, 1)
+	serveAgain := c.serveAlone()
+	old := open(t, c.url).signUp("ada")
+	old.hasKept()
+	old.is("document.documentElement.classList.add('uploading'), true") // so that it does not update, even if it is hidden
+	released := old.version()
+	c.stop()
+	upgrade()
+	serveAgain()
+	run(t, program(t, "parleyd"), "upgrade", "--data", c.dir(1))
+	old.is("await caches.delete('page'), true")
+	today := old.another(c.url)
+	room, _ := today.roomAndThread()
+	today.sees("#later", "Later")
+	today.until("all('.send-later').length")
+
+	c.stop()
+	plan := onDisk(t, "plan.txt", noise(10))
+	room.sendLater("plain", "in 2 days")
+	room.choose(plan)
+	room.sendLater("the plan", "in 3 days")
+	room.waitsWith("plain,the plan")
+	today.do(chromedp.Navigate("about:blank"))
+	serveAgain()
+	old.sees(".failed", "the plan")
+	old.runsVersion(released)
+	old.do(chromedp.Navigate("about:blank"))
+
+	today.do(chromedp.Navigate(c.url))
+	today.clicks("Schedule again", "Schedule")
+	today.hasScheduled("plain,the plan\n[file: plan.txt]")
+	today.makeDue("the plan")
+	today.hasSent("the plan " + plan.String())
+}
+
+// A first message to somebody is scheduled for a picked date, after the composer's usual questions. A change swaps a file.
 // Below feature level 10, nothing of this is offered.
 func TestScheduledTextIsTreatedAsASentOne(t *testing.T) {
 	tier.Nightly(t, "page")
@@ -190,10 +253,14 @@ func TestScheduledTextIsTreatedAsASentOne(t *testing.T) {
 	ada.sees(".later a[download]", "dropped.txt")
 	ada.pressAtItem("To Bob Berg", "Change")
 	ada.write("[name=text]", "/remind @Bob Berg")
+	added := onDisk(t, "added.txt", noise(30))
+	pane{ada, ".kept-files"}.chooseInForm(added, onDisk(t, "empty.txt", nil))
 	ada.clicks("Send dropped.txt", "Save")
-	ada.hasScheduled("/remind @bob\n[file: kept.txt]")
+	ada.sees("dialog .error", "empty.txt")
+	ada.clicks("Send empty.txt", "Save")
+	ada.hasScheduled("/remind @bob\n[file: kept.txt]\n[file: added.txt]")
 	ada.makeDue("/remind")
-	ada.hasSent("/remind @bob " + kept.String())
+	ada.hasSent(fmt.Sprint("/remind @bob ", kept, " ", added))
 
 	ada.click("Close")
 	ada.is(`await importFile('lib/state.js').then(({ state, emit }) =>
@@ -296,8 +363,12 @@ func TestScheduledAfterARestore(t *testing.T) {
 	restore()
 	serveAgain()
 	ada.sees(".failed", "restored from a backup")
-	ada.clicks("Schedule again", "Tomorrow", "Later")
+	ada.clicks("Schedule again", "Schedule", "Later") // the field has the time that it had
 	ada.sees(".stuck", "may have been sent before")
+	ada.pressAtItem("daily", "Skip this time")
+	ada.until("texts('.later > :not(.stuck) .written').join() === 'daily,lost'")
+	ada.pressAtItem("daily", "Delete")
+	ada.clickAmong("dialog form button", "Delete")
 	ada.hasScheduled("held,lost")
 	ada.pressAtItem("held", "Send now")
 	ada.clickAmong("dialog button", "Send now")
@@ -305,12 +376,15 @@ func TestScheduledAfterARestore(t *testing.T) {
 	ada.sees(".body", "held")
 }
 
-// backUpBeforeDue makes a backup in which one message is about to be due. If that is sent too soon, it tries a later one.
+// backUpBeforeDue makes a backup in which a message and a daily reminder are about to be due.
+// If they are sent too soon, it tries later ones.
 func backUpBeforeDue(c *cluster, p *tab) (restore func()) {
 	for aheadMs := 2000; ; aheadMs *= 2 {
 		due := value[int64](p, "Date.now() + $[0]", aheadMs)
-		_, err := evaluate[any](p, `(await importFile('net/sender.js')).run({ schedule:
-			{ kind: 'SCHEDULED_KIND_MESSAGE', to: '#general', body: 'held', due: $[0] } })`, due)
+		_, err := evaluate[any](p, `await importFile('net/sender.js').then(({ run }) => Promise.all([
+			{ kind: 'SCHEDULED_KIND_MESSAGE', body: 'held' },
+			{ kind: 'SCHEDULED_KIND_REMINDER', body: 'daily', repeat: { zone: 'UTC', days: 127 } },
+		].map((fields) => run({ schedule: { ...fields, to: '#general', due: $[0] } }))))`, due)
 		restore = c.backUp()
 		if err == nil && value[bool](p, "Date.now() < $[0]", due) {
 			return restore

@@ -66,6 +66,12 @@ func pathsAsJSON(files []diskFile) []byte {
 func (p pane) choose(files ...diskFile) {
 	p.t.Helper()
 	p.until("all($[0] + ' .attach').length", p.css)
+	p.chooseInForm(files...)
+}
+
+// chooseInForm is choose for a pane that is no composer.
+func (p pane) chooseInForm(files ...diskFile) {
+	p.t.Helper()
 	picker := devtools(p.tab, runtime.Evaluate, `{"expression":"document.querySelector('%s [type=file]')"}`, p.css).Result.ObjectID
 	devtools(p.tab, dom.SetFileInputFiles, `{"objectId":%q,"files":%s}`, picker, pathsAsJSON(files))
 }

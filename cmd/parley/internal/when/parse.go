@@ -60,6 +60,9 @@ var (
 	datePattern    = regexp.MustCompile(`^(?:([a-z]+) )?(?:` + nth + ` ([a-z]+)|([a-z]+) ` + nth + `)(?: (\d{4}))?$`)
 	monthlyPattern = regexp.MustCompile(`^month ` + nth + `$`)
 
+	// Package time takes these offsets, but RFC 3339 does not.
+	badOffsetPattern = regexp.MustCompile(`[+-](24:\d\d|\d\d:60)$`)
+
 	fillers  = strings.Fields("at on the of and")
 	weekdays = strings.Fields("sunday monday tuesday wednesday thursday friday saturday")
 	months   = strings.Fields("january february march april may june july august september october november december")
@@ -118,7 +121,7 @@ func Parse(text string, now time.Time) (Time, error) {
 func (p *parser) parse(text string) (Time, error) {
 	if instantPattern.MatchString(text) {
 		at, err := time.Parse(time.RFC3339, strings.ToUpper(text[:10]+"t"+text[11:]))
-		if err != nil {
+		if err != nil || badOffsetPattern.MatchString(text) {
 			return Time{}, p.impossible("date or time")
 		}
 		return Time{At: at.In(p.now.Location())}, nil

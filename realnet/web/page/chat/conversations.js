@@ -216,7 +216,7 @@ async function findDrafted(name) {
   const c = {
     ...NO_CONVERSATION,
     name,
-    partner: Number(line?.command?.send?.toUid ?? personOf(name)?.uid ?? 0),
+    partner: Number((line?.command?.send ?? line?.command?.schedule)?.toUid ?? personOf(name)?.uid ?? 0),
     group: isGroup({ name }),
     member: true,
     first: 1,

@@ -11,7 +11,7 @@ const PIECES =
   /(?<!`)(?:`{3,}(?!`)([^]+?)`{3,}|(``?)([^`\n]+)\2(?!`))|\[([^[\]\n]+)\]\(((?:https?:\/\/|mailto:)(?:[^\0- ()]|\([^\0- ()]*\))+)\)|(?<![a-z\d])(?:(?:https?:\/\/|(?<![./-])www\.)(?:[^\0- <>"`@]|(?<=[!-\x7f])@)*|@([\w.-]+))/gi;
 // Between them: a line's beginning, emoji, #room, and the marks of styles.
 const MARKS =
-  /\n(?:(>)(?![=>_.<:\d-]) ?|( *(?:[-*•]|\d{1,2}\.)) )?|(?<![a-zA-Z\d:])(?::[\p{Ll}\p{Lm}\p{Lo}\p{M}\p{N}_+'-]+:)+(?![a-zA-Z\d:])|(?<![a-zA-Z\d&/])#|\*+|_+|~+/gu;
+  /\n(?:(>)(?![=>_.<:\d-]) ?|( *(?:[-*•]|\d{1,2}\.)) )?|(?<![a-zA-Z\d:])(?::[a-z\d_+'-]+:)+(?![a-zA-Z\d:])|(?<![a-zA-Z\d&/])#|\*+|_+|~+/gu;
 /** @type {Record<string, number | undefined>} 1 is bold, 2 italic, 4 struck */
 const STYLES = { '*': 1, '**': 1, '***': 3, _: 2, '~': 4, '~~': 4 };
 
@@ -78,6 +78,16 @@ export function mentionsReader(m, me, isShared, quotesMe) {
   return mentions(m.body, me.name) || (isShared && Boolean(quotesMe || broadcastIn(m.body)));
 }
 
+/** @type {RegExp | undefined} */
+let marksInAnyScript;
+
+/** marksFor takes emoji in any script only if a text may have one, because that is slow to compile. @param {string} text */
+function marksFor(text) {
+  if (!/:[\w+'-]*[^\0-\x7f][^\s:]*:/.test(text)) return MARKS;
+  marksInAnyScript ??= new RegExp(MARKS.source.replace('[a-z\\d_', '[\\p{Ll}\\p{Lm}\\p{Lo}\\p{M}\\p{N}_'), 'gu');
+  return marksInAnyScript;
+}
+
 /** roomAt is no part of MARKS, because it is slow to compile and most texts name no room. @param {string} text */
 const roomAt = (text) =>
   text.match(/^#(?=(?:\p{N}[\p{N}._-]*)?\p{L})[\p{L}\p{M}\p{N}._-]*[\p{L}\p{M}\p{N}]/u)?.[0] ?? '';
@@ -92,6 +102,7 @@ export function parse(typed) {
   /** @type {Record<string, number | undefined>} the marks that have opened a style, and their spans */
   let open = {};
   let done = 0;
+  const marks = marksFor(text);
 
   /** @param {string} kind */
   function begin(kind, marker = '') {
@@ -123,7 +134,7 @@ export function parse(typed) {
   /** @param {number} end */
   function prose(end) {
     const start = done;
-    for (const { 0: mark, 1: quote, 2: item, index } of text.slice(start, end).matchAll(MARKS)) {
+    for (const { 0: mark, 1: quote, 2: item, index } of text.slice(start, end).matchAll(marks)) {
       const room = mark === '#' && roomAt(text.slice(start + index, end));
       if (room === '' || start + index < done) continue; // it begins no room, or is in the name of one
       add('text', text.slice(done, start + index));

@@ -22,6 +22,10 @@ import { dateAndTime, renderText } from './text.js';
  */
 
 const SENT = 'It was sent meanwhile. You can delete it in the conversation.';
+const SCHEDULED = 'It was scheduled meanwhile. You can delete it under Later.';
+
+/** messageIn gives the new message of a line, for now or for later. @param {Line} line */
+const messageIn = ({ command }) => command?.send ?? command?.schedule;
 
 /**
  * hasArrived says that the feed has brought a line's message before the outbox has its answer.
@@ -58,12 +62,16 @@ export const deletePending = (id, agreed, isShown = () => false) =>
     'Delete',
     async () => {
       agreed();
+      const { lines, receipts } = await readBox();
+      const isLater = [...lines, ...receipts].some((line) => line.id === id && line.command?.schedule);
+      const tooLate = isLater ? SCHEDULED : SENT;
+      const place = isLater ? 'under Later' : 'in the conversation';
       outcomeOf(id).then((code) => {
-        if (!code || (code === 'E_UNKNOWN' && isShown())) toast(SENT);
-        else if (code === 'E_UNKNOWN') toast('It may have been sent meanwhile. If so, it stands in the conversation.');
+        if (!code || (code === 'E_UNKNOWN' && isShown())) toast(tooLate);
+        else if (code === 'E_UNKNOWN') toast(`It may have been sent meanwhile. If so, it stands ${place}.`);
       });
       await withdraw(id);
-      if ((await readBox()).receipts.some((r) => r.id === id)) throw new Error(SENT);
+      if ((await readBox()).receipts.some((r) => r.id === id)) throw new Error(tooLate);
     },
   );
 
@@ -85,7 +93,7 @@ export class PendingRows {
   /** @param {Conversation} c @param {number} root of a thread, or 0 @param {Message[]} messages that the host shows */
   show(c, root, messages) {
     const isHere = (/** @type {Line} */ line) =>
-      threadOf(line) === root || (!root && line.command?.send?.placement === 'PLACEMENT_BOTH');
+      threadOf(line) === root || (!root && messageIn(line)?.placement === 'PLACEMENT_BOTH');
     const lines = pendingIn(c).filter((line) => isHere(line) && !hasArrived(line, messages));
     this.draw(lines, isWritable(c), messages);
   }
@@ -99,7 +107,8 @@ export class PendingRows {
       const rows = lines
         .filter((_, i) => places[i] === list)
         .map((line, i) => {
-          const { send, edit } = line.command ?? {};
+          const send = messageIn(line);
+          const edit = line.command?.edit;
           const quoted = !send?.placement && messages.find((m) => m.seq === send?.replyTo);
           return {
             line,

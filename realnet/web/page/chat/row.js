@@ -15,9 +15,9 @@ import './activity_lists.js';
 import { filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
 import { hasChoices, isSaved } from './choices.js';
 import { REMINDER_AUTHOR, isWritable } from './conversations.js';
-import { scheduling } from './on_demand.js';
 import { mentionsReader } from './markup.js';
 import { markMentions } from './names.js';
+import { scheduling } from './on_demand.js';
 import { authorOf, avatarOf, hasAccount, headingOf, labelOf, nameOf, showPerson } from './people.js';
 import { linkToMessage, linkToThread } from './places.js';
 import { ACTIONS, offerActions, renderReactions } from './row_actions.js';
@@ -261,9 +261,9 @@ function renderSaid(keep, row, id, act) {
 }
 
 /** renderReminder is a place that parts/later fills, and keeps up to date. @param {Row} row */
-function renderReminder({ conversation, seq, body }) {
+function renderReminder({ conversation, seq, index, body }) {
   const node = el('div.at-reminder');
-  node.dataset.at = body.startsWith('Scheduled ') ? 'notice' : `${conversation}/${seq}`;
+  Object.assign(node.dataset, { at: `${conversation}/${seq}`, index, lead: body.split(':')[0] });
   // if this fails, the part fills it when it starts
   scheduling().then(
     (loaded) => loaded.drawAtMessage(node),

@@ -9,6 +9,7 @@ import { request } from '../../net/connection.js';
 import { awaitFailover } from '../../net/outage.js';
 import { filesOf, renderClip, textOf, whyNoText, withFiles } from '../../chat/attachments.js';
 import { joined, pushedMessage } from '../../chat/conversations.js';
+import { asCustom } from '../../chat/custom_emoji.js';
 import { fetchAgain } from '../../chat/drafts.js';
 import { isOnScreen } from '../../chat/panel.js';
 import { titleOf } from '../../chat/people.js';
@@ -241,10 +242,11 @@ function renderFound({ spans, text, names }, matches) {
   const snippet = spans.map((span) => {
     const start = Math.max(from, end);
     end += span.text.length;
-    return (
-      start < Math.min(end, to) &&
-      marked(text.slice(start, Math.min(end, to)), start, matches).map((part) => part && inStyle(span.style, part))
-    );
+    if (start >= Math.min(end, to)) return null;
+    const shown = text.slice(start, Math.min(end, to));
+    const parts = marked(shown, start, matches).map((part) => part && inStyle(span.style, part));
+    const isWholeName = span.kind === 'emoji' && shown[0] === ':' && shown === span.text;
+    return isWholeName ? asCustom(el('span', parts), shown.split(':')[1]) : parts;
   });
   return [
     text && directed(el('bdi', from && '…', snippet, text.length > to && '…')),

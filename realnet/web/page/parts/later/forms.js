@@ -5,7 +5,8 @@
 /** @import { Item } from './items.js' */
 /** @import { When } from './time_field.js' */
 import { utf8 } from '../../lib/bytes.js';
-import { $, button, checkbox, closeDialog, dialog, el, form, offerCancel, thisDialog, toast } from '../../lib/dom.js';
+import { $, button, closeDialog, dialog, el, form, offerCancel, thisDialog, toast } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
 import { isRoom, state } from '../../lib/state.js';
 import { isTouchScreen } from '../../lib/touch.js';
 import { askNow } from '../../net/connection.js';
@@ -16,8 +17,9 @@ import { renderBrief, textOf, withFiles } from '../../chat/attachments.js';
 import { isWritable, joined } from '../../chat/conversations.js';
 import { titleOf } from '../../chat/people.js';
 import { mayPost, withAccountNames } from '../../chat/questions.js';
+import { FilesField } from './files_field.js';
 import { allItems, isMessage, isOwnReminder, isStatusEnd, manage, readItems, runOn } from './items.js';
-import { TimeField, dueText, presetsOf } from './time_field.js';
+import { TimeField, dueText, presetsOf, whenOf } from './time_field.js';
 
 const MAX_REMINDER = 4000; // chat.MaxReminder
 const [TEXT_PART, TIME_PART] = [1, 2]; // chat.ScheduledParts
@@ -32,11 +34,11 @@ const ending = () => (document.querySelector('dialog[open] .later-panel') ? show
  * askTime is a menu of usual times, with a field for any other.
  * @param {string} title @param {string[]} presets @param {string} label of the field's button
  * @param {(when: When) => unknown} choose
- * @param {{above?: Child, below?: Child, mayRepeat?: boolean}} more
+ * @param {{above?: Child, below?: Child, mayRepeat?: boolean, initial?: When}} more
  */
-function askTime(title, presets, label, choose, { above, below, mayRepeat } = {}) {
+function askTime(title, presets, label, choose, { above, below, mayRepeat, initial } = {}) {
   const end = ending();
-  const time = new TimeField('Another time', { mayRepeat });
+  const time = new TimeField('Another time', { mayRepeat, initial });
   /** @param {When} when */
   const take = async (when) => {
     await choose(when);
@@ -62,6 +64,8 @@ export const askSendTime = (choose, above) =>
  */
 export function scheduleAgain({ id, command }) {
   const isReminder = command?.schedule?.kind === 'SCHEDULED_KIND_REMINDER';
+  const before = whenOf(command?.schedule ?? {});
+  const initial = { ...before, due: before.due > Date.now() ? before.due : 0 };
   /** @param {(schedule: Sent.Schedule) => Command} revised */
   async function again(revised) {
     await update((box) => {
@@ -80,7 +84,7 @@ export function scheduleAgain({ id, command }) {
     isReminder ? REMINDER_TIMES : SEND_TIMES,
     'Schedule',
     ({ due, repeat }) => again((schedule) => ({ schedule: { ...schedule, due, repeat: repeat ?? undefined } })),
-    { mayRepeat: isReminder, below: !isReminder && el('div.buttons', button('Send now', sendNow)) },
+    { mayRepeat: isReminder, initial, below: !isReminder && el('div.buttons', button('Send now', sendNow)) },
   );
 }
 
@@ -138,8 +142,10 @@ export function agree(item, op, label, consequence) {
     [item.body && el('p.quote', renderBrief(item)), el('p', consequence)],
     label,
     async () => {
-      await manage(item, op);
+      const { result } = await manage(item, op);
+      const missed = result?.unreachedCount;
       if (node.isConnected) end();
+      if (missed) toast(`It is sent. It has not reached ${count(missed, 'member')} of a user group that it mentions.`);
     },
     op === 'CANCEL' ? '.danger' : '.primary',
   );
@@ -218,41 +224,40 @@ export function change(item, c) {
     initial: item,
     ifEmpty: item.due ? undefined : 'Without a time, it is not sent.',
   });
+  const files = new FilesField(item);
   const fields = [
     !isStatusEnd(item) && textField('Text', textOf(item), false),
-    item.files.map((f, i) => checkbox(`Send ${f.name}`, `file${i}`, { checked: true })),
+    isMessage(item) && files.element,
     time.element,
   ];
   const show = () => dialog('Change', node);
   const node = form(fields, 'Save', submit);
 
+  /** @param {string} typed */
+  const reword = (typed) => (item.to ? asOthersRead(typed, c, show, item.body) : typed);
+
   /** @param {import('../../lib/dom.js').Values} values */
-  async function submit({ text = textOf(item), ...checked }) {
+  async function submit({ text = textOf(item) }) {
     const { due, repeat } = time.value();
-    const files = item.files.filter((_, i) => checked[`file${i}`]);
     const isReworded = text.trim() !== textOf(item).replaceAll('\r', '').trim();
-    const words = !isReworded
-      ? textOf(item)
-      : item.to
-        ? await asOthersRead(text.trimEnd(), c, show, item.body)
-        : text.trimEnd();
+    const words = isReworded ? await reword(text.trimEnd()) : textOf(item);
     if (words === null) return;
-    const body = withFiles(
-      words,
-      files.map((f) => f.name),
-    );
-    const hasText = isReworded || files.length < item.files.length;
+    const hasText = isReworded || files.isChanged();
     const hasTime = due > 0 && (time.isChanged() || !item.due);
-    if (hasText) checkSize(body, isOwnReminder(item));
-    if (hasText || hasTime)
-      await runOn(item, {
-        changeScheduled: {
-          id: item.id,
-          parts: (hasText ? TEXT_PART : 0) | (hasTime ? TIME_PART : 0),
-          ...(hasText && { body, files: files.map((f) => parseInt(f.key)) }),
-          ...(hasTime && { due, repeat: repeat ?? undefined }),
-        },
-      });
+    /** @param {Received.File[]} all */
+    const run = (all) => {
+      const ids = all.map((f) => parseInt(f.key));
+      const names = all.map((f) => f.name);
+      const changeScheduled = {
+        id: item.id,
+        parts: (hasText ? TEXT_PART : 0) | (hasTime ? TIME_PART : 0),
+        ...(hasText && { body: withFiles(words, names), files: ids }),
+        ...(hasTime && { due, repeat: repeat ?? undefined }),
+      };
+      return runOn([item.id, ...ids], { changeScheduled });
+    };
+    if (hasText) checkSize(withFiles(words, files.names()), isOwnReminder(item));
+    if (hasText || hasTime) await files.save(run);
     if (node.isConnected) end();
   }
 

@@ -1,12 +1,13 @@
 // The account's scheduled messages, reminders and end of its status, as the cluster has last listed them.
 // Only the tab's memory has them. The cluster says when they change, and the page then asks again.
 
+/** @import { Conversation } from '../../chat/conversations.js' */
 import { toast } from '../../lib/dom.js';
-import { hasLevel10, on, sleep, state } from '../../lib/state.js';
+import { hasLevel10, isGroup, isRoom, on, sleep, state } from '../../lib/state.js';
 import { afterRush, ask, hasSurvived } from '../../net/connection.js';
 import { aboutMessage, readBox, runNow, update } from '../../net/sender.js';
-import { askAbout } from '../../chat/people.js';
-import { dueText, whenText } from './time_field.js';
+import { askAbout, othersIn } from '../../chat/people.js';
+import { dueText, whenOf, whenText } from './time_field.js';
 
 /** @typedef {Received.Scheduled} Item */
 
@@ -15,6 +16,7 @@ const PAUSE_MS = 300; // between two readings, however many items are sent at on
 
 /** @type {Item[] | null} null: no server has answered yet */
 let items = null;
+let itemsIndex = 0; // the position in the log at which the reading of items began
 /** @type {(() => unknown)[]} */
 const listeners = [];
 /** @type {'idle' | 'reading' | 'outdated'} outdated: something has changed during the reading */
@@ -43,7 +45,13 @@ export const hasReminded = (item) => item.state === 'SCHEDULED_STATE_REMINDED';
 /** isStuck says that an item was not sent at its time, and waits for its writer. @param {Item} item */
 export const isStuck = (item) => item.state === 'SCHEDULED_STATE_FAILED' || item.state === 'SCHEDULED_STATE_HELD';
 
-let itemsIndex = 0; // the position in the log at which the reading of items began
+/** isFor says whether an item goes to c. A group has no id before its first message. @param {Item} item @param {Conversation} c */
+export function isFor({ to, toUid }, c) {
+  const target = { name: to };
+  if (!to || isRoom(target) !== isRoom(c) || isGroup(target) !== isGroup(c)) return false;
+  if (!isRoom(c) && !isGroup(c)) return toUid === c.partner;
+  return toUid ? toUid === c.id : !c.archived && othersIn(target).sort().join() === othersIn(c).sort().join();
+}
 
 /** readItems reads the whole list. @param {typeof ask} query */
 export async function readItems(query) {
@@ -96,20 +104,22 @@ export async function refreshItems() {
 }
 
 /**
- * runOn is for a command about an item. Its id is a position in the log, which a restore may give to another item.
- * @param {Item} item @param {Command} command
+ * runOn is for a command that names an item, and perhaps files.
+ * Their ids are positions in the log, which a restore may give to others.
+ * @param {number[]} ids @param {Command} command
  */
-export const runOn = (item, command) => runNow(command, null, aboutMessage({ index: item.id })).finally(refreshItems);
+export const runOn = (ids, command) =>
+  runNow(command, null, aboutMessage({ index: Math.max(...ids) })).finally(refreshItems);
 
 /** @param {Item} item @param {'CANCEL' | 'SEND_NOW' | 'PUT_OFF' | 'DONE'} op @param {number} [due] */
 export const manage = (item, op, due) =>
-  runOn(item, { manageScheduled: { id: item.id, op: `SCHEDULED_OP_${op}`, due } });
+  runOn([item.id], { manageScheduled: { id: item.id, op: `SCHEDULED_OP_${op}`, due } });
 
 /** tellScheduled is for what the cluster has accepted. @param {Sent.Schedule} schedule */
-function tellScheduled({ kind, due, repeat }) {
-  const when = { due: Number(due), repeat: /** @type {Received.Repeat} */ (repeat) };
-  const what = kind === 'SCHEDULED_KIND_MESSAGE' ? 'Your message is scheduled' : 'The reminder is set';
-  toast(repeat ? `${what}. ${whenText(when)}.` : `${what} for ${dueText(when.due)}.`);
+function tellScheduled(schedule) {
+  const when = whenOf(schedule);
+  const what = schedule.kind === 'SCHEDULED_KIND_MESSAGE' ? 'Your message is scheduled' : 'The reminder is set';
+  toast(when.repeat ? `${what}. ${whenText(when)}.` : `${what} for ${dueText(when.due)}.`);
 }
 
 on('outbox', ({ receipts }) => {

@@ -2,7 +2,7 @@
 //
 //   times.js, time_field.js   reading and showing times
 //   items.js                  what the cluster has scheduled for the account
-//   forms.js                  the dialogs
+//   forms.js, files_field.js  the dialogs
 //   list.js                   the list Later, and the buttons at a reminder
 //   send_later.js             what composers get
 

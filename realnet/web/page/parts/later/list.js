@@ -4,7 +4,7 @@
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Item } from './items.js' */
 import { $, button, el, fill, leadBackHere, reconcile, theDialog } from '../../lib/dom.js';
-import { isGroup, isRoom, on, state } from '../../lib/state.js';
+import { isRoom, on, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { explain } from '../../net/refusals.js';
 import { showLater } from '../../chat/activity_lists.js';
@@ -15,7 +15,7 @@ import { LinkedMessages } from '../../chat/linked.js';
 import { fileViews } from '../../chat/on_demand.js';
 import { wholeLink } from '../../chat/own_links.js';
 import { isOnScreen } from '../../chat/panel.js';
-import { headingOf, othersIn, titleOf } from '../../chat/people.js';
+import { headingOf, titleOf } from '../../chat/people.js';
 import { linkToMessage, linkToThread } from '../../chat/places.js';
 import { renderOrigin } from '../../chat/row.js';
 import { renderText, timeOf } from '../../chat/text.js';
@@ -24,6 +24,7 @@ import {
   allItems,
   hasItems,
   hasReminded,
+  isFor,
   isMessage,
   isOwnReminder,
   isStatusEnd,
@@ -35,6 +36,7 @@ import {
 import { dueText, repeatText } from './time_field.js';
 
 const ROWS = 50; // so many are added at a time
+const DRAW_MS = 50;
 
 /** @type {Record<string, string | undefined>} where the usual words for a code would not fit a later time */
 const CAUSES = {
@@ -46,30 +48,35 @@ const CAUSES = {
 };
 
 // The page fetches a reminder's message as it fetches a linked one, so it shows only what the user may read now.
-const linked = new LinkedMessages(draw);
+const linked = new LinkedMessages(drawSoon);
 const rows = el('ul.later');
 const below = el('div');
 let limit = ROWS;
-
-/** isFor says whether an item goes to c. A group has no id before its first message. @param {Item} item @param {Conversation} c */
-export function isFor({ to, toUid }, c) {
-  const target = { name: to };
-  if (!to || isRoom(target) !== isRoom(c) || isGroup(target) !== isGroup(c)) return false;
-  if (!isRoom(c) && !isGroup(c)) return toUid === c.partner;
-  return toUid ? toUid === c.id : !c.archived && othersIn(target).sort().join() === othersIn(c).sort().join();
-}
+let drawTimer = 0;
 
 /** @param {Item} item */
 const conversationOf = (item) => joined().find((c) => isFor(item, c));
 
-/** aboutOf gives the message that a reminder is about, once it has arrived. @param {Item} item */
+/** @typedef {{about?: {id: number, name: string} | null, aboutSeq?: number}} Subject what a reminder is about */
+
+/**
+ * subjectIn reads a reminder's own words. The list forgets it once it is done, or has come again.
+ * @param {string} lead such as "Reminder about message 12 in #ops" @returns {Subject}
+ */
+function subjectIn(lead) {
+  const [, seq, name] = lead.match(/^Reminder about message (\d+) (?:in|with) (.+)/) ?? [];
+  const about = joined().find((c) => c.name === name);
+  return about ? { about, aboutSeq: Number(seq) } : {};
+}
+
+/** aboutOf gives the message that a reminder is about, once it has arrived. @param {Subject} subject */
 const aboutOf = ({ about, aboutSeq }) =>
   about?.name ? linked.of(wholeLink(linkTo(about.id, aboutSeq))).at(0) : undefined;
 
-/** @param {Item} item */
-function renderAbout(item) {
-  const about = aboutOf(item);
-  if (!item.aboutSeq || (item.about?.name && !about)) return null;
+/** @param {Subject} subject */
+function renderAbout(subject) {
+  const about = aboutOf(subject);
+  if (!subject.aboutSeq || (subject.about?.name && !about)) return null;
   if (!about?.m) return el('div.linked', el('p.notice', 'You cannot read this message. It is private, or was erased.'));
   const { m, place } = about;
   return el(
@@ -187,27 +194,34 @@ export async function showList() {
  * @param {HTMLElement} node
  */
 export function drawAtMessage(node) {
-  const item = allItems().find(
-    (other) => isOwnReminder(other) && `${other.sentIn}/${other.sentSeq}` === node.dataset.at,
-  );
-  const key = item ? keyOf(item) : node.dataset.at === 'notice' && 'notice';
+  const { at, index, lead = '' } = node.dataset;
+  const item = allItems().find((other) => isOwnReminder(other) && `${other.sentIn}/${other.sentSeq}` === at);
   const message = node.contains(document.activeElement) && node.closest('article');
-  reconcile(node, key ? [key] : [], String, () => {
-    if (!item) return button('Open Later', showLater);
-    return el(
-      'div',
-      renderAbout(item),
-      hasReminded(item) &&
-        el(
-          'div.buttons',
-          button('Done', () => manage(item, 'DONE')),
-          button('Put off', () => putOff(item)),
-        ),
-      item.due && el('small', `It comes again on ${dueText(item.due)}.`),
-    );
-  });
+  if (item) reconcile(node, [item], keyOf, renderOpenReminder);
+  else if (lead.startsWith('Scheduled ')) reconcile(node, [lead], String, () => button('Open Later', showLater));
+  else {
+    const subject = subjectIn(lead);
+    const about = aboutOf(subject);
+    // A message that is newer than the reminder is of a conversation that has taken the name since.
+    const found = about && (about.m?.index ?? 0) < Number(index) ? [about] : [];
+    reconcile(node, found, JSON.stringify, () => el('div', renderAbout(subject)));
+  }
   if (message && !node.contains(document.activeElement)) message.focus();
 }
+
+/** @param {Item} item */
+const renderOpenReminder = (item) =>
+  el(
+    'div',
+    renderAbout(item),
+    hasReminded(item) &&
+      el(
+        'div.buttons',
+        button('Done', () => manage(item, 'DONE')),
+        button('Put off', () => putOff(item)),
+      ),
+    item.due && el('small', `It comes again on ${dueText(item.due)}.`),
+  );
 
 function drawCount() {
   const [stuck, reminded] = [isStuck, hasReminded].map((is) => allItems().filter(is).length);
@@ -224,6 +238,14 @@ function draw() {
   if (isOnScreen(rows)) return drawList();
   fill(rows); // Back may show the list again, so it must not keep a text that is gone
   if (atMessages.length === 0) linked.clear();
+}
+
+// drawSoon draws once for many answers: each reminder in a conversation asks for its message.
+function drawSoon() {
+  drawTimer ||= setTimeout(() => {
+    drawTimer = 0;
+    draw();
+  }, DRAW_MS);
 }
 
 onItems(draw);

@@ -10,8 +10,7 @@ import { showLater } from '../../chat/activity_lists.js';
 import { NO_CONVERSATION } from '../../chat/conversations.js';
 import { audienceOf } from '../../chat/people.js';
 import { askSendTime } from './forms.js';
-import { allItems, isStuck, onItems } from './items.js';
-import { isFor } from './list.js';
+import { allItems, isFor, isStuck, onItems } from './items.js';
 import { dueText } from './time_field.js';
 
 export class SendLater {

@@ -43,6 +43,9 @@ export function repeatText({ zone: name, minute, days, monthDay }) {
 export const whenText = ({ due, repeat }) =>
   repeat ? `${repeatText(repeat)}, next on ${withYear(due)}` : `${withYear(due)} (${zone()})`;
 
+/** @param {Sent.Schedule} schedule @returns {When} */
+export const whenOf = ({ due, repeat }) => ({ due: Number(due), repeat: /** @type {Received.Repeat} */ (repeat) });
+
 /** asTyped is a text that parseTime reads as this time. @param {When} when */
 function asTyped({ due, repeat }) {
   if (!repeat) return due ? wallTime(due) : '';
@@ -92,7 +95,7 @@ export class TimeField {
     [this.#input] = textFields(typed);
     this.#input.setAttribute('aria-describedby', 'understood');
     this.#input.oninput = () => this.#read();
-    this.#picker.oninput = () => this.#picker.value && this.#type(this.#picker.value.replace('T', ' '));
+    this.#picker.oninput = () => this.#type(this.#picker.value.replace('T', ' '));
     this.#picker.setAttribute('form', ''); // one that is half filled must not stop the form
     this.element = el('div.when', el('div', typed, this.#picker), this.#understood);
     keepCurrent(this.element, () => this.#read());
@@ -129,6 +132,16 @@ export class TimeField {
     const shown = this.#shown;
     show(this.#understood, shown instanceof Error ? shown.message : shown ? whenText(shown) : ifEmpty);
     this.#understood.classList.toggle('hint', !shown || shown instanceof Error);
+    this.#updatePicker();
+  }
+
+  // updatePicker keeps the picker from showing another time than the one that counts. It cannot show a repeat.
+  #updatePicker() {
+    const when = this.#shown instanceof Error ? null : this.#shown;
+    const value = when && !when.repeat ? wallTime(when.due).replace(' ', 'T') : '';
+    const hasPicked = this.#picker.value.replace('T', ' ') === this.#input.value; // perhaps a time that is refused
+    if (!hasPicked && this.#picker.value !== value && document.activeElement !== this.#picker)
+      this.#picker.value = value;
   }
 
   /** value gives the time that the user is shown, or throws why there is none. An empty field gives the date 0. @returns {When} */

@@ -1,4 +1,4 @@
-// The list of the team's own emoji, and how people name new ones.
+// The list of the team's own emoji.
 
 import { el } from '../../lib/dom.js';
 import { askNow } from '../../net/connection.js';

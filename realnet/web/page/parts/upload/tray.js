@@ -16,8 +16,8 @@ import { mayBePicture } from './picture.js';
 import { attach, forget, onUploads, uploadOf } from './queue.js';
 import { explainUpload } from './transfer.js';
 
-const MAX_FILES = 10; // chat.MaxFiles
-const TOO_MANY = `A message can have ${MAX_FILES} files.`;
+export const MAX_FILES = 10; // chat.MaxFiles
+export const TOO_MANY = `A message can have ${MAX_FILES} files.`;
 const FOLDER = 'A folder cannot be sent. Attach the files in it, or make a ZIP file of it.';
 
 /** @type {WeakMap<Element, () => void>} what brings a tile up to date */
@@ -83,7 +83,7 @@ export function renderTile(attached, remove, canRemove = () => true) {
 const isTooLarge = (file) => state.hello.maxFile > 0 && file.size > state.hello.maxFile;
 
 /** whyNot is what the page can tell without asking a server. @param {File} file */
-function whyNot(file) {
+export function whyNot(file) {
   if (file.size === 0) return explainUpload({ code: 'E_EMPTY' });
   return (
     isTooLarge(file) &&

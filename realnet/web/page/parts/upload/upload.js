@@ -3,17 +3,18 @@
 // tray.js shows a draft's files, queue.js uploads them, and pending.js lets their message go when they are stored.
 
 /** @import { Watcher } from './transfer.js' */
-import { $, el, fill, theDialog } from '../../lib/dom.js';
+import { $, el, fill, isolated, theDialog } from '../../lib/dom.js';
 import { on, state } from '../../lib/state.js';
 import { awaitFailover } from '../../net/outage.js';
 import { Refusal } from '../../net/refusals.js';
 import { titleOf } from '../../chat/people.js';
 import { panes } from '../../chat/routes.js';
+import { withoutLocation } from './location.js';
 import { resume } from './pending.js';
 import { drawSquare } from './picture.js';
 import { dropFile, runOnFile, uploadBlob } from './queue.js';
-import { newKey } from './transfer.js';
-import { Tray } from './tray.js';
+import { UNREADABLE, newKey } from './transfer.js';
+import { MAX_FILES, TOO_MANY, Tray, whyNot } from './tray.js';
 
 export { showFiles } from './pending.js';
 export { withoutLocation } from './location.js';
@@ -152,6 +153,30 @@ export async function setPhoto(picture, watcher = {}) {
 export async function uploadEmoji(name, picture, signal) {
   await awaitFailover();
   await uploadFor('addEmoji', picture, name, { signal, forEmoji: true });
+}
+
+/**
+ * uploadMore uploads further files of a message for a command, and leaves none behind if that fails.
+ * @param {Received.File[]} kept @param {File[]} added @param {AbortSignal} signal
+ * @param {(files: Received.File[]) => Promise<unknown>} run
+ */
+export async function uploadMore(kept, added, signal, run) {
+  const refused = added.find(whyNot);
+  if (refused) throw new Error(`${isolated(refused.name)}: ${whyNot(refused)}`);
+  if (kept.length + added.length > MAX_FILES) throw new Error(TOO_MANY);
+  await awaitFailover();
+  const uploads = [];
+  try {
+    for (const file of added) {
+      const blob = await withoutLocation(file).catch(() => Promise.reject(new Error(UNREADABLE)));
+      uploads.push(await uploadBlob(blob, file.name, newKey(), { signal }));
+    }
+    signal.throwIfAborted();
+    await run([...kept, ...uploads.map((u) => u.file)]);
+  } catch (error) {
+    uploads.forEach(dropFile);
+    throw error;
+  }
 }
 
 /**

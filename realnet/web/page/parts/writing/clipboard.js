@@ -100,7 +100,8 @@ function runsOf(html, hasTable) {
     if (!tag && !token.startsWith('<!--')) write(decode(token), context);
     if (!tag) continue;
     // an emoji
-    if (tag === 'img') write(attribute(attributes, 'alt').match(/^(:[\w+-]+:|[^ -~]+)$/)?.[0] ?? '', context);
+    if (tag === 'img')
+      write(attribute(attributes, 'alt').match(/^(:[\p{L}\p{M}\p{N}_+'-]+:|[^ -~]+)$/u)?.[0] ?? '', context);
     if (tag === 'br' && context.code) write('\n', { ...context, spaces: true });
     else if (tag === 'div' && open.some((o) => o.tag === 'pre'))
       write(runs.at(-1)?.text.endsWith('\n') ? '' : '\n', context);
@@ -199,7 +200,7 @@ export function pastedText(plain, html) {
     written
       .map((run) => run.text)
       .join(' ')
-      .replace(/:[\w+-]+:/g, ''),
+      .replace(/:[\p{L}\p{M}\p{N}_+'-]+:/gu, ''),
   );
   // their neighbours would move to other columns
   const hasMergedCells = hasTable && /\s(col|row)span=["']?([2-9]|1\d)/i.test(html);
