@@ -215,6 +215,7 @@ func TestReleasedTabSharesScheduledLines(t *testing.T) {
 	plan := onDisk(t, "plan.txt", noise(10))
 	room.sendLater("plain", "in 2 days")
 	room.choose(plan)
+	today.until(keptFiles + " === 1") // or the browser would ask before it leaves the page
 	room.sendLater("the plan", "in 3 days")
 	room.waitsWith("plain,the plan")
 	today.do(chromedp.Navigate("about:blank"))
