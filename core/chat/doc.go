@@ -25,7 +25,7 @@
 //
 // Salvage: makes a state of what a damaged store has left. It may use the rows of every part. No command uses it.
 //
-//	sound.go room_sound.go activity_sound.go
+//	sound.go account_sound.go room_sound.go activity_sound.go
 //
 // Settings: what administrators and operators choose, and the limits. Every part may read them. A change may reach into the
 // part that it governs.

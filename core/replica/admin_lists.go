@@ -103,38 +103,6 @@ func (m *Machine) answerList(a asking, r Reply) {
 
 func costOfLines(r *Reply) time.Duration { return time.Duration(r.lines()) * costOfName }
 
-// lines counts the lines of the list in a reply.
-func (r *Reply) lines() int {
-	switch {
-	case r.Devices != nil:
-		return len(r.Devices.Devices)
-	case r.Accounts != nil:
-		return len(r.Accounts.Accounts)
-	case r.Rooms != nil:
-		return len(r.Rooms.Rooms)
-	case r.Belongings != nil:
-		b := r.Belongings
-		return len(b.Rooms) + len(b.Hooks) + len(b.Bots) + len(b.OtherBots) + len(b.Invites) + len(b.Devices)
-	case r.Settings != nil:
-		return len(r.Settings.Settings)
-	case r.Actions != nil:
-		return len(r.Actions.Actions)
-	case r.Factors != nil:
-		return len(r.Factors.List)
-	case r.Choices != nil:
-		return len(r.Choices.List)
-	case r.Emoji != nil:
-		return len(r.Emoji.List)
-	case r.UserGroups != nil: // a group is as long as its people make it
-		return r.UserGroups.size()/perLine + 1
-	case r.Hooks != nil:
-		return len(r.Hooks.Hooks)
-	case r.Erased != nil:
-		return len(r.Erased.Conversations) + len(r.Erased.Rooms) + len(r.Erased.Accounts)
-	}
-	return 0
-}
-
 // Devices is ListDevices for an operator, as of the last step.
 func (m *Machine) Devices(name string) (*DeviceList, chat.Code) { return m.devices(nil, name) }
 

@@ -31,7 +31,7 @@
 //
 //   - query.go: the list of queries.
 //   - read.go, stale.go: read indexes, and reads without one.
-//   - turns.go, share.go, crowd.go: fair shares of the store, of the server's time and of its connections.
+//   - turns.go, reply_size.go, share.go, crowd.go: fair shares of the store, of the server's time and of its connections.
 //   - fetch.go, edits.go, activity.go, mentions.go: the steps that fetch messages with their edits, activities and mentions.
 //   - history.go, history_threads.go, message_lists.go, search.go, moderation.go: queries that read the store.
 //   - rooms.go, people.go, choices.go, scheduled.go, user_groups.go, custom_emoji.go, invites.go, admin_lists.go, belongings.go: queries

@@ -393,35 +393,6 @@ func (m *Machine) read(i int, r *turn, messages, bytes int, out *Output) {
 	}
 }
 
-// size is about how long an answer is.
-func (r *Reply) size() int {
-	n := perLine * r.lines()
-	if r.Found != nil {
-		n = r.Found.size()
-	}
-	if r.Page != nil {
-		n = perName * len(r.Page.Names)
-	}
-	if r.Listing != nil {
-		n = r.Listing.size()
-	}
-	if r.Reports != nil {
-		n = r.Reports.size()
-	}
-	if r.Scheduled != nil {
-		n = r.Scheduled.size()
-	}
-	if r.People != nil {
-		n = r.People.size()
-	}
-	if r.Thread != nil {
-		for i := range r.Thread.Messages {
-			n += size(&r.Thread.Messages[i])
-		}
-	}
-	return n
-}
-
 // deliver gives an answer to the shell. A long one counts until the client has taken it.
 func (m *Machine) deliver(r Reply, out *Output) {
 	t := &m.turns

@@ -1,0 +1,143 @@
+package chat
+
+// The salvage of accounts, with their feeds and devices: see Sound.
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"parley/core/row"
+)
+
+// accounts are those that have a row, and those that others point at.
+func (m *mender) accounts(rows []row.Row) {
+	l := loader{s: m.s}
+	for _, r := range slices.Backward(rows) { // of two with one name the later one lives
+		if l.account(r.Values) != nil {
+			v := slices.Clone(r.Values)
+			v[3] = row.I(0)
+			v[4] = row.I(0)
+			v[5] = row.S("")
+			v[6] = row.I(int64(m.left.Applied))
+			_ = l.account(v) // one that has ended is never refused
+		}
+	}
+	slices.SortFunc(m.s.accounts, byUID)
+	for _, id := range m.order {
+		t := m.threads[id]
+		if t.row != nil {
+			t.members = []UID{UID(t.row[1].Int), UID(t.row[2].Int)}
+		}
+		slices.Sort(t.members)
+		if t.row == nil {
+			t.members = slices.Compact(t.members)
+		}
+		for _, uid := range t.members {
+			m.pointed(uid)
+		}
+	}
+	for _, r := range m.by[mailboxTable] {
+		m.pointed(UID(r.Values[0].Int))
+	}
+	for _, r := range m.by[deviceTable] {
+		m.pointed(UID(r.Values[1].Int))
+	}
+}
+
+// pointed makes up an account that something points at, unless it is there.
+func (m *mender) pointed(uid UID) *account {
+	if a := m.s.byUID(uid); a != nil {
+		return a
+	}
+	a := &account{uid: uid, name: fmt.Sprintf("lost-%d", uid), ended: max(m.left.Applied, uint64(uid)+1)}
+	a.key = fold(a.name)
+	m.s.accounts = insert(m.s.accounts, a, uid, compareUID)
+	m.lose(Lost{What: LostAccount, Account: a.name})
+	return a
+}
+
+// mailboxes brings in the feeds. One that is not whole begins anew, behind all numbers that it may have had.
+func (m *mender) mailboxes(rows []row.Row) {
+	slices.SortFunc(m.s.byKey, func(a, b *account) int { return compareKey(a, b.key) })
+	l := loader{s: m.s}
+	has := map[UID]bool{}
+	for _, r := range rows {
+		if l.mailbox(r.Values) == nil {
+			has[UID(r.Values[0].Int)] = true
+		}
+	}
+	m.leases = l.leases
+	for _, a := range m.s.byKey {
+		blocks := m.feeds[a.uid]
+		whole := has[a.uid]
+		for b := a.floor / blockEvents; b < a.length/blockEvents; b++ {
+			_, there := blocks[b]
+			whole = whole && there
+		}
+		if !whole {
+			m.renumber(a, blocks)
+			continue
+		}
+		for b := a.floor / blockEvents; b < a.length/blockEvents; b++ {
+			m.cold = append(m.cold, blocks[b])
+		}
+	}
+}
+
+func (m *mender) renumber(a *account, blocks map[uint64]row.Row) {
+	n := a.length
+	for _, b := range slices.Sorted(maps.Keys(blocks)) {
+		n = max(n, (b+1)*blockEvents)
+	}
+	for _, id := range m.order {
+		if t := m.threads[id]; slices.Contains(t.members, a.uid) {
+			n += t.last // each may have been an event of its own
+		}
+	}
+	if m.s.level >= Rooms { // joins and edits were events, too
+		n += m.left.Applied
+	}
+	n = (n/feedBlock + 1) * feedBlock
+	a.length = n
+	a.cursor = n
+	a.floor = n
+	a.tail = nil
+	m.broken = append(m.broken, a)
+	m.lose(Lost{What: LostFeed, Account: a.name})
+}
+
+// devices brings in those whose accounts live, and their leases.
+func (m *mender) devices(rows []row.Row) {
+	s := m.s
+	l := loader{s: m.s}
+	for _, r := range rows {
+		_ = l.device(r.Values) // a device that does not fit has to log in again
+	}
+	for _, a := range s.byKey {
+		for _, d := range slices.Clone(a.devices) {
+			a.epoch = max(a.epoch, d.epoch)
+			d.cursor = min(d.cursor, a.cursor)
+			if s.settings.MultiLogin {
+				d.cursor = max(d.cursor, a.floor)
+			}
+		}
+	}
+	var held []*device
+	for _, of := range m.leases {
+		const size = len(DeviceID{}) + 8
+		for b := of.bytes; len(b) >= size; b = b[size:] {
+			one, err := s.leasesOf(leasesOf{of.owner, b[:size]})
+			if err == nil && !s.fenced(one[0]) {
+				held = append(held, one[0])
+			}
+		}
+	}
+	slices.SortFunc(held, func(a, b *device) int {
+		return cmp.Or(cmp.Compare(a.lease.until, b.lease.until), compareDevice(a, b.id))
+	})
+	for _, d := range held {
+		s.leases.add(d)
+	}
+}

@@ -1,0 +1,62 @@
+package replica
+
+// size is about how long an answer is.
+func (r *Reply) size() int {
+	n := perLine * r.lines()
+	if r.Found != nil {
+		n = r.Found.size()
+	}
+	if r.Page != nil {
+		n = perName * len(r.Page.Names)
+	}
+	if r.Listing != nil {
+		n = r.Listing.size()
+	}
+	if r.Reports != nil {
+		n = r.Reports.size()
+	}
+	if r.Scheduled != nil {
+		n = r.Scheduled.size()
+	}
+	if r.People != nil {
+		n = r.People.size()
+	}
+	if r.Thread != nil {
+		for i := range r.Thread.Messages {
+			n += size(&r.Thread.Messages[i])
+		}
+	}
+	return n
+}
+
+// lines counts the lines of the list in a reply.
+func (r *Reply) lines() int {
+	switch {
+	case r.Devices != nil:
+		return len(r.Devices.Devices)
+	case r.Accounts != nil:
+		return len(r.Accounts.Accounts)
+	case r.Rooms != nil:
+		return len(r.Rooms.Rooms)
+	case r.Belongings != nil:
+		b := r.Belongings
+		return len(b.Rooms) + len(b.Hooks) + len(b.Bots) + len(b.OtherBots) + len(b.Invites) + len(b.Devices)
+	case r.Settings != nil:
+		return len(r.Settings.Settings)
+	case r.Actions != nil:
+		return len(r.Actions.Actions)
+	case r.Factors != nil:
+		return len(r.Factors.List)
+	case r.Choices != nil:
+		return len(r.Choices.List)
+	case r.Emoji != nil:
+		return len(r.Emoji.List)
+	case r.UserGroups != nil: // a group is as long as its people make it
+		return r.UserGroups.size()/perLine + 1
+	case r.Hooks != nil:
+		return len(r.Hooks.Hooks)
+	case r.Erased != nil:
+		return len(r.Erased.Conversations) + len(r.Erased.Rooms) + len(r.Erased.Accounts)
+	}
+	return 0
+}
