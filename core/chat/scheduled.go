@@ -328,7 +328,6 @@ func (l Schedules) keepFiles(it *item, had FileIDs, out *Outcome) {
 		if f := l.s.files.byID(id); f.use == waits {
 			l.s.changeFile(f, out, func() {
 				f.use = isScheduled
-				f.upload = 0
 				f.until = 0
 				f.message = uint64(it.ID)
 			})

@@ -487,3 +487,20 @@ func TestOlderLevelErasesNoMessageOfTheServers(t *testing.T) {
 	note := Message{Conversation: w.send("bob", "bob", "hi").Conversation}
 	equal(t, "the owner", w.s.ownerOf(&note), 0)
 }
+
+// A bot knows its file by the key of the upload, also after a scheduled message has taken it.
+func TestScheduledFileOfABotKeepsItsKey(t *testing.T) {
+	w := withSchedules(t)
+	bot := w.operated(CreateBot{"robo", roboHash}, OK).UID
+	reservation := w.reservation("robo", "a.png", 1)
+	reservation.Key = 7
+	w.internal(reservation)
+	id := FileID(w.at.Index)
+	w.internal(StoreFiles{Files: FileIDsOf(id), LifeNs: dayNs})
+	c := Schedule{Kind: ScheduledMessage, Due: w.at.Date + hourMs, To: "ada", Body: WithFiles("", "a.png"), Files: FileIDsOf(id)}
+	w.internal(Post{Hash: roboHash, Key: PostKey{1}, Date: w.at.Date, Command: string(EncodeCommand(c))})
+	item := ScheduledID(w.out.Result.Seq)
+	w.s = w.reload()
+	w.internal(w.fireOf(bot, item))
+	equal(t, "the file of the upload", w.s.FileOfUpload(bot, 7), id)
+}
