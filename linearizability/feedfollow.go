@@ -258,6 +258,13 @@ func (w *follower) agreement(f *feed, e *push, m *message) {
 		o := w.sent(e.conv, e.Seq)
 		w.add(Illegal, RuleFeedAgreement, f, e, "event %d shows %s as message %d of %v, but that is %s",
 			e.N, quoted(f.body(e)), e.Seq, conv.uids(), quoted(o.text())).against(o)
+	case w.l == nil && e.From == 0 && w.sent(e.conv, e.Seq) != nil && !w.sent(e.conv, e.Seq).unsigned:
+		o := w.sent(e.conv, e.Seq)
+		w.add(Illegal, RuleFeedAgreement, f, e, "event %d shows the servers as the author of message %d of %v, but %s has sent it",
+			e.N, e.Seq, conv.uids(), o.who()).against(o)
+	case m == nil && again && len(w.scheduled.list) > 0 && w.wentElsewhere(e):
+		w.add(Illegal, RuleFeedAgreement, f, e, "event %d shows %s as message %d of %v, but each send of that text has another place",
+			e.N, quoted(f.body(e)), e.Seq, conv.uids())
 	case w.l == nil && !again:
 		for o := range w.sendersOf(e.body) {
 			if o.ok() && (o.ans.conv != e.conv || o.ans.Seq != e.Seq) {
@@ -277,6 +284,18 @@ func (w *follower) agreement(f *feed, e *push, m *message) {
 	case m.pos != 0 && e.Pos != 0 && m.pos != e.Pos:
 		w.add(PositionContract, RuleFeedAgreement, f, e, "event %d stands at %d in the log", e.N, m.pos).against(m.op)
 	}
+}
+
+// wentElsewhere says that the text of a push has sends, and that each is known to have another place. The text of a scheduled item
+// or a notice always counts as sent again, so no other rule compares its places.
+func (w *follower) wentElsewhere(e *push) (hasSends bool) {
+	for o := range w.sendersOf(e.body) {
+		if o.op != opSend || !o.ok() || (o.ans.conv == e.conv && o.ans.Seq == e.Seq) {
+			return false
+		}
+		hasSends = true
+	}
+	return hasSends
 }
 
 // early demands that the send had begun.

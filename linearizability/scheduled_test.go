@@ -203,6 +203,11 @@ func TestScheduledInFeeds(t *testing.T) {
 		{inRoom + "push 1 3 @25 room-message 13#4 12:s1", RuleFeedEarly},
 		{inRoom + "d1 room leave #ops = 13#3 uid=11 @21;" + roomS1, RuleSearch},
 		{"push 1 1 @25 12#1 0:Reminder^~r1", RuleFeedAgreement},
+		{forAnn + "d2 send bob m = 12#1 @25; push 1 1 @25 12#1 0:m", RuleFeedAgreement},
+		{forAnn + sawR1 + "push 1 1 @26 12#1 0:Reminder^~r1", RuleFeedAgreement},
+		{forBob + pushS1 + "push 1 2 @26 12#1 12:s1", RuleFeedAgreement},
+		{forAnn + "d1 send bob Scheduled~x = 11,12#1 @25; push 1 1 @25 11,12#1 11:Scheduled~x; push 1 2 @26 11,12#2 11:Scheduled~x",
+			RuleFeedAgreement},
 		{forBob + sawS1 + "phase drained", RuleFeedComplete},
 		{inRoom + "d1 room send-now seq=20 = 13#4 @25; phase drained", RuleFeedComplete},
 	})
