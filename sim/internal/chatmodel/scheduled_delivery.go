@@ -264,7 +264,8 @@ func (m *Model) tellWriter(a *Account, got *chat.Outcome) {
 	lines := strings.Split(text, "\n")
 	for i, it := range untold {
 		want := fmt.Sprintf("Scheduled %s %d", cmp.Or(when(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)
-		isTold := i < len(lines) && strings.HasPrefix(lines[i], want) && strings.Contains(lines[i], string(it.untold))
+		isNamed := i < len(lines) && (strings.HasPrefix(lines[i], want+" ") || strings.HasPrefix(lines[i], want+","))
+		isTold := isNamed && strings.Contains(lines[i], string(it.untold))
 		if i == linesInNotice {
 			want = fmt.Sprintf("And %d more.", len(untold)-i)
 			isTold = slices.Contains(lines, want)
