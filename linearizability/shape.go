@@ -7,8 +7,8 @@ type field[T any] struct {
 	name     string
 	key      literal // as it stands in a line, behind another field
 	code     code    // of events only
-	optional bool    // left out when zero, unless it is:
-	written  bool
+	optional bool    // may be missing, and is left out when zero
+	written  bool    // also when zero, although it is optional
 	at       func(*T) any
 }
 

@@ -13,8 +13,9 @@ type state struct {
 	devices  []device
 	settings settings
 	convs    []*message // the last message of each conversation
-	rooms    []*room    // compared by their hashes, and so are these:
+	rooms    []*room    // compared by their hashes
 
+	// These too are compared by their hashes.
 	items      []*item
 	userGroups []userGroup
 

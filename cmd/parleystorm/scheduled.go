@@ -19,7 +19,8 @@ import (
 )
 
 // People schedule messages and reminders. The judge decides that each comes at most once and with the right text, but it has no dates.
-// So the storm notes every acknowledged command, and in the end checks all of guarantee G23: once, not early, and not lost.
+// So the storm notes every acknowledged command, and in the end checks that each item came once, not early, or else still
+// waits or has failed. It does not check how late one came, or why it has failed.
 
 const (
 	maxPlannerThinking = 400 * time.Millisecond

@@ -153,7 +153,7 @@ func (l *laterCheck) proposed(lead *view.Server, c chat.Fire, date int64) {
 }
 
 // shownByMajority is the latest date that a majority of the voters has read in the last second, in any configuration of that time.
-// A leader that was paused, or whose disk was slow, may have taken the item up at any earlier time.
+// A leader that was paused, or whose disk was slow, may have taken the item up at any earlier time. Troubled also covers a new leader.
 func (l *laterCheck) shownByMajority(lead *view.Server) int64 {
 	k := l.k
 	from := k.w.Now() - readingGoodFor - k.answerLimit(&OpenCall{})

@@ -89,7 +89,7 @@ type laterDrill struct {
 	writer *chatmodel.Device
 }
 
-// drillLater plays two of four scenes.
+// drillLater plays two of four scenarios.
 func (w *World) drillLater() {
 	d := laterDrill{World: w, r: w.Roll("later drill", 0)}
 	for _, open := range w.Checks.Ledger.Open(0) {
@@ -115,9 +115,9 @@ func (w *World) drillLater() {
 	}
 	w.commitForDrill(orders)
 	w.awaitItems(0, settleLimit, "the clocks are set right")
-	scenes := []func(){d.killWhenDue, d.passSeasons, d.setMinorityWrong, d.changeWhenDue}
-	for i, first := 0, d.r.UpTo(len(scenes)); i < 2 && w.failure == nil; i++ {
-		scenes[(first+i)%len(scenes)]()
+	scenarios := []func(){d.killWhenDue, d.passSeasons, d.setMinorityWrong, d.changeWhenDue}
+	for i, first := 0, d.r.UpTo(len(scenarios)); i < 2 && w.failure == nil; i++ {
+		scenarios[(first+i)%len(scenarios)]()
 	}
 }
 
