@@ -98,7 +98,8 @@ func (k *Checks) followCopies(step view.Step) {
 			f.asked = append(f.asked, q.ID)
 		}
 	case replica.Peer:
-		if r := in.Message.Files; r != nil && k.facts[s.ID].members != nil { // else it mends its log, and takes none
+		takesReports := k.facts[s.ID].members != nil && s.Status.Stalled == 0 // not while it mends its log, or is stalled
+		if r := in.Message.Files; r != nil && takesReports {
 			f.hear(k.files.reports[reportID{in.Message.From, r.Boot, r.Seq}], k.w.LocalTime(s))
 		}
 	}

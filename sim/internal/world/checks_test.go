@@ -41,7 +41,9 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			w.autopsy()
 		}},
 		{"a disk reports saved what it has not", "durable-ack", "acknowledges entry", func(w *World) {
-			follower(w).Disk.Lies = true
+			f := follower(w)
+			w.runUntil(time.Second, func() bool { return f.Status.Durable == f.Status.Applied }) // so that no rows are due
+			f.Disk.Lies = true
 		}},
 		{"a store is opened without a sync", "durable-ack", "; its disk", func(w *World) {
 			f := follower(w)

@@ -133,7 +133,7 @@ func TestASnapshotDoesNotOutvoteWhoIsRight(t *testing.T) {
 // A wrong row may come to most in snapshots. Those who never had it still know better, and refill the others: they are
 // not the ones to be kept down.
 func TestTheFewWhoAreRightAreNotKeptDown(t *testing.T) {
-	w := underWay(t, 1, func(p *plan.Plan) { p.Voters, p.Knobs.KeepEntries = 5, 1 })
+	w := underWay(t, 2, func(p *plan.Plan) { p.Voters, p.Knobs.KeepEntries = 5, 1 })
 	lead := w.leader()
 	late := slices.DeleteFunc(slices.Clone(w.Servers), func(s *Server) bool { return s == lead })[:2]
 	for _, s := range late {
