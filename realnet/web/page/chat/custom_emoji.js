@@ -81,16 +81,21 @@ function drawCustom(node) {
   const old = node.querySelector('img');
   if (!key) return void (old && fill(node, code));
   if (old && (old.naturalWidth ? old.src.endsWith(key) : old.src === src)) return;
-  const image = el('img', { alt: code, title: code, loading: 'lazy', crossOrigin: 'use-credentials' });
+  const image = el('img', { title: code, loading: 'lazy', crossOrigin: 'use-credentials' });
   // The browser chooses, and chooses again when the setting changes. A preview is the first frame.
-  const still = el('source', { media: '(prefers-reduced-motion)', srcset: `${src}/preview` });
+  const still = el('source', { media: '(prefers-reduced-motion)' });
   fill(node, el('picture.custom', still, image));
   image.onerror = () => {
     if (image.parentNode?.parentNode !== node) return;
     fill(node, code);
     if (address !== chosenServer().address) drawCustom(node);
   };
-  image.src = src;
+  // Only its place is in the first screen: fetching the pictures would delay that on a slow phone.
+  firstScreen.then(() => {
+    still.srcset = `${src}/preview`;
+    image.alt = code;
+    image.src = src;
+  });
 }
 
 /**
