@@ -20,7 +20,7 @@ import (
 
 // People schedule messages and reminders. The judge decides that each comes at most once and with the right text, but it has no dates.
 // So the storm notes every acknowledged command, and in the end checks that each item came once, not early, or else still
-// waits or has failed. It does not check how late one came, or why it has failed.
+// waits, or has failed for a cause that people's moves can explain. It does not check how late one came.
 
 const (
 	maxPlannerThinking = 400 * time.Millisecond
@@ -62,7 +62,7 @@ type agenda struct {
 // item is a scheduled message or a reminder. Only its writer changes it.
 type item struct {
 	id       chat.ScheduledID
-	isOwn    bool      // a reminder for its writer
+	to       string    // empty: it is a reminder for its writer
 	versions []version // in the order of the log
 	ended    uint64    // the position of its cancellation, or of the command that marked it as done
 	sentNow  []uint64
@@ -112,7 +112,7 @@ func (p *person) schedule(c chat.Schedule) bool {
 		return false
 	}
 	at := uint64(r.Pos.Index)
-	it := &item{id: chat.ScheduledID(r.Result.Seq), isOwn: c.To == "", versions: []version{{at, at, c.Body, c.Due}}}
+	it := &item{id: chat.ScheduledID(r.Result.Seq), to: c.To, versions: []version{{at, at, c.Body, c.Due}}}
 	p.items = append(p.items, it)
 	p.agenda.mu.Lock()
 	defer p.agenda.mu.Unlock()
@@ -122,7 +122,7 @@ func (p *person) schedule(c chat.Schedule) bool {
 
 // recentItem returns one of the person's last items, or nil. It may be due at this moment.
 func (p *person) recentItem(mustBeOwn bool) *item {
-	list := slices.DeleteFunc(slices.Clone(p.items), func(it *item) bool { return mustBeOwn && !it.isOwn })
+	list := slices.DeleteFunc(slices.Clone(p.items), func(it *item) bool { return mustBeOwn && it.to != "" })
 	if len(list) == 0 {
 		return nil
 	}
@@ -264,6 +264,7 @@ func (a *agenda) excuseClocks() {
 }
 
 // check compares all items with the messages. Everybody must have read everything.
+// sent counts the messages that the servers have sent at their time, and not those that a writer has sent at once.
 func (a *agenda) check() (sent, failed int, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -275,10 +276,17 @@ func (a *agenda) check() (sent, failed int, err error) {
 		if err := it.check(messages, a.wrongClocks); err != nil {
 			return 0, 0, fmt.Errorf("scheduled item %d %w", it.id, err)
 		}
-		sent += len(messages)
+		for at := range messages {
+			if !slices.Contains(it.sentNow, at) {
+				sent++
+			}
+		}
 		if it.listed.State == chat.Failed {
 			failed++
 		}
+	}
+	if sent == 0 && failed > 0 { // an item that was left to its time is one or the other
+		return 0, 0, fmt.Errorf("the servers have sent no scheduled item at its time, and %d have failed", failed)
 	}
 	return sent, failed, nil
 }
@@ -312,6 +320,15 @@ func (it *item) check(messages map[uint64]delivery, wrongClocks bool) error {
 		return fmt.Errorf("is lost: it was due at %s, and is neither sent nor waiting", dateText(v.due))
 	case isKept && it.listed.Body != v.text:
 		return fmt.Errorf("has the text %q in its writer's list, and not %q", it.listed.Body, v.text)
+	case it.listed.State == chat.Failed && !it.mayFailWith(it.listed.Cause, it.listed.Label):
+		return fmt.Errorf("has failed with %s %q, which nobody has caused: it was for %q", it.listed.Cause, it.listed.Label, it.to)
 	}
 	return nil
+}
+
+// mayFailWith says whether people's moves can cause a refusal. They archive rooms, leave them, remove members, and let only owners
+// write. Nobody blocks, suspends or deletes a writer or a recipient, and the storm's limits are out of reach.
+func (it *item) mayFailWith(cause chat.Code, label string) bool {
+	isOwnersOnly := cause == chat.NotAllowed && label == chat.OwnersOnlyLabel
+	return chat.IsRoom(it.to) && (cause == chat.NoSuchRoom || cause == chat.NotMember || isOwnersOnly)
 }

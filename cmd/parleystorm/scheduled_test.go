@@ -40,6 +40,35 @@ func TestItemCheck(t *testing.T) {
 	}
 }
 
+// An item may fail only because of its room, and the servers must send something. Beside the failed item there is one that was sent at 30.
+func TestFailedItems(t *testing.T) {
+	for _, c := range []struct {
+		to      string
+		cause   chat.Code
+		label   string
+		sentNow []uint64
+		want    string
+	}{
+		{"#ops", chat.NotMember, "", nil, "<nil>"},
+		{"#ops", chat.NoSuchRoom, "", nil, "<nil>"},
+		{"#ops", chat.NotAllowed, chat.OwnersOnlyLabel, nil, "<nil>"},
+		{"#ops", chat.NotAllowed, "", nil, "nobody has caused"},
+		{"#ops", chat.Suspended, "", nil, "nobody has caused"},
+		{"bob", chat.NoSuchRoom, "", nil, "nobody has caused"},
+		{"", chat.QueueFull, "", nil, "nobody has caused"},
+		{"#ops", chat.NotMember, "", []uint64{30}, "no scheduled item at its time"},
+	} {
+		listed := chat.Scheduled{State: chat.Failed, Body: "a", Cause: c.cause, Label: c.label}
+		a := agenda{seen: map[string]map[uint64]delivery{"b": {30: {30, "b", 5000, 5001}}}, items: []*item{
+			{to: c.to, versions: []version{{10, 10, "a", 5000}}, listed: listed},
+			{to: "bob", versions: []version{{20, 20, "b", 5000}}, sentNow: c.sentNow},
+		}}
+		if _, _, err := a.check(); !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}
+
 // A mention at position 15 must reach Bob, who was a member then, and not Cat, who became one later.
 func TestRosterCheck(t *testing.T) {
 	for c, passes := range map[readCopy]bool{

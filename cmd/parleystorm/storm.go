@@ -200,7 +200,7 @@ func (s *storm) checkEveryday() error {
 	if err != nil {
 		return err
 	}
-	s.figure("scheduled", "%d items; %d messages came once and not early, %d failed and kept their texts",
+	s.figure("scheduled", "%d items; the servers sent %d once and not early, %d failed and kept their texts",
 		len(t.agenda.items), sent, failed)
 	reached, err := t.roster.check()
 	if err == nil {
