@@ -121,7 +121,9 @@ const (
 	rowBytes        = 128
 	noticeBytes     = 256
 	accountBytes    = 100      // the events and mentions of one account
-	unrecordedBytes = 16 << 10 // the reason of a report, or a subscription
+	unrecordedBytes = 16 << 10 // the reason of a report, a subscription, or a status
+	aboutBytes      = 1 << 10  // the words with which a reminder names a message
+	reminderBytes   = 4000     // the text of an own reminder
 )
 
 // mostBytes is the most that o can have counted against the daily limit, in a cluster with so many accounts.
@@ -132,14 +134,34 @@ func (o *operation) mostBytes(accounts uint64) uint64 {
 		return 0
 	case o.writesText():
 		return n
-	case o.concernsItem(): // each delivery counts again
-		return forever >> 24
+	case o.concernsItem():
+		return o.mostItemBytes(n)
 	case o.concernsUserGroup():
 		return n + userGroupBytes
 	case o.verb == RoomReport, o.isKind(AdminNotify):
 		return n + unrecordedBytes
 	case o.op == opRoom:
 		return n + uint64(len(o.userName())+len(o.spelt)) + noticeBytes
+	}
+	return 0
+}
+
+// mostItemBytes is mostBytes for a call that concernsItem, where a message with its text counts n. A delivery counts with the call
+// that has made it possible, because most histories do not record it.
+func (o *operation) mostItemBytes(n uint64) uint64 {
+	switch {
+	case o.repeats: // each delivery counts again
+		return forever >> 24
+	case o.verb == RoomEndStatus:
+		return n + unrecordedBytes
+	case o.verb == RoomRemindMe && o.seq != 0:
+		return 2*n + aboutBytes
+	case o.makesItem(), o.changesText():
+		return 2*n + uint64(len(reminderPrefix))
+	case o.verb == RoomChangeTime: // servers count a text in the command, although they do not use it
+		return n + 2*highestMaxBody
+	case o.verb == RoomPutOff:
+		return n + aboutBytes + reminderBytes
 	}
 	return 0
 }

@@ -34,6 +34,29 @@ func TestRefusalsOfSettings(t *testing.T) {
 	})
 }
 
+// An item counts against the daily limit when it is made or changed, and when it is delivered. Only one that repeats has no bound.
+func TestDailyLimitWithItems(t *testing.T) {
+	const (
+		repeats = "d1 room remind-me body=r1 repeats = seq=20 @20;"
+		putOff  = "d1 room put-off seq=20 = seq=20 @21;"
+	)
+	for _, c := range []struct {
+		calls, limit string
+		want         Verdict
+	}{
+		{forBob, "700", Pass}, {forBob, "1000", Illegal},
+		{forBob + changed, "1400", Pass}, {forBob + changed, "2000", Illegal},
+		{forAnn + putOff, "5000", Pass}, {forAnn + putOff, "9000", Illegal},
+		{forBob + cancelled, "1000", Illegal},
+		{forBob + "operator room deliver seq=20 conv=11,12 body=s1 = 25#1 @25;", "1000", Illegal},
+		{repeats, "1000000", Pass},
+		{forAnn + "d1 room change-time seq=20 repeats = seq=20 @21;", "1000000", Pass},
+	} {
+		limit := "phase whole; operator admin set daily-bytes=" + c.limit + " = @19;"
+		judgeBothWays(t, limit+c.calls+"d1 send bob x ! E_DAILY_LIMIT @99", c.want, "")
+	}
+}
+
 // A cluster may be founded with any value, so before its setting is set a refusal is not judged.
 func TestRefusalOfUnknownSettingIsNotJudged(t *testing.T) {
 	for _, text := range []string{"d3 signup cat ! E_REGISTRATION_CLOSED", "d1 send bob x ! E_TOO_LARGE", "d1 send bob x ! E_DAILY_LIMIT"} {
