@@ -104,7 +104,7 @@ func Check(h *lin.History, o Options) Report {
 			stranger = people.stranger(c)
 		}
 	}
-	findConversations(rec.calls, people).sort(rec.calls, &all)
+	findConversations(rec.calls, people, rec.whole || o.Whole).sort(rec.calls, &all)
 	for _, p := range all.list {
 		switch result := r.search(p, cmp.Or(o.Budget, DefaultBudget)); {
 		case result == porcupine.Ok:

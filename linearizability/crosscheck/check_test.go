@@ -20,6 +20,7 @@ func TestRules(t *testing.T) {
 		two = "ann send bob a = 1; ann send bob b = 2; "
 
 		later  = "ann schedule bob a = 9; "
+		inDev  = "ann schedule #dev a = 9; bob messages @7 = 3 1:c 2:r 3:a"
 		weekly = "ann remind #ops a repeats = 9; "
 		own    = "ann remind-me a = 9; ann notes = 1 1:Reminder:~a; "
 		sre    = "ann create-user-group SRE = 8; "
@@ -75,6 +76,11 @@ func TestRules(t *testing.T) {
 		{"it need not come, and has its text", later + "bob page ann", " = 0", " = 1 1:b"},
 		{"it comes after its call", "", later + "bob page ann = 1 1:a", "bob page ann = 1 1:a; " + later},
 		{"it reaches nobody else", "ann schedule ", "bob a = 9; bob page ann = 1 1:a", "#ops a = 9; bob page ann = 1 1:a"},
+		{"nor another room", "ann schedule ", "#OPS a = 9; bob messages @7 = 2 1:c 2:a", "#dev a = 9; bob messages @7 = 2 1:c 2:a"},
+		{"also if that is recorded", "ann schedule ", "#ops a = 9; operator deliver 9 a = 2; bob messages @7 = 2 1:c 2:a",
+			"#dev a = 9; operator deliver 9 a = 2; bob messages @7 = 2 1:c 2:a"},
+		{"unless that was renamed", "ann rename #ops #dev", " = 2; " + inDev, " ! E_NOT_ALLOWED; ann send #ops r = 2; " + inDev},
+		{"or may have been", "ann rename #ops #dev", "; " + inDev, "; ann fails; ann send #ops r = 2; " + inDev},
 		{"it may come unseen", later + "bob send ann b", " = 2", " = 3"},
 		{"a cancellation wins", later + "ann cancel 9", " ! E_GONE; bob page ann = 1 1:a", " = 9; bob page ann = 1 1:a"},
 		{"a change wins", later + "ann change-text 9 b = 9; bob page ann", " = 1 1:b", " = 1 1:a"},

@@ -23,6 +23,8 @@ type conversations struct {
 	named   map[string][]uint64 // by name: the rooms that it has led to
 	items   []*scheduled
 	seesLog bool // the history has a call for each delivery of an item
+
+	onlyName map[uint64]string // by id: the name of a room that surely never had another
 }
 
 func between(uids ...uint64) object {
@@ -34,7 +36,7 @@ func between(uids ...uint64) object {
 
 func (c *call) namesRoom() bool { return strings.HasPrefix(c.To, "#") || strings.Contains(c.To, ",") }
 
-func findConversations(calls []*call, a *accounts) *conversations {
+func findConversations(calls []*call, a *accounts, whole bool) *conversations {
 	v := &conversations{accounts: a, byID: map[uint64]object{}, public: map[uint64]bool{}, importOf: map[uint64][]uint64{},
 		imported: map[uint64][]message{}, finished: map[uint64]bool{}, pageSize: 50, named: map[string][]uint64{}}
 	sends := map[string][]*call{} // by text
@@ -56,6 +58,9 @@ func findConversations(calls []*call, a *accounts) *conversations {
 				v.identify(c.answer.Room, between(s[0].answer.Conv...))
 			}
 		}
+	}
+	if whole { // or else a rename may be missing
+		v.onlyName = onlyNames(calls)
 	}
 	v.findScheduled(calls)
 	return v

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	lin "parley/linearizability"
 )
@@ -86,13 +87,45 @@ func (v *conversations) target(it *scheduled, id uint64) object {
 
 func (o object) isWithOneself() bool { return o.low != 0 && o.low == o.high }
 
-// mayGoInto says whether an item may be for a conversation. Rooms are renamed, so any name may lead to any room.
+// onlyNames gives by id the names of the rooms that a call has created, and none may have renamed. Imported rooms are left out,
+// because a later export renames them without such a call.
+func onlyNames(calls []*call) map[uint64]string {
+	names := map[uint64]string{}
+	for _, c := range calls {
+		if c.inRoom(lin.RoomCreate, lin.RoomCreatePrivate) && c.answer.Room != 0 && c.ok() && isPlainRoomName(c.To) {
+			names[c.answer.Room] = lower(c.To)
+		}
+	}
+	for _, c := range calls {
+		switch id := cmp.Or(c.answer.Room, c.Room); {
+		case !c.inRoom(lin.RoomRename) || c.refused():
+		case id == 0: // it may have renamed any room
+			return nil
+		default:
+			delete(names, id)
+		}
+	}
+	return names
+}
+
+// isPlainRoomName leaves out names beyond ASCII, which servers compare by rules that this model lacks.
+func isPlainRoomName(name string) bool {
+	return strings.HasPrefix(name, "#") && !strings.ContainsFunc(name, func(r rune) bool { return r > unicode.MaxASCII })
+}
+
+// namesOtherRoom says that an item is for a name that a room has never had.
+func (v *conversations) namesOtherRoom(it *scheduled, o object) bool {
+	name := v.onlyName[o.room]
+	return name != "" && isPlainRoomName(it.To) && lower(it.To) != name
+}
+
+// mayGoInto says whether an item may be for a conversation. Any name may lead to a room that may have been renamed.
 func (v *conversations) mayGoInto(it *scheduled, o object) bool {
 	switch {
 	case it.inRoom(lin.RoomRemindMe):
 		return o.isWithOneself() && v.mayBeBetween(it.call, o.low, o.low)
 	case it.namesRoom():
-		return o.room != 0 && (it.Room == 0 || it.Room == o.room)
+		return o.room != 0 && (it.Room == 0 || it.Room == o.room) && !v.namesOtherRoom(it, o)
 	}
 	return o.low != 0 && (v.mayBeBetween(it.call, o.low, o.high) || v.mayBeBetween(it.call, o.high, o.low))
 }
@@ -155,7 +188,7 @@ func (v *conversations) include(it *scheduled, p *partition) {
 func (v *conversations) sortScheduled(all *partitions) {
 	for _, it := range v.items {
 		for _, c := range it.commands {
-			if o := v.of(c); c.delivers() && o != (object{}) {
+			if o := v.of(c); c.delivers() && o != (object{}) && !v.namesOtherRoom(it, o) {
 				v.include(it, all.of(o))
 			}
 		}
