@@ -209,6 +209,16 @@ func TestScheduledTables(t *testing.T) {
 	}
 }
 
+// A scheduled message that has not come has no delay.
+func TestDelayOfMissingMessage(t *testing.T) {
+	got := arrivals{due: time.Second}
+	for at, want := range map[time.Duration]string{0: "–", 1250 * time.Millisecond: "250 ms"} {
+		if text := got.delayText(int64(at)); text != want {
+			t.Errorf("at %v: got %s, want %s", at, text, want)
+		}
+	}
+}
+
 // A run that measured nothing is a failure, not a report of nothing.
 func TestNothingMeasured(t *testing.T) {
 	some := gauge.Summary{Count: 1}

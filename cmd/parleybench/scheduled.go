@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -158,6 +159,14 @@ func (a *arrivals) doubled() (n int) {
 	return n
 }
 
+// delayText says how long after their time the first or the last message came. It is a dash if that one has not come.
+func (a *arrivals) delayText(at int64) string {
+	if at == 0 {
+		return "–"
+	}
+	return msText(time.Duration(at) - a.due)
+}
+
 // schedulesASecond is fewer than any cluster takes. It tells how far ahead the messages must be due.
 const schedulesASecond = 1000
 
@@ -186,11 +195,11 @@ func timeDue(ctx context.Context, o *options) (rows []string, err error) {
 		wait(ctx, o.settle, nil) // for second copies
 		l.window.close()
 		l.stop()
-		last := time.Duration(got.last.Load())
+		last := cmp.Or(time.Duration(got.last.Load()), clock())
 		meanwhile := l.timeline.within([]span{{got.due, last}})
 		rows = append(rows, fmt.Sprintf("%s | %s | %s | %d | %d | %d | %d | %s ms | %s ms | %s ms | %d",
 			gauge.Thousands(float64(o.waiting)),
-			msText(time.Duration(got.first.Load())-got.due), msText(max(0, last-got.due)), int64(o.waiting)-got.count.Load(), got.doubled(),
+			got.delayText(got.first.Load()), got.delayText(got.last.Load()), int64(o.waiting)-got.count.Load(), got.doubled(),
 			got.early.Load(), own.weigh(ctx).term-term, gauge.Digits(l.timeline.within([]span{{got.due - o.duration, got.due}}).P99),
 			gauge.Digits(meanwhile.P99), gauge.Digits(meanwhile.Max), l.tally.failed()))
 		if err == nil && got.doubled()+int(got.early.Load()) > 0 {
