@@ -26,7 +26,6 @@ type scheduledFacts struct {
 	unanswered []*scheduled // their ids are not known
 	byText     map[string][]*scheduled
 	sends      []*operation // one for each operation that may have delivered an item, as feeds and axioms know them
-	clocksSet  bool
 }
 
 // scheduled is an item, with all calls that may concern it.
@@ -518,7 +517,7 @@ func (in *inference) familyOf(c *scheduled) family {
 
 // occurrences is how often a daily reminder may come again within the history.
 func (in *inference) occurrences() uint64 {
-	if in.meta.Clock != ClockMono || in.scheduled.clocksSet {
+	if in.meta.Clock != ClockMono {
 		return math.MaxInt32
 	}
 	return in.end / (leastPeriodSec * uint64(time.Second) / 100 * (100 - clockErrorPercent))

@@ -362,8 +362,6 @@ func (w *recordWriter) add(l *line) {
 			w.r.drained, w.r.whole = l.T, true
 		case PhaseWhole:
 			w.r.whole = true
-		case PhaseClocksSet:
-			w.r.scheduled.clocksSet = true
 		}
 	case End:
 		w.r.ended = l.Lines

@@ -31,9 +31,6 @@ const (
 	RoomTell    = "tell"    // Conv Body → the same. It is the notice about an item that was late, has failed or is held
 )
 
-// PhaseClocksSet says that the servers' dates may not follow the recorder's clock, at any time of the history.
-const PhaseClocksSet = "clocks-set"
-
 const (
 	codeGone        = "E_GONE"
 	codeBadSchedule = "E_BAD_SCHEDULE"
@@ -357,7 +354,7 @@ func (it *item) mayBeDueAgain(st *step) bool {
 	if st.After != 0 {
 		return st.After > it.lastDue
 	}
-	return st.in.scheduled.clocksSet || st.in.mayHavePassed(it.sent*leastPeriodSec, instant{t: it.timed.call}, instant{t: st.ret})
+	return st.in.mayHavePassed(it.sent*leastPeriodSec, instant{t: it.timed.call}, instant{t: st.ret})
 }
 
 // tell writes the notice about an item into its writer's conversation with itself.

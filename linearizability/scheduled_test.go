@@ -154,7 +154,7 @@ func TestOnceForEachOccurrence(t *testing.T) {
 	mono := never0
 	mono.Clock = ClockMono
 	for text, want := range map[string]Verdict{
-		twice: Illegal, "wait 3600s;" + twice: Illegal, "wait 86400s;" + twice: Pass, "phase clocks-set;" + twice: Pass,
+		twice: Illegal, "wait 3600s;" + twice: Illegal, "wait 86400s;" + twice: Pass,
 		delivered + "after=2000 = 13#5 @22": Pass, delivered + "after=1000 = 13#5 @22": Illegal,
 	} {
 		if r := checkFile(t, mono, annAndBob+"phase whole;"+weekly+text); r.Verdict != want {
