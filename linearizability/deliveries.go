@@ -522,39 +522,3 @@ func (in *inference) occurrences() uint64 {
 	}
 	return in.end / (leastPeriodSec * uint64(time.Second) / 100 * (100 - clockErrorPercent))
 }
-
-// onceAndAsWritten: an item that does not repeat is delivered or cancelled once, and with no text that a change has replaced.
-func (ev *evidence) onceAndAsWritten(r *Report) {
-	for _, c := range ev.scheduled.list {
-		used := slices.DeleteFunc(slices.Clone(c.commands), func(o *operation) bool { return !usesTime(o) })
-		if !c.ok() || c.mayRepeat() || c.verb == RoomEndStatus {
-			continue
-		}
-		if n := len(used); uint64(n) > c.times() {
-			a := used[n-2]
-			b := used[n-1]
-			rule := RuleDuplicate
-			if a.verb == RoomCancel || b.verb == RoomCancel {
-				rule = RulePhantom
-			}
-			illegal(r, rule, b.pos(), ids(b, a), "%s %s → %s, and %s %s → %s",
-				a.who(), a.deed(), a.answer(), b.who(), b.deed(), b.answer())
-		}
-		for _, o := range used {
-			if change := c.replacement(o); change != nil && c.times() == 1 {
-				illegal(r, RulePhantom, o.pos(), ids(o, change), "%s %s, though %s %s", o.who(), o.deed(), change.who(), change.deed())
-			}
-		}
-	}
-}
-
-// replacement is an answered change that surely came after all calls that wrote the text of a delivery, or nil.
-func (c *scheduled) replacement(delivery *operation) *operation {
-	for _, change := range c.texts[1:] {
-		mayOutlast := func(o *operation) bool { return c.words(delivery.text(), o.text()) && !before(o, change) }
-		if delivery.body != 0 && change.ok() && !slices.ContainsFunc(c.texts, mayOutlast) {
-			return change
-		}
-	}
-	return nil
-}

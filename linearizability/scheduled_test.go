@@ -55,6 +55,12 @@ func TestScheduledAnswers(t *testing.T) {
 	})
 }
 
+// A delivery that was seen explains no other number. One that only an answer shows explains its own.
+func TestDeliveryFillsOnePlace(t *testing.T) {
+	judgeBothWays(t, "phase whole;"+forBob+sawS1+"d2 send ann m = 11,12#3 @30", Illegal, RuleHole)
+	judgeBothWays(t, "phase whole;"+forBob+"d1 room send-now seq=20 = 25#1 @25; d2 send ann m = 11,12#2 @30", Pass, "")
+}
+
 // Messages with one text are told apart, whoever has sent or scheduled them.
 func TestScheduledTextsMayRepeat(t *testing.T) {
 	const twice = forBob + "d1 room schedule to=bob body=s1 = seq=21 @21;"
