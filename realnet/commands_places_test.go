@@ -56,7 +56,7 @@ func wantPlaces(t *testing.T) {
 		{signIns, "cmd/parley/internal/cluster/login.go", "chat.%s{", ``},
 		{signIns, "sim/internal/check/accounts.go", "chat.%s", ``},
 		{fieldsOf[replica.Reply](), "realnet/wire/wire_test.go", "%s:", `Conn Long Check File Survey`},
-		{fieldsOf[replica.Reply](reflect.Pointer), "core/replica/turns.go core/replica/admin_lists.go", "r.%s != nil", `Identity Invites Notify File Survey Preview`},
+		{fieldsOf[replica.Reply](reflect.Pointer), "core/replica/reply_size.go", "r.%s != nil", `Identity Invites Notify File Survey Preview`},
 		{fieldsOf[chat.Message](), "realnet/wire/wire_test.go", "%s:", ``},
 		{fieldsOf[chat.Message](), "cmd/parley/internal/event", ".%s", `Index Time Date Chain Program`},
 		{events, "realnet/web/page", "'EVENT_KIND_%s'", `JOINED LEFT OWNER MEMBER`},

@@ -248,13 +248,13 @@ export function change(item, c) {
     const run = (all) => {
       const ids = all.map((f) => parseInt(f.key));
       const names = all.map((f) => f.name);
-      const changeScheduled = {
+      const changes = {
         id: item.id,
         parts: (hasText ? TEXT_PART : 0) | (hasTime ? TIME_PART : 0),
         ...(hasText && { body: withFiles(words, names), files: ids }),
         ...(hasTime && { due, repeat: repeat ?? undefined }),
       };
-      return runOn([item.id, ...ids], { changeScheduled });
+      return runOn([item.id, ...ids], { changeScheduled: changes });
     };
     if (hasText) checkSize(withFiles(words, files.names()), isOwnReminder(item));
     if (hasText || hasTime) await files.save(run);
