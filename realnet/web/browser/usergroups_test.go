@@ -131,6 +131,36 @@ func TestQuestionsAboutUserGroups(t *testing.T) {
 	ada.until("!texts('button').includes('User groups')")
 }
 
+// A name may end in punctuation. The page asks before such a group, does not say that its name reached nobody, and links to it.
+func TestUserGroupWhoseNameEndsInPunctuation(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	var staff []string
+	for i := range 21 {
+		staff = append(staff, fmt.Sprint("member", i))
+		c.person(chat.Signup{Name: staff[i]})
+	}
+	cy := c.person(chat.Signup{Name: "cy_"})
+	for _, name := range []string{"a.", "b_", "c-"} {
+		c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: name, People: strings.Join(staff, ",")})
+	}
+	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "empty-"})
+	ada := open(t, c.url).signUp("ada")
+	ada.until("(await import('/chat/usergroups.js')).userGroupOf('empty-') && (await import('/chat/people.js')).personOf('cy_')")
+	ada.say("@a. @b_ @c- @cy_ @empty- @nobody.")
+	ada.sees("h2", "Send with @a., @b_, @c-")
+	ada.until("all('dialog[open] .primary')[0].click(), true")
+	ada.sees("#toast", "@empty- reached nobody: the user group has no members. @nobody reached nobody: no account has that name.")
+	ada.until("all('.body .named[href]').length === 5")
+
+	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "ops", People: "member1"})
+	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "ops-", People: "ada"})
+	cy.say("#general", "@ops, and @ops- too")
+	ada.until("all('.mentioned .named[href]').map((a) => a.className).join() === 'named,named me'")
+	ada.until("all('.mentioned .named.me')[0].click(), true")
+	ada.listsPeople("ada")
+}
+
 // A guest sees the user groups and members that she shares a room with, and more once her room grows. The longest name and
 // description fit a phone.
 func TestGuestsPageHasPartOfUserGroups(t *testing.T) {

@@ -3,7 +3,7 @@
 import { isLink, linkAt } from './links.js';
 import { closesStyle, opensStyle } from './style_edges.js';
 
-/** @typedef {{kind: string, text: string, target: string, style: number}} Span */
+/** @typedef {{kind: string, text: string, target: string, style: number, word?: string}} Span word: a name with the punctuation behind it */
 /** @typedef {{kind: string, marker: string, spans: Span[]}} Line */
 
 // The pieces that decide who is mentioned, as in core/chat/mention.go: code block, code, [label](url), address, @name.
@@ -30,9 +30,15 @@ const afterAts = (text) =>
     word && !continuesWord(text.charAt(index + piece.length)) ? word.toLowerCase() : [],
   );
 
-/** mentionedNames gives each name once, in lower case. @param {string} text */
-export const mentionedNames = (text) =>
-  [...new Set(afterAts(text).map(nameIn))].filter((name) => name && name.length <= 32);
+/**
+ * mentionedNames gives each name once, in lower case. A name may end in punctuation, and so may a sentence. Servers try
+ * both readings, and exists says which names there are.
+ * @param {string} text @param {(name: string) => unknown} exists
+ */
+export function mentionedNames(text, exists = () => false) {
+  const names = afterAts(text).flatMap((word) => (exists(word) ? [word, nameIn(word)].filter(exists) : nameIn(word)));
+  return [...new Set(names)].filter((name) => name && name.length <= 32);
+}
 
 /** mentions follows chat.Mentions. @param {string} text @param {string} name */
 export const mentions = (text, name) =>
@@ -168,9 +174,11 @@ export function parse(typed) {
       add('code', block.slice(language.length).replace(/^\n|\n$/g, ''), '', piece.length);
       for (begin('text'); text[done] === ' ';) done++;
     } else if (code) add('code', code, '', piece.length);
-    else if (word)
-      add('name', continuesWord(text.charAt(index + piece.length)) ? '' : nameIn(word) && `@${nameIn(word)}`);
-    else if (label && isLink(url)) add('label', label, url, piece.length);
+    else if (word) {
+      const name = continuesWord(text.charAt(index + piece.length)) ? '' : nameIn(word);
+      add('name', name && `@${name}`);
+      if (name && name !== word) spans[spans.length - 1].word = word;
+    } else if (label && isLink(url)) add('label', label, url, piece.length);
     else links(piece, index);
   }
   prose(text.length);

@@ -26,9 +26,15 @@ let receipts = [];
 let isTelling = false;
 let told = ''; // each toast replaces the one before
 
+/** @param {string} name */
+const isKnown = (name) => personOf(name) || userGroupOf(name) || isBroadcast(name);
+
+/** @param {string} text */
+const namesIn = (text) => mentionedNames(text, isKnown);
+
 /** mentionsIn has only what check needs of a text before its edit. @param {string} text */
 export const mentionsIn = (text) =>
-  [...mentionedNames(text).map((name) => `@${name}`), ...typedNames(text, []).map(({ typed }) => typed)].join('\n');
+  [...namesIn(text).map((name) => `@${name}`), ...typedNames(text, []).map(({ typed }) => typed)].join('\n');
 
 /** @param {string[]} names */
 const someOf = (names) => listed([...new Set(names)].slice(0, MAX_NAMES));
@@ -86,8 +92,9 @@ export class MentionHint {
    * @param {boolean} isLate so it is named, and what was told of the messages before it stays
    */
   async check(c, text, replaced, { root = 0, unreached = '', unreachedCount = 0 }, isLate) {
-    const earlier = [state.me.name.toLowerCase(), ...mentionedNames(replaced ?? '')];
-    const added = mentionedNames(text).filter((name) => !earlier.includes(name));
+    if (!namesIn(text).every(isKnown)) await readUserGroups().catch(() => {});
+    const earlier = [state.me.name.toLowerCase(), ...namesIn(replaced ?? '')];
+    const added = namesIn(text).filter((name) => !earlier.includes(name));
     let lead = isLate ? `Your message to ${titleOf(c)} is sent. ` : '';
     if (!isLate || $('toast').textContent !== told.trim()) told = '';
     const tell = (/** @type {string} */ sentence) => {
@@ -100,8 +107,6 @@ export class MentionHint {
     const strays = typedNames(text, []).filter(({ account, typed }) => !account && !replaced?.includes(typed));
     if (strays.length > 0)
       tell(`${someOf(strays.map(({ typed }) => isolated(typed)))} reached nobody. Type @, and choose from the list.`);
-    if (added.some((name) => !personOf(name) && !userGroupOf(name) && !isBroadcast(name)))
-      await readUserGroups().catch(() => {});
     const empty = added.filter((name) => userGroupOf(name)?.members.length === 0).map((name) => `@${name}`);
     if (empty.length > 0) tell(`${someOf(empty)} reached nobody: the user group has no members.`);
     if (unreachedCount > MAX_NAMES) tell(`${unreachedCount} members of the user group were not reached.`);

@@ -3,7 +3,7 @@
 import { el } from '../lib/dom.js';
 import { hasBroadcasts, knowsLevel7, on, state } from '../lib/state.js';
 import { askNow } from '../net/connection.js';
-import { BROADCASTS, nameIn } from './markup.js';
+import { BROADCASTS } from './markup.js';
 import { nameOf, onPeople, personOf, showFromDirectory, showPerson } from './people.js';
 import { endsName } from './typed_names.js';
 import { userGroupOf } from './usergroups.js';
@@ -27,15 +27,27 @@ const keyOf = (typed) => typed.normalize().toLowerCase();
 /** isBroadcast says whether a name behind @ mentions many members at once. @param {string} name */
 export const isBroadcast = (name) => hasBroadcasts() && BROADCASTS.includes(name.toLowerCase());
 
-/** @param {string} typed with its @ or # */
-export function renderName(typed) {
+/**
+ * punctuatedName is the user group or the person that a link stands for, if that name ends in the punctuation behind
+ * the link, as in @ops-. A link that shows another person's name stays that person's.
+ * @param {HTMLElement} node
+ */
+function punctuatedName({ dataset: { name = '', word = '' } }) {
+  return word && (userGroupOf(word) || personOf(word)) && !personOf(name.slice(1)) ? word : '';
+}
+
+/** @param {string} typed with its @ or # @param {string} [word] as in a Span @returns {HTMLElement} */
+export function renderName(typed, word) {
   const name = typed.slice(1);
   if (typed[0] === '@' && isBroadcast(name)) return el('span.named.me', { dir: 'ltr' }, typed);
+  const onclick = (/** @type {MouseEvent} */ event) => openCard(event, punctuatedName(node) || name);
+  /** @type {HTMLElement} */
   const node =
     typed[0] === '#'
       ? el('a', { dir: 'ltr' }, typed)
-      : el('a', { title: typed, dir: 'ltr', onclick: (event) => openCard(event, name) }, '@', nameOf(name));
+      : el('a', { title: typed, dir: 'ltr', onclick }, '@', nameOf(name));
   node.dataset.name = keyOf(typed);
+  if (word) node.dataset.word = keyOf(word);
   const shorter = typed[0] === '#' ? shorterNames(typed) : [];
   if (shorter.length > 0) readings.set(node, [typed, ...shorter]);
   const whole = shorter.length > 0 ? el('span', node, el('span')) : node;
@@ -50,9 +62,9 @@ export function renderName(typed) {
  */
 export function markMentions(body, { author, mention, mentionedAs }) {
   body.classList.toggle('unmentioned', mention === 'MENTION_NO' && author !== state.me.uid);
-  const names = mentionedAs ? mentionedAs.split(',').map((name) => `@${nameIn(name)}`) : [];
+  const names = mentionedAs ? mentionedAs.split(',').map((name) => `@${name}`) : [];
   for (const node of names.length > 0 ? shown(body) : [])
-    if (names.includes(node.dataset.name ?? '')) {
+    if (names.includes(node.dataset.name ?? '') || names.includes(`@${node.dataset.word ?? ''}`)) {
       mine.add(node);
       mark(node);
     }
@@ -80,7 +92,7 @@ function endAtRoom(node) {
 /** @param {HTMLElement} node */
 function mark(node) {
   endAtRoom(node);
-  const name = node.dataset.name?.replace('@', '') ?? '';
+  const name = punctuatedName(node) || (node.dataset.name?.replace('@', '') ?? '');
   // an older server has no directory
   const exists = name[0] === '#' ? rooms.get(name)?.id : personOf(name) || userGroupOf(name) || !knowsLevel7();
   const isMe = mine.has(node) || (exists && name === state.me.name?.toLowerCase());

@@ -122,9 +122,9 @@ export const inStyle = (style, content) =>
 const styled = (span) => inStyle(span.style, renderSpan(span));
 
 /** @param {Span} span @returns {Node | string} */
-function renderSpan({ kind, text, target }) {
+function renderSpan({ kind, text, target, word }) {
   if (kind === 'code') return el('code', { dir: 'ltr' }, text);
-  if (kind === 'name') return renderName(text);
+  if (kind === 'name') return renderName(text, word);
   if (kind === 'emoji') return renderEmoji(text);
   if (!target) return text;
   const link = el(

@@ -25,7 +25,7 @@ export const allUserGroups = () => [...userGroups.values()];
 export const userGroupNames = () => [...userGroups.keys()];
 
 /** @param {string} text */
-export const userGroupsIn = (text) => mentionedNames(text).flatMap((name) => userGroups.get(name) ?? []);
+export const userGroupsIn = (text) => mentionedNames(text, userGroupOf).flatMap((name) => userGroups.get(name) ?? []);
 
 /** @param {UserGroup[]} all */
 export function takeUserGroups(all) {
