@@ -60,7 +60,7 @@ func (s *Session) audience(ctx context.Context, to string) chat.Summary {
 func MentionQuestionFor(c chat.Summary, body string, people markup.Directory, groups UserGroups) string {
 	switch {
 	case !c.Member || c.Members <= smallRoom || !reachesRoom(c.Name, body):
-		return userGroupQuestion(c, people.WithUserGroups(groups.Names("")).TypedNames(body, body), groups)
+		return userGroupQuestion(c, body, people, groups)
 	case c.Members == unknownSize:
 		return fmt.Sprintf("This may notify all members of %s. Send it?", safe.Text(c.Name))
 	}
@@ -73,18 +73,18 @@ func reachesRoom(to, body string) bool {
 }
 
 // userGroupQuestion asks if a user group's name may be meant as a person's, or if the groups reach many people in a large room.
-func userGroupQuestion(c chat.Summary, typed []markup.TypedName, groups UserGroups) string {
+func userGroupQuestion(c chat.Summary, body string, people markup.Directory, groups UserGroups) string {
+	for _, n := range people.WithUserGroups(groups.Names("")).TypedNames(body, body) {
+		if n.UserGroup() != "" && n.Account == "" {
+			others := OneOf(n.Fits[:len(n.Fits)-1])
+			return safe.Text(fmt.Sprintf("%s mentions the user group @%s, and not %s. Send it?", n.Typed, n.UserGroup(), others))
+		}
+	}
 	reached := map[chat.UID]bool{}
 	var names []string
-	for _, n := range typed {
-		g, isGroup := groups.Find(n.UserGroup())
-		name := "@" + n.UserGroup()
-		switch {
-		case isGroup && n.Account == "":
-			others := OneOf(n.Fits[:len(n.Fits)-1])
-			return safe.Text(fmt.Sprintf("%s mentions the user group %s, and not %s. Send it?", n.Typed, name, others))
-		case isGroup && !slices.Contains(names, name):
-			names = append(names, name)
+	for _, g := range groups {
+		if chat.Mentions(body, g.Name) { // @ops- mentions both ops- and ops
+			names = append(names, "@"+chat.Key(g.Name))
 			for _, m := range g.Members {
 				reached[m.UID] = true
 			}

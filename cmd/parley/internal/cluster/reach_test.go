@@ -13,13 +13,14 @@ func TestMentionQuestion(t *testing.T) {
 	for uid := range chat.UID(21) {
 		members = append(members, chat.UserGroupMember{UID: uid})
 	}
-	groups := UserGroups{{Name: "Day", Members: members[:20]}, {Name: "night", Members: members[15:]}}
+	groups := UserGroups{{Name: "Day", Members: members[:20]}, {Name: "day-", Members: members[20:]}, {Name: "night", Members: members[15:]}}
 	for _, c := range []struct {
 		size       int
 		body, want string
 	}{
 		{30, "@day @Day `@night`", ""},
 		{30, "@day @night.", "@day, @night may notify 21 members of #ops. Send it?"},
+		{30, "@day-", "@day, @day- may notify 21 members of #ops. Send it?"},
 		{20, "@day @night @channel", ""},
 		{30, "@day @here", "This may notify all 30 members of #ops. Send it?"},
 		{unknownSize, "@day", ""},

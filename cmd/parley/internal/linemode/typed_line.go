@@ -40,8 +40,9 @@ var wordsForAll = []string{"channel", "everyone", "here"}
 // In a pipe such a word names an account, as scripts expect.
 func (d *Dialogue) callsMembers(line string) bool {
 	word, _ := CutWord(line)
-	word, at := strings.CutPrefix(strings.ToLower(strings.TrimRight(word, ",:;.!?")), "@")
-	callsMany := slices.Contains(wordsForAll, word) || d.userGroups.has(word)
+	word, at := strings.CutPrefix(strings.ToLower(strings.TrimRight(word, ",:;!?")), "@")
+	bare := strings.TrimRight(word, ",:;.!?") // a name may end in a full stop, and so may a sentence
+	callsMany := slices.Contains(wordsForAll, bare) || d.userGroups.has(bare) || d.userGroups.has(word)
 	return at && d.terminal && format.HasMembers(d.to) && callsMany
 }
 
