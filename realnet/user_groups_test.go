@@ -65,8 +65,9 @@ func TestUserGroupChangesWhileTheLeaderDies(t *testing.T) {
 			t.Errorf("history %q, feed %q (%v), %d counted; want %q, and one", history, fed, err, counted, want)
 		}
 	}
-	if groups, err := bob.UserGroups(ctx); err != nil || len(groups) != 1 || groups[0].Members[0].Name != "cy" || groups[0].MayChange {
-		t.Errorf("user groups: %+v, %v", groups, err)
+	groups := bob.ask(replica.ListUserGroups{}).UserGroups.List
+	if len(groups) != 1 || groups[0].Members[0].Name != "cy" || groups[0].MayChange {
+		t.Errorf("user groups: %+v", groups)
 	}
 	if r, err := ada.Do(ctx, chat.Send{To: "bob", Body: "@oncall"}); err != nil || r.Result.Unreached != "cy" {
 		t.Errorf("not reached: %q, %v", r.Result.Unreached, err)
