@@ -90,9 +90,9 @@ func (f *Facts) SetMentions(list []event.Event) {
 	}
 }
 
-// Doubt is a conversation in whose threads a mention may wait. Only the list of mentions can tell. That must be read
-// again when a Doubt changes.
-type Doubt struct {
+// MentionCheck names a conversation in whose threads a mention may wait. Only the list of mentions can tell. That must be read
+// again when a MentionCheck changes.
+type MentionCheck struct {
 	Conversation   chat.ConversationID
 	Read, Mentions uint64 // as in its summary, if one of the mentions that the servers count may be a reply
 	LastReply      uint64 // in a followed thread with news
@@ -101,34 +101,34 @@ type Doubt struct {
 // MayCountReplies reports whether a mention that the servers count may be a reply.
 func MayCountReplies(c *chat.Summary) bool { return c.Mentions > 0 && c.UnreadReplies > 0 }
 
-// DoubtAbout says whether the list of mentions is needed for a conversation.
-func (f *Facts) DoubtAbout(c *chat.Summary) (_ Doubt, needed bool) {
-	d := Doubt{Conversation: c.ID}
+// MentionCheckFor says whether the list of mentions is needed for a conversation.
+func (f *Facts) MentionCheckFor(c *chat.Summary) (_ MentionCheck, needed bool) {
+	check := MentionCheck{Conversation: c.ID}
 	if MayCountReplies(c) {
-		d.Read = c.Read
-		d.Mentions = c.Mentions
+		check.Read = c.Read
+		check.Mentions = c.Mentions
 	}
 	for _, t := range f.threads[c.ID] {
 		if t.Unread > 0 {
-			d.LastReply = max(d.LastReply, t.LastReply)
+			check.LastReply = max(check.LastReply, t.LastReply)
 		}
 	}
-	return d, c.Member && d.Mentions+d.LastReply > 0
+	return check, c.Member && check.Mentions+check.LastReply > 0
 }
 
 // IsSettledBy reports whether the beginning of the list of mentions has all that the servers count.
-func (d Doubt) IsSettledBy(list []event.Event) bool {
+func (check MentionCheck) IsSettledBy(list []event.Event) bool {
 	n := uint64(0)
 	for _, e := range list {
-		if e.Conversation != d.Conversation {
+		if e.Conversation != check.Conversation {
 			continue
 		}
-		if e.Seq <= d.Read {
+		if e.Seq <= check.Read {
 			return true
 		}
 		n++
 	}
-	return n >= d.Mentions && d.Mentions < chat.KeptNumbers
+	return n >= check.Mentions && check.Mentions < chat.KeptNumbers
 }
 
 // Gap is a part of a history that a sign depends on: the messages of a place behind a number.

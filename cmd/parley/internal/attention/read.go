@@ -22,16 +22,16 @@ const PresentFor = time.Minute
 
 // Presence is what a screen knows of the person at it. Line mode needs none, because it moves the marks only at a key.
 type Presence struct {
-	lastSign time.Time
-	Blurred  bool // the terminal has reported that it has no focus
+	lastInput time.Time
+	Blurred   bool // the terminal has reported that it has no focus
 }
 
-// Sign notes something that only a person does, such as pressing a key.
-func (p *Presence) Sign(now time.Time) { p.lastSign = now }
+// NoteInput notes something that only a person does, such as pressing a key.
+func (p *Presence) NoteInput(now time.Time) { p.lastInput = now }
 
-// At reports whether somebody is looking.
-func (p Presence) At(now time.Time) bool {
-	return !p.Blurred && now.Sub(p.lastSign).Abs() <= PresentFor
+// IsPresent reports whether somebody is looking.
+func (p Presence) IsPresent(now time.Time) bool {
+	return !p.Blurred && now.Sub(p.lastInput).Abs() <= PresentFor
 }
 
 // Place is a conversation, or its thread of message Root. Each has a read mark of its own.

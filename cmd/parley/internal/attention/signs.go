@@ -18,10 +18,10 @@ type Sign struct {
 	Threads  int  // followed ones with news
 	Added    bool // somebody has added the account to this room, and it has not looked yet
 
-	Muted    bool
-	Personal bool // something that waits is of a kind that notifies
-	Starred  bool
-	Tucked   bool // the list leaves it out, unless something waits, or it is open or has a draft
+	Muted        bool
+	Personal     bool // something that waits is of a kind that notifies
+	Starred      bool
+	HiddenIfRead bool // the list leaves it out, unless something waits, or it is open or has a draft
 
 	Here  bool   // the conversation itself shows something that waits
 	Leads []Lead // into its threads: mentions first, and each kind with the oldest first
@@ -49,7 +49,7 @@ func (f *Facts) SignOf(c *chat.Summary, level chat.NotifyLevel, seen Replies) Si
 	}
 	isRoom := chat.IsRoom(c.Name)
 	s := Sign{Muted: level == chat.NotifyNothing, Starred: f.Choices.Starred(c.ID)}
-	s.Tucked = f.Choices.OnlyUnread || f.Choices.Closed(c)
+	s.HiddenIfRead = f.Choices.OnlyUnread || f.Choices.Closed(c)
 	s.Added = c.Added && !s.Muted && !c.Archived && !f.Choices.opened(c)
 
 	outside, inThreads := f.newMentions(c, seen)
@@ -100,7 +100,7 @@ func (l Lead) rank() int {
 // ignores the marks of threads.
 func (f *Facts) newMentions(c *chat.Summary, seen Replies) (outside int, inThreads []message) {
 	outside = int(c.Mentions)
-	if _, needed := f.DoubtAbout(c); !needed { // nobody has asked for them lately
+	if _, needed := f.MentionCheckFor(c); !needed { // nobody has asked for them lately
 		return outside, nil
 	}
 	for _, m := range f.mentions[c.ID] {

@@ -59,13 +59,13 @@ func (s *Session) FollowedThreads(ctx context.Context) ([]event.Event, error) {
 const mostMentions = 500
 
 // MentionsFor is for attention.Facts.SetMentions.
-func (s *Session) MentionsFor(ctx context.Context, doubts []attention.Doubt) ([]event.Event, error) {
-	if len(doubts) == 0 {
+func (s *Session) MentionsFor(ctx context.Context, checks []attention.MentionCheck) ([]event.Event, error) {
+	if len(checks) == 0 {
 		return nil, nil
 	}
 	return s.listUntil(ctx, replica.Mentions, func(list []event.Event) bool {
-		isOpen := func(d attention.Doubt) bool { return !d.IsSettledBy(list) }
-		return len(list) >= mostMentions || !slices.ContainsFunc(doubts, isOpen)
+		isOpen := func(check attention.MentionCheck) bool { return !check.IsSettledBy(list) }
+		return len(list) >= mostMentions || !slices.ContainsFunc(checks, isOpen)
 	})
 }
 
@@ -133,13 +133,13 @@ func (s *Session) threadFacts(ctx context.Context, list []chat.Summary) (facts a
 		return facts, err
 	}
 	facts.SetThreads(roots)
-	var doubts []attention.Doubt
+	var checks []attention.MentionCheck
 	for i := range list {
-		if d, needed := facts.DoubtAbout(&list[i]); needed {
-			doubts = append(doubts, d)
+		if check, needed := facts.MentionCheckFor(&list[i]); needed {
+			checks = append(checks, check)
 		}
 	}
-	mentions, err := s.MentionsFor(ctx, doubts)
+	mentions, err := s.MentionsFor(ctx, checks)
 	facts.SetMentions(mentions)
 	return facts, err
 }

@@ -123,7 +123,7 @@ func (s sitter) Sign() attentiontest.Sign {
 	s.must(err)
 	got := signs[0]
 	return attentiontest.Sign{Unread: got.Unread, Mentions: got.Mentions, Threads: got.Threads, Personal: got.Personal, Added: got.Added,
-		Starred: got.Starred, Unlisted: got.Tucked && !got.Waits()}
+		Starred: got.Starred, Unlisted: got.HiddenIfRead && !got.Waits()}
 }
 
 // printedMarks are those that a script's run would move in #ops, and in its thread of message 2.

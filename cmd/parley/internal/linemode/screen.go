@@ -57,7 +57,7 @@ type Place struct {
 type Command struct {
 	Place
 	Line    string
-	ReplyTo uint64 // the message that an upload quotes; 0: none
+	ReplyTo uint64 // the message that an upload or a scheduled message quotes; 0: none
 }
 
 // What a Screen tells its view, beside the cluster.UserGroups when they have been read.
@@ -230,6 +230,9 @@ func (s *Screen) Leave() { s.shell.tasks.post(func() { s.shell.stop(nil) }) }
 
 // IsVerb reports whether a word, without its backslash, names a verb.
 func (s *Screen) IsVerb(word string) bool { return s.verbs.find(word).Do != nil }
+
+// IsMultiline reports whether a verb takes several lines.
+func (s *Screen) IsMultiline(verb string) bool { return s.verbs.find(verb).Multiline }
 
 // Complete lists what can replace the last word of a line that is typed in a conversation.
 func (s *Screen) Complete(conversation, line string) []string {

@@ -26,6 +26,7 @@ type backend interface {
 	Answer(text string)
 	Interrupt()
 	IsVerb(word string) bool
+	IsMultiline(verb string) bool
 
 	// These wait for a server or the disk, so the model calls them only through ask.
 	Complete(conversation, line string) []string
@@ -44,7 +45,7 @@ type backend interface {
 	originals([]event.MessageID) ([]event.Event, error)
 	savedMessages() ([]event.Event, error)
 	people(names []string) ([]chat.Person, error)
-	facts([]attention.Doubt, []attention.Gap) (facts, error)
+	facts([]attention.MentionCheck, []attention.Gap) (facts, error)
 	markShown(attention.Batch) ([]attention.Stop, error)
 	choose(chat.SetChoice) error
 	typing(replica.Typing) error
@@ -133,8 +134,8 @@ func (b servers) conversations(due stale) (list []chat.Summary, _ error) {
 	return list, nil
 }
 
-func (b servers) facts(doubts []attention.Doubt, gaps []attention.Gap) (f facts, err error) {
-	if f.mentions, err = b.Session.MentionsFor(b.ctx, doubts); err != nil {
+func (b servers) facts(checks []attention.MentionCheck, gaps []attention.Gap) (f facts, err error) {
+	if f.mentions, err = b.Session.MentionsFor(b.ctx, checks); err != nil {
 		return f, err
 	}
 	f.pages, err = b.Session.PagesOf(b.ctx, gaps)

@@ -20,14 +20,14 @@ func (m *model) command(line string) {
 	m.backend.Do(c)
 }
 
-// parseDraft tells a command from a message. Several lines are a command only if they begin with a verb, and keep a
-// doubled mark before any other word, because pasted code often begins with a slash or two.
+// parseDraft tells a command from a message. Pasted code often begins with a slash or two. So several lines are a message as they
+// stand, unless their first word is send, with its marks. submit asks about the other verbs.
 func (m *model) parseDraft(text string) (_ string, isCommand bool) {
 	word, _ := linemode.CutWord(text)
 	switch {
 	case strings.IndexAny(word, `\/`) != 0:
 		return text, false
-	case strings.Contains(text, "\n") && !m.backend.IsVerb(strings.TrimLeft(word, word[:1])):
+	case strings.Contains(text, "\n") && strings.TrimLeft(word, word[:1]) != "send":
 		return text, false
 	case len(word) > 1 && word[1] == word[0]:
 		return strings.Replace(text, word[:1], "", 1), false
@@ -42,6 +42,30 @@ func (m *model) asDraft(text string) string {
 	}
 	i := strings.IndexAny(text, `\/`)
 	return text[:i+1] + text[i:]
+}
+
+// verbBeforeLines returns the verb that a text of several lines begins with, or "".
+func (m *model) verbBeforeLines(text string) string {
+	word, _ := linemode.CutWord(text)
+	if strings.Contains(text, "\n") && strings.IndexAny(word, `\/`) == 0 && m.backend.IsVerb(word[1:]) {
+		return word[1:]
+	}
+	return ""
+}
+
+// askTextOrCommand is for several lines that begin with a verb. They may be pasted text, or a command whose words are private.
+func (m *model) askTextOrCommand(p *pane, d *draft) {
+	verb := m.verbBeforeLines(d.Text())
+	send := func() { m.sendText(p, d.Text()) }
+	if !m.backend.IsMultiline(verb) {
+		m.confirm("/"+verb+" takes only one line. Send these lines as a message?", send)
+		return
+	}
+	// As for a dropped file, Enter twice or typing on sends the text.
+	m.push(&dialog{kind: choice, title: "These lines begin with /" + verb, height: 2, typingAccepts: true, items: []item{
+		{left: "send them as a message to " + p.in.label, choose: send},
+		{left: "do the command", choose: func() { m.typedCommand(d) }},
+	}})
 }
 
 // ircVerbs gives the verbs for the commands of IRC that mean the same.

@@ -99,6 +99,8 @@ func (m *model) submit() {
 	case strings.TrimSpace(text) == "":
 	case isCommand:
 		m.typedCommand(d)
+	case m.verbBeforeLines(d.Text()) != "":
+		m.askTextOrCommand(p, d)
 	default:
 		m.sendText(p, text)
 	}

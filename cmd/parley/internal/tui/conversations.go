@@ -209,7 +209,7 @@ func (m *model) label(name string) string {
 func (m *model) shown() []*conversation {
 	m.recount()
 	return slices.DeleteFunc(slices.Clone(m.list.ordered), func(c *conversation) bool {
-		isLeftOut := !c.sign.Waits() && (!c.Member || c.Archived || c.sign.Tucked)
+		isLeftOut := !c.sign.Waits() && (!c.Member || c.Archived || c.sign.HiddenIfRead)
 		return isLeftOut && c != m.main.in && !m.hasDraft(c)
 	})
 }

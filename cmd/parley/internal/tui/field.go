@@ -33,7 +33,7 @@ func (r ruler) fieldRows(f *editor.Field, width int) (rows []fieldRow, cursor in
 				cursor = len(rows)
 			}
 			rows = append(rows, fieldRow{begin, begin + size})
-			begin = begin + size
+			begin += size
 			line = line[size:]
 		}
 		begin++
@@ -66,8 +66,8 @@ func (r ruler) moveInField(f *editor.Field, width, step int) bool {
 		if wrapped && pos+size == to.end {
 			break
 		}
-		pos = pos + size
-		column = column - w
+		pos += size
+		column -= w
 	}
 	f.MoveTo(pos)
 	return true

@@ -78,7 +78,7 @@ func newModel(b backend, me, first string, now time.Time) *model {
 	m.list.stale = stale{all: true, choices: true}
 	m.people.known = map[string]person{}
 	m.later = later{zone: func() (*time.Location, error) { return m.now.Location(), nil }, onFault: map[string]func(){}}
-	m.presence.Sign(now)
+	m.presence.NoteInput(now)
 	return m
 }
 

@@ -129,6 +129,34 @@ func TestPasteStaysOneMessage(t *testing.T) {
 	}
 }
 
+// Several lines that begin with a verb can be sent as they stand. Only /send is a command without a question.
+func TestLinesThatBeginWithAVerb(t *testing.T) {
+	for _, c := range []struct{ pasted, keys, did, sent string }{
+		{"/remind 1h a\nb", "enter", "", ""},
+		{"/remind 1h a\nb", "enter enter", "", "/remind 1h a\nb"},
+		{"/remind 1h a\nb", "enter next enter", "", "/remind 1h a\nb; next"},
+		{"/remind 1h a\nb", "enter esc ! enter enter", "", "/remind 1h a\nb!"},
+		{"\\remind 1h a\nb", "enter down enter", "#general 0 /remind 1h a\nb", ""},
+		{"/remind 1h a\nb", "alt+e enter", "#general 0 /schedule in 1 hour -- /remind 1h a\nb", ""},
+		{"/save 1\nb", "enter enter", "", ""},
+		{"/save 1\nb", "enter y", "", "/save 1\nb"},
+		{"//save the file\nf.Sync()", "enter", "", "//save the file\nf.Sync()"},
+		{"/send bob a\nb", "enter", "#general 0 /send bob a\nb", ""},
+		{"//send bob a\nb", "enter", "", "/send bob a\nb"},
+	} {
+		w := newTeam(t).start(80, 24)
+		w.tell(tea.PasteMsg{Content: c.pasted})
+		w.press(c.keys)
+		var sent []string
+		for _, s := range w.sent {
+			sent = append(sent, s.Body)
+		}
+		if strings.Join(w.did, "; ") != c.did || strings.Join(sent, "; ") != c.sent {
+			t.Errorf("%q, then %s: did %q, and sent %q", c.pasted, c.keys, w.did, sent)
+		}
+	}
+}
+
 // A message stands on the screen once, whether the feed or the acknowledgement comes first.
 func TestPendingMessageShowsOnce(t *testing.T) {
 	for _, feedFirst := range []bool{true, false} {

@@ -35,7 +35,7 @@ const mostPeopleAtOnce = 100
 // refreshPeople asks about those in sight. It does not ask again for a screen that nobody looks at.
 func (m *model) refreshPeople() {
 	p := &m.people
-	present := m.presence.At(m.now)
+	present := m.presence.IsPresent(m.now)
 	due := slices.DeleteFunc(slices.Clone(p.inSight), func(name string) bool {
 		known, found := p.known[name]
 		return found && (!present || m.now.Sub(known.asked) < personLasts)

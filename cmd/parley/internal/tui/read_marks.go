@@ -26,8 +26,8 @@ func (at place) forMarks() attention.Place {
 
 // personActs is called before a key or a click takes effect. Whoever comes back has seen what is on the screen.
 func (m *model) personActs() {
-	wasThere := m.presence.At(m.now)
-	m.presence.Sign(m.now)
+	wasThere := m.presence.IsPresent(m.now)
+	m.presence.NoteInput(m.now)
 	if wasThere {
 		return
 	}
@@ -58,7 +58,7 @@ func (p *pane) hasUnreadAbove() bool {
 // noteShown reports the messages whose last row is in view, each once in a visit. So a message that is marked as unread stays so.
 // It waits while an unread message lies above the view, unless the person has skipped to the end.
 func (m *model) noteShown(p *pane) {
-	present := m.presence.At(m.now)
+	present := m.presence.IsPresent(m.now)
 	if !present && p.firstUnread() != 0 && p.passing == passesNothing {
 		p.hasNew = true
 		p.newAfter = p.read

@@ -215,10 +215,11 @@ func (w *team) Do(c linemode.Command) {
 	w.note(c.Name, c.Root, c.Line)
 }
 
-func (w *team) Answer(text string)          { w.note("answer", text) }
-func (w *team) Interrupt()                  { w.note("interrupt") }
-func (w *team) IsVerb(word string) bool     { return word == "send" || word == "remind" }
-func (w *team) typing(replica.Typing) error { return nil }
+func (w *team) Answer(text string)           { w.note("answer", text) }
+func (w *team) Interrupt()                   { w.note("interrupt") }
+func (w *team) IsVerb(word string) bool      { return word == "save" || w.IsMultiline(word) }
+func (w *team) IsMultiline(verb string) bool { return verb == "send" || verb == "remind" }
+func (w *team) typing(replica.Typing) error  { return nil }
 
 func (w *team) revise(in string, seq uint64, body string) error {
 	return w.note("revise", in, seq, body)
@@ -343,7 +344,7 @@ func (w *team) markShown(b attention.Batch) ([]attention.Stop, error) {
 	return nil, nil
 }
 
-func (w *team) facts(_ []attention.Doubt, gaps []attention.Gap) (f facts, _ error) {
+func (w *team) facts(_ []attention.MentionCheck, gaps []attention.Gap) (f facts, _ error) {
 	f.mentions, _ = w.list(replica.Mentions)
 	slices.Reverse(f.mentions)
 	for _, g := range gaps {

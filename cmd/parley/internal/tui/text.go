@@ -130,7 +130,7 @@ func (r ruler) take(text string, limit int) (shown string, width int, whole bool
 		}
 		b.WriteString(piece)
 		text = text[size:]
-		width = width + w
+		width += w
 	}
 	if text != "" && unclosedLink(b.String()) != "" {
 		b.WriteString(linkEnd)
@@ -142,7 +142,7 @@ func (r ruler) width(text string) (width int) {
 	for text != "" {
 		_, size, w := r.next(text)
 		text = text[size:]
-		width = width + w
+		width += w
 	}
 	return width
 }
@@ -190,8 +190,8 @@ func rowEnd(line string, limit int, next func(string) (string, int, int)) int {
 			}
 			return cmp.Or(lastSpace, end)
 		}
-		end = end + size
-		width = width + w
+		end += size
+		width += w
 		if shown == " " && begun {
 			lastSpace = end
 		}

@@ -97,8 +97,8 @@ func (m *model) drawDraft(p *pane, height int) sheet {
 	if p != m.active || p.selected != 0 {
 		return sheet{lines: m.ruler.box(title, lines, p.width, faint)}
 	}
-	cursor.X = cursor.X + boxMargin
-	cursor.Y = cursor.Y + 1
+	cursor.X += boxMargin
+	cursor.Y++
 	return sheet{lines: m.ruler.box(title, lines, p.width, accent), cursor: &cursor}
 }
 

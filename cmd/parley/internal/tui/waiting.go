@@ -20,8 +20,8 @@ type waiting struct {
 	mentions int
 	threads  int // with news
 
-	doubts, settled []attention.Doubt // now, and when the mentions were last asked for
-	gaps            []attention.Gap   // the most urgent ones
+	checks, settled []attention.MentionCheck // now, and when the mentions were last asked for
+	gaps            []attention.Gap          // the most urgent ones
 	factRequests    throttle
 }
 
@@ -45,8 +45,8 @@ func (m *model) recount() {
 		if c.sign.Waits() || len(c.sign.Leads) > 0 {
 			l.withNews = append(l.withNews, c)
 		}
-		if d, needed := l.facts.DoubtAbout(&c.Summary); needed {
-			l.doubts = append(l.doubts, d)
+		if check, needed := l.facts.MentionCheckFor(&c.Summary); needed {
+			l.checks = append(l.checks, check)
 		}
 	}
 	slices.SortStableFunc(sections[directSection], newestFirst)
@@ -90,19 +90,19 @@ type facts struct {
 // refreshFacts asks for what the summaries do not tell. The first screen does not wait for that.
 func (m *model) refreshFacts() {
 	l := &m.list
-	doubts := l.doubts
+	checks := l.checks
 	gaps := l.gaps
-	if len(doubts) == 0 {
+	if len(checks) == 0 {
 		l.settled = nil
 	}
-	if slices.Equal(doubts, l.settled) {
-		doubts = nil
+	if slices.Equal(checks, l.settled) {
+		checks = nil
 	}
-	if len(doubts)+len(gaps) == 0 || !l.factRequests.begin() {
+	if len(checks)+len(gaps) == 0 || !l.factRequests.begin() {
 		return
 	}
-	l.settled = l.doubts
-	ask(m, func() (facts, error) { return m.backend.facts(doubts, gaps) }, func(f facts, err error) {
+	l.settled = l.checks
+	ask(m, func() (facts, error) { return m.backend.facts(checks, gaps) }, func(f facts, err error) {
 		l.factRequests.running = false
 		l.changed = true
 		if err != nil {
@@ -110,7 +110,7 @@ func (m *model) refreshFacts() {
 			l.factRequests.begun = requestsPerTick
 			return
 		}
-		if len(doubts) > 0 {
+		if len(checks) > 0 {
 			l.facts.SetMentions(f.mentions)
 		}
 		for i, g := range gaps {
