@@ -24,7 +24,7 @@ func withBeats(electionAt, silentAt time.Duration) (probes int, lateAt time.Dura
 		if now == beatAt {
 			p.beat(now, now < electionAt)
 			beatAt = now + beatEvery
-			received = received + 1
+			received++
 		}
 		send, _ := p.tick(now, following, received)
 		if p.late {

@@ -109,8 +109,8 @@ func (p *prober) limits() (lateAt, overdueAt time.Duration) {
 		lateAt = max(p.beatAt, p.quietSince-probeEvery) + beatWithin + p.roundTrip
 	}
 	if p.quietSince < p.rushUntil {
-		overdueAt = overdueAt + rushPatience
-		lateAt = lateAt + rushPatience
+		overdueAt += rushPatience
+		lateAt += rushPatience
 	}
 	return lateAt, overdueAt
 }

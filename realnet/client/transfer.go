@@ -75,7 +75,7 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 			if t.furthest > before {
 				waited = 0
 			}
-			waited = waited + idle
+			waited += idle
 			failures = append(failures, err)
 		}
 		last := worstOf(failures)

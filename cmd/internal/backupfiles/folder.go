@@ -148,7 +148,7 @@ func (d Folder) copyWhatFits(ctx context.Context, wanted []chat.File, from Sourc
 	for _, f := range wanted {
 		if fits(f, total) {
 			fitting = append(fitting, f)
-			total = total + f.Size
+			total += f.Size
 		}
 	}
 	missing, err := Copy(ctx, "copying the files", fitting, from, func(ctx context.Context, f chat.File, r io.Reader) error {

@@ -54,7 +54,7 @@ const startSize = 64
 // Write implements io.Writer.
 func (c *Checksum) Write(p []byte) (int, error) {
 	c.Start = append(c.Start, p[:min(len(p), startSize-len(c.Start))]...)
-	c.Size = c.Size + int64(len(p))
+	c.Size += int64(len(p))
 	c.CRC = crc32.Update(c.CRC, crc32.MakeTable(crc32.Castagnoli), p)
 	return len(p), nil
 }

@@ -149,8 +149,8 @@ func (s *source) next() (part, error) {
 	}
 	p.md5 = base64.StdEncoding.EncodeToString(weak.Sum(nil))
 	p.sha256 = hex.EncodeToString(strong.Sum(nil))
-	s.offset = s.offset + size
-	s.left = s.left - size
+	s.offset += size
+	s.left -= size
 	return p, nil
 }
 

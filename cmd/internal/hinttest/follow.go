@@ -28,7 +28,7 @@ func Command(t testing.TB, printed, where string, fill map[string]string) []stri
 	command := ""
 	for line = " " + line; word.MatchString(line); {
 		next := word.FindString(line)
-		command = command + next
+		command += next
 		line = line[len(next):]
 	}
 	command = placeholder.ReplaceAllStringFunc(command, func(name string) string {

@@ -135,7 +135,7 @@ func spelled(n ast.Node) (text string, others []ast.Node, ok bool) {
 				part = computed
 				more = []ast.Node{operand}
 			}
-			text = text + part
+			text += part
 			others = append(others, more...)
 		}
 		return text, others, true

@@ -213,7 +213,7 @@ func (f *File) locate(offset int64) (line, column int) {
 		case r == '\n' && previous == '\r':
 			column = 0
 		case r == '\n' || r == '\r':
-			line = line + 1
+			line++
 			column = 0
 		}
 		previous = r

@@ -96,11 +96,11 @@ func (p *plan) balance(t *target) (records, standIns, lacking int) {
 			r.skip(notThere)
 			lacking++
 		case e.is(isNew):
-			records = records + 1
-			r.Changes.Messages = r.Changes.Messages + 1
+			records++
+			r.Changes.Messages++
 		default:
-			records = records + 1
-			r.Already = r.Already + 1
+			records++
+			r.Already++
 		}
 	}
 	r.Imported += records
@@ -161,8 +161,8 @@ func (p *plan) describeLosses() {
 		changes = changes + t.tally.outdated + t.tally.otherTexts
 		reactions = reactions + t.tally.lostReactions + t.tally.doubted
 		r.Outdated += t.tally.outdated - t.tally.spare
-		failed = failed + len(t.tally.leftOut)
-		hidden = hidden + t.tally.hiddenFiles
+		failed += len(t.tally.leftOut)
+		hidden += t.tally.hiddenFiles
 	}
 	lost := appendCount([]string{}, r.Reasons[notThere], "message", "")
 	lost = appendCount(lost, r.Reasons[noTS]-p.blankRecords, "record", " without a date")

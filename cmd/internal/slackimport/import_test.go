@@ -367,7 +367,7 @@ func FuzzSplit(f *testing.F) {
 			body := p.text
 			for _, f := range p.files {
 				body = chat.WithFiles(body, f.name)
-				n = n - 1
+				n--
 			}
 			joined += p.text
 			if len(body) > most || len(p.files) > chat.MaxFiles || !utf8.ValidString(body) {

@@ -366,7 +366,7 @@ func (b *builder) append(t *target, msg chat.ImportMessage, files []*file) error
 		}
 	}
 	b.batch.list = append(b.batch.list, msg)
-	b.batch.bytes = b.batch.bytes + size
+	b.batch.bytes += size
 	return nil
 }
 

@@ -130,7 +130,7 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 	var total int64
 	for _, c := range x.conversations {
 		for _, day := range c.days {
-			total = total + day.Size
+			total += day.Size
 			x.days = append(x.days, day)
 		}
 	}
@@ -314,7 +314,7 @@ func (x *Export) skips(c *conversation, m decoded) bool {
 	reason := skipReason(m.Message)
 	ts := m.TS.Time()
 	user := string(m.User)
-	x.report.Read = x.report.Read + 1
+	x.report.Read++
 	x.horizon = max(x.horizon, unlessFuture(ts), unlessFuture(m.Edited.Time))
 	switch {
 	case reason == "":

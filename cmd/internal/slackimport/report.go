@@ -60,7 +60,7 @@ func (c *Changes) count(b batch) {
 	for i := range b.list {
 		if step := &b.list[i]; step.Late.Amends {
 			c.Edits = c.Edits + min(len(step.Body), 1)
-			c.Reactions = c.Reactions + attachedIn(step)
+			c.Reactions += attachedIn(step)
 		}
 		for _, f := range b.files[i] {
 			if f.hasSource() && f.failure == "" {

@@ -18,7 +18,7 @@ func (x *Export) nameUnread(known map[string]bool) error {
 			if known[string(id)] {
 				return
 			}
-			n = n + 1
+			n++
 			known[string(id)] = id != ""
 			advice := "save it from Slack"
 			if upload := x.archive.Upload(string(id)); upload != nil && !isSavedPage(upload, &slackarchive.Shared{}) {

@@ -107,8 +107,8 @@ func (w *writer) oddities() {
 	direct, err := json.MarshalIndent([]object{record(10, "UADA", "Just between us"), record(20, "UBOB", "Of course", inThread(10))}, "", "\t")
 	w.err = errors.Join(w.err, err)
 	w.file(topFolder+dayFile("DADABOB", 0), append([]byte("\ufeff"), bytes.ReplaceAll(direct, []byte("\n"), []byte("\r\n"))...))
-	w.counts.Records = w.counts.Records + 2
-	w.counts.Messages = w.counts.Messages + 2
+	w.counts.Records += 2
+	w.counts.Messages += 2
 
 	w.file("__MACOSX/"+topFolder+"general/._2021-03-01.json", []byte{0, 5, 22, 7})
 	w.json("general/canvas_in_the_conversation.json", object{"not": "a day"})

@@ -37,8 +37,8 @@ func ordinaryChannels() (list []object) {
 
 // ordinary changes one message in every so many files, unless that is 0.
 func (w *writer) ordinary(n, changedEvery int) {
-	w.counts.Records = w.counts.Records + n
-	w.counts.Messages = w.counts.Messages + n
+	w.counts.Records += n
+	w.counts.Messages += n
 	random := rand.New(rand.NewPCG(4, 1))
 	words := rand.NewZipf(random, 1.1, 3, 50_000)
 	var data []byte
@@ -64,7 +64,7 @@ func appendOrdinary(b []byte, random *rand.Rand, words *rand.Zipf, day, i int, n
 	edited := i*apart + 1
 	if newEdit {
 		text = text + " after all"
-		edited = edited + 1
+		edited++
 	}
 	b = fmt.Appendf(b, ordinaryRecord, personID(author), ts(day, i*apart), random.Uint64(), random.Uint64(), text, author)
 	if i >= roots && random.IntN(9) < 2 {

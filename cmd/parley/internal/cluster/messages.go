@@ -83,7 +83,7 @@ func (s *Session) pages(ctx context.Context, q replica.History, limit int) (_ []
 			page = page[1:]
 		}
 		pages = append(pages, page)
-		n = n + len(page)
+		n += len(page)
 		replyTellsEnd := q.Root != 0 || q.WithoutReplies
 		if len(page) == 0 || !turn(&q, page) || (replyTellsEnd && !reply.Thread.More) {
 			break

@@ -83,7 +83,7 @@ func breakWord(b *strings.Builder, word string, column, width int, turn string) 
 			column = turned(turn)
 		}
 		b.WriteString(word[:end])
-		column = column + n
+		column += n
 		word = word[end:]
 	}
 	return column

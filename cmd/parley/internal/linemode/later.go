@@ -25,8 +25,8 @@ func (d *Dialogue) TransferAndRun(upload, then cluster.Job) []Action {
 	return d.work(runTransfer{runJob{upload, func(d *Dialogue) []Action { return d.Run(then) }}})
 }
 
-// briefly is the text of a line for the full screen, which has a list of what is scheduled.
-func briefly(line say) string {
+// fullScreenText is the text of a line for the full screen, which has a list of what is scheduled.
+func fullScreenText(line say) string {
 	item, _ := line.object.(render.ScheduledJSON)
 	return cmp.Or(item.Brief, line.text)
 }

@@ -302,7 +302,7 @@ func (m *shell) act(a Action) error {
 	case say:
 		if m.screen != nil {
 			m.screen.noteQuoted(a.object)
-			a.text = briefly(a)
+			a.text = fullScreenText(a)
 		}
 		return m.say(a)
 	case hello:

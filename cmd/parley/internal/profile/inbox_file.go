@@ -154,7 +154,7 @@ func (in *Inbox) readIndex() error {
 		}
 		s.offset = in.packed
 		in.folders[s.Members] = &folder{section: s}
-		in.packed = in.packed + s.Bytes
+		in.packed += s.Bytes
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (in *Inbox) sortUnindexed(lines []inboxLine) {
 			for n := s.First; n > 0 && len(unread) > 0; unread = unread[1:] {
 				if !unread[0].shown {
 					unread[0].shown = true
-					n = n - 1
+					n--
 				}
 			}
 		case s != nil:

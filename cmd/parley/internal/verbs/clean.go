@@ -101,8 +101,8 @@ func cleanUp(cmd chat.Command, name string, spared func(uint64) string, words fu
 				return cluster.JobResult{}, err
 			}
 			r := &reply.Result
-			did.Rooms = did.Rooms + r.Seq
-			did.Memberships = did.Memberships + r.Discarded
+			did.Rooms += r.Seq
+			did.Memberships += r.Discarded
 			did.Pos = uint64(reply.Pos.Index)
 			did.Spared = r.Queued
 			if r.Seq+r.Discarded == 0 {

@@ -231,8 +231,8 @@ func findScheduled(ctx context.Context, s *cluster.Session, word string) (found 
 	return found, err
 }
 
-// hasCome refuses what cannot be done to a reminder that is over. The cluster would say that there is no such ID.
-func hasCome(id chat.ScheduledID) error {
+// errReminderOver refuses what cannot be done to a reminder that is over. The cluster would say that there is no such ID.
+func errReminderOver(id chat.ScheduledID) error {
 	return &problem.Error{Exit: exit.NoSuch, Code: string(chat.Gone), Text: "that reminder has come already",
 		Hint: fmt.Sprintf("parley later put-off %d TIME has it come again", id)}
 }
@@ -277,7 +277,7 @@ func setDue(item *render.Scheduled, due when.Time) {
 
 func sendNow(_ context.Context, _ *cluster.Session, item *render.Scheduled, _ typedTime) (chat.Command, string, error) {
 	if item.IsOver() {
-		return nil, "", hasCome(item.ID)
+		return nil, "", errReminderOver(item.ID)
 	}
 	if !item.Repeats() {
 		item.Due = 0

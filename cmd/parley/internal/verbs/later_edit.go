@@ -169,7 +169,7 @@ func (e *scheduledEdit) job(ctx context.Context, s *cluster.Session) (cluster.Jo
 
 func (e *scheduledEdit) change(ctx context.Context, s *cluster.Session, item *render.Scheduled, _ typedTime) (chat.Command, string, error) {
 	if item.IsOver() {
-		return nil, "", hasCome(item.ID)
+		return nil, "", errReminderOver(item.ID)
 	}
 	files, err := e.keptFiles(*item)
 	if err != nil {

@@ -82,7 +82,7 @@ func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string)
 	switch {
 	case dashes > 0 && !hasTime:
 		o.at.text = strings.Join(list[:dashes], " ")
-		o.at.parting = byDashes
+		o.at.separator = byDashes
 		return list[dashes+1:]
 	case dashes >= 0:
 		list = slices.Concat(list[:dashes], list[dashes+1:])
@@ -93,7 +93,7 @@ func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string)
 	if len(list) == 1 { // all stands in one pair of quotes
 		at, text := cutTime(strings.TrimPrefix(list[0], "me "))
 		o.at.text = at.text
-		o.at.parting = at.parting
+		o.at.separator = at.separator
 		if text == "" {
 			return nil
 		}
@@ -104,7 +104,7 @@ func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string)
 	n := max(1, len(strings.Fields(at)))
 	o.at.text = strings.Join(list[:n], " ")
 	if len(unquoted) > 0 && n < len(list) {
-		o.at.parting = byWords
+		o.at.separator = byWords
 	}
 	return list[n:]
 }

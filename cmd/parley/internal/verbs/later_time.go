@@ -31,27 +31,27 @@ type typedTime struct {
 	text      string
 	zone      string // --zone
 	mayRepeat bool
-	parting   parting
+	separator separator
 }
 
-// parting says how a TIME was told from the text behind it.
-type parting uint8
+// separator says what marks the end of a TIME that has a text behind it.
+type separator uint8
 
 const (
-	alone parting = iota // it is an argument of its own, or no text follows
+	alone separator = iota // it is an argument of its own, or no text follows
 	byWords
 	byDashes
 )
 
-// cutTime parts a line into its TIME and its text.
+// cutTime splits a line into its TIME and its text.
 func cutTime(line string) (t typedTime, text string) {
 	t.text, text = when.Cut(line)
 	first, _, _ := strings.Cut(line, "\n")
 	switch {
 	case slices.Contains(strings.Split(first, " "), "--"):
-		t.parting = byDashes
+		t.separator = byDashes
 	case text != "":
-		t.parting = byWords
+		t.separator = byWords
 	}
 	return t, text
 }
@@ -114,7 +114,7 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 	switch _, isNamed := cluster.LoadZone(zone.String()); {
 	case isRefused:
 		return due, t.refused(refusal)
-	case t.parting == byWords && when.MayHoldText(t.text):
+	case t.separator == byWords && when.MayHoldText(t.text):
 		return due, badTime(fmt.Sprintf("%q is ambiguous: its last words may belong to the text", t.text), dashesHint)
 	case !due.Repeats():
 		return due, nil
@@ -143,9 +143,9 @@ func (t typedTime) refused(refusal *when.Error) error {
 	hint := "write a time such as " + refusal.Example
 	switch {
 	case refusal.Cause == when.Past:
-	case t.parting == byWords:
+	case t.separator == byWords:
 		hint = dashesHint + "; " + hint
-	case t.parting == byDashes:
+	case t.separator == byDashes:
 		hint = "all before the first -- is the time; " + hint
 	}
 	return badTime(refusal.Msg, hint)

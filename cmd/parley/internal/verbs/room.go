@@ -38,7 +38,7 @@ func roomRow(op chat.RoomOp, state, done string, row verb) verb {
 	v := roomVerb{op: op, state: state, done: done, least: len(row.arguments) - 1, most: len(row.arguments) - 1}
 	_, v.arguments, _ = strings.Cut(row.use, " ROOM")
 	if slices.Contains(row.arguments, argText) {
-		v.least = v.least - 1
+		v.least--
 		v.most = math.MaxInt - 1
 	}
 	row.command = v.command

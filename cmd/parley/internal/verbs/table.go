@@ -20,7 +20,7 @@ var (
 	messageAndEmoji = []argument{argConversation, argNumber, argEmoji}
 )
 
-// mainVerbs are the rows that people.go, choices.go, later.go, notify.go, erase.go, hook.go, bot.go and emoji.go do not have.
+// mainVerbs are the rows that do not stand in the file of their feature.
 var mainVerbs = []verb{
 	{use: "send TO [TEXT…]", short: "Send a message, or files", group: groupMessages, arguments: []argument{argConversation, argText}, command: sendCommand,
 		line: `\send [NAME [TEXT]]`, help: "send a message; asks for what is missing", section: linemode.InPipes, typed: (*linemode.Dialogue).Send, multiline: true},

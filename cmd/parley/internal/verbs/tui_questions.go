@@ -17,7 +17,6 @@ import (
 
 // typedCall is a command whose words the verb has accepted.
 type typedCall struct {
-	mark  string   // / or \, as it was typed
 	room  string   // the one that it names, or else the open conversation
 	words []string // without that room
 }
@@ -37,7 +36,7 @@ var screenQuestions = map[string]func(typedCall) string{
 		if c.word(1) != "" && c.word(1) != allOthers {
 			where = "on the device " + c.word(1)
 		}
-		return fmt.Sprintf("%[1]skick takes nobody out of a room; %[1]sremove %[2]s does. Sign %[2]s out %[3]s?", c.mark, c.word(0), where)
+		return fmt.Sprintf("/kick takes nobody out of a room; /remove %[1]s does. Sign %[1]s out %[2]s?", c.word(0), where)
 	},
 	"end": func(c typedCall) string {
 		if c.word(0) == allOthers {
@@ -46,7 +45,7 @@ var screenQuestions = map[string]func(typedCall) string{
 		return "Sign out your device " + c.word(0) + "?"
 	},
 	"logout": func(c typedCall) string {
-		return c.mark + "quit leaves, and you stay signed in. Sign this device out?"
+		return "/quit leaves, and you stay signed in. Sign this device out?"
 	},
 	"remove":  func(c typedCall) string { return "Take " + c.word(0) + " out of " + c.room + "?" },
 	"archive": func(c typedCall) string { return "Close " + c.room + " for all its members, and free its name?" },
@@ -102,7 +101,7 @@ func verbsThatAsk(list linemode.Verbs) linemode.Verbs {
 
 // questionBefore is nil for a command that needs none.
 func questionBefore(call linemode.Call, open string) cluster.Planner {
-	c := typedCall{mark: call.Line[:1], room: open, words: strings.Fields(call.Rest)}
+	c := typedCall{room: open, words: strings.Fields(call.Rest)}
 	// Room verbs also take a room without its #, before their other words.
 	arguments, isRoomVerb := map[string]int{"remove": 1, "role": 2, "archive": 0, "leave": 0, "share": 0}[call.Verb]
 	if isRoomVerb && len(c.words) > arguments {

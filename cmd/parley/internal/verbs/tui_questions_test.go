@@ -14,7 +14,7 @@ import (
 func TestQuestionsOfTheFullScreen(t *testing.T) {
 	for line, want := range map[string]string{
 		"/kick @otto":           "/remove otto does. Sign otto out on all devices?",
-		`\kick otto 3`:          `\remove otto does. Sign otto out on the device 3?`,
+		"/kick otto 3":          "/remove otto does. Sign otto out on the device 3?",
 		"/end others":           "all your other devices",
 		"/logout":               "/quit leaves",
 		"/remove otto":          "Take otto out of #ops?",

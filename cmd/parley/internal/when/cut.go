@@ -22,7 +22,7 @@ var (
 	zonePattern = regexp.MustCompile(`^((utc|gmt)[+-]\d|[+-]\d\d:?\d\d$|(africa|america|asia|australia|europe|pacific)/)`)
 )
 
-// Cut parts a line into the time that it begins with, and the text behind that, byte for byte. The time ends at a --
+// Cut splits a line into the time that it begins with, and the text behind that, byte for byte. The time ends at a --
 // in the first line, or else with the last word that can belong to one. So a mistake in it is refused by Parse, and
 // does not become text.
 func Cut(line string) (at, text string) {

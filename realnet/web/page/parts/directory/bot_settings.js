@@ -1,7 +1,7 @@
 // The dialog for a bot's settings.
 
 import { button, checkbox, el, field, formDialog, toast } from '../../lib/dom.js';
-import { state } from '../../lib/state.js';
+import { hasLevel10, hasLevel9 } from '../../lib/state.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
 
@@ -35,8 +35,7 @@ function chosenEvents(values) {
 }
 
 /** @param {Received.Account} bot */
-export const offerBotSettings = (bot) =>
-  state.hello.levelInForce >= 9 && button('Bot settings', () => showSettings(bot));
+export const offerBotSettings = (bot) => hasLevel9() && button('Bot settings', () => showSettings(bot));
 
 /** @param {Received.Account} bot */
 function showSettings({ name, uid, repeatSec, backlogSec, editEvents, legacyApi, events, retryForever }) {
@@ -64,8 +63,8 @@ function showSettings({ name, uid, repeatSec, backlogSec, editEvents, legacyApi,
     ),
     checkbox('Tell it of edited and deleted messages', 'edits', { checked: editEvents }),
   ];
-  const hasLevel10 = state.hello.levelInForce >= 10;
-  if (hasLevel10) {
+  const hasAllOptions = hasLevel10();
+  if (hasAllOptions) {
     const label = 'As in Parley 0.4: a history begins with the newest message, and an update replaces the whole text';
     fields.push(
       checkbox('Repeat an unanswered event without end', 'forever', { checked: retryForever }),
@@ -79,9 +78,9 @@ function showSettings({ name, uid, repeatSec, backlogSec, editEvents, legacyApi,
       [REPEAT_WINDOW, repeatSec, Number(values.repeat)],
       [BACKLOG, backlogSec, Number(values.backlog)],
       [EDIT_EVENTS, Number(editEvents), Number('edits' in values)],
-      [LEGACY_API, Number(legacyApi), Number(hasLevel10 ? 'legacy' in values : legacyApi)],
-      [EVENTS, events, hasLevel10 ? chosenEvents(values) : events],
-      [RETRY_FOREVER, Number(retryForever), Number(hasLevel10 ? 'forever' in values : retryForever)],
+      [LEGACY_API, Number(legacyApi), Number(hasAllOptions ? 'legacy' in values : legacyApi)],
+      [EVENTS, events, hasAllOptions ? chosenEvents(values) : events],
+      [RETRY_FOREVER, Number(retryForever), Number(hasAllOptions ? 'forever' in values : retryForever)],
     ])
       if (value !== was) await runNow({ setBotOption: { name, option, value } });
     toast(`The settings of ${name} are saved.`);

@@ -45,7 +45,9 @@ export class SendLater {
 
   /** @param {Conversation} c @param {number} root @param {Draft} draft */
   show(c, root, draft) {
-    [this.#conversation, this.#root, this.#draft] = [c, root, draft];
+    this.#conversation = c;
+    this.#root = root;
+    this.#draft = draft;
     this.#render();
   }
 

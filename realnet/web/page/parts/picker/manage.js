@@ -103,7 +103,8 @@ async function addAll(chosen, list) {
     'div.buttons',
     button('Stop', () => stop.abort()),
   );
-  const report = (running = el('div.parts.team-emoji', status, bar, refused, buttons));
+  const report = el('div.parts.team-emoji', status, bar, refused, buttons);
+  running = report;
   dialog('Add emoji', report);
   document.documentElement.classList.add('uploading'); // for chat/update.js
   const keys = keysOf(list);
@@ -112,7 +113,8 @@ async function addAll(chosen, list) {
   for (const file of files) {
     try {
       stop.signal.throwIfAborted();
-      totals[(await addEmoji(emojiNameOfFile(file.name), file, keys, stop.signal)) ? 'added' : 'unchanged']++;
+      const isNew = await addEmoji(emojiNameOfFile(file.name), file, keys, stop.signal);
+      totals[isNew ? 'added' : 'unchanged']++;
     } catch (thrown) {
       const { code = '', message } = /** @type {Error & {code?: string}} */ (thrown);
       if (!ABOUT_FILE.includes(code)) {
