@@ -42,13 +42,13 @@ var allFigures = []figure{
 	{"sign-ins", []string{"--start 3 --tls --connections 4 --rate 200 --sign-ins 200 --rounds 5"}},
 	{"scheduled-idle", []string{"--start 3 --connections 1 --size 100 --scheduled idle --waiting 0,100000 --warmup 45s --duration 60s"}},
 	{"scheduled-due", []string{"--start 3 --tls --connections 4 --rate 200 --size 100 --scheduled due --waiting 5000 --duration 5s"}},
-	{"erase", []string{"--start 3 --tls --connections 4 --rate 200 --size 100 --messages 1000000 --erase account,retention,room --purge-after 10s,10s,2m"}},
+	{"erase", []string{"--start 3 --tls --connections 4 --rate 200 --size 100 --messages 100000 --erase account,retention,room --purge-after 10s"}},
 	{"retention", []string{"--start 1 --connections 8 --rate 500 --retention 20s --purge-after 10s --duration 200s"}},
 	{"people", []string{"people --people 500,2000,5000"}},
 	{"flood", []string{"people --people 1000 --connections 32 --rate 100 --flood all --pace-large-rooms --warmup 4s --duration 4s"}},
 	{"distance", []string{"--start 3 --connections 8 --rate 100 --distance 30,150 --duration 20s --failover 5"}},
 	{"distance-far", []string{"--start 3 --connections 8 --rate 100 --distance 30 --far 150 --duration 20s --failover 5"}},
-	{"import", []string{"--start 3 --tls --connections 4 --rate 200 --size 100 --duration 5s --import 100000,1000000"}},
+	{"import", []string{"--start 3 --tls --connections 4 --rate 200 --size 100 --duration 5s --import 100000"}},
 }
 
 // figures writes tables between their marks in a page, and plots into images beside it.
