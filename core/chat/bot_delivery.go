@@ -104,7 +104,8 @@ type GivenUp struct {
 
 func (g GivenUp) isValid() bool { return BotRefusal{Error: g.Event, Channel: g.Channel}.isValid() }
 
-// NoteDelivery is what one socket of a bot knows. An envelope stays open only while all notes that know of it say so.
+// NoteDelivery is the command with which a server stores what one socket of a bot knows. An envelope stays open only while all
+// notes that know of it say so.
 type NoteDelivery struct {
 	Device   DeviceID // of the bot's sockets
 	Delivery BotDelivery

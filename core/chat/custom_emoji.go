@@ -83,7 +83,7 @@ func (c AddEmoji) appendTo(b []byte) []byte {
 func (AddEmoji) decode(r *reader) Command { return AddEmoji{Name: r.text(), File: FileID(r.number())} }
 
 func (c AddEmoji) apply(s *State, x execution) {
-	by := x.callerUID()
+	by := x.by()
 	f := s.files.byID(c.File)
 	isReady := f != nil && f.owner == by && f.use == waits && f.State == FileStored
 	switch refusal := s.Emoji().refuseAdder(by); {
@@ -125,7 +125,7 @@ func (c RemoveEmoji) apply(s *State, x execution) {
 	switch f := s.files.emoji.named(c.Name); {
 	case f == nil:
 		x.out.Result.Code = NoSuchEmoji
-	case !s.Emoji().mayRemove(x.callerUID(), f):
+	case !s.Emoji().mayRemove(x.by(), f):
 		x.out.Result.Code = NotAllowed
 	default:
 		s.removeFile(f, x.out)
@@ -133,14 +133,6 @@ func (c RemoveEmoji) apply(s *State, x execution) {
 }
 
 func (c RemoveEmoji) audit(*Outcome) string { return "removed the emoji :" + c.Name + ":" }
-
-// callerUID is the account of the calling device, or 0 for an operator.
-func (x execution) callerUID() UID {
-	if x.device == nil {
-		return 0
-	}
-	return x.caller().uid
-}
 
 // emojiIndex finds the files that are custom emoji. Only files.index and files.unindex change it.
 type emojiIndex struct {
@@ -181,7 +173,7 @@ type CustomEmoji struct {
 	Name      string // without colons
 	File      File   // its Type is the plain media type
 	By        string // who added it; empty: an operator or an erased account. Guests are not told
-	MayRemove bool   // the account may
+	MayRemove bool   // the account that reads the list may remove it
 }
 
 // EmojiSet reads the custom emoji of a state. Where it takes an account, that must exist, and 0 is an operator.

@@ -19,7 +19,8 @@ const (
 	deletedRoomNote = "deleted "
 )
 
-// UserGroupNote begins the key of the note that has the id of an imported user group, in decimal digits. Its source follows.
+// UserGroupNote, followed by the source of an imported user group, is the key of a NoteImport. The note is the group's UserGroupID
+// in decimal digits, and ImportedNumbers finds the group by it.
 const UserGroupNote = "usergroup "
 
 // NoteImport keeps a note under a key, in place of the one before.

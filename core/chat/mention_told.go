@@ -56,7 +56,7 @@ func (m *Message) MentionsReader(reader UID, name string, hasMembers bool) bool 
 	return Mentions(m.Body, name) || (hasMembers && ReachOf(m.Body) != ReachesNamed)
 }
 
-// StoredMentions is whom one text of a message mentions.
+// StoredMentions is the row that says whom one text of a message mentions. An edit replaces it.
 type StoredMentions struct {
 	Message uint64 // its position
 
@@ -94,7 +94,7 @@ func (t *StoredMentions) userGroups() groupMentions {
 	return t.groups
 }
 
-// UserGroups returns Evidence.UserGroups for the message.
+// UserGroups encodes the user groups in the text, and whom they have reached, for Evidence.UserGroups.
 func (t *StoredMentions) UserGroups() string { return t.userGroups().encode() }
 
 // keepMentions writes the row for a new text, which mentions these accounts. They are sorted.

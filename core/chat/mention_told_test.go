@@ -157,15 +157,15 @@ func TestMentionOfUserGroupIsOneOfMany(t *testing.T) {
 	equal(t, "cost", cost("@oncall!"), cost("@channel"))
 	equal(t, "rows", fmt.Sprint(len(w.store.rows(mentionTable)), len(w.store.rows(sharedMentionTable))), "0 2")
 	r := w.send("ada", "#ops", "@oncall")
-	equal(t, "not reached", fmt.Sprint(strings.Count(r.Unreached, ",")+1, r.UnreachedCount), fmt.Sprint(MaxUnreached, manyMentioned))
+	equal(t, "not reached", fmt.Sprint(strings.Count(r.Unreached, ",")+1, r.UnreachedCount), fmt.Sprint(maxUnreached, manyMentioned))
 
 	text := ""
-	for i := range MaxMentionedUserGroups + 1 {
+	for i := range maxMentionedUserGroups + 1 {
 		w.operated(ChangeUserGroup{Op: CreateUserGroup, Name: fmt.Sprint("g", i), People: fmt.Sprint("p", i)}, OK)
 		text += fmt.Sprint(" @g", i)
 	}
 	w.send("ada", General, text)
-	equal(t, "groups that count", len(strings.Fields(w.told())), MaxMentionedUserGroups)
+	equal(t, "groups that count", len(strings.Fields(w.told())), maxMentionedUserGroups)
 }
 
 // A program's literal @ before a group's name mentions nobody, in any conversation.

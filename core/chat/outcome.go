@@ -34,7 +34,7 @@ type Outcome struct {
 	Joined []UID
 
 	Mentions          *StoredMentions // whom Message or Edited mentions; nil: its readers are not told
-	UserGroupsChanged bool
+	UserGroupsChanged bool            // a user group was made, changed or deleted
 
 	said Message // what Message or Edited points at
 }

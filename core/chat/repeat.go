@@ -24,8 +24,8 @@ const (
 	dayMs    = dayMin * minuteMs
 )
 
-// Valid says whether r repeats, and has a zone, a time and days. Only a server's shell can tell whether the zone exists.
-func (r Repeat) Valid() bool {
+// isValid says whether r repeats, and has a zone, a time and days. Only a server's shell can tell whether the zone exists.
+func (r Repeat) isValid() bool {
 	validZone := r.Zone != "" && len(r.Zone) <= maxZone && printableASCII(r.Zone)
 	weekly := r.MonthDay == 0 && 0 < r.Days && r.Days <= EveryDay
 	monthly := r.Days == 0 && 1 <= r.MonthDay && r.MonthDay <= 31
@@ -39,7 +39,7 @@ func (r Repeat) Valid() bool {
 func (r Repeat) Next(after int64, offsetSec func(date int64) int) int64 {
 	offsetMs := func(date int64) int64 { return int64(offsetSec(date)) * 1000 }
 	today := (after + offsetMs(after)) / dayMs
-	for day := today - 1; r.Valid() && day <= today+32; day++ {
+	for day := today - 1; r.isValid() && day <= today+32; day++ {
 		if !r.fallsOn(time.UnixMilli(day * dayMs).UTC()) {
 			continue
 		}

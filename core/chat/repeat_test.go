@@ -60,7 +60,7 @@ func FuzzRepeatNext(f *testing.F) {
 		_, offsets := offsetsIn(t, r.Zone)
 		after := int64(second) * 1000
 		next := r.Next(after, offsets)
-		if !r.Valid() {
+		if !r.isValid() {
 			equal(t, "one that is not valid", next, 0)
 		} else if next <= after || next > after+33*dayMs || next%minuteMs != 0 || r.Next(next-1, offsets) != next {
 			t.Errorf("%+v after %d comes at %d", r, after, next)

@@ -10,7 +10,7 @@ import (
 // An item is a message, a reminder or the end of a status that waits for its time (rules/later.md). Only its writer sees it.
 // This file has the writer's commands. scheduled_fire.go has the leader's, and scheduled_rows.go keeps the items.
 
-// ScheduledID is the log index of the entry that made an item.
+// ScheduledID names an item: a scheduled message, a reminder or the end of a status. It is the log index of the entry that made it.
 type ScheduledID uint64
 
 // ScheduledKind says what an item does at its time.
@@ -35,7 +35,7 @@ const (
 	SentLate                // it has gone, and stays only until its writer is told
 )
 
-// Scheduled is an item as its writer sees it. Dates are Unix milliseconds.
+// Scheduled is a scheduled message, a reminder or the end of a status, as its writer sees it. Dates are Unix milliseconds.
 type Scheduled struct {
 	ID      ScheduledID
 	Kind    ScheduledKind
@@ -67,8 +67,8 @@ type Scheduled struct {
 
 // The limits of items, beside the settings max-scheduled and cluster-scheduled.
 const (
-	MaxAheadMs  int64 = 366 * dayMs
-	MaxReminder       = 4000 // bytes of the text of the writer's own reminder
+	maxAheadMs  int64 = 366 * dayMs
+	maxReminder       = 4000 // bytes of the text of the writer's own reminder
 
 	// bytesPerItem bounds an account's texts on average, because every server keeps them in memory.
 	bytesPerItem = 4096
@@ -93,11 +93,11 @@ const (
 	BadSchedule Code = "E_BAD_SCHEDULE"
 )
 
-// Schedule makes an item. Result.Seq is its id, and Result.Date its time. A StatusEnd also sets the status to Body, and replaces
-// the earlier one.
+// Schedule makes an item: a message that is sent later, a reminder, or the end of a status. Result.Seq is its ScheduledID, and
+// Result.Date its time. A StatusEnd also sets the status to Body, and replaces the account's earlier StatusEnd.
 type Schedule struct {
 	Kind   ScheduledKind
-	Due    int64  // the first time, also of one that repeats: see Repeat.Next
+	Due    int64  // in Unix milliseconds. It is the first time, also of one that repeats: see Repeat.Next
 	Repeat Repeat // only of a Reminder
 
 	// These are as in Send. A Reminder has only the first three.
@@ -191,14 +191,14 @@ func (c Schedule) apply(s *State, x execution) {
 func (it *item) setTime(x execution, due int64, repeat Repeat) Result {
 	why := ""
 	switch repeats := repeat != (Repeat{}); {
-	case repeats && (it.Kind != Reminder || !repeat.Valid()):
+	case repeats && (it.Kind != Reminder || !repeat.isValid()):
 		why = "repeat"
 	case repeats && x.evidence.UnknownZone:
 		why = "zone"
 	case due <= max(x.at.Date, 0):
 		why = "past"
-	case due-MaxAheadMs > x.at.Date:
-		why = fmt.Sprintf("max-ahead=%dd", MaxAheadMs/dayMs)
+	case due-maxAheadMs > x.at.Date:
+		why = fmt.Sprintf("max-ahead=%dd", maxAheadMs/dayMs)
 	}
 	if why != "" {
 		return Result{Code: BadTime, Label: why, Date: x.at.Date}
@@ -293,17 +293,17 @@ func (l Schedules) refuseText(it *item) Result {
 	case it.Body == "" && it.AboutSeq != 0:
 		return Result{}
 	}
-	if code := l.s.refuseBody(it.Body); code != OK || len(it.Body) <= MaxReminder {
+	if code := l.s.refuseBody(it.Body); code != OK || len(it.Body) <= maxReminder {
 		return Result{Code: code}
 	}
-	return Result{Code: TooLarge, Label: fmt.Sprint("reminder=", MaxReminder)}
+	return Result{Code: TooLarge, Label: fmt.Sprint("reminder=", maxReminder)}
 }
 
 func (l Schedules) refuseAnother(a *account) Result {
 	switch {
 	case l.s.reached(limitScheduled, len(l.agenda(a.uid).items)):
 		return l.s.refusedBy(limitScheduled, TooManyScheduled)
-	case l.s.reached(limitClusterScheduled, l.s.agendas.totals.All):
+	case l.s.reached(limitClusterScheduled, l.s.agendas.totals.all):
 		return l.s.refusedBy(limitClusterScheduled, TooManyScheduled)
 	}
 	return Result{}
@@ -449,7 +449,8 @@ func (l Schedules) reschedule(x execution, it item) {
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
 }
 
-// ManageScheduled does one thing to an item. The result of SendScheduledNow is that of a Send. Otherwise Result.Seq is the id.
+// ManageScheduled cancels an item, sends it now, puts it off or marks it as done. The result of SendScheduledNow is that of a Send.
+// Otherwise Result.Seq is the id.
 type ManageScheduled struct {
 	ID  ScheduledID
 	Op  ScheduledOp

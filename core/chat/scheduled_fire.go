@@ -16,8 +16,8 @@ const (
 	firedAtOnce = 256
 )
 
-// Fire is the leader's: an item is due. The date of its entry is one that a majority's clocks have reached. It does nothing unless
-// the item still has that Version and that time.
+// Fire is the leader's command for a scheduled item that is due. The date of its entry is one that a majority's clocks have reached.
+// It does nothing unless the item still has that Version and that time.
 type Fire struct {
 	Account UID
 	ID      ScheduledID
@@ -410,12 +410,6 @@ func causeInWords(cause Code) string {
 	return "it was refused"
 }
 
-// Due is an item whose time has come.
-type Due struct {
-	Fire   Fire // without the leader's three fields
-	Repeat Repeat
-}
-
 // DueWriters yields the accounts that have an item which is due at a date, the one with the oldest first.
 func (l Schedules) DueWriters(date int64) func(yield func(UID) bool) {
 	return func(yield func(UID) bool) {
@@ -427,11 +421,12 @@ func (l Schedules) DueWriters(date int64) func(yield func(UID) bool) {
 	}
 }
 
-// DueOf yields the first items of an account that are due at a date, by their times and ids.
-func (l Schedules) DueOf(uid UID, date int64, most int) func(yield func(Due) bool) {
-	return func(yield func(Due) bool) {
+// DueOf yields a Fire for each of the first items of an account that are due at a date, by their times and ids, and how the item
+// repeats. The leader still has to set Next, Fork and Evidence.
+func (l Schedules) DueOf(uid UID, date int64, most int) func(yield func(Fire, Repeat) bool) {
+	return func(yield func(Fire, Repeat) bool) {
 		for i, it := range l.agenda(uid).due {
-			if i == most || it.Due > date || !yield(Due{Fire{Account: uid, ID: it.ID, Version: it.version, Due: it.Due}, it.Repeat}) {
+			if i == most || it.Due > date || !yield(Fire{Account: uid, ID: it.ID, Version: it.version, Due: it.Due}, it.Repeat) {
 				return
 			}
 		}
@@ -479,7 +474,7 @@ func (l Schedules) AwaitsConfirmation(fork uint64) bool {
 // confirmRestore lets a restored cluster send the items that become due from now on.
 func (l Schedules) confirmRestore(at Stamp, epoch uint64) {
 	all := &l.s.agendas
-	if all.totals.All > 0 && (all.confirmed.index == 0 || all.confirmed.epoch != epoch) {
+	if all.totals.all > 0 && (all.confirmed.index == 0 || all.confirmed.epoch != epoch) {
 		all.confirmed = confirmation{index: at.Index, epoch: epoch, date: at.Date}
 		l.s.touchRow(confirmationTable, rowKey{})
 	}

@@ -8,7 +8,8 @@ import (
 	"parley/core/row"
 )
 
-// Schedules are the items of a state. All are in memory, sorted so that nothing has to search for what is due.
+// Schedules are the scheduled items of a state. Its exported methods are for the leader, which proposes Fire and TellWriter, and for
+// a server's status. All items are in memory, sorted so that nothing has to search for what is due.
 type Schedules struct{ s *State }
 
 // Schedules returns the scheduled messages, reminders and ends of statuses.
@@ -58,16 +59,17 @@ type agendas struct {
 
 // ScheduledTotals counts the items of all accounts.
 type ScheduledTotals struct {
-	All          int
 	Waiting      int // that have a time
 	Failed, Held int
+
+	all int
 }
 
 // Totals counts the items.
 func (l Schedules) Totals() ScheduledTotals { return l.s.agendas.totals }
 
 func (t *ScheduledTotals) count(it *item, sign int) {
-	t.All += sign
+	t.all += sign
 	t.Waiting += sign * int(bit(it.Due != 0))
 	t.Failed += sign * int(bit(it.State == Failed))
 	t.Held += sign * int(bit(it.State == Held))
@@ -243,7 +245,7 @@ func (it *item) wellFormed() bool {
 		About: it.About, AboutSeq: it.AboutSeq,
 	}
 	validState := Pending <= it.State && it.State <= SentLate && it.untold <= SentLate && it.version >= uint64(it.ID)
-	validTime := it.Due >= 0 && (!it.repeats() || (it.Kind == Reminder && it.Repeat.Valid()))
+	validTime := it.Due >= 0 && (!it.repeats() || (it.Kind == Reminder && it.Repeat.isValid()))
 	validTexts := validText(it.Body) && validText(it.To) && validText(it.Label) && FileIDsOf(it.files.List()...) == it.files
 	return made.fitsKind() && validState && validTime && validTexts
 }

@@ -341,7 +341,7 @@ func TestRepeatingReminderStops(t *testing.T) {
 // Sending one's own reminder again and again is no way around the daily limit.
 func TestOwnReminderCountsAgainstTheDailyLimit(t *testing.T) {
 	w := withSchedules(t, "daily-bytes", "10000")
-	id := w.schedule(Schedule{Kind: Reminder, Body: strings.Repeat("x", MaxReminder), Repeat: Repeat{"UTC", 540, EveryDay, 0}})
+	id := w.schedule(Schedule{Kind: Reminder, Body: strings.Repeat("x", maxReminder), Repeat: Repeat{"UTC", 540, EveryDay, 0}})
 	w.must(dev("ada"), ManageScheduled{ID: id, Op: SendScheduledNow})
 	w.refused(dev("ada"), ManageScheduled{ID: id, Op: SendScheduledNow}, DailyLimit)
 }
@@ -417,7 +417,7 @@ func TestScheduleRefusals(t *testing.T) {
 		equal(t, string(code), w.refused(dev(who), cmd, code).Label, label)
 	}
 	refuses("ada", Schedule{Kind: Reminder, Due: w.at.Date + 1000, Body: "x"}, BadTime, "past")
-	refuses("ada", Schedule{Kind: Reminder, Due: w.at.Date + 1001 + MaxAheadMs, Body: "x"}, BadTime, "max-ahead=366d")
+	refuses("ada", Schedule{Kind: Reminder, Due: w.at.Date + 1001 + maxAheadMs, Body: "x"}, BadTime, "max-ahead=366d")
 	refuses("ada", Schedule{Kind: Reminder, Due: soon, Body: "x", Repeat: Repeat{"UTC", 0, EveryDay, 1}}, BadTime, "repeat")
 	refuses("ada", Schedule{Kind: ScheduledMessage, Due: soon, Repeat: Repeat{"UTC", 0, EveryDay, 0}}, BadTime, "repeat")
 	onMars := Schedule{Kind: Reminder, Due: soon, Body: "x", Repeat: Repeat{"Mars", 0, EveryDay, 0}}
@@ -427,7 +427,7 @@ func TestScheduleRefusals(t *testing.T) {
 	refuses("ada", Schedule{Kind: Reminder, Due: soon, To: "#ops"}, Empty, "")
 	refuses("ada", Schedule{Kind: StatusEnd, Due: soon}, Empty, "")
 	refuses("ada", Schedule{Kind: StatusEnd, Due: soon, Body: "a\nb"}, BadText, "status=140")
-	refuses("ada", Schedule{Kind: Reminder, Due: soon, Body: strings.Repeat("x", MaxReminder+1)}, TooLarge, "reminder=4000")
+	refuses("ada", Schedule{Kind: Reminder, Due: soon, Body: strings.Repeat("x", maxReminder+1)}, TooLarge, "reminder=4000")
 	refuses("eve", message("#ops", "hi"), NoSuchRoom, "")
 	refuses("ada", message("nobody", "hi"), NoSuchUser, "")
 	refuses("ada", message("bob", strings.Repeat("x", 8193)), TooManyScheduled, "scheduled-bytes=8192")
@@ -469,7 +469,7 @@ func TestSalvageOfScheduledFiles(t *testing.T) {
 		if err := s.Load(slices.DeleteFunc(rows, func(r row.Row) bool { return !r.Table.Hot })); err != nil {
 			t.Fatal(err)
 		}
-		equal(t, lost.Name, fmt.Sprint(s.Schedules().Totals().All, s.FileTotals().All.Files), want)
+		equal(t, lost.Name, fmt.Sprint(s.Schedules().Totals().all, s.FileTotals().All.Files), want)
 	}
 }
 

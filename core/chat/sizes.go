@@ -88,7 +88,7 @@ func (z *Sizes) fields() []sizeField {
 		{"waiting_files", &z.WaitingFiles, maxWaitingFiles},
 		{"late_after_ms", &z.LateAfterMs, lateAfterMs},
 		{"fired_at_once", &z.FiredAtOnce, firedAtOnce},
-		{"user_groups", &z.UserGroups, MaxUserGroups},
+		{"user_groups", &z.UserGroups, maxUserGroups},
 		{"user_group_members", &z.UserGroupMembers, MaxUserGroupMembers},
 		{"custom_emoji", &z.CustomEmoji, MaxCustomEmoji},
 	}

@@ -50,7 +50,7 @@ type Evidence struct {
 	Proof *Proof
 	// UnknownZone says that the leader does not know the command's time zone: see ZoneOf. From level Everyday on.
 	UnknownZone bool
-	// UserGroups is those that Message mentions, for an edit and for a reply in its thread: see StoredMentions.UserGroups.
+	// UserGroups encodes the user groups that Message mentions, for an edit and for a reply in its thread: see StoredMentions.
 	UserGroups string
 }
 
@@ -176,7 +176,7 @@ type Result struct {
 
 	// After a Send or an Edit that mentions user groups, these are their members who are not in the conversation, or are suspended.
 	// A guest is told only of those whom she sees.
-	Unreached      string // the first MaxUnreached names, with commas between them
+	Unreached      string // the first 20 names, with commas between them
 	UnreachedCount uint64
 }
 

@@ -16,7 +16,7 @@ type UserGroupID uint64
 
 // The limits of user groups.
 const (
-	MaxUserGroups           = 1000
+	maxUserGroups           = 1000
 	MaxUserGroupMembers     = 1000
 	MaxUserGroupManagers    = 20
 	MaxUserGroupDescription = 140 // characters
@@ -35,8 +35,8 @@ const (
 	TooManyUserGroups Code = "E_TOO_MANY_USER_GROUPS"
 )
 
-// ChangeUserGroup makes, changes or deletes a user group, wholly or not at all. What is so already succeeds. Result.Seq is the
-// group's id, and Result.Label its name.
+// ChangeUserGroup makes, changes or deletes a user group, wholly or not at all. A change that is already in effect succeeds.
+// Result.Seq is the group's id, and Result.Label its name.
 type ChangeUserGroup struct {
 	Op   UserGroupOp
 	Name string
@@ -51,7 +51,7 @@ type ChangeUserGroup struct {
 // UserGroupOp says what a ChangeUserGroup does.
 type UserGroupOp uint8
 
-// The first five are for administrators and operators. The group's managers may give the others too.
+// The operations. Only administrators and operators may use the first five. The group's managers may change its members.
 const (
 	CreateUserGroup UserGroupOp = iota + 1 // People are its first members
 	RenameUserGroup
@@ -63,7 +63,7 @@ const (
 	SetUserGroupMembers // People replace the members
 )
 
-// Known says whether op is one of these.
+// Known says whether this version has the operation.
 func (op UserGroupOp) Known() bool { return CreateUserGroup <= op && op <= SetUserGroupMembers }
 
 func (c ChangeUserGroup) info() Info {

@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// The name of a user group reaches those members who are in the conversation when the name is written. The message's row of Mentions
-// remembers them. The leader gives that to an edit as evidence, so correcting a typo does not hand an old alarm to today's members.
+// The name of a user group reaches those members who are in the conversation when the name is written. The message's StoredMentions
+// remember them. The leader gives that to an edit as evidence, so correcting a typo does not hand an old alarm to today's members.
 
 const (
-	// MaxMentionedUserGroups is how many different user groups of one text count. It bounds the row of Mentions.
-	MaxMentionedUserGroups = 20
-	// MaxUnreached is how many names Result.Unreached has at most.
-	MaxUnreached = 20
+	// maxMentionedUserGroups is how many different user groups of one text count. It bounds the row of StoredMentions.
+	maxMentionedUserGroups = 20
+	// maxUnreached is how many names Result.Unreached has at most.
+	maxUnreached = 20
 )
 
 // groupMention is the name of a user group in a text, folded, with the uids of those whom it reaches, rising.
@@ -46,7 +46,7 @@ func (u userGroups) mentionedIn(s *State, at Stamp, v view, body string, earlier
 	for word := range mentioned(body, at.Level) {
 		name := fold(word)
 		switch kept, g := earlier.index(name), u.named(name); {
-		case len(list) == MaxMentionedUserGroups || list.index(name) >= 0:
+		case len(list) == maxMentionedUserGroups || list.index(name) >= 0:
 		case kept >= 0:
 			list = append(list, earlier[kept])
 		case g != nil:
@@ -77,7 +77,7 @@ func (g *userGroup) reach(s *State, v view) (reached, missed []uint64) {
 
 func noteUnreached(people []UserGroupMember, result *Result) {
 	var names []string
-	for _, p := range people[:min(len(people), MaxUnreached)] {
+	for _, p := range people[:min(len(people), maxUnreached)] {
 		names = append(names, p.Name)
 	}
 	result.Unreached = strings.Join(names, ",")

@@ -84,7 +84,7 @@ type UserGroup struct {
 	Members       []UserGroupMember // by name. A guest gets only those whom she sees, …
 	Managers      []UserGroupMember // … here too. Managers may change the members, as administrators always may
 	MembersManage bool              // and so may the members, except guests
-	MayChange     bool              // the viewer may
+	MayChange     bool              // the viewer may change the members
 
 	// Changed is the position of the last change, and Updated its date. Both are 0 for a guest: they would tell of hidden members.
 	Changed          uint64
@@ -98,13 +98,8 @@ type UserGroupMember struct {
 	Suspended bool
 }
 
-// UserGroups lists the user groups that an account sees, by name. A guest sees those in which she sees a member. No account has the
-// uid 0, which sees all.
-func (s *State) UserGroups(viewer UID) []UserGroup {
-	return slices.Collect(s.UserGroupsAfter(viewer, ""))
-}
-
-// UserGroupsAfter yields the UserGroups from behind a name on. The state must not change meanwhile.
+// UserGroupsAfter yields the user groups that an account sees and whose names come after a name, in order. A guest sees those in
+// which she sees a member. The viewer 0 is an operator, and sees all. The state must not change meanwhile.
 func (s *State) UserGroupsAfter(viewer UID, after string) func(yield func(UserGroup) bool) {
 	return func(yield func(UserGroup) bool) {
 		v := newUserGroupViewer(s, viewer)
@@ -116,7 +111,7 @@ func (s *State) UserGroupsAfter(viewer UID, after string) func(yield func(UserGr
 	}
 }
 
-// FindUserGroup returns the one of UserGroups that has this id, or if that is 0 this name.
+// FindUserGroup returns the user group with this id, or if that is 0 with this name, if the viewer sees it.
 func (s *State) FindUserGroup(viewer UID, id UserGroupID, name string) (UserGroup, bool) {
 	v := newUserGroupViewer(s, viewer)
 	if g := s.userGroups.find(id, name); g != nil && v.seesGroup(g) {

@@ -26,7 +26,7 @@ func oncall(op UserGroupOp, people string) ChangeUserGroup {
 // userGroups shows the groups that somebody sees, as they are after a restart.
 func (w *world) userGroups(viewer string) string {
 	var lines []string
-	for _, g := range w.reload().UserGroups(w.uid(viewer)) {
+	for g := range w.reload().UserGroupsAfter(w.uid(viewer), "") {
 		line := g.Name + ":"
 		for _, p := range g.Members {
 			line += " " + p.Name
@@ -175,7 +175,7 @@ func TestGuestSeesLittleOfUserGroups(t *testing.T) {
 	equal(t, "its name, alone", name, "")
 	w.must(dev("ada"), ChangeRoom{Op: InviteMember, Room: Where{Name: "#ops"}, User: "gus"})
 	equal(t, "with bob", w.userGroups("gus"), "OnCall: bob")
-	equal(t, "changes", w.s.UserGroups(w.uid("gus"))[0].Changed, 0)
+	equal(t, "changes", slices.Collect(w.s.UserGroupsAfter(w.uid("gus"), ""))[0].Changed, 0)
 	equal(t, "not reached in the room", w.send("gus", "#ops", "@oncall").UnreachedCount, 0)
 	equal(t, "not reached elsewhere", w.send("gus", "ada", "@oncall").Unreached, "bob")
 }
@@ -192,7 +192,8 @@ func TestUserGroupWithALostAccount(t *testing.T) {
 	if err := s.Load(stands(t, rows).hot()); err != nil {
 		t.Fatal(err)
 	}
-	equal(t, "members", fmt.Sprint(s.UserGroups(0)[0].Members), fmt.Sprint([]UserGroupMember{{UID: w.uid("cy"), Name: "cy"}}))
+	g, _ := s.FindUserGroup(0, 0, "oncall")
+	equal(t, "members", fmt.Sprint(g.Members), fmt.Sprint([]UserGroupMember{{UID: w.uid("cy"), Name: "cy"}}))
 
 	named := *w.s.userGroups[0]
 	named.name = "Ada"

@@ -158,7 +158,7 @@ type (
 	// to hand its log on.
 	Unfit struct{}
 
-	// Stall says whether the disk has stalled: see stall.go.
+	// Stall says whether the disk has stalled. While it has, the server neither leads nor stands, and drops all messages.
 	Stall struct{ On bool }
 )
 

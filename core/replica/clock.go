@@ -125,11 +125,11 @@ type clockAnswer struct {
 }
 
 const (
-	// clockGoodFor is how long the leader goes without a new reading. So late it notices summer time, and clocks that were set.
+	// clockGoodFor is how long the leader goes without a new reading. Within that time it notices summer time, and clocks that were set.
 	clockGoodFor = 10 * time.Second
 
-	roundWait    = 100 * time.Millisecond // for the last voters, whose clocks may be the right ones
-	roundsAtMost = 20 * time.Millisecond  // the shortest time between two rounds
+	roundWait   = 100 * time.Millisecond // for the last voters, whose clocks may be the right ones
+	minRoundGap = 20 * time.Millisecond  // the shortest time between two rounds
 
 	maxKnownZones = 1024 // more than there are
 )
@@ -319,7 +319,7 @@ func (c *wallClock) nextRoundAt(m *Machine, date int64) time.Duration {
 	case agreed == 0 || date == 0:
 		return r.began + roundLife(m)
 	case r.isComplete(members):
-		return r.began + max(until(agreed), roundsAtMost)
+		return r.began + max(until(agreed), minRoundGap)
 	}
 	wait := max(until(agreed), roundWait)
 	for _, a := range r.answers { // with the missing voters, this clock may be in the majority

@@ -529,8 +529,8 @@ const (
 	GuessRefused     // the same for one that was not looked at, after too many wrong ones
 	WrongCode        // the password or reset link for account Name was right, but its one-time or recovery code was refused
 	BallastWanted    // the shell is to release some of its ballast, and then send Disk: see space_reserve.go
-	DiskStalled      // see stall.go
-	DiskBack
+	DiskStalled      // a Save has been out for Config.StallAfter, so the replica has stopped serving: see stall.go
+	DiskBack         // that Save is answered, and the replica serves again
 )
 
 // Output is what a Step asks of the shell, which owns it. All of it may be done at once and in any

@@ -296,7 +296,7 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 		{"E_GONE", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.ManageScheduled{ID: 1}) }},
 		{"E_TOO_MANY_SCHEDULED", true, nil, func(a *alone) replica.Reply {
 			ada := administrator(a)
-			reminder := chat.Schedule{Kind: chat.Reminder, Due: chat.MaxAheadMs, Body: "x"}
+			reminder := chat.Schedule{Kind: chat.Reminder, Due: 366 * 24 * 3600 * 1000, Body: "x"}
 			a.apply(ada, chat.Set{Name: "max-scheduled", Value: "1"}, reminder)
 			return a.do(ada, reminder)
 		}},

@@ -41,8 +41,9 @@ const (
 	firedOfOne  = 64   // items of one account that are under way
 	firedWeight = 4096 // of all flights. The last one may exceed it
 	bytesPerRow = 256
-	tellAtLeast = 10 * time.Second
-	leastPause  = 20 * time.Millisecond // for a store that is far behind, or for send-rate
+
+	maxTellDelay = 10 * time.Second      // see scheduler.tellAt
+	leastPause   = 20 * time.Millisecond // for a store that is far behind, or for send-rate
 )
 
 func (s *scheduler) deadline(m *Machine) time.Duration {
@@ -124,7 +125,7 @@ func (s *scheduler) tellWriters(m *Machine, date int64, busy map[chat.UID]bool, 
 	if len(l.Untold()) == 0 {
 		s.tellAt = 0
 	} else if s.tellAt == 0 {
-		s.tellAt = m.now + tellAtLeast
+		s.tellAt = m.now + maxTellDelay
 	}
 	for _, uid := range l.Untold() {
 		if room.isFull() {
@@ -143,16 +144,15 @@ func (s *scheduler) tellWriters(m *Machine, date int64, busy map[chat.UID]bool, 
 // fire takes up the next items of an account, in order, as far as its rate allows.
 func (s *scheduler) fire(m *Machine, uid chat.UID, date int64, room *flightRoom) {
 	l := m.chat.Schedules()
-	for due := range l.DueOf(uid, date, firedOfOne) {
-		c := due.Fire
+	for c, repeat := range l.DueOf(uid, date, firedOfOne) {
 		c.Fork = m.cfg.Fork
-		if due.Repeat != (chat.Repeat{}) {
-			zone, known := m.wall.zone(due.Repeat.Zone, date)
+		if repeat != (chat.Repeat{}) {
+			zone, known := m.wall.zone(repeat.Zone, date)
 			if !known {
 				return
 			}
 			if zone != nil {
-				c.Next = due.Repeat.Next(date, zone.offsetSec)
+				c.Next = repeat.Next(date, zone.offsetSec)
 			}
 		}
 		send := l.SendOf(uid, c.ID)

@@ -6,8 +6,8 @@ import (
 	"parley/core/chat"
 )
 
-// ListUserGroups asks for a page of the user groups that the account sees, by name from behind After. If Only is set, it asks for
-// the group of that name, and gets an empty list if there is none. Push.UserGroupsChanged says when to ask again.
+// ListUserGroups asks for a page of the user groups that the account sees and whose names come after After, in order. If Only is
+// set, it asks for the group of that name, and gets an empty list if there is none. Push.UserGroupsChanged says when to ask again.
 type ListUserGroups struct {
 	After string
 	Only  string

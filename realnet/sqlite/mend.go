@@ -17,7 +17,7 @@ func Mend(dir string, want Identity, tables []*row.Table) (*Store, error) {
 	return MendOn(disk.System{}, dir, want, tables)
 }
 
-// MendOn is Mend for a store on the disk d.
+// MendOn is Mend for a store on the disk d. Like OpenOn, it is for Parley's own server.
 func MendOn(d disk.Disk, dir string, want Identity, tables []*row.Table) (*Store, error) {
 	s, err := open(d, dir, want, tables, true)
 	if err != nil {

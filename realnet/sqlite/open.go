@@ -19,7 +19,8 @@ func Open(dir string, want Identity, tables []*row.Table) (*Store, error) {
 	return OpenWithProgress(context.Background(), dir, want, tables)
 }
 
-// OpenOn is Open for a store on the disk d. Only Parley's own tests have another disk than the system's.
+// OpenOn is Open for a store on the disk d. It is for Parley's own server, whose tests replace the disk. Other programs cannot
+// make a disk.Disk, and call Open.
 func OpenOn(d disk.Disk, dir string, want Identity, tables []*row.Table) (*Store, error) {
 	s, err := open(d, dir, want, tables, false)
 	if err != nil {

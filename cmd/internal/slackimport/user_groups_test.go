@@ -34,7 +34,7 @@ func (c *cluster) groupsAndEmoji() (lines []string) {
 		}
 		return list
 	}
-	for _, g := range c.s.UserGroups(0) {
+	for g := range c.s.UserGroupsAfter(0, "") {
 		lines = append(lines, fmt.Sprintf("@%s %q %v by %v", g.Name, g.Description, names(g.Members), names(g.Managers)))
 	}
 	emoji, _ := c.s.Emoji().After(0, "", chat.MaxCustomEmoji)

@@ -170,7 +170,8 @@ func FuzzParse(f *testing.F) {
 			return
 		}
 		again, err := Parse(Every(parsed.Every), now)
-		if !parsed.Every.Valid() || again.Every != parsed.Every || !again.At.Equal(parsed.At) {
+		isValid := parsed.Every.Next(0, func(int64) int { return 0 }) != 0
+		if !isValid || again.Every != parsed.Every || !again.At.Equal(parsed.At) {
 			t.Fatalf("%v is read again as %v, %v", parsed, again, err)
 		}
 	})

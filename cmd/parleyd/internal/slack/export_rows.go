@@ -130,7 +130,7 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 		messages = messages + int64(c.Last+1-c.First)
 	}
 	from.Cluster = r.cluster
-	from.UserGroups = r.state.UserGroups(0)
+	from.UserGroups = slices.Collect(r.state.UserGroupsAfter(0, ""))
 	from.Emoji, _ = r.state.Emoji().After(0, "", chat.MaxCustomEmoji)
 	from.Account = func(uid chat.UID) slackexport.Account { return accounts[uid] }
 	from.Messages = func(c *slackexport.Conversation) iter.Seq2[slackexport.Message, error] {

@@ -21,7 +21,7 @@ import { FilesField } from './files_field.js';
 import { allItems, isMessage, isOwnReminder, isStatusEnd, manage, readItems, runOn } from './items.js';
 import { TimeField, dueText, presetsOf, whenOf } from './time_field.js';
 
-const MAX_REMINDER = 4000; // chat.MaxReminder
+const MAX_REMINDER = 4000; // maxReminder in core/chat
 const [TEXT_PART, TIME_PART] = [1, 2]; // chat.ScheduledParts
 
 const SEND_TIMES = ['In 1 hour', 'Tomorrow', 'Next Monday'];

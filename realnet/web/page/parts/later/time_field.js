@@ -7,7 +7,7 @@ import { EVERY_DAY, WEEKDAYS, WORK_DAYS, parseTime } from './times.js';
 
 /** @typedef {{due: number, repeat?: Received.Repeat | null}} When */
 
-const MAX_AHEAD_MS = 366 * 86400000; // chat.MaxAheadMs
+const MAX_AHEAD_MS = 366 * 86400000; // maxAheadMs in core/chat
 const TICK_MS = 1000;
 const EXAMPLES = ['in 1 hour', 'tomorrow 9:00', 'every weekday 9:00', 'every mon 10:00', 'every month on the 1st'];
 
