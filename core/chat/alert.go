@@ -226,7 +226,7 @@ func (s *State) dropAlerts(a *account, drops func(*Alert) bool) {
 			s.alertDropped(a, alert.Message)
 		} else {
 			n.alerts[kept] = *alert
-			kept = kept + 1
+			kept++
 		}
 	}
 	n.alerts = n.alerts[:kept]

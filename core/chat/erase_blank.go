@@ -190,7 +190,7 @@ func (s *State) Blanking(p Piece, messages []Message, rows []row.Row) (BlankEras
 		b.Message.Body = ""
 		if b.Text || b.Activity != "" {
 			c.Messages = append(c.Messages, b)
-			size = size + len(b.Activity)
+			size += len(b.Activity)
 		}
 	}
 	return c, nil

@@ -205,7 +205,7 @@ func (p *Piece) SkipReferences(messages []Message, rows []row.Row) bool {
 			if uint64(r.Values[2].Int) <= messages[len(messages)-1].Index {
 				return false
 			}
-			references = references + 1
+			references++
 			lastRead = max(lastRead, uint64(r.Values[1].Int))
 		case editedTable, editTable:
 			rev, _ := RevisionOf(r) // Deletion reports a damaged row

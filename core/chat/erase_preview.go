@@ -85,8 +85,8 @@ func (s *State) CountExpiries(p *Preview, list []Expiry) {
 	for _, e := range list {
 		if erased := s.ErasedThrough(e.Conversation); e.Through > erased {
 			through[e.Conversation] = e.Through
-			p.Messages = p.Messages + e.Through - erased
-			p.Conversations = p.Conversations + 1
+			p.Messages += e.Through - erased
+			p.Conversations++
 		}
 	}
 	for _, f := range s.files.all {

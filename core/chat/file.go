@@ -196,8 +196,8 @@ type FileTotals struct {
 type FileCount struct{ Files, Bytes int64 }
 
 func (c *FileCount) add(sign, size int64) {
-	c.Files = c.Files + sign
-	c.Bytes = c.Bytes + sign*size
+	c.Files += sign
+	c.Bytes += sign*size
 }
 
 func compareFileID(f *file, id FileID) int { return cmp.Compare(f.ID, id) }

@@ -38,7 +38,7 @@ func disarmOnce(text string, literals []int, mentions func(string) bool) (_ stri
 		if reaches {
 			out.WriteString(text[done:at] + "＠")
 			done = at + 1
-			at = at + 1
+			at++
 		} else {
 			kept = append(kept, out.Len()+literal-done)
 		}

@@ -98,7 +98,7 @@ func TestMarkNeedsACountThatHolds(t *testing.T) {
 func TestMarkStopsWhereCountingDoes(t *testing.T) {
 	s, ids, at := town(2, 0)
 	var out Outcome
-	at.Index = at.Index + 1
+	at.Index++
 	at.Level = Teams
 	s.ApplyInternal(at, Raise{Level: Teams}, &out)
 	do := func(who int, cmd Command, ev Evidence) Result {

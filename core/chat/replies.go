@@ -87,7 +87,7 @@ func (t *threadOfReplies) lastReply() uint64 {
 }
 
 func (t *threadOfReplies) count(msg *Message, kept int) {
-	t.replies = t.replies + 1
+	t.replies++
 	t.lastIndex = msg.Index
 	t.lastDate = msg.Date
 	t.recent = append(t.recent[max(len(t.recent)+1-kept, 0):], reply{msg.Seq, msg.Author})

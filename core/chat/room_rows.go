@@ -128,8 +128,8 @@ func (s *State) checkRooms() error {
 		if err := r.check(); err != nil {
 			return fmt.Errorf("room %d (%s): %w", id, r.name, err)
 		}
-		live = live + int(bit(!r.archived))
-		memberships = memberships + len(r.members)
+		live += int(bit(!r.archived))
+		memberships += len(r.members)
 	}
 	ofAccounts := 0
 	for _, a := range s.accounts {

@@ -51,7 +51,7 @@ func crowd(n int) (*State, func(who int, cmd Command) *Outcome) {
 	s, ids, at := town(n, 0)
 	ids = append(ids, dev("newcomer"))
 	var out Outcome
-	at.Index = at.Index + 1
+	at.Index++
 	at.Level = Rooms
 	s.ApplyInternal(at, Raise{Level: Rooms}, &out)
 	return s, func(who int, cmd Command) *Outcome {

@@ -115,7 +115,7 @@ func TestWarningWatch(t *testing.T) {
 				continue
 			}
 			for range time.Minute / watch.Interval() {
-				l.Now = l.Now + watch.Interval()
+				l.Now += watch.Interval()
 				l.Leads = minute != 'W'
 				l.Seen = nil
 				l.Silent = nil
@@ -133,7 +133,7 @@ func TestWarningWatch(t *testing.T) {
 						got += fmt.Sprint(l.Now, " ends; ")
 					} else {
 						l.Told = []string{warn.Topic}
-						got = got + fmt.Sprint(l.Now, " begins; ")
+						got += fmt.Sprint(l.Now, " begins; ")
 					}
 				}
 			}

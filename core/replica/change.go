@@ -126,7 +126,7 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 		s.InsteadOf = from.Server(s.InsteadOf).InsteadOf
 	}
 	to.Servers = append(to.Servers, s)
-	to.Next = to.Next + 1
+	to.Next++
 	to.Tickets[i].UsedBy = append(to.Tickets[i].UsedBy, s.Key)
 	if len(to.Servers) == len(from.Servers) {
 		endTickets(to) // a learner has made way

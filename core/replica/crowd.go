@@ -148,12 +148,12 @@ func Shed[T any](all []Holder[T], keep int) (goes []Holder[T]) {
 			continue
 		}
 		goes = append(goes, h)
-		total = total - h.Bytes
-		strangers = strangers - h.Bytes
+		total -= h.Bytes
+		strangers -= h.Bytes
 	}
 	for ; total > keep; rest = rest[1:] {
 		goes = append(goes, rest[0])
-		total = total - rest[0].Bytes
+		total -= rest[0].Bytes
 	}
 	return goes
 }

@@ -29,8 +29,8 @@ func TestRestarts(t *testing.T) {
 			if pause <= 0 || pause > longestPause {
 				t.Fatalf("%v: a pause of %v", c.err, pause)
 			}
-			lives = lives + 1
-			waited = waited + pause
+			lives++
+			waited += pause
 		}
 		if lives != c.lives || (lives == mostRestarts && waited < 30*time.Second) {
 			t.Errorf("%v: %d more lives in %v, want %d", c.err, lives, waited, c.lives)

@@ -169,7 +169,7 @@ func (w *sweeper) blankingFor(m *Machine, messages []chat.Message, others []row.
 		w.rest(m.now)
 	case len(step.Messages) == 0 && w.skips < maxSkips:
 		w.walked = w.piece
-		w.skips = w.skips + 1
+		w.skips++
 		w.rest(m.now)
 	default:
 		w.skips = 0

@@ -173,7 +173,7 @@ func (fs *files) hear(m *Machine, in Input) {
 		fs.bytes = 0
 		for i, f := range in.List {
 			fs.copies[i] = fileCopy{f.Key, f.Size, f.Damaged}
-			fs.bytes = fs.bytes + f.Size
+			fs.bytes += f.Size
 		}
 		slices.SortFunc(fs.copies, func(a, b fileCopy) int { return a.key.Compare(b.key) })
 		if n := len(fs.copies); n > 0 { // so that short lives do not all check the same files
@@ -525,8 +525,8 @@ func (fs *files) status(m *Machine) FileStatus {
 	}
 	for _, id := range fs.lacking {
 		f := m.chat.File(id)
-		s.Lacking.Files = s.Lacking.Files + 1
-		s.Lacking.Bytes = s.Lacking.Bytes + f.Size
+		s.Lacking.Files++
+		s.Lacking.Bytes += f.Size
 		s.LackingFor = m.now - fs.fetchedAt
 		s.Damaged += int64(flag(fs.copyOf(f.Key()) != nil))
 		s.NoRoom = s.NoRoom || f.Size > fs.roomForFiles(m)

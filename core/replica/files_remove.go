@@ -121,7 +121,7 @@ func (fs *files) noteCached(m *Machine, f *chat.FileRow) {
 		r.uncache(f.Key())
 	}
 	r.cache = append(r.cache, cachedCopy{f.Key(), f.Size, m.now})
-	r.cacheBytes = r.cacheBytes + f.Size
+	r.cacheBytes += f.Size
 }
 
 func (r *fileRemoval) uncache(key chat.FileKey) {
@@ -144,7 +144,7 @@ func (fs *files) trimCache(m *Machine, out *Output) {
 			return
 		}
 		r.cache = r.cache[1:]
-		r.cacheBytes = r.cacheBytes - c.size
+		r.cacheBytes -= c.size
 		if f := rowOf(m, c.key); f != nil && inBucket(m, f) && fs.copyOf(c.key) != nil {
 			fs.removeCopy(m, c.key, out)
 		}

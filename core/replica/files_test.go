@@ -126,9 +126,9 @@ func (c *sharers) upload(at int, name string) *chat.File {
 
 func (c *sharers) do(cmd chat.Command) {
 	k := &c.person
-	k.ID = k.ID + 1
+	k.ID++
 	k.Through = k.DSeq
-	k.DSeq = k.DSeq + 1
+	k.DSeq++
 	k.Command = cmd
 	c.step(0, replica.Calls{List: []replica.Call{*k}})
 }

@@ -57,8 +57,8 @@ func (a *alone) cost(p *person, q replica.Query) (fetches, rows int) {
 		*held = nil
 		a.held = held
 		for _, in := range answers {
-			fetches = fetches + 1
-			rows = rows + len(slices.Concat(in.(replica.Fetched).Rows.Sets...))
+			fetches++
+			rows += len(slices.Concat(in.(replica.Fetched).Rows.Sets...))
 			a.step(in)
 		}
 	}

@@ -28,7 +28,7 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 	size := 0
 	level := chat.Teams
 	for i := range q.List {
-		size = size + q.List[i].Size()
+		size += q.List[i].Size()
 		level = max(level, chat.LevelOf(q.List[i]))
 	}
 	switch list := notImported(m, q.List); {

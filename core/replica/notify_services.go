@@ -37,7 +37,7 @@ func (s *service) count(account chat.UID, in *NotificationDone, now time.Duratio
 	s.out--
 	switch in.Outcome {
 	case Accepted:
-		s.accepted = s.accepted + 1
+		s.accepted++
 		s.failure = ""
 	case Gone:
 		s.gone++
@@ -48,7 +48,7 @@ func (s *service) count(account chat.UID, in *NotificationDone, now time.Duratio
 		} else if account != s.account {
 			s.account = 0
 		}
-		s.failed = s.failed + 1
+		s.failed++
 		s.failure = cmp.Or(in.Why, "no reason is known")
 		s.lastFailed = now
 	}

@@ -71,9 +71,9 @@ func newNotified(t *testing.T, people int, alter ...func(*replica.Config)) *noti
 func (c *notified) do(who int, cmd chat.Command) chat.Result {
 	c.t.Helper()
 	k := &c.calls[who]
-	k.ID = k.ID + 1
+	k.ID++
 	k.Through = k.DSeq
-	k.DSeq = k.DSeq + 1
+	k.DSeq++
 	k.Command = cmd
 	c.step(c.leader, replica.Calls{List: []replica.Call{*k}})
 	if len(c.replies) != 1 || c.replies[0].Code != "" {

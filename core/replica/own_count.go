@@ -117,7 +117,7 @@ func (c *counting) take(rows []row.Row) (err error) {
 			c.Own++
 		}
 	}
-	c.done = c.done + uint64(len(rows))
+	c.done += uint64(len(rows))
 	c.places = nil
 	c.atHand = nil
 	return err

@@ -168,7 +168,7 @@ func (m *Machine) mayHash(c *Call) bool {
 		return false
 	}
 	m.charge(p, hashing, costOfPassword)
-	p.hashed = p.hashed + 1
+	p.hashed++
 	ticket.hashed = true
 	m.turns.tickets[k] = ticket
 	return true

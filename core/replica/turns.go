@@ -144,10 +144,10 @@ func (t *turns) asks(w who, k key, bytes int, cfg *Config) (why string, known bo
 	case p.open > 0 && p.said+bytes > min(saidInAll/shareOfOne, saidInAll-t.said):
 		why = fmt.Sprintf("%d bytes of this account's messages wait to be stored, of %d in all (--answers)", p.said, t.said)
 	default:
-		p.open = p.open + 1
-		p.said = p.said + bytes
-		t.open = t.open + 1
-		t.said = t.said + bytes
+		p.open++
+		p.said += bytes
+		t.open++
+		t.said += bytes
 		t.tickets[k] = ticket{place: i, bytes: bytes}
 		return "", false
 	}
@@ -169,10 +169,10 @@ func (t *turns) answered(k key) {
 	if c.hashed {
 		p.hashed--
 	}
-	p.open = p.open - 1
-	p.said = p.said - c.bytes
-	t.open = t.open - 1
-	t.said = t.said - c.bytes
+	p.open--
+	p.said -= c.bytes
+	t.open--
+	t.said -= c.bytes
 	t.leave(c.place)
 }
 
@@ -549,10 +549,10 @@ func (t *turns) check() error {
 	var open, said, loading, owed, waiting int
 	for i := range t.people {
 		p := &t.people[i]
-		open = open + p.open
-		said = said + p.said
-		loading = loading + p.loading
-		owed = owed + p.owed
+		open += p.open
+		said += p.said
+		loading += p.loading
+		owed += p.owed
 		if p.waiting {
 			waiting++
 		}

@@ -129,7 +129,7 @@ func (m *Machine) checkIsOver(waited time.Duration) bool {
 	checked := false
 	for _, met := range m.met {
 		if met.Present {
-			present = present + 1
+			present++
 			running = running || met.Status.Running
 			checked = checked || met.Status.Checked
 		}

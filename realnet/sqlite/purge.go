@@ -102,8 +102,8 @@ func (s *Store) shrink(ctx context.Context) error {
 			if err != nil {
 				return s.failed("give back free pages", err)
 			}
-			left = left - n
-			uncut = uncut + n
+			left -= n
+			uncut += n
 			if n == 0 {
 				left = 0
 				return nil // nothing was written, so no copy may begin

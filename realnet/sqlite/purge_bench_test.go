@@ -33,7 +33,7 @@ func BenchmarkPurge(b *testing.B) {
 				took = append(took, timeSave(b, s, v))
 			} else {
 				v.Effects = nil
-				from = from - 256
+				from -= 256
 				save(b, s, v)
 			}
 		}

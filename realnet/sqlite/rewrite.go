@@ -250,7 +250,7 @@ func (r *rewrite) copyPiece(read source) error {
 		return err
 	}
 	if len(effects) < pieceRows {
-		r.table = r.table + 1
+		r.table++
 		r.after = nil
 	} else {
 		r.after = effects[pieceRows-1].Row.Key()
