@@ -21,7 +21,7 @@
 // Storage: turns the state into rows and back. It reaches the tables of later features through the list in tables.go.
 //
 //	tables.go schema.go rows.go state_rows.go flush.go load.go clone.go check.go stretch.go row_set.go
-//	columns.go
+//	columns.go number_set.go
 //
 // Salvage: makes a state of what a damaged store has left. It may use the rows of every part. No command uses it.
 //
@@ -102,7 +102,7 @@
 //
 // Later: scheduled messages, reminders and the ends of statuses. They may use accounts, rooms, messages, files and programs.
 //
-//	scheduled.go scheduled_fire.go scheduled_rows.go repeat.go
+//	scheduled.go scheduled_fire.go scheduled_due.go scheduled_rows.go repeat.go
 //
 // Domain and restore: the cluster's name and certificates. Only the confirmation of a restore may use other parts: buckets,
 // notifications, the provider and what is scheduled.

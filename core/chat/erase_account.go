@@ -53,6 +53,18 @@ func (EraseUser) audit(out *Outcome) string {
 	return "erased the account " + out.Name
 }
 
+// ownerOf is the account whose erasure takes a message's text: its author, or the one whom the servers have reminded with it.
+// The note for a lost message has no author either, and below level Everyday it must fare as it does on older servers.
+func (s *State) ownerOf(msg *Message) UID {
+	if msg.Author != 0 || s.level < Everyday {
+		return msg.Author
+	}
+	if c := s.byID[msg.Conversation]; c != nil && c.members[0] == c.members[1] {
+		return c.members[0].uid
+	}
+	return 0
+}
+
 // erasedAccount is a deleted account whose messages are erased.
 type erasedAccount struct {
 	uid   UID

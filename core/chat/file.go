@@ -197,7 +197,7 @@ type FileCount struct{ Files, Bytes int64 }
 
 func (c *FileCount) add(sign, size int64) {
 	c.Files += sign
-	c.Bytes += sign*size
+	c.Bytes += sign * size
 }
 
 func compareFileID(f *file, id FileID) int { return cmp.Compare(f.ID, id) }

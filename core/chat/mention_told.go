@@ -16,7 +16,7 @@ import (
 // Mention says whether a message mentions its reader.
 type Mention uint8
 
-// The answers.
+// The values of Message.Mention.
 const (
 	// MentionUntold is for a message that can mention nobody, was imported, or was written below level Everyday. An older server
 	// gives it for all.
@@ -35,11 +35,13 @@ func (m *Message) MayMention() bool {
 
 func (m *Message) quotes() bool { return m.ReplyTo != 0 && m.Placement == InConversation }
 
+// hasName says whether a text has a name behind an @.
 func hasName(body string) bool {
-	if strings.IndexByte(body, '@') >= 0 { // which is much faster than reading the text
-		for range mentioned(body, NewestLevel) {
-			return true
-		}
+	if strings.IndexByte(body, '@') < 0 { // this is much faster than reading the text
+		return false
+	}
+	for range mentioned(body, NewestLevel) {
+		return true
 	}
 	return false
 }

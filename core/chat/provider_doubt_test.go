@@ -84,7 +84,7 @@ func TestLogoutSparesOtherSessions(t *testing.T) {
 		w.signIn("laptop", inSession("ada", "laptop", 2), OK)
 		w.internal(Raise{Continuity})
 		w.at.Level = Continuity
-		w.at.Time += 2*dayNs
+		w.at.Time += 2 * dayNs
 		w.operated(EndProviderSession{w.s.provider.Version, "", "laptop", 3}, OK)
 		equal(t, "closed", w.closed(), "laptop")
 		if level == Continuity {

@@ -37,9 +37,12 @@ func (r Repeat) isValid() bool {
 // seconds the zone is east of UTC at one. A time that the zone skips means the first moment after the gap, and one that it has
 // twice means the first of the two.
 func (r Repeat) Next(after int64, offsetSec func(date int64) int) int64 {
+	if !r.isValid() {
+		return 0
+	}
 	offsetMs := func(date int64) int64 { return int64(offsetSec(date)) * 1000 }
 	today := (after + offsetMs(after)) / dayMs
-	for day := today - 1; r.isValid() && day <= today+32; day++ {
+	for day := today - 1; day <= today+32; day++ {
 		if !r.fallsOn(time.UnixMilli(day * dayMs).UTC()) {
 			continue
 		}

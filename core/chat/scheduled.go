@@ -8,7 +8,8 @@ import (
 )
 
 // An item is a message, a reminder or the end of a status that waits for its time (rules/later.md). Only its writer sees it.
-// This file has the writer's commands. scheduled_fire.go has the leader's, and scheduled_rows.go keeps the items.
+// This file has the writer's commands. scheduled_fire.go has the leader's, scheduled_due.go tells the leader what is due, and
+// scheduled_rows.go keeps the items.
 
 // ScheduledID names an item: a scheduled message, a reminder or the end of a status. It is the log index of the entry that made it.
 type ScheduledID uint64

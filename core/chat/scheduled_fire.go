@@ -21,7 +21,7 @@ const (
 type Fire struct {
 	Account UID
 	ID      ScheduledID
-	Version uint64 // the entry with which its writer has last made or changed it
+	Version uint64 // the log index of the entry with which its writer has last made or changed it
 	Due     int64
 
 	Next     int64  // if it repeats: its first occurrence after the entry's date. 0: the leader does not know the zone
@@ -218,17 +218,6 @@ func (l Schedules) sendOf(it *item) (Send, Code) {
 	return c, OK
 }
 
-// SendOf returns the Send that an item would make now, without its files. The leader reads the evidence for that. It is nil if
-// the item makes none.
-func (l Schedules) SendOf(uid UID, id ScheduledID) Command {
-	if it := l.find(uid, id); it != nil && it.To != "" {
-		if c, code := l.sendOf(it); code == OK {
-			return c
-		}
-	}
-	return nil
-}
-
 // roomOf returns the room or group that an item goes to. It is nil if there is none, or it is deleted.
 func (l Schedules) roomOf(it *item) *room {
 	if !it.namesRoom() {
@@ -292,18 +281,6 @@ func (l Schedules) writeToSelf(at Stamp, a *account, text string, out *Outcome) 
 	out.Result = Result{Conversation: c.id, Members: c.uids(), Seq: c.last, Date: at.Date, Chain: c.chain}
 }
 
-// ownerOf is the account whose erasure takes a message's text: its author, or the one whom the servers have reminded with it.
-// The note for a lost message has no author either, and below level Everyday it must fare as it does on older servers.
-func (s *State) ownerOf(msg *Message) UID {
-	if msg.Author != 0 || s.level < Everyday {
-		return msg.Author
-	}
-	if c := s.byID[msg.Conversation]; c != nil && c.members[0] == c.members[1] {
-		return c.members[0].uid
-	}
-	return 0
-}
-
 // noteUntold notes what the writer has to be told. A bot reads its list instead.
 func (it *item) noteUntold(writer *account, news ScheduledState) {
 	if !writer.program {
@@ -311,11 +288,11 @@ func (it *item) noteUntold(writer *account, news ScheduledState) {
 	}
 }
 
-// TellWriter is the leader's: the servers tell an account, in one message, of all its items that have failed, are held, or were
+// TellWriter is the leader's command that tells an account, in one message, of all its items that have failed, are held, or were
 // sent late. It is an entry of its own, because an entry writes only one message.
 type TellWriter struct{ Account UID }
 
-// maxToldItems is how many items that message names.
+// maxToldItems is how many items the message of a TellWriter names.
 const maxToldItems = 5
 
 func (TellWriter) info() Info {
@@ -408,67 +385,6 @@ func causeInWords(cause Code) string {
 		return "the servers do not know its time zone"
 	}
 	return "it was refused"
-}
-
-// DueWriters yields the accounts that have an item which is due at a date, the one with the oldest first.
-func (l Schedules) DueWriters(date int64) func(yield func(UID) bool) {
-	return func(yield func(UID) bool) {
-		for _, g := range l.s.agendas.byDue {
-			if g.due[0].Due > date || !yield(g.account) {
-				return
-			}
-		}
-	}
-}
-
-// DueOf yields a Fire for each of the first items of an account that are due at a date, by their times and ids, and how the item
-// repeats. The leader still has to set Next, Fork and Evidence.
-func (l Schedules) DueOf(uid UID, date int64, most int) func(yield func(Fire, Repeat) bool) {
-	return func(yield func(Fire, Repeat) bool) {
-		for i, it := range l.agenda(uid).due {
-			if i == most || it.Due > date || !yield(Fire{Account: uid, ID: it.ID, Version: it.version, Due: it.Due}, it.Repeat) {
-				return
-			}
-		}
-	}
-}
-
-// HasDue says whether an account has an item that is due at a date.
-func (l Schedules) HasDue(uid UID, date int64) bool {
-	due := l.agenda(uid).due
-	return len(due) > 0 && due[0].Due <= date
-}
-
-// FiredAtOnce is Sizes.FiredAtOnce, or its default.
-func (l Schedules) FiredAtOnce() int { return l.s.sizes.FiredAtOnce }
-
-// FirstDue is the earliest time of all items; 0: none has a time.
-func (l Schedules) FirstDue() int64 { return l.NextWriterDue(0) }
-
-// NextWriterDue is the first date after this one at which DueWriters yields a further account; 0: there is none.
-func (l Schedules) NextWriterDue(date int64) int64 {
-	if later := following(l.s.agendas.byDue, dueKey{date, maxKey}, compareFirstDue); len(later) > 0 {
-		return later[0].due[0].Due
-	}
-	return 0
-}
-
-// Untold returns the accounts for which a TellWriter has something to say. The list is lent until the next entry.
-func (l Schedules) Untold() []UID { return l.s.agendas.untold }
-
-// AwaitsConfirmation says that a cluster which was restored at the entry fork holds items until a ConfirmRestore.
-func (l Schedules) AwaitsConfirmation(fork uint64) bool {
-	if fork == 0 || l.s.agendas.confirmed.index > fork {
-		return false
-	}
-	for _, g := range l.s.agendas.byDue {
-		for i := 0; i < len(g.items) && uint64(g.items[i].ID) <= fork; i++ {
-			if it := g.items[i]; it.Due != 0 && it.version <= fork && it.Kind != StatusEnd {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // confirmRestore lets a restored cluster send the items that become due from now on.

@@ -8,13 +8,6 @@ import (
 	"parley/core/row"
 )
 
-// Schedules are the scheduled items of a state. Its exported methods are for the leader, which proposes Fire and TellWriter, and for
-// a server's status. All items are in memory, sorted so that nothing has to search for what is due.
-type Schedules struct{ s *State }
-
-// Schedules returns the scheduled messages, reminders and ends of statuses.
-func (s *State) Schedules() Schedules { return Schedules{s} }
-
 // item is all that a row holds. It never changes: a command makes a new one. Its Files and About.Name are empty.
 type item struct {
 	Scheduled
@@ -47,7 +40,8 @@ type agenda struct {
 	bytes   int64   // of their texts
 }
 
-// agendas are those of all accounts that have items. Only index and unindex change them.
+// agendas are those of all accounts that have items. They are in memory, and sorted so that nothing has to search for what is due.
+// Only index and unindex change them.
 type agendas struct {
 	all    []*agenda // by account
 	byDue  []*agenda // those with a time, by their first one and their account
@@ -55,24 +49,6 @@ type agendas struct {
 	totals ScheduledTotals
 
 	confirmed confirmation
-}
-
-// ScheduledTotals counts the items of all accounts.
-type ScheduledTotals struct {
-	Waiting      int // that have a time
-	Failed, Held int
-
-	all int
-}
-
-// Totals counts the items.
-func (l Schedules) Totals() ScheduledTotals { return l.s.agendas.totals }
-
-func (t *ScheduledTotals) count(it *item, sign int) {
-	t.all += sign
-	t.Waiting += sign * int(bit(it.Due != 0))
-	t.Failed += sign * int(bit(it.State == Failed))
-	t.Held += sign * int(bit(it.State == Held))
 }
 
 // dueKey orders items, or agendas, by time. id is that of the item, or of the account.

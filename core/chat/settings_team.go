@@ -146,7 +146,7 @@ func parsePeriod(text string) (seconds int64, err error) {
 			if err != nil {
 				return 0, err
 			}
-			seconds += int64(n)*u.seconds
+			seconds += int64(n) * u.seconds
 			text = text[i+1:]
 		}
 	}

@@ -3,7 +3,6 @@ package chat
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -210,22 +209,6 @@ func (c ChangeUserGroup) people(s *State) (uids []uint64, refusal Result) {
 		uids = append(uids, uint64(a.uid))
 	}
 	return sortedSet(uids), Result{}
-}
-
-func sortedSet(list []uint64) []uint64 {
-	slices.Sort(list)
-	return slices.Compact(list)
-}
-
-// inSorted says whether a rising list has n.
-func inSorted(list []uint64, n uint64) bool {
-	_, found := slices.BinarySearch(list, n)
-	return found
-}
-
-// difference removes from a list what a rising one has.
-func difference(list, sorted []uint64) []uint64 {
-	return slices.DeleteFunc(list, func(n uint64) bool { return inSorted(sorted, n) })
 }
 
 func (g *userGroup) setName(name string) {

@@ -120,7 +120,8 @@ func (s *State) FindUserGroup(viewer UID, id UserGroupID, name string) (UserGrou
 	return UserGroup{}, false
 }
 
-// IdentifyUserGroup returns only the id and the name of what FindUserGroup finds, or zeros. It does not list and sort the people.
+// IdentifyUserGroup returns only the id and the name of what FindUserGroup finds, or zeros. It does not list and sort the people,
+// so a server can afford it for every mention in a page of messages.
 func (s *State) IdentifyUserGroup(viewer UID, id UserGroupID, name string) (UserGroupID, string) {
 	if g := s.userGroups.find(id, name); g != nil && newUserGroupViewer(s, viewer).seesGroup(g) {
 		return g.id, g.name

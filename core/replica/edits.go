@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"slices"
 
 	"parley/core/chat"
@@ -133,4 +134,13 @@ func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits, mentions
 		msg = first
 	}
 	return &msg
+}
+
+// of returns the revision of the message at a position, or nil.
+func (e edits) of(message uint64) *chat.Revision {
+	compare := func(r chat.Revision, index uint64) int { return cmp.Compare(r.Message, index) }
+	if i, found := slices.BinarySearchFunc(e, message, compare); found {
+		return &e[i]
+	}
+	return nil
 }

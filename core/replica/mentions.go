@@ -45,21 +45,15 @@ func (l mentions) told(uid chat.UID, msg chat.Message) chat.Message {
 	return msg
 }
 
-// of returns the revision of the message at a position, or nil.
-func (e edits) of(message uint64) *chat.Revision {
-	compare := func(r chat.Revision, index uint64) int { return cmp.Compare(r.Message, index) }
-	if i, found := slices.BinarySearchFunc(e, message, compare); found {
-		return &e[i]
-	}
-	return nil
-}
-
 // mentionRanges asks for the rows of those messages of a fetch that may have one. One range covers neighbours, as each costs the
 // store a statement.
 func (f *fetch) mentionRanges(s *chat.State) (ranges []row.Range) {
+	if s.Level() < chat.Everyday {
+		return nil
+	}
 	const nearby = 16
-	for i := 0; s.Level() >= chat.Everyday && i < len(f.got); i++ {
-		msg, _ := chat.MessageOf(f.got[i]) // an error is met again, and reported
+	for _, stored := range f.got {
+		msg, _ := chat.MessageOf(stored) // an error is met again, and reported
 		if !msg.MayMention() && msg.Body != chat.ReplacedBody && f.edits.of(msg.Index) == nil {
 			continue
 		}
@@ -77,8 +71,11 @@ func (f *fetch) mentionRanges(s *chat.State) (ranges []row.Range) {
 // missesMentions says that the third step of a fetch must be repeated, because an edit has come since its messages were read. That
 // edit has brought a row which was not asked for, or may have replaced one with that of a text which was not asked for.
 func (f *fetch) missesMentions(s *chat.State) bool {
-	for i := 0; s.Level() >= chat.Everyday && i < len(f.got); i++ {
-		msg, _ := chat.MessageOf(f.got[i])
+	if s.Level() < chat.Everyday {
+		return false
+	}
+	for _, stored := range f.got {
+		msg, _ := chat.MessageOf(stored)
 		if rev := f.edits.of(msg.Index); rev != nil {
 			msg.Body = rev.Body
 		}

@@ -70,7 +70,7 @@ func TestRefusedLoginsLeaveRoom(t *testing.T) {
 		origin := fmt.Sprint("address ", n)
 		if n < 10 { // as fast as one address may
 			origin = "pest"
-			a.now += 1000*time.Second
+			a.now += 1000 * time.Second
 		}
 		a.want(a.firstLogins(100, "nobody", origin), session.Rejected, string(chat.NoSuchUser))
 	}

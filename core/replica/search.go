@@ -135,7 +135,7 @@ type exclusions struct {
 // maxExcluded is how many names each of the two may have.
 const maxExcluded = 16
 
-// lookUp refuses a name that means nothing to the reader, because a slip would silently leave nothing out.
+// lookUp fills x. It refuses a name that means nothing to the reader, because a typo would silently leave nothing out.
 func (x *exclusions) lookUp(s *chat.State, reader chat.UID, q Search) (code chat.Code, why string) {
 	if max(strings.Count(q.NotFrom, "\n"), strings.Count(q.NotIn, "\n")) >= maxExcluded {
 		return BadSearch, "a search leaves out at most 16 people and 16 conversations"

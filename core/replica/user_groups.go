@@ -68,7 +68,10 @@ func (l *UserGroupList) size() (n int) {
 
 // pushUserGroups tells the live feeds that know user groups, if the entry just applied has changed one.
 func pushUserGroups(m *Machine, out *Output) {
-	for i := 0; m.outcome.UserGroupsChanged && i < len(m.feeds.subs); i++ {
+	if !m.outcome.UserGroupsChanged {
+		return
+	}
+	for i := range m.feeds.subs {
 		if s := &m.feeds.subs[i]; s.live && s.level >= chat.Everyday {
 			out.Pushes = append(out.Pushes, Push{Conn: s.conn, Sub: s.client, Pos: m.pos(m.applied), UserGroupsChanged: true})
 		}

@@ -283,6 +283,14 @@ func DecodeAttached(w *Attached) replica.Attached {
 // EncodePush makes an event of a feed ready to be sent.
 func EncodePush(p *replica.Push) *Push { return new(PushEncoder).Encode(p) }
 
+// decodeMention takes an answer of a later version as none, so that the reader goes by the text.
+func decodeMention(w Mention) chat.Mention {
+	if w != Mention_MENTION_NO && w != Mention_MENTION_YES {
+		return chat.MentionUntold
+	}
+	return chat.Mention(w)
+}
+
 // PushEncoder is EncodePush for many: pushes that share a message also share its copy. It keeps the last few, because the readers of
 // one message take turns with their copies: mentioned or not, and through which user groups.
 type PushEncoder struct {

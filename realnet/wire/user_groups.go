@@ -85,11 +85,3 @@ func decodeUserGroup(w *UserGroup) (chat.UserGroup, error) {
 func decodeUserGroupMember(w *UserGroupMember) (chat.UserGroupMember, error) {
 	return chat.UserGroupMember{UID: chat.UID(w.GetUid()), Name: w.GetName(), Suspended: w.GetSuspended()}, text("name", w.GetName())
 }
-
-// decodeMention takes an answer of a later version as none, so that the reader goes by the text.
-func decodeMention(w Mention) chat.Mention {
-	if w != Mention_MENTION_NO && w != Mention_MENTION_YES {
-		return chat.MentionUntold
-	}
-	return chat.Mention(w)
-}
