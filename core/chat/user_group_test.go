@@ -192,8 +192,8 @@ func TestUserGroupWithALostAccount(t *testing.T) {
 	if err := s.Load(stands(t, rows).hot()); err != nil {
 		t.Fatal(err)
 	}
-	g, _ := s.FindUserGroup(0, 0, "oncall")
-	equal(t, "members", fmt.Sprint(g.Members), fmt.Sprint([]UserGroupMember{{UID: w.uid("cy"), Name: "cy"}}))
+	salvaged, _ := s.FindUserGroup(0, 0, "oncall")
+	equal(t, "members", fmt.Sprint(salvaged.Members), fmt.Sprint([]UserGroupMember{{UID: w.uid("cy"), Name: "cy"}}))
 
 	named := *w.s.userGroups[0]
 	named.name = "Ada"
