@@ -227,7 +227,7 @@ type Event struct {
 	Seconds uint64 // of a retention
 	Erase   bool   // delete: the account's messages lose their texts
 
-	Repeats bool // a reminder comes again and again
+	Repeats bool // the call gives a reminder a rule by which it repeats
 }
 
 // A Row is one message of a page of history.

@@ -11,7 +11,8 @@ import (
 // by the rules of a send at that moment. The specification has no dates. So it demands no delivery, and an item that has failed or is
 // held looks like one that waits. deliveries.go finds the deliveries that a history does not record.
 
-// More kinds of OpRoom. Those that make an item are answered with its id in Seq. The others name it in Seq.
+// The kinds of OpRoom for items: scheduled messages, reminders and the ends of statuses. Each is followed by the fields of its call, and
+// after → by those of its answer. The first four make an item, and are answered with its id in Seq. The others name it in Seq.
 const (
 	RoomSchedule  = "schedule"   // To Room Body Root Both, as for a send to anybody
 	RoomRemind    = "remind"     // To Room Body Repeats

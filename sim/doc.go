@@ -11,7 +11,7 @@
 // seed, its purpose, the actor and a counter, so leaving out a fault changes only what the fault caused.
 //
 // A run that fails is run again with a Tape. Shrink makes its plan small. Card tells the failure in a terminal, WriteLog event by
-// event, and WriteReport as a page.
+// event, and WriteReport as a page. Summary tells a run that has passed.
 //
 // This package only puts the parts together. docs/internals/simulator.md lists them, and says how to read a failure.
 //

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"parley/internal/simnames"
 )
 
 // runPlan runs a plan as the flags say.
@@ -17,7 +19,7 @@ func runPlan(t *testing.T, p Plan) Result {
 	t.Helper()
 	r := RunWith(p, Options{Until: *untilFlag})
 	if r.Stopped != "" {
-		tellEither(t, WithNames(r.Stopped), r.Stopped)
+		tellEither(t, simnames.Replace(r.Stopped), r.Stopped)
 	}
 	return r
 }

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"time"
 
 	"parley/sim/internal/check"
@@ -27,7 +26,7 @@ func runChallenge(p Plan, events uint64, patch string) Case {
 
 func judgeChallenge(p Plan, events uint64, patch string, checkers ...string) Case {
 	c := Case{Tape: &Tape{}, Repro: "git apply sim/mutants/" + patch + " && " + repeatSavedPlan}
-	others := slices.DeleteFunc(append(Checkers(), Refusals()...), func(name string) bool { return slices.Contains(checkers, name) })
+	others := checkersExcept(checkers...)
 	config := world.Config{Features: Options{}.features(), Tape: c.Tape, Events: events, Without: others, LongestWait: challengeWait}
 	c.Result = world.New(p, config).Try()
 	return c

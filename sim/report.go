@@ -6,7 +6,6 @@ import (
 
 	"parley/sim/internal/check"
 	"parley/sim/internal/report"
-	"parley/sim/internal/tape"
 )
 
 // NewCase runs a plan, once more, with a tape.
@@ -21,8 +20,9 @@ func (o Options) Case(p Plan) Case {
 // afterFailure is for how many events AskPorcupine lets a world go on. With a bug in it, it may never come to rest.
 const afterFailure = 500_000
 
-// AskPorcupine lets the card and the page of a failed case tell what clients see of its bug. A checker stops a world at the first wrong
-// step, mostly before any client has noticed. So the plan runs once more, with Porcupine as its only checker.
+// AskPorcupine adds to a failed case what clients see of its bug, for Card and WriteReport to tell. A checker stops a world at the first
+// wrong step, mostly before any client has noticed. So AskPorcupine runs the plan once more under o, with Porcupine as its only checker.
+// It does nothing for a case that has passed.
 func (o Options) AskPorcupine(c *Case) {
 	f := c.Result.Failure
 	switch {
@@ -30,7 +30,7 @@ func (o Options) AskPorcupine(c *Case) {
 	case slices.Contains([]string{"history", check.Porcupine, "invariant", "budget"}, f.Checker): // it would get no further
 		report.Continue(c, c)
 	default:
-		o.Without = slices.DeleteFunc(append(Checkers(), Refusals()...), func(name string) bool { return name == check.Porcupine })
+		o.Without = checkersExcept(check.Porcupine)
 		o.Checks = nil
 		o.Events = f.Event + afterFailure
 		o.Tape = &Tape{}
@@ -38,14 +38,13 @@ func (o Options) AskPorcupine(c *Case) {
 	}
 }
 
-// Summary tells a run that has passed in about a dozen lines, and ends with what became of its messages. picture says how to see the run.
+// Summary tells a run that has passed in about a dozen lines for people, and ends with what became of its messages.
+// Its line "picture" has the given text, which should say how to see the run: a command, or the file of WriteReport.
 func Summary(r *Result, picture string) string { return report.Summary(r, picture) }
 
 // LeftOut says what the plan of a run that has passed asks for in vain, such as a fault after the end of the chaos.
+// Summary includes these lines.
 func LeftOut(r *Result) []string { return report.LeftOut(r) }
-
-// WithNames puts first names for the ids of clients and their accounts, as cards and pictures do: ada for c0 and for u0.
-func WithNames(text string) string { return tape.WithNames(text) }
 
 // Card tells a failure in at most forty lines. If the world's log is short, it also lists all its entries.
 func Card(c *Case) string { return report.Card(c) }

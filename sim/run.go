@@ -2,6 +2,7 @@ package sim
 
 import (
 	"io"
+	"slices"
 
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
@@ -50,6 +51,11 @@ func Checkers() []string { return check.Names() }
 // Refusals are under which names else a run fails: a part of the world does not do what it is asked.
 // Without the budget of events, which is not among them, a run may have no end.
 func Refusals() []string { return []string{"client", "codec", "disk", "recovery"} }
+
+// checkersExcept returns the Options.Without of a run that only the named checkers judge.
+func checkersExcept(names ...string) []string {
+	return slices.DeleteFunc(append(Checkers(), Refusals()...), func(name string) bool { return slices.Contains(names, name) })
+}
 
 // Marks are all marks there are. A sweep of ten thousand seeds that misses a common one has a hole.
 func Marks() (common, rare []Mark) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/simnames"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/report"
 )
@@ -180,7 +181,7 @@ func TestCardSaysHowFarPorcupineHasSeen(t *testing.T) {
 // Short hashes and keys are not taken for clients.
 func TestHexIsNoName(t *testing.T) {
 	for _, text := range []string{describe.Hash([]byte{0, 0xc3}), describe.Hash([]byte{0xc3, 0x12}), describe.Value([8]byte{0xc0})} {
-		if named := WithNames(text); named != text {
+		if named := simnames.Replace(text); named != text {
 			t.Errorf("%s became %s", text, named)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/simnames"
 	"parley/sim"
 )
 
@@ -106,7 +107,7 @@ func found(f *sim.Failure) string {
 // named gives people their first names at a terminal. A pipe gets the ids.
 func named(out io.Writer, text string) string {
 	if isTerminal(out) {
-		return sim.WithNames(text)
+		return simnames.Replace(text)
 	}
 	return text
 }

@@ -71,13 +71,14 @@ var rooms = []room{
 		std: coreStd + " math sync sync/atomic testing", tests: rapid},
 
 	// Each package of the simulator imports only those that stand above it here. Checkers cannot reach the world.
+	{name: "internal/simnames", std: coreStd + " regexp"},
 	{name: "sim/internal/timing", std: simStd},
 	{name: "sim/plan", ours: inSim("timing") + "core/chat core/raft internal/textfile", std: simStd},
 	{name: "sim/internal/describe", ours: machines + " sim/internal/timing " + judge, std: simStd + " reflect"},
 	{name: "sim/internal/disk", ours: ofSim("describe"), std: simStd, tests: "core/replica/storagetest"},
 	{name: "sim/internal/view", ours: ofSim("disk"), std: simStd},
 	{name: "sim/internal/coverage", ours: ofSim("timing view"), std: simStd},
-	{name: "sim/internal/tape", ours: ofSim(""), std: simStd + " regexp"},
+	{name: "sim/internal/tape", ours: ofSim("") + "internal/simnames", std: simStd + " regexp"},
 	{name: "sim/internal/chatmodel", ours: ofSim("describe coverage") + "core/checksum", std: simStd, tests: examples},
 	{name: "sim/internal/proofs", ours: ofSim("chatmodel"), std: simStd},
 	{name: "sim/internal/recall", ours: "core/chat", std: simStd + " reflect"},
@@ -91,11 +92,11 @@ var rooms = []room{
 	{name: "sim/internal/workload", ours: ofSim("timing describe coverage chatmodel crowd check world"), std: simStd},
 	{name: "sim/internal/simtest", ours: ofSim("result world workload"), std: simStd},
 	{name: "sim/internal/shrink", ours: ofSim("describe tape result"), std: simStd, tests: inSim("world simtest")},
-	{name: "sim/internal/report", ours: ofSim("describe coverage tape check result shrink") + judge, std: simStd,
+	{name: "sim/internal/report", ours: ofSim("describe coverage tape check result shrink") + "internal/simnames " + judge, std: simStd,
 		tests: inSim("world simtest")},
 	{name: "sim", ours: ofSim("timing disk coverage tape check result world workload shrink report") + judge, std: simStd,
 		// The wire is a codec of packets that tests plug in.
-		tests: "sim/internal/chatmodel sim/internal/crowd sim/internal/describe realnet/wire google.golang.org/protobuf " + rapid},
+		tests: "internal/simnames " + inSim("chatmodel crowd describe") + "realnet/wire google.golang.org/protobuf " + rapid},
 	{name: "sim/internal/rollbacks", ours: ofSim("disk"), std: coreStd},
 	{name: "sim/internal/founders", ours: "internal/founding", std: coreStd},
 	{name: "sim/explore", ours: "core/raft sim/internal/rollbacks", std: coreStd},
@@ -308,7 +309,7 @@ var rooms = []room{
 	{name: "cmd/parleysim/internal/challenge"},
 	{name: "cmd/parleysim/internal/player", ours: "sim"},
 	{name: "cmd/parleysim", ours: "linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary " +
-		"realnet/wire sim sim/explore realnet/progress cmd/parleysim/internal/challenge",
+		"realnet/wire sim sim/explore realnet/progress cmd/parleysim/internal/challenge internal/simnames",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft " + chromedp},
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
@@ -347,7 +348,7 @@ func below(dir, names string) string { return dir + strings.Join(strings.Fields(
 // The rooms in which the same inputs must give the same outputs for ever.
 func deterministic(name string) bool {
 	return name == "sim" || name == "sim/plan" || strings.HasPrefix(name, "sim/internal/") || name == "sim/explore" ||
-		name == "internal/pagerules" || name == "internal/founding" ||
+		name == "internal/pagerules" || name == "internal/founding" || name == "internal/simnames" ||
 		name == "linearizability/transcribe" || strings.HasPrefix(name, "core/") && name != "core/replica/storagetest"
 }
 

@@ -59,31 +59,6 @@ func aboutItem(kind string, id chat.ScheduledID) lin.Event {
 	return lin.Event{Op: lin.OpRoom, Kind: kind, Seq: min(uint64(id), maxNumber)}
 }
 
-// Delivery returns the call and the result of an entry in which the leader has sent a scheduled message, a reminder, or a notice
-// about them. The call's Op is empty for any other entry. It is for a recorder that sees the log, which must then record them all.
-func Delivery(cmd chat.Command, out *chat.Outcome) (lin.Event, chat.Result) {
-	m := out.Message
-	var e lin.Event
-	switch c := cmd.(type) {
-	case chat.Fire:
-		e = aboutItem(lin.RoomDeliver, c.ID)
-		e.After = min(uint64(c.Due), maxNumber)
-		if out.Result.Members != [2]chat.UID{} {
-			e.Conv = uids(out.Result.Members)
-		}
-	case chat.TellWriter:
-		e = aboutItem(lin.RoomTell, 0)
-		e.Conv = []uint64{uint64(c.Account)}
-	}
-	if m == nil || e.Op == "" {
-		return lin.Event{}, chat.Result{}
-	}
-	e.Dev = lin.Operator
-	e.Dseq = m.Index
-	e.Body = m.Body
-	return e, chat.Result{Conversation: m.Conversation, Seq: m.Seq}
-}
-
 func changeUserGroup(c chat.ChangeUserGroup) lin.Event {
 	e := lin.Event{Op: lin.OpAdmin, Kind: lin.AdminChangeUserGroup, Room: min(uint64(c.ID), maxNumber), To: either(c.ID == 0, c.Name, "")}
 	switch c.Op {

@@ -115,7 +115,7 @@ type Knobs struct {
 	ShortDelay  Span `json:"short_delay,omitempty"`
 	CountQueued bool `json:"count_queued,omitempty"`
 	DrainEvery  Span `json:"drain_every,omitempty"` // 0: a planned stop resigns at once
-	StallAfter  Span `json:"stall_after,omitempty"` // 0: a server whose disk stalls ends, and is started again
+	StallAfter  Span `json:"stall_after,omitempty"` // a server whose save takes so long stops serving; 0: it ends, and starts again
 }
 
 // Op is one thing that a client does when it has done the one before.

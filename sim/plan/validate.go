@@ -110,7 +110,7 @@ func (c Catalog) checkOp(p *Plan, o Op) error {
 	case o.Text != "" && o.Kind != DoSend:
 		return fmt.Errorf("only a send can have a text, and this is %q", o.Kind)
 	case o.At != 0 && o.Text == "" && o.Kind != DoHistory:
-		return errors.New("only a send with a text can have a time, or a history")
+		return errors.New("only a history, or a send with a text, can have a time")
 	case len(o.Text) > maxText:
 		return fmt.Errorf("its text has %d bytes, want at most %d", len(o.Text), maxText)
 	}

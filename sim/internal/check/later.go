@@ -7,7 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/linearizability/transcribe"
+	lin "parley/linearizability"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/timing"
 	"parley/sim/internal/view"
@@ -232,9 +232,7 @@ func (l *laterCheck) applied(a Applied) {
 		return
 	}
 	k.Looked(ofLater)
-	if call, result := transcribe.Delivery(a.Command, a.Outcome); call.Op != "" {
-		k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, result})
-	}
+	k.noteDelivery(a)
 	if !m.CompareItems(k.Ledger.Chat) {
 		return
 	}
@@ -246,6 +244,31 @@ func (l *laterCheck) applied(a Applied) {
 	case chat.TellWriter:
 		l.waiting = wait{}
 	}
+}
+
+// noteDelivery gives the history a call for an entry in which the leader has sent a scheduled message, a reminder, or a notice about them.
+// It must see all of them, because the judge infers no delivery in a history that records one.
+func (k *Checks) noteDelivery(a Applied) {
+	msg := a.Outcome.Message
+	if msg == nil {
+		return
+	}
+	call := lin.Event{Op: lin.OpRoom, Dev: lin.Operator, Dseq: msg.Index, Body: msg.Body}
+	switch c := a.Command.(type) {
+	case chat.Fire:
+		call.Kind = lin.RoomDeliver
+		call.Seq = uint64(c.ID)
+		call.After = uint64(c.Due)
+		if pair := a.Outcome.Result.Members; pair != [2]chat.UID{} {
+			call.Conv = slices.Compact([]uint64{uint64(min(pair[0], pair[1])), uint64(max(pair[0], pair[1]))})
+		}
+	case chat.TellWriter:
+		call.Kind = lin.RoomTell
+		call.Conv = []uint64{uint64(c.Account)}
+	default:
+		return
+	}
+	k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}})
 }
 
 // punctual demands that a healthy leader goes on with the items that are due, by the clocks of its healthy followers.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parley/core/replica"
+	"parley/internal/simnames"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 )
@@ -57,7 +58,7 @@ func (d *picturing) call(c *tape.Call) pageCall {
 	shown.Attempts = len(attempts)
 	shown.Hops = foldRetries(shown.Hops, attempts)
 	for i := range shown.Hops {
-		shown.Hops[i].Text = tape.WithNames(shown.Hops[i].Text)
+		shown.Hops[i].Text = simnames.Replace(shown.Hops[i].Text)
 	}
 	tellRead(&shown, c.Read)
 	return shown

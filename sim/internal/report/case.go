@@ -17,9 +17,10 @@ type Case struct {
 	Log    string         // where the log is; empty: nowhere
 	Build  string         // commit and Go version; empty: not known
 
-	KeepIDs bool // its card says c0 and u0, as programs expect, and not ada
+	// KeepIDs makes the card say c0 for the first client and u0 for its account, as plans and histories do. Otherwise both are ada.
+	KeepIDs bool
 
-	unchecked *Case // the same run with the checkers off, or the case itself; nil: see Continue
+	unchecked *Case // the same run with the checkers off, or the case itself; nil until Continue sets it
 }
 
 // withNames makes a text about the run fit for people.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"parley/internal/simnames"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 )
@@ -48,7 +49,7 @@ func WriteLog(w io.Writer, c *Case) error {
 // writeNames says what cards and pictures call the clients. The log itself keeps their ids, because programs search it.
 func writeNames(out *bufio.Writer, clients int) {
 	for n := range clients {
-		fmt.Fprintf(out, "  c%d, u%[1]d: %s", n, tape.Person(n))
+		fmt.Fprintf(out, "  c%d, u%[1]d: %s", n, simnames.Person(n))
 	}
 	out.WriteString("\n\n")
 }

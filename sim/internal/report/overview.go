@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/simnames"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
@@ -104,7 +105,7 @@ func (d *picturing) overview() {
 	p.Cluster = d.clusterEvents(o)
 	for _, s := range o.Skipped {
 		p.Faults = append(p.Faults, pageFault{interval{d.times[s.Step], d.times[s.Step]}, s.By.String(), "not sent",
-			cmp.Or(only(s.IsRead, "Nothing is read: "), "A message is not sent: ") + tape.WithNames(s.Why) + ".", true, ""})
+			cmp.Or(only(s.IsRead, "Nothing is read: "), "A message is not sent: ") + simnames.Replace(s.Why) + ".", true, ""})
 	}
 	d.lateFaults()
 	for _, call := range o.Calls {
@@ -156,7 +157,7 @@ func (d *picturing) fault(f *tape.Fact) pageFault {
 		text = fmt.Sprintf("The fault %s has no effect: %s.", kind, why)
 		shown.Faint = true
 	}
-	shown.Text = tape.WithNames(describe.OneLine(text))
+	shown.Text = simnames.Replace(describe.OneLine(text))
 	shown.Faint = shown.Faint || family == scenarios
 	if shown.Faint {
 		shown.Until = at
@@ -180,14 +181,14 @@ func WhyNotDone(t *tape.Tape, id uint64, isSend bool) string {
 	if isSend {
 		for _, s := range tape.OutlineOf(t).Skipped {
 			if s.ID == id {
-				return tape.WithNames(s.Why)
+				return simnames.Replace(s.Why)
 			}
 		}
 		return ""
 	}
 	for i := range t.Facts {
 		if f := &t.Facts[i]; f.Kind == tape.FactFault && f.N == id {
-			return tape.WithNames(whyNoEffect(t, f))
+			return simnames.Replace(whyNoEffect(t, f))
 		}
 	}
 	return "that server has not joined the cluster yet"

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/internal/simnames"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
@@ -49,7 +50,7 @@ func linkWords(p *plan.Plan, f plan.Fault) string {
 			}
 		}
 		if len(servers) > 0 {
-			return fmt.Sprintf("%s cannot reach %s.", tape.Person(n), strings.Join(servers, " or "))
+			return fmt.Sprintf("%s cannot reach %s.", simnames.Person(n), strings.Join(servers, " or "))
 		}
 	}
 	return ""

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/simnames"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 )
@@ -20,7 +21,7 @@ func (d *picturing) people() {
 	p := d.p
 	p.Names = map[string]string{}
 	for n := range d.c.Result.Plan.Clients {
-		p.Names[tape.Client(n).String()] = tape.Person(n)
+		p.Names[tape.Client(n).String()] = simnames.Person(n)
 	}
 	down := map[tape.Who]int{} // places in Outages
 	for i := range d.c.Tape.Facts {
@@ -68,7 +69,7 @@ func tellRead(shown *pageCall, texts []string) {
 	for i, h := range slices.Backward(shown.Hops) {
 		if h.Kind == tape.HopAnswer && h.Word == "acknowledged" {
 			shown.Hops[i].Text = fmt.Sprintf("%s gets the answer from %s. It shows %s.",
-				tape.WithNames(h.On), h.Peer, readWords(shown.Read))
+				simnames.Replace(h.On), h.Peer, readWords(shown.Read))
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/simnames"
 	lin "parley/linearizability"
 	"parley/linearizability/crosscheck"
 	"parley/sim/internal/check"
@@ -72,7 +73,7 @@ func (c *Case) porcupinePage() (string, error) {
 		return "", nil
 	}
 	var page strings.Builder
-	err := report.WithNames(tape.WithNames).HTML(&page)
+	err := report.WithNames(simnames.Replace).HTML(&page)
 	return page.String(), err
 }
 

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/simnames"
 	lin "parley/linearizability"
 	"parley/linearizability/crosscheck"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/result"
-	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
 
@@ -30,7 +30,7 @@ func Summary(r *result.Result, picture string) string {
 		}
 		word, why := checkersVerdict(r)
 		for _, text := range LeftOut(r) {
-			line("left out", tape.WithNames(text))
+			line("left out", simnames.Replace(text))
 		}
 		line("checkers", word+": "+why)
 		line("picture", picture)
@@ -39,10 +39,10 @@ func Summary(r *result.Result, picture string) string {
 	line("faults", faultsByFamily(s.Faults))
 	for _, f := range mainFaults(r) {
 		_, text := ExplainFault(f.Kind, string(f.On))
-		line("  "+tenths(time.Duration(f.At)), tape.WithNames(text))
+		line("  "+tenths(time.Duration(f.At)), simnames.Replace(text))
 	}
 	for _, text := range LeftOut(r) {
-		line("left out", tape.WithNames(text))
+		line("left out", simnames.Replace(text))
 	}
 	line("network", fmt.Sprintf("lost %d of %s between servers", s.Lost, describe.Count(int(s.Packets), "packet")))
 	line("servers", fmt.Sprintf("elected a leader %s, and committed %d log entries",
