@@ -64,14 +64,14 @@ func (u fromUTF16) Transform(dst, src []byte, atEOF bool) (written, read int, er
 		}
 		r := rune(u.order.Uint16(rest))
 		if !utf16.IsSurrogate(r) {
-			written = written + utf8.EncodeRune(dst[written:], r)
-			read = read + 2
+			written += utf8.EncodeRune(dst[written:], r)
+			read += 2
 		} else if r = utf16.DecodeRune(r, rune(u.order.Uint16(rest[2:]))); r != utf8.RuneError {
-			written = written + utf8.EncodeRune(dst[written:], r)
-			read = read + 4
+			written += utf8.EncodeRune(dst[written:], r)
+			read += 4
 		} else {
-			written = written + copy(dst[written:], halfAPair)
-			read = read + 2
+			written += copy(dst[written:], halfAPair)
+			read += 2
 		}
 	}
 	return written, read, nil

@@ -31,8 +31,8 @@ func TestTakeoversAndGuestUploads(t *testing.T) {
 			if p := Generate(seed, Std); fits(&p) {
 				r := Run(p)
 				judge(t, fmt.Sprint("-run TestTakeoversAndGuestUploads # seed ", seed), &r)
-				met = met + r.Stats.Marks[mark]
-				left = left - 1
+				met += r.Stats.Marks[mark]
+				left--
 			}
 		}
 		t.Logf("%d times: %s", met, mark)

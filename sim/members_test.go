@@ -22,8 +22,8 @@ func TestTheLowestVoterTakesOver(t *testing.T) {
 			if r.Failure != nil {
 				t.Fatalf("seed %d: %v", seed, r.Failure)
 			}
-			lowest = lowest + r.Stats.Marks[LowestLeads]
-			others = others + r.Stats.Marks[HigherLeads]
+			lowest += r.Stats.Marks[LowestLeads]
+			others += r.Stats.Marks[HigherLeads]
 		}
 		t.Logf("prefer: %t; the lowest took over %d times of %d", prefer, lowest, lowest+others)
 		if lowest == 0 || (others == 0) != prefer {

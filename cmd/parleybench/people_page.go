@@ -269,7 +269,7 @@ func (p *page) sendCommand() {
 			return
 		}
 		p.commands = p.commands[1:]
-		p.dseq = p.dseq + 1
+		p.dseq++
 		p.sendCommand()
 	})
 }

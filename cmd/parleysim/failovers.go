@@ -45,8 +45,8 @@ func (t *tally) compare(o *outcome) {
 			f = &failovers{UsualMs: one.Usual.Milliseconds()}
 			t.Failovers[one.Cause] = f
 		}
-		f.Count = f.Count + 1
-		f.sum = f.sum + one.Took
+		f.Count++
+		f.sum += one.Took
 		f.MeanMs = f.sum.Milliseconds() / int64(f.Count)
 		f.recent = append(f.recent[max(0, len(f.recent)+1-failoverWindow):], timing{o.seed, one.Took})
 		if one.Took <= one.Usual {

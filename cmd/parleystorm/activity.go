@@ -126,7 +126,7 @@ func replay(list []attachment, viewer string) (a chat.Activity) {
 	for _, did := range list {
 		switch c := did.command.(type) {
 		case chat.Send:
-			a.Replies = a.Replies + 1
+			a.Replies++
 			a.LastReply = did.seq
 		case chat.Pin:
 			a.PinnedBy = cmp.Or(a.PinnedBy, did.by)

@@ -91,12 +91,12 @@ func (m *Model) countErasure(p *chat.Preview, v *Conversation, through, pos uint
 	if through <= v.Erased(pos) {
 		return
 	}
-	p.Messages = p.Messages + through - v.Erased(pos)
-	p.Conversations = p.Conversations + 1
+	p.Messages += through - v.Erased(pos)
+	p.Conversations++
 	for _, msg := range v.Messages[v.Erased(pos):through] {
 		for _, f := range msg.filesAt(pos) {
-			p.Files.Files = p.Files.Files + 1
-			p.Files.Bytes = p.Files.Bytes + f.Size
+			p.Files.Files++
+			p.Files.Bytes += f.Size
 		}
 	}
 }
@@ -111,8 +111,8 @@ func (m *Model) previewAccount(by *Account, q replica.PreviewErasure, pos uint64
 	for _, f := range m.files {
 		owns := f.ownerAt(pos) == a && f.has(pos)
 		if owns && (f.Message == nil || f.Waits(pos) || !m.IsErased(f.Message, pos)) {
-			p.Files.Files = p.Files.Files + 1
-			p.Files.Bytes = p.Files.Bytes + f.file.Size
+			p.Files.Files++
+			p.Files.Bytes += f.file.Size
 		}
 	}
 	return p, when(a == by, chat.Yourself)
@@ -132,8 +132,8 @@ func (s *Server) previewed(by *Account, q replica.PreviewErasure, c Call, r *rep
 		unsure := uint64(count(when(q.Pins, m.active), func(msg *Message) bool {
 			return msg.activity.changed() > began || msg.At(pos).AuthorErased
 		}))
-		least.Pins = least.Pins - min(least.Pins, unsure)
-		most.Pins = most.Pins + unsure
+		least.Pins -= min(least.Pins, unsure)
+		most.Pins += unsure
 		if r.Code == string(code) && (code != chat.OK || between(least, got, most)) {
 			m.metIf(q.Kind == replica.PreviewRetention && got.Messages > 0, coverage.PreviewCountsMessages)
 			return

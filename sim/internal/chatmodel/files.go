@@ -163,7 +163,7 @@ func (m *Model) touchFile(f *File) {
 func (m *Model) removeFiles(fits func(*File) bool) (n int) {
 	for _, f := range filter(m.files, func(f *File) bool { return f.has(Now) && fits(f) }) {
 		f.until = m.at.Index
-		n = n + 1
+		n++
 		m.touchFile(f)
 	}
 	return n
@@ -274,7 +274,7 @@ func (m *Model) filesOf(by *Account, c chat.Send, it *Item) ([]*File, chat.Code)
 			return nil, chat.NoSuchFile
 		}
 		list = append(list, f)
-		lines = lines + "\n[file: " + strings.ReplaceAll(strings.ReplaceAll(f.file.Name, "@", "＠"), "`", "'") + "]"
+		lines += "\n[file: " + strings.ReplaceAll(strings.ReplaceAll(f.file.Name, "@", "＠"), "`", "'") + "]"
 	}
 	return list, when(!strings.HasSuffix("\n"+c.Body, lines), chat.BadFile)
 }

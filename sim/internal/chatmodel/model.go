@@ -416,7 +416,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		if c.Seq != m.operatorSeq+1 {
 			return refusal(chat.Retry)
 		}
-		m.operatorSeq = m.operatorSeq + 1
+		m.operatorSeq++
 		m.at.Date = cmp.Or(c.Date, m.at.Date)
 		return m.execute(e, nil, c.Command, got)
 	case chat.Raise:

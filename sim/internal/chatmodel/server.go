@@ -78,7 +78,7 @@ func (m *Model) Watch(name string, older bool, acks Acknowledgements) *Server {
 func (s *Server) Stepped(in replica.Input, out *replica.Output, applied uint64) {
 	s.before = min(s.applied, applied)
 	s.applied = applied
-	s.steps = s.steps + 1
+	s.steps++
 	s.out = out
 	s.took(in)
 	for i := range out.Fetches {

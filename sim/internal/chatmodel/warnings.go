@@ -52,7 +52,7 @@ func (m *Model) repeatWarnings(open []chat.Warn, warned []*Account) {
 	left := open[1:]
 	more := func() string { return when(len(left) > 0, fmt.Sprintf("\n`parleyd status` shows %d more.", len(left))) }
 	for len(left) > 0 && len(text+"\nWarning: "+left[0].Text+more()) <= m.settings.maxBody {
-		text = text + "\nWarning: " + left[0].Text
+		text += "\nWarning: " + left[0].Text
 		left = left[1:]
 	}
 	m.tellAdministrators(text + more())

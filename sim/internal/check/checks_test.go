@@ -37,8 +37,8 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		}},
 		{"a log loses what it had saved and committed", "order", "its log was saved", func(k *Checks) {
 			was := &k.order.seen[0]
-			was.saved = was.saved + 100
-			was.commit = was.commit + 100
+			was.saved += 100
+			was.commit += 100
 			k.ordered(k.server(1), &raft.Status{Role: raft.Role{Term: was.term}, Commit: was.commit})
 		}},
 		{"a snapshot is older than what is there", "order", "installs a snapshot of 0", func(k *Checks) {

@@ -108,7 +108,7 @@ func ruleJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) 
 		return against("the cluster has %d servers", raft.MaxServers)
 	}
 	to.Servers = append(to.Servers, newcomer)
-	to.Next = to.Next + 1
+	to.Next++
 	return ruling{to: to}
 }
 

@@ -189,7 +189,7 @@ type dueAlerts struct {
 }
 
 func (b *dueAlerts) add(alert *chatmodel.Alert, late bool) {
-	b.messages = b.messages + 1
+	b.messages++
 	b.late = b.late || late
 	if !slices.Contains(b.conversations, alert.Conversation) {
 		b.conversations = append(b.conversations, alert.Conversation)

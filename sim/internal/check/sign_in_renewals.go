@@ -62,10 +62,10 @@ func (s *signInCheck) isOverdue(t *heldToken, now int64) bool {
 func (s *signInCheck) count() (good, dead int, last *heldToken) {
 	for _, a := range s.k.Ledger.Model.Accounts() {
 		if t := s.newestToken(a); t != nil && t.grant.Revoked {
-			dead = dead + 1
+			dead++
 			last = t
 		} else if t != nil {
-			good = good + 1
+			good++
 			last = t
 		}
 	}

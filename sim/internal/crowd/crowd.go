@@ -247,7 +247,7 @@ func (c *crowd) login(name string, takeover bool) {
 
 func (c *crowd) order(o Order) {
 	c.orders = append(c.orders, o)
-	c.left = c.left - 1
+	c.left--
 }
 
 // do adds commands of a person to the next round.

@@ -60,7 +60,7 @@ func (p *process) tickBeats() {
 	p.work(&p.stepper, roundCost, func() {
 		p.connections = slices.DeleteFunc(p.connections, func(c *connection) bool { return c.closed })
 		beat := p.newBeat(p.current)
-		p.ticks = p.ticks + 1
+		p.ticks++
 		p.current = false
 		for _, c := range p.connections {
 			if c.beatTicks == 0 {

@@ -157,8 +157,8 @@ func (k *checker) returned(p *page) {
 	}
 	away := k.now() - a.since
 	k.host.Stats.ReturnHeat = max(k.host.Stats.ReturnHeat, int(100*away/(a.due-a.since)))
-	r.pages = r.pages + 1
-	r.connections = r.connections + a.connections
+	r.pages++
+	r.connections += a.connections
 	p.absence = absence{}
 	switch {
 	case p.latency == phoneLatency:

@@ -78,7 +78,7 @@ func drawFaults(p *plan.Plan, r *plan.Roll, s scene) {
 		if r.UpTo(4) == 0 { // the majority is lost, at a time when no page expects a rush
 			const later = plan.Span(22 * time.Second)
 			stall := &p.Faults[len(p.Faults)-1]
-			stall.At = stall.At + later
+			stall.At += later
 			stall.For = plan.Span(r.Between(2*time.Second, 4*time.Second))
 			p.Chaos += later
 		}

@@ -205,6 +205,6 @@ func (p *page) commandDone() {
 		p.roomNamed(send.To).sent++
 	}
 	p.commands = p.commands[1:]
-	p.dseq = p.dseq + 1
+	p.dseq++
 	p.sendCommand()
 }

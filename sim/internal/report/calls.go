@@ -52,7 +52,7 @@ func (d *picturing) call(c *tape.Call) pageCall {
 	for _, a := range attempts {
 		if hop := &shown.Hops[a.places[0]]; !a.arrived {
 			hop.Lost = true
-			hop.Text = hop.Text + " It does not arrive."
+			hop.Text += " It does not arrive."
 		}
 	}
 	shown.Attempts = len(attempts)

@@ -94,7 +94,7 @@ func faultsByFamily(counts result.FaultCounts) string {
 	for _, f := range slices.Concat(faultFamilies, []faultFamily{{name: ""}}) {
 		if n := byFamily[f.name]; n > 0 && f.name != scenarios {
 			parts = append(parts, fmt.Sprintf("%s %d", cmp.Or(f.name, "your own"), n))
-			all = all + n
+			all += n
 		}
 	}
 	if all == 0 {

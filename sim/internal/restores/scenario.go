@@ -206,7 +206,7 @@ func (s *scenario) restore(backup *replica.Held) {
 	hadFalse := slices.ContainsFunc(s.histories, func(h *history) bool { return h.falseEpoch })
 	switch {
 	case !hadFalse && s.oneIn(3):
-		h.epoch = h.epoch + uint64(time.Hour.Milliseconds())
+		h.epoch += uint64(time.Hour.Milliseconds())
 		h.falseEpoch = true
 	case s.oneIn(4): // a clock that is ahead by less than devices allow
 		h.epoch = max(h.epoch, uint64(s.date()+(5*time.Minute).Milliseconds()))

@@ -81,7 +81,7 @@ func Run(scope Scope, maxStates int) (r Result) {
 			return r
 		}
 		if number == layerEnd {
-			r.Depth = r.Depth + 1
+			r.Depth++
 			r.Widest = max(r.Widest, len(queue))
 			layerEnd = len(arrivals)
 		}

@@ -141,12 +141,12 @@ func (d *workspaceDraft) addChannel() {
 		authors = d.some(pick(r, 1, 2, 2, 2, 2))
 		ch.Begin.Private = true
 		ch.Begin.Pair = [2]chat.UID{authors[0], authors[len(authors)-1]}
-		messages = messages + 1
+		messages++
 	case 2:
 		authors = d.some(3)
 		ch.Begin.Private = true
 		ch.Finish.Members = authors
-		messages = messages + 1
+		messages++
 	default:
 		ch.Finish = chat.FinishImport{Name: ch.Begin.Name, Topic: pick(r, "", "a topic"), Archived: r.UpTo(6) == 0, Members: d.some(r.UpTo(6))}
 		ch.Finish.Owners = ch.Finish.Members[:r.UpTo(1+min(2, len(ch.Finish.Members)))]

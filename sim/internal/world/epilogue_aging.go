@@ -39,7 +39,7 @@ func Aging() Feature {
 func (s *Server) leap(by time.Duration) {
 	if open := s.w.Checks.Ledger.Open(0); s.Up && !s.Paused && len(open) > 0 && by > 0 {
 		s.w.say(tape.Node(s.ID), "sees %d hours pass", by/time.Hour)
-		s.clock.start = s.clock.start + by
+		s.clock.start += by
 		s.tickAt = noTick
 		s.w.leapt += by
 		s.trouble(0)

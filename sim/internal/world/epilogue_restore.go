@@ -43,7 +43,7 @@ func (w *World) restore() {
 	chain[len(chain)-1]++
 	w.replaceLog(func() { w.Checks.Rewind(w.backup.Of.Mark.Index, chain) })
 	w.chain = chain
-	w.epoch = w.epoch + 1
+	w.epoch++
 	w.astray = nil
 	w.digests = digests{}
 	w.watcher = coverage.NewWatcher(w.Mark)

@@ -132,7 +132,7 @@ func (c *JobCluster) take(s *Server, in replica.Input) {
 		return
 	}
 	st.kind = fmt.Sprintf("%T %s", in, st.kind)
-	st.text = st.text + describe.Input(in)
+	st.text += describe.Input(in)
 	st.resume = func() { s.step(in) }
 	c.reach(s, st)
 }
@@ -177,7 +177,7 @@ func (c *JobCluster) Disrupt(meanwhile func()) {
 	case st.fail != nil && c.r.UpTo(2) == 0:
 		c.w.Mark(stageFailed, st.server.Name)
 		st.resume = st.fail
-		st.text = st.text + ", which fails instead"
+		st.text += ", which fails instead"
 	case c.w.unfinishedChange() != "" || st.work == crowd.Snapshots: // the others may be no majority
 	case c.r.UpTo(3) == 0:
 		c.ReplaceLeader()

@@ -72,7 +72,7 @@ func DiskFaults() Feature {
 // failReads lets reads fail for a while. Arg says what a store is told meanwhile.
 func (w *World) failReads(s *Server, f plan.Fault) {
 	t := &s.Disk.Trouble
-	t.Failing = t.Failing + 1
+	t.Failing++
 	t.Answers = uint8(f.Arg)
 	w.After(time.Duration(f.For), "relief", f.ID, func() { t.Failing = max(0, t.Failing-1) })
 }

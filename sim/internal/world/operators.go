@@ -88,7 +88,7 @@ func (w *World) request(f plan.Fault, c replica.Change, then func(*raft.Members)
 	o := &w.operators
 	q := &changeRequest{change: c, then: then}
 	o.open = append(o.open, q)
-	o.count = o.count + 1
+	o.count++
 	r := w.dice.Roll(lifePurpose, plan.HashText("change")^f.ID<<16^o.count)
 	until := w.now + time.Duration(f.For)
 	var again func()

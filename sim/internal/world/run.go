@@ -76,7 +76,7 @@ func (w *World) statistics() result.Stats {
 	s := w.stats
 	c := w.Checks.Counts
 	s.Virtual = w.now
-	s.Committed = s.Committed + uint64(len(w.Checks.Log))
+	s.Committed += uint64(len(w.Checks.Log))
 	s.Checks = check.Evaluations(c.Looks)
 	s.Elections = c.Elections
 	s.LatencyHeat = c.LatencyHeat

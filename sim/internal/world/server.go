@@ -525,7 +525,7 @@ func (s *Server) recallContact() (cutOff time.Duration) {
 	c := &s.contact
 	down := s.w.now - s.contact.downSince
 	s.w.Checks.ClockShifted(&s.Server, s.clock.local(s.w.now)-down-c.diedAt)
-	c.kept = c.kept + down
+	c.kept += down
 	c.diedAt = s.clock.local(s.w.now)
 	c.downSince = s.w.now
 	return c.kept

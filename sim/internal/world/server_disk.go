@@ -357,7 +357,7 @@ func (s *Server) releaseBallast() {
 func (w *World) fill(f plan.Fault) {
 	s := w.serverOf(f)
 	t := &s.Disk.Trouble
-	t.Full = t.Full + 1
+	t.Full++
 	t.Room = int(min(f.Arg, 1<<30))
 	w.After(time.Duration(f.For), "relief", f.ID, func() { t.Full = max(0, t.Full-1) })
 	if !s.looking {

@@ -49,7 +49,7 @@ func (l *Ledger) Through(until time.Duration) (last time.Duration, missing int) 
 	for due, e := range l.messages {
 		if due <= until {
 			last = max(last, e.last)
-			missing = missing + max(e.lacking, -e.lacking)
+			missing += max(e.lacking, -e.lacking)
 		}
 	}
 	return last, missing
