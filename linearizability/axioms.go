@@ -110,7 +110,7 @@ func (ev *evidence) onceAndAsWritten(r *Report) {
 // replacement is an answered change that surely came after all calls that wrote the text of a delivery, or nil.
 func (c *scheduled) replacement(delivery *operation) *operation {
 	for _, change := range c.texts[1:] {
-		mayOutlast := func(o *operation) bool { return c.words(delivery.text(), o.text()) && !before(o, change) }
+		mayOutlast := func(o *operation) bool { return c.isDeliveredAs(delivery.text(), o.text()) && !before(o, change) }
 		if delivery.body != 0 && change.ok() && !slices.ContainsFunc(c.texts, mayOutlast) {
 			return change
 		}

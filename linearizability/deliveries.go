@@ -33,7 +33,7 @@ type scheduled struct {
 	*operation              // that made it
 	texts      []*operation // that one, and the changes of its text
 	commands   []*operation // all that name it and may have had an effect, deliveries too
-	foundGone  uint64       // how often it was
+	foundGone  uint64       // how many commands were told that it is gone
 	mayBeShown bool         // a page or a push has a message that it may explain
 }
 
@@ -64,10 +64,10 @@ func (f *scheduledFacts) add(o *operation) {
 }
 
 func (f *scheduledFacts) addText(c *scheduled, o *operation) {
-	c.texts = append(c.texts, o)
-	if same := f.byText[o.text()]; !slices.ContainsFunc(c.texts[:len(c.texts)-1], func(p *operation) bool { return p.body == o.body }) {
-		f.byText[o.text()] = append(same, c)
+	if !slices.ContainsFunc(c.texts, func(earlier *operation) bool { return earlier.body == o.body }) {
+		f.byText[o.text()] = append(f.byText[o.text()], c)
 	}
+	c.texts = append(c.texts, o)
 }
 
 func (f *scheduledFacts) addCommand(o *operation) {
@@ -84,18 +84,19 @@ func (f *scheduledFacts) addCommand(o *operation) {
 	}
 }
 
-// mayWord lists the items that may have been delivered as this message.
-func (f *scheduledFacts) mayWord(message string) (list []*scheduled) {
+// sourcesOf lists the items that may have been delivered as this message.
+func (f *scheduledFacts) sourcesOf(message string) (list []*scheduled) {
 	list = f.byText[message]
 	if _, text, _ := strings.Cut(message, ": "); strings.HasPrefix(message, reminderPrefix) || strings.HasPrefix(message, aboutPrefix) {
 		list = slices.Concat(list, f.byText[text])
 	}
-	return slices.DeleteFunc(slices.Clone(list), func(c *scheduled) bool { return !c.maySay(message, forever) })
+	return slices.DeleteFunc(slices.Clone(list), func(c *scheduled) bool { return !c.mayBeDeliveredAs(message, forever) })
 }
 
-// maySay says whether the item may have been delivered as this message by a time.
-func (c *scheduled) maySay(message string, t uint64) bool {
-	return c.call <= t && slices.ContainsFunc(c.texts, func(o *operation) bool { return o.call <= t && c.words(message, o.text()) })
+// mayBeDeliveredAs says whether the item may have been delivered as this message by a time.
+func (c *scheduled) mayBeDeliveredAs(message string, t uint64) bool {
+	fits := func(o *operation) bool { return o.call <= t && c.isDeliveredAs(message, o.text()) }
+	return c.call <= t && slices.ContainsFunc(c.texts, fits)
 }
 
 func (c *scheduled) count(like func(*operation) bool) (n uint64) {
@@ -167,7 +168,7 @@ func (f *scheduledFacts) addSends(o *operation) {
 		case o.verb == RoomTell:
 			send.says = isNoticeText
 		default:
-			send.says = func(message string) bool { return c.maySay(message, o.ret) }
+			send.says = func(message string) bool { return c.mayBeDeliveredAs(message, o.ret) }
 		}
 		if len(items) > 1 || (send.op == opSend && o.conv == 0) {
 			send.ans = answer{}
@@ -287,10 +288,12 @@ func (at spot) mayBeSame(other spot) bool {
 	return at.seq == other.seq && !differ(uint64(at.conv), uint64(other.conv)) && !differ(at.room, other.room)
 }
 
+// deliveries returns the calls that the history lacks: first those for the messages that it shows, then those for its open numbers.
 func (in *inference) deliveries() []*operation {
 	for m := range in.shownMessages {
-		if at := in.normal(m.spot); in.explain(m) {
-			in.taken[at] = true
+		settled := in.explain(m)
+		if settled {
+			in.taken[in.normal(m.spot)] = true
 		}
 	}
 	in.noteNumbers()
@@ -311,7 +314,7 @@ func (in *inference) deliveries() []*operation {
 func (in *inference) explain(m shownMessage) (settled bool) {
 	message := in.words.at(m.body)
 	verb := RoomDeliver
-	items := in.scheduled.mayWord(message)
+	items := in.scheduled.sourcesOf(message)
 	if m.from == 0 && isNoticeText(message) {
 		verb = RoomTell
 		items = slices.Clone(in.scheduled.withID(toldID(message)))
@@ -395,7 +398,7 @@ func (in *inference) mayWrite(o *operation, uid uint64) bool {
 // maySend says whether an item may explain a message, by its author, its place and its time.
 func (in *inference) maySend(c *scheduled, verb string, m shownMessage) bool {
 	isUnsigned := verb == RoomTell || c.verb == RoomRemindMe
-	hasText := c.call <= m.t && (verb == RoomTell || c.maySay(in.words.at(m.body), m.t))
+	hasText := c.call <= m.t && (verb == RoomTell || c.mayBeDeliveredAs(in.words.at(m.body), m.t))
 	hasAuthor := isUnsigned == (m.from == 0) && in.mayWrite(c.operation, cmp.Or(m.from, m.viewer))
 	return hasText && hasAuthor && in.mayGo(c, isUnsigned, in.normal(m.spot))
 }
@@ -490,7 +493,8 @@ func (in *inference) addToFamily(c *scheduled, verb string, wanted, most uint64)
 	earlier := in.unseen[f]
 	for range min(wanted-min(wanted, uint64(len(earlier))), most, mostUnseen) {
 		in.unseen[f] = append(in.unseen[f], c)
-		if o := in.add(c, verb, 0); len(earlier) > 0 {
+		o := in.add(c, verb, 0)
+		if len(earlier) > 0 {
 			o.behind = earlier[len(earlier)-1]
 		}
 	}

@@ -70,7 +70,7 @@ func newEvidence(r *record) *evidence {
 		}
 	}
 	for word := 0; len(r.scheduled.list) > 0 && word < len(ev.bodies); word++ {
-		if text := r.words.at(uint32(word)); isNoticeText(text) || len(r.scheduled.mayWord(text)) > 0 {
+		if text := r.words.at(uint32(word)); isNoticeText(text) || len(r.scheduled.sourcesOf(text)) > 0 {
 			ev.bodies[word] |= sentOnce | sentAgain // see onceAndAsWritten
 		}
 	}

@@ -66,8 +66,8 @@ func (c roomCall) schedulesDirect() bool {
 	return c.is(RoomSchedule, RoomRemind) && !isRoomName(c.where) && !c.namesGroup()
 }
 
-// words says whether a message is how the item that c makes is delivered, if it has that text.
-func (c roomCall) words(message, text string) bool {
+// isDeliveredAs says whether the item that c makes becomes this message, if the item has that text.
+func (c roomCall) isDeliveredAs(message, text string) bool {
 	switch {
 	case c.verb == RoomSchedule:
 		return message == text
@@ -307,7 +307,7 @@ func (sp *spec) deliver(s *state, st *step, it *item) outcome {
 	send := st.asSend(made, it.key)
 	if st.body == 0 {
 		send.body = it.text
-		send.says = func(message string) bool { return made.words(message, text) }
+		send.says = func(message string) bool { return made.isDeliveredAs(message, text) }
 	}
 	if it.room != nobody {
 		send.where = s.room(it.room).name
@@ -338,7 +338,7 @@ func (sp *spec) refuseDelivery(s *state, st *step, it *item) string {
 		return codeBadSchedule
 	case st.byServers() && !mayWrite:
 		return codeSuspended
-	case st.byServers() && st.body != 0 && !it.made.words(st.text(), st.in.words.at(it.text)):
+	case st.byServers() && st.body != 0 && !it.made.isDeliveredAs(st.text(), st.in.words.at(it.text)):
 		return "the text " + quoted(st.in.words.at(it.text))
 	case st.byServers() && it.sent > 0 && !it.mayBeDueAgain(st):
 		return "nothing before the next occurrence"

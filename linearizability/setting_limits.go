@@ -76,8 +76,8 @@ func (o *operation) followsSet(name string) bool {
 	return known && first < o.call && o.in.hasAllChanges()
 }
 
-// writesText says that o sends or edits a message for a device. Servers cut the text of a post themselves,
-// and word an own reminder.
+// writesText says that o sends or edits a message for a device. That leaves out posts, whose texts the servers cut, and reminders
+// to oneself, whose texts they write.
 func (o *operation) writesText() bool {
 	return !o.posted && !o.unsigned && (o.op == opSend || o.is(RoomSend, RoomEdit))
 }
@@ -126,6 +126,9 @@ const (
 	reminderBytes   = 4000     // the text of an own reminder
 )
 
+// unboundedBytes is beyond any daily limit, and yet millions of it add up without an overflow.
+const unboundedBytes = forever >> 24
+
 // mostBytes is the most that o can have counted against the daily limit, in a cluster with so many accounts.
 func (o *operation) mostBytes(accounts uint64) uint64 {
 	n := uint64(len(o.text())+rowBytes) + accountBytes*accounts
@@ -151,7 +154,7 @@ func (o *operation) mostBytes(accounts uint64) uint64 {
 func (o *operation) mostItemBytes(n uint64) uint64 {
 	switch {
 	case o.repeats: // each delivery counts again
-		return forever >> 24
+		return unboundedBytes
 	case o.verb == RoomEndStatus:
 		return n + unrecordedBytes
 	case o.verb == RoomRemindMe && o.seq != 0:
