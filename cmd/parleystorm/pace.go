@@ -4,7 +4,7 @@ package main
 
 import "time"
 
-// pace says how long people think, as a multiple of the times that the storm on processes has.
+// pace says how long people think, as a multiple of their usual times. Only the storm in virtual time slows them down.
 type pace struct {
 	slowness time.Duration
 	over     chan struct{} // closed when there is another pace

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"regexp"
 	"slices"
 	"strings"
@@ -71,7 +70,7 @@ type item struct {
 
 // version is an item from a position on.
 type version struct {
-	at, timedAt uint64 // of this command, and of the last one that gave it a time
+	at, timedAt uint64 // the positions of this command, and of the last one that gave it a time
 	text        string
 	due         int64
 }
@@ -80,16 +79,14 @@ type version struct {
 type delivery struct {
 	at         uint64
 	text       string
-	date, seen int64 // by the servers, and when the first person saw it
+	date, seen int64 // in Unix milliseconds: the date that the servers gave it, and when the first person saw it
 }
 
 // startPlanner lets a person schedule, mention user groups and add emoji, on the same device.
 func (p *person) startPlanner(seed, stream uint64) {
-	twin := &person{team: p.team, name: p.name, client: p.client, random: rand.New(rand.NewPCG(seed, stream)), said: 4e8}
-	p.writers.Add(1)
-	p.done.Go(func() {
-		defer p.writers.Add(-1)
-		twin.do(chat.Send{To: chat.General, Body: twin.text()}) // people edit firstOfGeneral, so that must be none of the following
+	p.startTwin(seed, stream, func(twin *person) {
+		// People edit the first message of #general, so that must not be one whose text the storm checks.
+		twin.do(chat.Send{To: chat.General, Body: twin.text()})
 		twin.work(plannerWorkload, maxPlannerThinking)
 		for !twin.hasNothingDue() && twin.sleep(10*pollEvery) {
 		}
@@ -130,6 +127,16 @@ func (p *person) recentItem(mustBeOwn bool) *item {
 }
 
 func (it *item) newest() version { return it.versions[len(it.versions)-1] }
+
+// versionAt returns the version that holds at a position, or the first if the item was made later.
+func (it *item) versionAt(position uint64) version {
+	for _, v := range slices.Backward(it.versions) {
+		if v.at <= position {
+			return v
+		}
+	}
+	return it.versions[0]
+}
 
 func (p *person) changeScheduled() bool {
 	it := p.recentItem(false)
@@ -207,7 +214,7 @@ func (p *person) hasNothingDue() bool {
 		it.listed = listed[it.id]
 		v := it.newest()
 		isNear := it.listed.State == chat.Pending && v.due < time.Now().Add(nearAhead).UnixMilli()
-		mayBeDropped := v.at != v.timedAt // a command drops what is untold
+		mayBeDropped := v.at != v.timedAt // a change of the text cancels a notice that is still due
 		if isNear || it.listed.State == chat.SentLate {
 			a.overdue[p.name] = fmt.Sprintf("item %d of %s is lost: it was due at %s, and still waits", it.id, p.name, dateText(v.due))
 		} else if it.listed.State == chat.Failed && !mayBeDropped && !a.isTold(p.name, it) {
@@ -293,10 +300,10 @@ func (a *agenda) check() (sent, failed int, err error) {
 
 // check takes the item's messages by position.
 func (it *item) check(messages map[uint64]delivery, wrongClocks bool) error {
-	used := map[uint64]uint64{} // by the position that gave it a time: that of its message
+	used := map[uint64]uint64{} // the position of each message, by that of the command that gave the item its time
 	for _, at := range slices.Sorted(maps.Keys(messages)) {
 		m := messages[at]
-		v := it.versions[max(0, len(slices.DeleteFunc(slices.Clone(it.versions), func(v version) bool { return v.at > at }))-1)]
+		v := it.versionAt(at)
 		isEarly := m.date < v.due || (m.seen < v.due && !wrongClocks)
 		switch {
 		case used[v.timedAt] != 0:

@@ -46,7 +46,7 @@ type platform interface {
 	excuses(v *server, logged []byte) bool
 	// showStore makes the files in a server's directory those that the server sees.
 	showStore(v *server) error
-	// connections counts those with TLS so far.
+	// connections counts the TLS connections so far.
 	connections() int64
 }
 
@@ -86,12 +86,13 @@ func exitCodeOf(err error) int {
 
 // down ends servers, and returns what starts them again.
 func (s *storm) down(signal syscall.Signal, servers ...*server) (restart func() error, err error) {
-	return func() (err error) {
+	restart = func() (err error) {
 		for _, v := range servers {
 			err = errors.Join(err, s.start(v))
 		}
 		return err
-	}, s.end(signal, servers...)
+	}
+	return restart, s.end(signal, servers...)
 }
 
 var (

@@ -334,7 +334,7 @@ func (s *storm) figure(name, format string, args ...any) {
 	fmt.Fprintf(s.out, "%-11s %s\n", name, fmt.Sprintf(format, args...))
 }
 
-// printFigures takes how to write the operations that have succeeded.
+// printFigures prints what the storm has done. describe writes the counts of the operations that have succeeded.
 func (s *storm) printFigures(describe func(byName map[string]int) string) {
 	t := s.team
 	t.mu.Lock()

@@ -350,6 +350,18 @@ func (p *person) live() {
 	p.finished.Store(true)
 }
 
+// startTwin has the person do a second thing at the same time, on the same device, with a random stream of its own.
+// Only one twin of a person may be started this way, because two would write the same texts.
+func (p *person) startTwin(seed, stream uint64, do func(twin *person)) {
+	const firstText = 4e8 // beyond the numbers in the person's other texts
+	twin := &person{team: p.team, name: p.name, client: p.client, random: rand.New(rand.NewPCG(seed, stream)), said: firstText}
+	p.writers.Add(1)
+	p.done.Go(func() {
+		defer p.writers.Add(-1)
+		do(twin)
+	})
+}
+
 // work does operations until the team is to finish.
 func (p *person) work(workload []operation, thinking time.Duration) {
 	for !p.finishing.Load() && p.think(time.Duration(p.random.Int64N(int64(thinking)))) {

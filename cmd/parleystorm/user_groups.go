@@ -5,7 +5,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -67,12 +66,10 @@ type readCopy struct {
 
 // startGroupKeeper is for the moderator. It makes dutyGroup, and lets everybody change its members.
 func (p *person) startGroupKeeper(seed, stream uint64) {
-	twin := &person{team: p.team, name: p.name, client: p.client, random: rand.New(rand.NewPCG(seed, stream)), said: 4e8}
-	p.writers.Add(1)
-	p.done.Go(func() {
-		defer p.writers.Add(-1)
-		if !twin.do(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: dutyGroup}) ||
-			!twin.do(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: dutyGroup, People: strings.Join(names, ",")}) {
+	p.startTwin(seed, stream, func(twin *person) {
+		create := chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: dutyGroup}
+		share := chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: dutyGroup, People: strings.Join(names, ",")}
+		if !twin.do(create) || !twin.do(share) {
 			twin.failf("the user group %s cannot be made", dutyGroup)
 		}
 		twin.work(groupKeeperWorkload, 5*maxModeratorThinking)

@@ -1,6 +1,6 @@
 package page
 
-// This file is connection.js: it has the sockets, the requests and the timer that the rules ask for.
+// This file mirrors connection.js: it has the sockets, the requests and the timer that the rules ask for.
 
 import (
 	"context"

@@ -15,7 +15,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// frame is one of a server, with the fields that package web adds.
+// frame is a server's frame, with the fields that package web adds.
 type frame struct {
 	*wire.ServerFrame
 	failure string
@@ -36,6 +36,7 @@ func decodeFrame(text []byte) (frame, error) {
 	return frame{f.ServerFrame, added.Error, added.Servers, added.Address}, err
 }
 
+// decode reads the page's JSON into m. It first puts each body into base64, as protojson expects of bytes.
 func decode(text []byte, m proto.Message) error {
 	const key = `"body":` // within a string, its quotes would be escaped
 	var standard []byte

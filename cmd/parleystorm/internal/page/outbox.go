@@ -37,7 +37,7 @@ type request struct {
 	after uint64 // a position that the page knew before the first attempt
 }
 
-// Start is that of a client.Client, for a Command or a Query. Done must not block, and is not called if the page ends first.
+// Start is like client.Client.Start, for a Command or a Query. Done must not block, and is not called if the page ends first.
 func (p *Page) Start(r client.Request) {
 	if q, ok := r.Query.(replica.History); ok {
 		q.Limit = min(q.Limit, maxHistory)

@@ -6,7 +6,6 @@ package page
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/cookiejar"
@@ -119,6 +118,3 @@ func (p *Page) record(o client.Observation) {
 	o.Device = p.cfg.Alias
 	p.cfg.Record(o)
 }
-
-// errOffline is the cause of a request that the page has not made, because it has no server.
-var errOffline = errors.New("the page is offline")

@@ -1,11 +1,12 @@
 package page
 
-// This file is servers.js: requests over HTTP, signing in, and a cookie for each server's name.
+// This file mirrors servers.js: requests over HTTP, signing in, and a cookie for each server's name.
 
 import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -31,7 +32,7 @@ const (
 	slowestLine = 16 << 10
 )
 
-// Request is one over HTTP.
+// Request is an HTTP request of the page.
 type Request struct {
 	Method, Path string
 	Header       http.Header
@@ -39,7 +40,7 @@ type Request struct {
 	Expected     int64 // bytes of the answer, if it is long
 }
 
-// Answer is a whole one.
+// Answer is an HTTP response, with its whole body.
 type Answer struct {
 	Status int
 	Header http.Header
@@ -75,6 +76,9 @@ func (p *Page) exchange(ctx context.Context, address string, r Request, within t
 	return a, err
 }
 
+// errOffline is the cause of a request that the page has not made, because it has no server.
+var errOffline = errors.New("the page is offline")
+
 // Fetch makes one attempt at the server of the page's socket, and gives up when the page leaves that. If another attempt may help, its
 // error is a *client.NotAppliedError.
 func (p *Page) Fetch(ctx context.Context, r Request) (Answer, error) {
@@ -91,23 +95,24 @@ func (p *Page) Fetch(ctx context.Context, r Request) (Answer, error) {
 	case <-p.ctx.Done():
 	}
 	if s == nil {
-		return decided(Answer{}, errOffline)
+		return markRetryable(Answer{}, errOffline)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
-	return decided(p.exchange(ctx, s.address, r, requestWithin))
+	return markRetryable(p.exchange(ctx, s.address, r, requestWithin))
 }
 
 // Load is Fetch under the shared name, which alone has the page's files.
 func (p *Page) Load(ctx context.Context, path string, header http.Header) (Answer, error) {
-	return decided(p.exchange(ctx, p.cfg.URL, Request{Method: http.MethodGet, Path: path, Header: header}, loadWithin))
+	return markRetryable(p.exchange(ctx, p.cfg.URL, Request{Method: http.MethodGet, Path: path, Header: header}, loadWithin))
 }
 
 // temporaryStatuses are those after which the real page tries again.
 var temporaryStatuses = []int{http.StatusServiceUnavailable, http.StatusRequestTimeout, http.StatusInsufficientStorage}
 
-func decided(a Answer, err error) (Answer, error) {
+// markRetryable turns a missing answer, and one with a temporary status, into a *client.NotAppliedError.
+func markRetryable(a Answer, err error) (Answer, error) {
 	if err == nil && slices.Contains(temporaryStatuses, a.Status) {
 		err = fmt.Errorf("the server answers %v", a)
 	}

@@ -155,7 +155,7 @@ func (b *Bot) dial() (socket *websocket.Conn, silence *time.Timer, _ error) {
 		return socket, silence, nil
 	}
 	b.avoid(server)
-	if response != nil && !mayPass(response.StatusCode) {
+	if response != nil && !isTemporary(response.StatusCode) {
 		return nil, nil, fmt.Errorf("%s refuses a new URL for a socket: %w", server, err)
 	}
 	return nil, nil, nil

@@ -60,7 +60,7 @@ func Chores() (names []string) {
 	return names
 }
 
-// DoChore does the next one, and returns its name.
+// DoChore does the next chore, and returns its name.
 func (w *Workshop) DoChore() (name string, _ error) {
 	w.chores++
 	chore := chores[w.chores%len(chores)]

@@ -24,9 +24,9 @@ const (
 
 	// lastAttempt is the retry_attempt after which an envelope is given up.
 	lastAttempt = 3
-	// crowd is how many envelopes may wait before some are given up early: the manual's 512, less what the boss may say while a
-	// pong is under way.
-	crowd = 512 - 64
+	// maxWaiting is how many envelopes may wait before some are given up early: the manual's 512, less those that may be sent while
+	// a pong is under way.
+	maxWaiting = 512 - 64
 )
 
 // Kind says how a message reaches the bot.
@@ -139,7 +139,7 @@ func (l *Ledger) Pinged(now time.Time) {
 		l.settledUpTo = now.Add(-Shortly)
 	}
 	l.pingedAt = now
-	if l.mayWait() > crowd {
+	if l.mayWait() > maxWaiting {
 		for _, d := range l.delivered {
 			d.crowded = d.crowded || d.socket == l.socket.number
 		}

@@ -71,9 +71,9 @@ func (c *conn) Read(b []byte) (int, error) {
 	for ; ; c.changed.Wait() {
 		switch {
 		case c.closed:
-			return 0, c.explain("read", net.ErrClosed)
+			return 0, c.opError("read", net.ErrClosed)
 		case c.readLimit.passed():
-			return 0, c.explain("read", os.ErrDeadlineExceeded)
+			return 0, c.opError("read", os.ErrDeadlineExceeded)
 		case c.received.Len() > 0 || len(b) == 0:
 			if c.peer.room() == 0 {
 				c.peer.fullSince = time.Time{}
@@ -85,7 +85,7 @@ func (c *conn) Read(b []byte) (int, error) {
 		case c.failure != 0:
 			// Linux tells the failure once, and then io.EOF. Here it stays, so that a broken stream never looks complete.
 			c.failureTold = true
-			return 0, c.explain("read", os.NewSyscallError("read", c.failure))
+			return 0, c.opError("read", os.NewSyscallError("read", c.failure))
 		}
 	}
 }
@@ -111,11 +111,11 @@ func (c *conn) write(b []byte) (written int, err error) {
 	for {
 		switch {
 		case c.closed:
-			return written, c.explain("write", net.ErrClosed)
+			return written, c.opError("write", net.ErrClosed)
 		case c.writeLimit.passed():
-			return written, c.explain("write", os.ErrDeadlineExceeded)
+			return written, c.opError("write", os.ErrDeadlineExceeded)
 		case c.failure != 0:
-			return written, c.explain("write", os.NewSyscallError("write", c.tellWriter()))
+			return written, c.opError("write", os.NewSyscallError("write", c.writeErrno()))
 		case written == len(b):
 			return written, nil
 		case c.room() == 0:
@@ -129,9 +129,9 @@ func (c *conn) write(b []byte) (written int, err error) {
 	}
 }
 
-// tellWriter returns the error of a write to a connection that has failed. Linux says EPIPE if it has told the failure already,
+// writeErrno returns the error of a write to a connection that has failed. Linux says EPIPE if it has told the failure already,
 // or if the reset has followed a FIN.
-func (c *conn) tellWriter() syscall.Errno {
+func (c *conn) writeErrno() syscall.Errno {
 	if c.failureTold || (c.peerHasShut && c.failure == errReset) {
 		return syscall.EPIPE
 	}
@@ -139,7 +139,7 @@ func (c *conn) tellWriter() syscall.Errno {
 	return c.failure
 }
 
-func (c *conn) explain(op string, err error) error {
+func (c *conn) opError(op string, err error) error {
 	return &net.OpError{Op: op, Net: c.local.Network(), Source: c.local, Addr: c.peer.local, Err: err}
 }
 
@@ -147,7 +147,7 @@ func (c *conn) Close() error {
 	c.changed.L.Lock()
 	defer c.changed.L.Unlock()
 	if c.closed {
-		return c.explain("close", net.ErrClosed)
+		return c.opError("close", net.ErrClosed)
 	}
 	c.shut()
 	return nil
@@ -200,7 +200,7 @@ func (c *conn) setDeadlines(at time.Time, list ...*deadline) error {
 	c.changed.L.Lock()
 	defer c.changed.L.Unlock()
 	if c.closed {
-		return c.explain("set", net.ErrClosed)
+		return c.opError("set", net.ErrClosed)
 	}
 	for _, d := range list {
 		d.set(at)

@@ -23,7 +23,7 @@ const (
 // errNoAnswer says that a packet of the handshake was lost.
 var errNoAnswer = errors.New("no answer")
 
-// DialContext is that of a net.Dialer with its defaults, for an http.Transport.
+// DialContext dials as a net.Dialer with its defaults does. It is for an http.Transport.
 func (p *Process) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	return p.Dial(ctx, network, address, 0)
 }

@@ -18,7 +18,7 @@ type Process struct {
 	ended   bool
 }
 
-// NewProcess returns one that has no sockets yet.
+// NewProcess returns a process that has no sockets yet.
 func (m *Machine) NewProcess() *Process { return &Process{machine: m} }
 
 // Exit closes the process's sockets, as the system does when a process ends. It can no longer dial or listen.

@@ -34,13 +34,14 @@ func (w *Watchdog) Sleep(d time.Duration) {
 func (w *Watchdog) Watch(ctx context.Context, patience time.Duration) (stacks []byte) {
 	const looks = 10
 	seen := w.ticks.Load()
-	for still := 0; still < looks; still++ {
+	for unchanged := 0; unchanged < looks; {
 		if sleep(ctx, patience/looks) != nil {
 			return nil
 		}
+		unchanged++
 		if ticks := w.ticks.Load(); ticks != seen {
 			seen = ticks
-			still = -1
+			unchanged = 0
 		}
 	}
 	return Stacks()
@@ -58,7 +59,7 @@ func Awake(stacks []byte) string {
 	return strings.Join(awake, "\n\n")
 }
 
-// Stacks returns those of all goroutines.
+// Stacks returns the stacks of all goroutines.
 func Stacks() []byte {
 	for buffer := make([]byte, 1<<20); ; buffer = make([]byte, 2*len(buffer)) {
 		if size := runtime.Stack(buffer, true); size < len(buffer) {
