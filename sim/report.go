@@ -28,13 +28,13 @@ func (o Options) AskPorcupine(c *Case) {
 	switch {
 	case f == nil || c.Result.History == nil || c.Result.Plan.Load != nil:
 	case slices.Contains([]string{"history", check.Porcupine, "invariant", "budget"}, f.Checker): // it would get no further
-		report.Continue(c, c)
+		report.SetUnchecked(c, c)
 	default:
 		o.Without = checkersExcept(check.Porcupine)
 		o.Checks = nil
 		o.Events = f.Event + afterFailure
 		o.Tape = &Tape{}
-		report.Continue(c, &Case{Tape: o.Tape, Result: o.newWorld(c.Result.Plan).Try()})
+		report.SetUnchecked(c, &Case{Tape: o.Tape, Result: o.newWorld(c.Result.Plan).Try()})
 	}
 }
 

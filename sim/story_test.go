@@ -173,7 +173,7 @@ func TestCardSaysHowFarPorcupineHasSeen(t *testing.T) {
 	wantAll(t, Card(&c), "FAIL budget", "outside Porcupine finds nothing wrong in what the clients saw, until the run stopped at event 301")
 	for events, want := range map[uint64]string{300: "outside Porcupine finds", 350: "the run goes on, and Porcupine finds"} {
 		again := Options{Events: events}.Case(p)
-		report.Continue(&c, &again)
+		report.SetUnchecked(&c, &again)
 		wantAll(t, Card(&c), want, fmt.Sprint("until the run stopped at event ", events+1))
 	}
 }

@@ -34,7 +34,7 @@ type simulatorFile struct {
 
 // writeStatic writes the playground into dir, as files that any web server can serve.
 func (c *playCommand) writeStatic(ctx context.Context, page []byte) error {
-	if err := checkStaticDir(c.static); err != nil {
+	if err := makeStaticDir(c.static); err != nil {
 		return err
 	}
 	source, err := findCheckout()
@@ -71,8 +71,8 @@ func (c *playCommand) writeStatic(ctx context.Context, page []byte) error {
 	return nil
 }
 
-// checkStaticDir makes the folder. It refuses one that has other files, because its index.html would be replaced.
-func checkStaticDir(dir string) error {
+// makeStaticDir makes the folder. It refuses one that has other files, because its index.html would be replaced.
+func makeStaticDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return fmt.Errorf("--static: %w", err)
 	}

@@ -79,6 +79,7 @@ func (c *runCommand) run() error {
 }
 
 // isWrittenByHand tells a person's plan from a generated one, which asks for more than can happen, on purpose.
+// The generator gives each plan a seed, and puts no fault after the chaos.
 func isWrittenByHand(p *sim.Plan) bool {
 	return p.Seed == 0 || slices.ContainsFunc(p.Faults, func(f sim.Fault) bool { return f.At >= p.Chaos })
 }
@@ -122,7 +123,7 @@ func (c *conditions) repro(p *sim.Plan, file string) string {
 	return c.again(p)
 }
 
-// caseOf is what is said of a world in which something was found. It is run once more, with a tape.
+// caseOf runs a world that has failed once more, with a tape, so that a card can explain it.
 func (c *conditions) caseOf(r *sim.Result, repro string) *sim.Case {
 	told := sim.Case{Result: *r, Repro: repro, Build: build()}
 	if f := r.Failure.Checker; f != crash && f != twin {

@@ -112,7 +112,7 @@ func named(out io.Writer, text string) string {
 	return text
 }
 
-// printCard is like named for a card.
+// printCard prints the card of a failure. As in named, only a terminal gets first names.
 func printCard(out io.Writer, told *sim.Case) {
 	told.KeepIDs = !isTerminal(out)
 	fmt.Fprint(out, sim.Card(told))

@@ -40,8 +40,8 @@ func (m *Model) isCustomReaction(emoji string) bool {
 	return slices.ContainsFunc(m.CustomEmoji(Now), func(f *File) bool { return ":"+f.file.Name+":" == emoji })
 }
 
-// whyNoAdder is the label of the refusal, or empty if an account may add emoji. nil is an operator.
-func (m *Model) whyNoAdder(a *Account, pos uint64) string {
+// whyMayNotAddEmoji is the label of the refusal, or empty if an account may add emoji. nil is an operator.
+func (m *Model) whyMayNotAddEmoji(a *Account, pos uint64) string {
 	if a == nil || a.admin.at(pos) {
 		return ""
 	}
@@ -50,7 +50,7 @@ func (m *Model) whyNoAdder(a *Account, pos uint64) string {
 
 // MayAddEmoji says that an account has the right, and that the team has room for one more.
 func (m *Model) MayAddEmoji(a *Account) bool {
-	return m.whyNoAdder(a, Now) == "" && len(m.CustomEmoji(Now)) < m.sizes.CustomEmoji
+	return m.whyMayNotAddEmoji(a, Now) == "" && len(m.CustomEmoji(Now)) < m.sizes.CustomEmoji
 }
 
 // MayBeRemovedBy says that an account may remove the emoji f. nil is an operator.
@@ -60,7 +60,7 @@ func (f *File) MayBeRemovedBy(a *Account, pos uint64) bool {
 
 func (m *Model) addEmoji(by *Account, c chat.AddEmoji) chat.Result {
 	f := m.File(c.File)
-	switch why := m.whyNoAdder(by, Now); {
+	switch why := m.whyMayNotAddEmoji(by, Now); {
 	case why != "":
 		m.observer.Met(coverage.EmojiForbidden)
 		return chat.Result{Code: chat.NotAllowed, Label: why}
@@ -107,7 +107,7 @@ func (m *Model) listEmoji(a *Account, q replica.ListEmoji, pos uint64) *replica.
 		}
 	}
 	files, more := pageOf(files, q.Limit, 500, 500)
-	want := &replica.EmojiList{More: more && q.Only == "", MayAdd: m.whyNoAdder(a, pos) == ""}
+	want := &replica.EmojiList{More: more && q.Only == "", MayAdd: m.whyMayNotAddEmoji(a, pos) == ""}
 	for _, f := range files {
 		e := chat.CustomEmoji{Name: f.file.Name, File: f.At(pos), MayRemove: f.MayBeRemovedBy(a, pos)}
 		e.File.Type = strings.TrimSuffix(e.File.Type, ForEmoji)

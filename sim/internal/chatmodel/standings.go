@@ -13,14 +13,15 @@ import (
 // Lost domains and groups from level Everyday on, by core/chat/rules/sign-in.md. Workloads give a provider one rule at
 // most, and never omit groups or change subjects.
 
-// standing is part of a link.
+// standing is the part of a link that says by which rule the provider admits the person, and whether that rule was lost.
 type standing struct {
 	rule  string // that admitted the person last; empty: that was below level Everyday
 	after uint64 // the entry of the loss, or the one after which the last renewal was asked for
 	cause string
-	state string // empty, or one of these:
+	state string // empty, or one of the constants below
 }
 
+// The states of a standing.
 const (
 	awaitsWitnesses = "awaits witnesses"
 	lostWithOthers  = "lost with others"

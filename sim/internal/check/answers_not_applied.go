@@ -106,8 +106,8 @@ func intentsOf(c *replica.Call) (w wayIn) {
 	return w
 }
 
-// intentOf names the effect of a command that has succeeded, if only a call may have caused it.
-func intentOf(cmd chat.Command) (intent, bool) {
+// intentOfCommand names the effect of a command that has succeeded, if only a call may have caused it.
+func intentOfCommand(cmd chat.Command) (intent, bool) {
 	switch c := cmd.(type) {
 	case chat.Post:
 		return postIntent(c.Hash, c.Key, c.Date), true
@@ -153,13 +153,14 @@ func (k *Checks) intend(s *view.Server, c *replica.Call) {
 }
 
 func (n *intentCheck) applied(a Applied) {
-	if in, ok := intentOf(a.Command); ok && a.Outcome.Result.Code == chat.OK {
+	if in, ok := intentOfCommand(a.Command); ok && a.Outcome.Result.Code == chat.OK {
 		n.done[in] = a.Entry.Index
-		n.stands(in)
+		n.checkStands(in)
 	}
 }
 
-func (n *intentCheck) stands(in intent) {
+// checkStands fails if an intent has taken effect or was passed on, and no call stands for it.
+func (n *intentCheck) checkStands(in intent) {
 	n.k.Looked(ofAnswers)
 	switch at, done := n.done[in]; {
 	case !done || n.k.intended[in] > 0:
@@ -183,7 +184,7 @@ func (n *intentCheck) answered(a Answer) {
 	for _, in := range w.intents {
 		for _, in := range []intent{in, in.through(a.Server.ID)} {
 			n.k.intended[in]--
-			n.stands(in)
+			n.checkStands(in)
 		}
 	}
 }
@@ -193,9 +194,9 @@ func (n *intentCheck) stepped(step view.Step) {
 	s := step.Server
 	for i := range s.Out.Sends {
 		for _, cmd := range passedOn(&s.Out.Sends[i]) {
-			in, _ := intentOf(cmd)
+			in, _ := intentOfCommand(cmd)
 			n.done[in.through(s.ID)] = raft.Index(len(n.k.Log))
-			n.stands(in.through(s.ID))
+			n.checkStands(in.through(s.ID))
 		}
 	}
 	for i := range s.Out.Notifications {

@@ -20,7 +20,7 @@ type Case struct {
 	// KeepIDs makes the card say c0 for the first client and u0 for its account, as plans and histories do. Otherwise both are ada.
 	KeepIDs bool
 
-	unchecked *Case // the same run with the checkers off, or the case itself; nil until Continue sets it
+	unchecked *Case // the same run with the checkers off, or the case itself; nil until SetUnchecked sets it
 }
 
 // withNames makes a text about the run fit for people.

@@ -10,7 +10,7 @@ import (
 	"parley/sim/plan"
 )
 
-// mostLeftOut is how many faults and messages LeftOut names one by one. A generated plan has more, on purpose.
+// mostLeftOut is how many faults, and how many timed operations, LeftOut names one by one. A generated plan has more, on purpose.
 const mostLeftOut = 3
 
 // LeftOut says what the plan of a run that has passed asks for in vain: faults that never struck or were cut short, and timed operations
@@ -36,11 +36,11 @@ func LeftOut(r *result.Result) (lines []string) {
 			only(short > 0, fmt.Sprintf("the end of the chaos at %v cut %s short", r.Plan.Chaos, describe.Count(short, "fault"))),
 		}, func(line string) bool { return line == "" })
 	}
-	unsent := messagesLeftOut(r)
-	if len(unsent) > mostLeftOut {
-		unsent = []string{describe.Count(len(unsent), "timed operation") + " did not happen"}
+	skipped := timedOpsLeftOut(r)
+	if len(skipped) > mostLeftOut {
+		skipped = []string{describe.Count(len(skipped), "timed operation") + " did not happen"}
 	}
-	return append(lines, unsent...)
+	return append(lines, skipped...)
 }
 
 // faultLeftOut says why a fault has not run as planned, or returns "", and whether it struck at all.
@@ -62,7 +62,7 @@ func faultLeftOut(r *result.Result, f plan.Fault) (text string, struck bool) {
 	return name + " never struck, because it found nobody to hit", false
 }
 
-func messagesLeftOut(r *result.Result) (lines []string) {
+func timedOpsLeftOut(r *result.Result) (lines []string) {
 	for _, op := range r.Plan.Ops {
 		why := result.WhySkipped(r, op)
 		if op.At > r.Plan.Chaos {

@@ -1,8 +1,6 @@
 package report
 
-import (
-	"strings"
-)
+import "strings"
 
 // A note of several lines makes its plan a lesson: a title, a text, and perhaps a line that begins with "Conclusion: ".
 

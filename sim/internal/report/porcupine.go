@@ -21,10 +21,11 @@ type Opinion struct {
 	Why  string
 }
 
-// Continue gives a case that a checker has stopped the same run with the checkers off, in which Porcupine sees what came of the bug.
-func Continue(c, unchecked *Case) { c.unchecked = unchecked }
+// SetUnchecked gives a failed case the same run with the checkers off, in which Porcupine sees what came of the bug.
+// It is no method, because package sim exports those of Case.
+func SetUnchecked(c, unchecked *Case) { c.unchecked = unchecked }
 
-// seenByClients is the longest run of a case. The run without checkers is no longer if a replica breaks down at the same event.
+// seenByClients returns the run without checkers, or the case itself if that run got no further: a replica may break down in both.
 func (c *Case) seenByClients() *Case {
 	u := c.unchecked
 	if u == nil || u.Result.History == nil || (u.isCutShort() && u.Result.Stats.Events <= c.Result.Stats.Events) {
@@ -61,7 +62,8 @@ func Porcupine(c *Case) Opinion {
 		return Opinion{"Skipped", notAsked}
 	}
 	if i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }); i >= 0 {
-		return Opinion{"Fail", c.withNamesOf(seen, strings.Replace(report.Findings[i].Text, "after 1 operations", "after 1 operation", 1))}
+		text := strings.Replace(report.Findings[i].Text, "after 1 operations", "after 1 operation", 1)
+		return Opinion{"Fail", c.withNamesOf(seen, text)}
 	}
 	return opinionOf(report.Counts)
 }
@@ -91,7 +93,7 @@ func (c *Case) withFaultTimes() *lin.History {
 		if e.E != lin.Fault {
 			continue
 		}
-		step := max(0, t.StepOfLine(i+2))
+		step := max(0, t.StepOfLine(i+2)) // lines count from 1, and the first is the header
 		facts := t.FactsOf(step)
 		k := slices.IndexFunc(facts, func(f tape.Fact) bool { return f.Kind == tape.FactFault && f.Text == e.Kind })
 		if family, _ := ExplainFault(plan.FaultKind(e.Kind), ""); family == scenarios {

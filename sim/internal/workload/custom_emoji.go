@@ -13,6 +13,7 @@ import (
 )
 
 // People add custom emoji, use them and remove them, while their rights change. The faults of files reach these files too.
+// The judge has no model of the refusals, so clients seldom aim at one.
 
 const doEmoji plan.OpKind = "emoji"
 
@@ -32,8 +33,6 @@ func addEmojiOps(p *plan.Plan, r *plan.Roll) {
 		}
 	}
 }
-
-// The judge has no model of these refusals, so clients seldom aim at one.
 
 // drawEmojiName is mostly free. One name is that of the reactions which imports bring.
 func drawEmojiName(m *chatmodel.Model, r *plan.Roll) string {

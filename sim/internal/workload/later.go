@@ -218,7 +218,7 @@ func loseRight(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind == 0:
 		w.AskServer(r, chat.Set{Name: pick(r, "max-scheduled", "cluster-scheduled"), Value: pick(r, "6", "1000", "1000")})
 	case kind == 1:
-		sendAway(c, r, it.Writer)
+		suspendBriefly(c, r, it.Writer)
 	case kind == 2 && w.Plan.HasErasure():
 		w.AskServer(r, chat.EraseUser{Name: it.Writer.Name, UID: it.Writer.UID})
 	case kind == 3 && it.Partner != nil:
@@ -240,8 +240,8 @@ func loseRight(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// sendAway has an operator suspend or offboard an account, and resume it a moment later.
-func sendAway(c *world.Client, r *plan.Roll, a *chatmodel.Account) {
+// suspendBriefly has an operator suspend or offboard an account, and resume it a moment later.
+func suspendBriefly(c *world.Client, r *plan.Roll, a *chatmodel.Account) {
 	w := c.World
 	w.AskServer(r, pick[chat.Command](r, chat.Suspend{Name: a.Name}, chat.Offboard{Name: a.Name, UID: a.UID, KeepTokens: true}))
 	w.After(r.Between(300*time.Millisecond, 1500*time.Millisecond), "resume", uint64(c.Number), func() {

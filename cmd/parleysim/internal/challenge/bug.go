@@ -47,23 +47,23 @@ func ReadHunks(tree fs.FS, patch string) ([]Hunk, error) {
 	return hunks, nil
 }
 
-// locate sets Line.
+// locate sets Line, by searching the file for the hunk without its added lines.
 func (h *Hunk) locate(tree fs.FS) error {
 	source, err := fs.ReadFile(tree, h.File)
 	if err != nil {
 		return err
 	}
-	var right strings.Builder
+	var original strings.Builder
 	firstChange := -1
 	for i, line := range h.Lines {
 		if firstChange < 0 && (strings.HasPrefix(line, "+") || strings.HasPrefix(line, "-")) {
 			firstChange = i
 		}
 		if !strings.HasPrefix(line, "+") {
-			right.WriteString(line[min(1, len(line)):] + "\n")
+			original.WriteString(line[min(1, len(line)):] + "\n")
 		}
 	}
-	before, _, found := strings.Cut("\n"+string(source), "\n"+right.String())
+	before, _, found := strings.Cut("\n"+string(source), "\n"+original.String())
 	if !found {
 		return fmt.Errorf("%s has changed where the bug is planted. Undo that change, or write the patch anew", h.File)
 	}
