@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/simnames"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/report"
 )
@@ -172,7 +173,7 @@ func TestCardSaysHowFarPorcupineHasSeen(t *testing.T) {
 	wantAll(t, Card(&c), "FAIL budget", "outside Porcupine finds nothing wrong in what the clients saw, until the run stopped at event 301")
 	for events, want := range map[uint64]string{300: "outside Porcupine finds", 350: "the run goes on, and Porcupine finds"} {
 		again := Options{Events: events}.Case(p)
-		report.Continue(&c, &again)
+		report.SetUnchecked(&c, &again)
 		wantAll(t, Card(&c), want, fmt.Sprint("until the run stopped at event ", events+1))
 	}
 }
@@ -180,7 +181,7 @@ func TestCardSaysHowFarPorcupineHasSeen(t *testing.T) {
 // Short hashes and keys are not taken for clients.
 func TestHexIsNoName(t *testing.T) {
 	for _, text := range []string{describe.Hash([]byte{0, 0xc3}), describe.Hash([]byte{0xc3, 0x12}), describe.Value([8]byte{0xc0})} {
-		if named := WithNames(text); named != text {
+		if named := simnames.Replace(text); named != text {
 			t.Errorf("%s became %s", text, named)
 		}
 	}

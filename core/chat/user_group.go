@@ -3,7 +3,6 @@ package chat
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -16,7 +15,7 @@ type UserGroupID uint64
 
 // The limits of user groups.
 const (
-	MaxUserGroups           = 1000
+	maxUserGroups           = 1000
 	MaxUserGroupMembers     = 1000
 	MaxUserGroupManagers    = 20
 	MaxUserGroupDescription = 140 // characters
@@ -35,8 +34,8 @@ const (
 	TooManyUserGroups Code = "E_TOO_MANY_USER_GROUPS"
 )
 
-// ChangeUserGroup makes, changes or deletes a user group, wholly or not at all. What is so already succeeds. Result.Seq is the
-// group's id, and Result.Label its name.
+// ChangeUserGroup makes, changes or deletes a user group, wholly or not at all. A change that is already in effect succeeds.
+// Result.Seq is the group's id, and Result.Label its name.
 type ChangeUserGroup struct {
 	Op   UserGroupOp
 	Name string
@@ -51,7 +50,7 @@ type ChangeUserGroup struct {
 // UserGroupOp says what a ChangeUserGroup does.
 type UserGroupOp uint8
 
-// The first five are for administrators and operators. The group's managers may give the others too.
+// The operations. Only administrators and operators may use the first five. The group's managers may change its members.
 const (
 	CreateUserGroup UserGroupOp = iota + 1 // People are its first members
 	RenameUserGroup
@@ -63,7 +62,7 @@ const (
 	SetUserGroupMembers // People replace the members
 )
 
-// Known says whether op is one of these.
+// Known says whether this version has the operation.
 func (op UserGroupOp) Known() bool { return CreateUserGroup <= op && op <= SetUserGroupMembers }
 
 func (c ChangeUserGroup) info() Info {
@@ -210,22 +209,6 @@ func (c ChangeUserGroup) people(s *State) (uids []uint64, refusal Result) {
 		uids = append(uids, uint64(a.uid))
 	}
 	return sortedSet(uids), Result{}
-}
-
-func sortedSet(list []uint64) []uint64 {
-	slices.Sort(list)
-	return slices.Compact(list)
-}
-
-// inSorted says whether a rising list has n.
-func inSorted(list []uint64, n uint64) bool {
-	_, found := slices.BinarySearch(list, n)
-	return found
-}
-
-// difference removes from a list what a rising one has.
-func difference(list, sorted []uint64) []uint64 {
-	return slices.DeleteFunc(list, func(n uint64) bool { return inSorted(sorted, n) })
 }
 
 func (g *userGroup) setName(name string) {
