@@ -99,3 +99,19 @@ func FuzzReadPlan(f *testing.F) {
 		}
 	})
 }
+
+// No two faults of a generated plan have one id, because their draws hang on it, and the playground removes a fault by it.
+func TestGeneratedFaultsHaveIDsOfTheirOwn(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(300) {
+		for _, profile := range []Profile{Lite, Std} {
+			kinds := map[uint64]FaultKind{}
+			for _, f := range Generate(seed, profile).Faults {
+				if other, taken := kinds[f.ID]; taken {
+					t.Errorf("seed %d, %s: %s and %s have the id %d", seed, profile, other, f.Kind, f.ID)
+				}
+				kinds[f.ID] = f.Kind
+			}
+		}
+	}
+}

@@ -52,6 +52,9 @@ func addUnevenOutages(p *plan.Plan, r *plan.Roll) {
 		}
 		for range 1 + r.UpTo(3) {
 			id++
+			for slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.ID == id }) { // addLaterFaults has the same range
+				id++
+			}
 			p.Faults = append(p.Faults, plan.Fault{ID: id, Kind: kind, When: when, Nth: r.LogUpTo(16), Arg: uint64(r.UpTo(120)),
 				For: plan.Span(r.Between(time.Second, time.Duration(p.Chaos)/2))})
 		}
