@@ -20,6 +20,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/adminsocket"
 	"parley/internal/host"
 	"parley/realnet/wire"
 )
@@ -46,7 +47,7 @@ func (a *admin) stop() {
 
 // listenAdmin opens the socket.
 func listenAdmin(s *Server) (*admin, net.Listener, error) {
-	listener, err := listenSocket(s.onHost(context.Background()), s.cfg.Dir)
+	listener, err := adminsocket.Listen(s.onHost(context.Background()), s.cfg.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -144,7 +145,7 @@ var ErrNotAnswering = errors.New("the server runs, but does not answer; nothing 
 
 // TakeBackup asks the server that runs in dir for a snapshot, and gives it to take as it arrives.
 func TakeBackup(ctx context.Context, dir string, take TakeSnapshot) error {
-	cc, err := adminClient(host.From(ctx), dir) // a backup may wait for a server that is slow to begin
+	cc, err := adminClient(ctx, dir) // a backup may wait for a server that is slow to begin
 	if err != nil {
 		return err
 	}
@@ -170,28 +171,26 @@ const greetWithin = 3 * time.Second
 // dialAdmin connects to the server that runs in dir, once it has shown that it answers. The system accepts connections also for a
 // frozen process, which would then look like a cluster without a majority.
 func dialAdmin(ctx context.Context, dir string) (*grpc.ClientConn, error) {
-	if probe, err := dialSocket(ctx, dir); err == nil { // adminClient reports a failure
+	if probe, err := adminsocket.Dial(ctx, dir); err == nil { // adminClient reports a failure
 		defer probe.Close()
 		defer context.AfterFunc(ctx, func() { _ = probe.Close() })() // the call reports that
 		_ = probe.SetReadDeadline(time.Now().Add(greetWithin))
 		if _, err := probe.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) { // an HTTP/2 server speaks first
-			return nil, fmt.Errorf("ask %s: %w", filepath.Join(dir, adminName), ErrNotAnswering)
+			return nil, fmt.Errorf("ask %s: %w", filepath.Join(dir, adminsocket.Name), ErrNotAnswering)
 		}
 	}
-	return adminClient(host.From(ctx), dir)
+	return adminClient(ctx, dir)
 }
 
 // adminClient connects to the server that runs in dir, whether it answers or not.
-func adminClient(on host.Host, dir string) (*grpc.ClientConn, error) {
-	path := filepath.Join(dir, adminName)
-	probe, err := dialSocket(host.With(context.Background(), on), dir)
-	if err != nil {
-		return nil, fmt.Errorf("ask %s: %w", path, ErrNotRunning)
+func adminClient(ctx context.Context, dir string) (*grpc.ClientConn, error) {
+	if !adminsocket.IsOpen(ctx, dir) {
+		return nil, fmt.Errorf("ask %s: %w", filepath.Join(dir, adminsocket.Name), ErrNotRunning)
 	}
-	_ = probe.Close()
+	on := host.From(ctx)
 	return grpc.NewClient("passthrough:///admin", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			return dialSocket(host.With(ctx, on), dir)
+			return adminsocket.Dial(host.With(ctx, on), dir)
 		}), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
 }
 

@@ -11,7 +11,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/host"
+	"parley/internal/adminsocket"
 	"parley/realnet/wire"
 )
 
@@ -88,10 +88,4 @@ func (s *Server) change(ctx context.Context, c replica.Change) (*wire.Roster, er
 }
 
 // Runs says that a server holds the socket in dir, even a frozen one.
-func Runs(dir string) bool { return RunsContext(context.Background(), dir) }
-
-// RunsContext is Runs for a caller that has a context.
-func RunsContext(ctx context.Context, dir string) bool {
-	cc, err := adminClient(host.From(ctx), dir)
-	return err == nil && cc.Close() == nil
-}
+func Runs(dir string) bool { return adminsocket.IsOpen(context.Background(), dir) }

@@ -13,6 +13,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/adminsocket"
 	"parley/realnet/wire"
 )
 
@@ -69,7 +70,7 @@ func transferError(ctx context.Context, dir string, r *wire.Reply) error {
 	var err error = &RefusedError{chat.Code(r.GetCode())}
 	if r.GetClass() != wire.Class_CLASS_REJECTED && r.GetCode() != string(replica.NoSpace) {
 		err = errors.New(r.GetCode())
-		if !RunsContext(ctx, dir) {
+		if !adminsocket.IsOpen(ctx, dir) {
 			err = ErrNotRunning
 		}
 	}

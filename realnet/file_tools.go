@@ -2,11 +2,14 @@ package realnet
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"google.golang.org/grpc"
 
@@ -111,16 +114,21 @@ func spareCopy(ctx context.Context, from, to *blob.Store, c blob.Copy) error {
 // FilePeer is another member, as a tool asks it for files.
 type FilePeer struct {
 	ID   raft.ID
-	conn *grpc.ClientConn
+	conn *toolConn
+}
+
+// toolConn is the connection of a FilePeer. The first Get makes it, on the host of its context.
+type toolConn struct {
+	to  memberTarget
+	own tls.Certificate
+
+	once sync.Once // sets cc or err
+	cc   *grpc.ClientConn
+	err  error
 }
 
 // DialFilePeers prepares connections to the other members, with the key of the server in dir. Each connects when it is first used.
 func DialFilePeers(dir string) (peers []FilePeer, err error) {
-	return DialFilePeersContext(context.Background(), dir)
-}
-
-// DialFilePeersContext is DialFilePeers for a caller that has a context. Its end does not close the connections.
-func DialFilePeersContext(ctx context.Context, dir string) (peers []FilePeer, err error) {
 	h, err := LoadHome(dir)
 	if err != nil {
 		return nil, err
@@ -141,20 +149,26 @@ func DialFilePeersContext(ctx context.Context, dir string) (peers []FilePeer, er
 		if m.ID == h.ID || !fingerprint.Known(keys.of(m.ID)) {
 			continue
 		}
-		conn, failed := dialMember(host.From(ctx), m.Address, keys.of(m.ID), own)
-		if failed != nil {
-			err = errors.Join(err, fmt.Errorf("connect to %s: %w", NodeName(m.ID), failed))
-			continue
-		}
-		peers = append(peers, FilePeer{m.ID, conn})
+		peers = append(peers, FilePeer{m.ID, &toolConn{to: memberTarget{m.Address, keys.of(m.ID)}, own: own}})
 	}
-	return peers, err
+	return peers, nil
 }
 
 // Get fetches the member's copy of a file, which the caller checks. It fails with fs.ErrNotExist if the member has none.
 func (p FilePeer) Get(ctx context.Context, f chat.File) (io.ReadCloser, error) {
-	return fetchFile(ctx, p.conn, f.Key(), f.Size)
+	c := p.conn
+	c.once.Do(func() { c.cc, c.err = dialMember(host.From(ctx), c.to.address, c.to.key, c.own) })
+	if c.err != nil {
+		return nil, fmt.Errorf("connect to %s: %w", NodeName(p.ID), c.err)
+	}
+	return fetchFile(ctx, c.cc, f.Key(), f.Size)
 }
 
 // Close ends the connection.
-func (p FilePeer) Close() { _ = p.conn.Close() }
+func (p FilePeer) Close() {
+	c := p.conn
+	c.once.Do(func() { c.err = net.ErrClosed })
+	if c.err == nil {
+		_ = c.cc.Close()
+	}
+}

@@ -16,7 +16,6 @@ import (
 	"parley/core/replica"
 	"parley/realnet/internal/certs"
 	"parley/realnet/internal/fingerprint"
-	"parley/realnet/internal/media"
 	"parley/realnet/internal/pages"
 	"parley/realnet/internal/socket"
 	"parley/realnet/trust"
@@ -32,8 +31,7 @@ type Gateway struct {
 	writers *frameWriters
 	leader  leaderConn
 
-	refusals  *refusalQueue
-	previewer *media.Previewer
+	refusals *refusalQueue
 }
 
 // runGateway runs ServerConfig.Web until ctx ends.
@@ -42,7 +40,7 @@ func (s *Server) runGateway(ctx context.Context) {
 		return
 	}
 	ending, end := context.WithCancel(ctx)
-	g := &Gateway{server: s, ending: ending, writers: &frameWriters{}, previewer: media.NewPreviewer()}
+	g := &Gateway{server: s, ending: ending, writers: &frameWriters{}}
 	g.running.Go(func() {
 		defer end()
 		select {
@@ -88,9 +86,6 @@ func (g *Gateway) PortTaken(address string) { g.server.pageTaken.Store(address) 
 
 // Pages is what the members have told each other about their pages.
 func (g *Gateway) Pages() *pages.Directory { return g.server.pages }
-
-// Previewer makes the previews of pictures, one at a time.
-func (g *Gateway) Previewer() *media.Previewer { return g.previewer }
 
 // Certificates is the cluster's domain, with the means to get its certificates.
 func (g *Gateway) Certificates() *certs.Cluster { return g.server.certs }

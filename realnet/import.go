@@ -147,7 +147,8 @@ func (g *Gateway) ImportedNames(ctx context.Context, ids map[string]bool) (map[s
 	return readChat(ctx, g.server, func(s *chat.State) map[string]string { return s.ImportedNames(ids) })
 }
 
-// FindNames has the server's loop call find, with all that was acknowledged before the call. find must change nothing.
+// FindNames is ImportedNames for any names of the chat, such as those of user groups. The server's loop calls find, so that must be
+// quick and change nothing.
 func (g *Gateway) FindNames(ctx context.Context, find func(*chat.State) map[string]string) (map[string]string, error) {
 	return readChat(ctx, g.server, find)
 }

@@ -239,18 +239,8 @@ func askToJoin(ctx context.Context, address string, want trust.Key, cert tls.Cer
 }
 
 // LocalHost is the address of this machine from which the first of the token's servers is reached that has a route.
-func (t JoinToken) LocalHost() (host string, err error) {
-	return t.LocalHostContext(context.Background())
-}
-
-// LocalHostContext is LocalHost for a caller that has a context.
-func (t JoinToken) LocalHostContext(ctx context.Context) (local string, err error) {
-	for _, address := range t.Servers {
-		if local, err = host.RouteTo(ctx, address); err == nil {
-			break
-		}
-	}
-	return local, err
+func (t JoinToken) LocalHost() (string, error) {
+	return host.RouteToFirst(context.Background(), t.Servers)
 }
 
 // ---- The member.

@@ -14,6 +14,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/adminsocket"
 	"parley/realnet/wire"
 )
 
@@ -145,8 +146,8 @@ func socketError(ctx context.Context, dir string, err, undecided error) error {
 	switch code := status.Code(err); {
 	case code == codes.Canceled:
 		return context.Canceled
-	case code == codes.Unavailable && !RunsContext(ctx, dir):
-		return fmt.Errorf("ask %s: %w", filepath.Join(dir, adminName), ErrNotRunning)
+	case code == codes.Unavailable && !adminsocket.IsOpen(ctx, dir):
+		return fmt.Errorf("ask %s: %w", filepath.Join(dir, adminsocket.Name), ErrNotRunning)
 	}
 	return adminError(err, undecided)
 }

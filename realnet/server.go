@@ -96,7 +96,7 @@ type ServerConfig struct {
 	// parleyd's commands then do not find. Push services, authorities, providers and buckets are reached past it.
 	// nil: the operating system's.
 	Network client.Network
-	// Disk holds the store, unless OpenStore is set. Only Parley's own tests have another than the operating system's, which is nil.
+	// Disk holds the store, unless OpenStore is set. nil is the operating system's. Only Parley's own tests set it.
 	Disk disk.Disk
 
 	// Latencies counts how long sends, saves and deliveries take, for the metrics of parleyd. Other programs leave it nil.

@@ -60,8 +60,18 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 	return new(net.ListenConfig).Listen(ctx, "tcp", address)
 }
 
-// RouteTo is that of the context's Network.
-func RouteTo(ctx context.Context, address string) (string, error) {
+// RouteToFirst returns the IP address from which the context's host reaches the first of the addresses that has a route.
+func RouteToFirst(ctx context.Context, addresses []string) (local string, err error) {
+	for _, address := range addresses {
+		local, err = routeTo(ctx, address)
+		if err == nil {
+			break
+		}
+	}
+	return local, err
+}
+
+func routeTo(ctx context.Context, address string) (string, error) {
 	if n := From(ctx).Network; n != nil {
 		return n.RouteTo(ctx, address)
 	}

@@ -34,6 +34,7 @@ var rooms = []room{
 	{name: "internal/disk"},
 	{name: "internal/disk/platter", ours: "internal/disk", modules: "modernc.org/sqlite modernc.org/libc"},
 	{name: "internal/host", ours: "internal/disk"},
+	{name: "internal/adminsocket", ours: "internal/host"},
 	{name: "internal/durable"},
 	{name: "internal/latency"},
 	{name: "internal/onpanic"},
@@ -159,7 +160,7 @@ var rooms = []room{
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
-	{name: "realnet", ours: "internal/disk internal/emojiname internal/host internal/latency internal/rolling " +
+	{name: "realnet", ours: "internal/adminsocket internal/disk internal/emojiname internal/host internal/latency internal/rolling " +
 		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
 		"realnet/search realnet/sqlite realnet/wire realnet/progress",
@@ -270,17 +271,17 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
 		"core/chat core/replica realnet realnet/sqlite",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
-	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli") +
+	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli") + "internal/adminsocket " +
 		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency internal/rolling realnet realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
 		"internal/openid realnet realnet/web realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") +
+	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket " +
 		"cmd/internal/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli status setup") +
+	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli status setup") + "internal/adminsocket " +
 		"internal/durable cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/bucket cmd/internal/litter cmd/internal/place " +
 		"cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
 		"realnet/backup realnet/progress realnet/sqlite realnet/web realnet/wire",

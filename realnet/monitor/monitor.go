@@ -49,6 +49,7 @@ func Handler(source Source, profiles bool) http.Handler {
 }
 
 // HandlerWithLatencies is Handler with the histograms that a server fills as its ServerConfig.Latencies. With nil there are none.
+// It is for parleyd: other programs use Handler.
 func HandlerWithLatencies(source Source, latencies *latency.Set, profiles bool) http.Handler {
 	registry := prometheus.NewRegistry()
 	if latencies != nil {

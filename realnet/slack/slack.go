@@ -43,7 +43,8 @@ func (s *String) UnmarshalJSON(data []byte) error {
 // Names gives Parley's names for Slack's ids, without @ or #. If a function is nil or returns "", the text keeps its label or the id.
 type Names struct {
 	User, Channel, Group func(id string) string
-	// IsGroup says whether a user group has a name. The label of an unknown person then gets a wide ＠, so that it mentions no group.
+	// IsGroup reports whether name is that of a user group. If it is, an unknown person of that name, as in <@U1|oncall>, is written
+	// with a wide ＠, so that the text does not mention the group.
 	IsGroup func(name string) bool
 }
 

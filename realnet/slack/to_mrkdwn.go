@@ -20,7 +20,7 @@ var (
 	doubleStruck = lazyPattern(`(^|[\s("'_*>])~~([^\s~](?:[^~\n]*[^\s~])?)~~($|[^\pL\pN~])`)
 )
 
-// Mrkdwn gives a text of Parley as Slack writes it. userID and channelID get a name as it was typed, and return its id or "".
+// Mrkdwn is the function Mrkdwn with these ids. Unlike that, it also converts the mentions of user groups. userID and channelID get a name as it was typed, and return its id or "".
 // Either may be nil.
 func Mrkdwn(text string, userID, channelID func(name string) string) string {
 	return IDs{User: userID, Channel: channelID}.Mrkdwn(text)
@@ -31,7 +31,7 @@ type IDs struct {
 	User, Channel, Group func(name string) string
 }
 
-// Mrkdwn gives a text of Parley as Slack writes it.
+// Mrkdwn is the function Mrkdwn with these ids. Unlike that, it also converts the mentions of user groups.
 func (ids IDs) Mrkdwn(text string) string {
 	var out strings.Builder
 	done := 0

@@ -208,7 +208,7 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), previewWithin)
 	defer cancel()
-	preview, err := h.gateway.Previewer().Preview(ctx, d, d.File.Size, shape)
+	preview, err := h.previewer.Preview(ctx, d, d.File.Size, shape)
 	_ = d.Close() // it was only read
 	switch {
 	case errors.Is(err, media.ErrNoPreview):

@@ -21,6 +21,7 @@ import (
 	"parley/internal/host"
 	"parley/realnet"
 	"parley/realnet/internal/certs"
+	"parley/realnet/internal/media"
 	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/web/internal/webapi"
 	"parley/realnet/wire"
@@ -104,7 +105,7 @@ func (a *announcer) set(which **handler, h *handler) {
 }
 
 // followDomain serves whichever domain the cluster has, until ctx ends.
-func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *announcer) {
+func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *announcer, previewer *media.Previewer) {
 	name := ""
 	stop := func() {}
 	for {
@@ -114,7 +115,7 @@ func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *annou
 			name = next
 			stop = func() {}
 			if d != nil {
-				stop = s.startDomain(ctx, g, d, page)
+				stop = s.startDomain(ctx, g, d, page, previewer)
 			} else {
 				page.set(&page.ofDomain, nil)
 			}
@@ -128,7 +129,7 @@ func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *annou
 	}
 }
 
-func (s *Site) startDomain(ctx context.Context, g *realnet.Gateway, d *chat.Domain, page *announcer) (stop func()) {
+func (s *Site) startDomain(ctx context.Context, g *realnet.Gateway, d *chat.Domain, page *announcer, previewer *media.Previewer) (stop func()) {
 	if s.cert != nil || len(s.proxies) > 0 {
 		g.Warn("domain", fmt.Sprintf("it does not serve the domain %s, because its page has --web-cert or --web-proxy: "+
 			"start it once with --web-cert off, and without --web-proxy. Or run parleyd domain off", d.Name))
@@ -138,6 +139,7 @@ func (s *Site) startDomain(ctx context.Context, g *realnet.Gateway, d *chat.Doma
 	site := &Site{cfg: s.cfg, ownName: "https://" + d.ServerName(g.Hello().GetId())}
 	site.cfg.URL = "https://" + d.Name
 	h := newHandler(site, g, site.cfg.URL)
+	h.previewer = previewer
 	keeper := certs.NewKeeper(g.Certificates(), d)
 	address := cmp.Or(s.cfg.DomainListen, ":443")
 	page.set(&page.ofDomain, h)

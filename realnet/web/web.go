@@ -27,6 +27,7 @@ import (
 
 	"parley/internal/openid"
 	"parley/realnet"
+	"parley/realnet/internal/media"
 	"parley/realnet/internal/pages"
 	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/web/internal/webapi"
@@ -161,12 +162,14 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	var page announcer
-	watching.Go(func() { s.followDomain(ctx, g, &page) })
+	previewer := media.NewPreviewer()
+	watching.Go(func() { s.followDomain(ctx, g, &page, previewer) })
 	l := s.listen(ctx, g)
 	if l == nil {
 		return
 	}
 	h := newHandler(s, g, s.url(l.Addr(), g))
+	h.previewer = previewer
 	if s.cert != nil {
 		s.cert.report(g)
 		watching.Go(func() { s.cert.watch(ctx, g) })
@@ -218,6 +221,8 @@ type handler struct {
 	// Each has room for one, so that this work takes one processor at most, and the memory of one request.
 	matching chan struct{} // for the matches of a search
 	drawing  chan struct{} // for QR codes
+
+	previewer *media.Previewer // shared by all handlers of a server
 
 	companySignIns signInSpacing
 }

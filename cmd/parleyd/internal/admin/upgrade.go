@@ -10,6 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
+	"parley/internal/adminsocket"
 	"parley/realnet"
 )
 
@@ -46,7 +47,7 @@ func upgrade(ctx context.Context, io cli.Stdio, data string, ask bool) error {
 		return cli.ExplainDataError(data, err)
 	}
 	before := status.AskCluster(ctx, data, home)
-	if missed := before.MissedByUpgrade(realnet.NodeName(home.ID)); missed != "" && realnet.RunsContext(ctx, data) {
+	if missed := before.MissedByUpgrade(realnet.NodeName(home.ID)); missed != "" && adminsocket.IsOpen(ctx, data) {
 		if err := confirmUpgradeWithout(ctx, io, missed, ask); err != nil {
 			return err
 		}

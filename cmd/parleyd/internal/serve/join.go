@@ -16,6 +16,7 @@ import (
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/host"
 	"parley/realnet"
 )
 
@@ -138,7 +139,7 @@ func noMemberRemedy(token realnet.JoinToken, err error) string {
 
 // joinAddress is what the others are told. It refuses an address at which they could not reach this server.
 func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise string) (string, error) {
-	local, unknown := token.LocalHostContext(ctx)
+	local, unknown := host.RouteToFirst(ctx, token.Servers)
 	address := cmp.Or(advertise, listen)
 	listenHost, listenPort, _ := net.SplitHostPort(listen)
 	namesNoHost := listen == "" || (listenPort != "" && (listenHost == "" || net.ParseIP(listenHost).IsUnspecified()))

@@ -12,6 +12,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
+	"parley/internal/adminsocket"
 	"parley/realnet"
 	"parley/realnet/wire"
 )
@@ -34,7 +35,7 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 	}
 	v := AskWithKeys(ctx, AddressesOf(home), keys)
 	switch {
-	case v.Size == 0 && realnet.RunsContext(ctx, data):
+	case v.Size == 0 && adminsocket.IsOpen(ctx, data):
 		return cli.Fail(cli.ExitNobody, fmt.Errorf("the server runs, but this machine does not reach it at %s", home.Address(home.ID)),
 			"check that its process is not stopped, the firewall and --advertise. Behind NAT, "+
 				cli.DirOf(data).Command("parleyd status --server HOST:PORT")+" asks it where it listens")

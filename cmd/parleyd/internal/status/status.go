@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/adminsocket"
 	"parley/realnet"
 	"parley/realnet/wire"
 )
@@ -88,7 +89,7 @@ func (f *statusFlags) whom(ctx context.Context) (addresses []string, keys realne
 		}
 		return addresses, keys, "start the servers, or correct --server. " + cli.MovedRemedy, nil
 	}
-	if dir != "" && (dir == os.Getenv(cli.DataVariable) || realnet.RunsContext(ctx, dir)) {
+	if dir != "" && (dir == os.Getenv(cli.DataVariable) || adminsocket.IsOpen(ctx, dir)) {
 		return f.serversOf(ctx, dir)
 	}
 	// A directory whose server does not run may be a leftover, so servers at the default addresses come first.
@@ -117,7 +118,7 @@ func (f *statusFlags) serversOf(ctx context.Context, dir string) (addresses []st
 	if addresses = AddressesOf(home); f.only {
 		addresses = []string{home.Address(home.ID)}
 	}
-	if realnet.RunsContext(ctx, dir) {
+	if adminsocket.IsOpen(ctx, dir) {
 		return addresses, keys, "the server in " + dir + " runs, but not at " + home.Address(home.ID) + " as seen from here: " +
 			"check its log and the network, and that its process is not stopped", nil
 	}

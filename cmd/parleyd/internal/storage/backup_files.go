@@ -19,6 +19,7 @@ import (
 	"parley/cmd/internal/place"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/adminsocket"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/sqlite"
@@ -38,10 +39,10 @@ func (c *creation) holdFiles() (release func()) {
 }
 
 // sourcesOf gives the places that have the files of a backup of this server.
-func (c *creation) sourcesOf(ctx context.Context, b *backup.Backup) *fileSources {
+func (c *creation) sourcesOf(b *backup.Backup) *fileSources {
 	s := new(fileSources)
 	s.addServer(c.data)
-	s.addPeers(ctx, c.data)
+	s.addPeers(c.data)
 	s.addBuckets(c.data, &b.FileRows)
 	return s
 }
@@ -51,7 +52,7 @@ func (c *creation) writeWhole(ctx context.Context, w io.Writer, b *backup.Backup
 	if len(b.Files) == 0 {
 		return c.writeBuffered(w, func(w io.Writer) error { return writeRows(ctx, w, b, draft) })
 	}
-	from := c.sourcesOf(ctx, b)
+	from := c.sourcesOf(b)
 	defer from.close()
 	return c.writeFrom(ctx, w, b, from, filepath.Dir(draft))
 }
@@ -98,7 +99,7 @@ func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own s
 	needed := int64(b.Head.Size) + backupfiles.Bytes(b.Files)
 	if onServersDisk(own, c.data) {
 		needed += serverRoom
-		if realnet.RunsContext(ctx, c.data) && len(b.Files) > 0 { // leave room for an upload
+		if adminsocket.IsOpen(ctx, c.data) && len(b.Files) > 0 { // leave room for an upload
 			needed += serverRoom + roomForUploads(own, b.Head.Settings.LargestFile())
 		}
 	}
@@ -171,7 +172,7 @@ func (c *creation) share(ctx context.Context, b *backup.Backup, draft, out strin
 	}
 	folder.Recipients = c.recipients
 	folder.Manifest = backupfiles.Manifest{Cluster: b.Head.Cluster, Node: b.Head.Node, Taken: b.Head.Taken, Index: b.Head.Index, Checksum: c.written}
-	from := c.sourcesOf(ctx, b)
+	from := c.sourcesOf(b)
 	defer from.close()
 	_, err = folder.Add(ctx, name, b.Files, from.list, func() error { return publish(listed) }) // the scheduler finds out what is missing
 	return err

@@ -14,6 +14,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/replica"
+	"parley/internal/adminsocket"
 	"parley/realnet"
 	"parley/realnet/progress"
 	"parley/realnet/sqlite"
@@ -35,7 +36,7 @@ func (c *creation) fetch(ctx context.Context, home *realnet.Home, scratch string
 			return w.Export(take)
 		}
 	}
-	if c.alone && realnet.RunsContext(ctx, c.data) {
+	if c.alone && adminsocket.IsOpen(ctx, c.data) {
 		err = realnet.ReadWholeRunning(ctx, c.data, scratch, fromFiles(cli.Either(home.Alone(), "", aloneCaveat)))
 		if !errors.Is(err, sqlite.ErrChanging) { // a server that keeps writing has a majority, and can be asked
 			return end, c.refuse(err)

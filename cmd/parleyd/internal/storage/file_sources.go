@@ -41,8 +41,8 @@ func (s *fileSources) addServer(data string) {
 }
 
 // addPeers adds the other members of that server's cluster.
-func (s *fileSources) addPeers(ctx context.Context, data string) {
-	peers, err := realnet.DialFilePeersContext(ctx, data)
+func (s *fileSources) addPeers(data string) {
+	peers, err := realnet.DialFilePeers(data)
 	if err != nil { // it matters only if a file is not found elsewhere
 		s.addFailed("the other servers", err)
 	}

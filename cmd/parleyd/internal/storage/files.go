@@ -18,6 +18,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/adminsocket"
 	"parley/realnet"
 )
 
@@ -248,7 +249,7 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 	if err := from.addNamed(ctx, sources); err != nil {
 		return err
 	}
-	runs := realnet.RunsContext(ctx, data)
+	runs := adminsocket.IsOpen(ctx, data)
 	wanted, err := lackingIn(ctx, data, scratch, runs)
 	if err != nil {
 		return err

@@ -37,7 +37,7 @@ func (r *recovery) gatherFiles(ctx context.Context, b *backup.Backup, from *file
 		return nil
 	}
 	if !r.trial {
-		from.addPeers(ctx, r.data)
+		from.addPeers(r.data)
 	}
 	bad := t.missing
 	if t.missing, err = backupfiles.Copy(ctx, "fetching files", missingFiles(bad), from.list, realnet.FilesIn(r.data).Put); err != nil {

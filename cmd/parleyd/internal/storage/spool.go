@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/adminsocket"
 	"parley/realnet"
 	"parley/realnet/progress"
 )
@@ -78,7 +79,7 @@ func openPipe(ctx context.Context, name string) (*os.File, error) {
 }
 
 func (s Spool) create(ctx context.Context) (w *spoolWriter, err error) {
-	serves := s.Data != "" && realnet.RunsContext(ctx, s.Data)
+	serves := s.Data != "" && adminsocket.IsOpen(ctx, s.Data)
 	var choices []*spoolWriter
 	for _, dir := range s.Places {
 		choices = append(choices, &spoolWriter{dir: dir, shared: serves && onServersDisk(dir, s.Data), free: realnet.FreeSpace})

@@ -10,6 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/adminsocket"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
@@ -80,7 +81,7 @@ const importRemedy = "parleyd files import SOURCE takes them from a backup"
 func ownFiles(ctx context.Context, data string) *wire.FileStatus {
 	home, err := realnet.LoadHome(data)
 	keys, unknown := realnet.ReadKeys(data)
-	if err != nil || unknown != nil || !realnet.RunsContext(ctx, data) {
+	if err != nil || unknown != nil || !adminsocket.IsOpen(ctx, data) {
 		return nil
 	}
 	answers, _ := status.AskEach(ctx, append(status.LocalAddresses(home), home.Address(home.ID)), map[string]bool{}, keys)

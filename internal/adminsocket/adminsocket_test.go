@@ -1,4 +1,4 @@
-package realnet
+package adminsocket
 
 import (
 	"os"
@@ -12,7 +12,7 @@ func TestSocketPathThroughALink(t *testing.T) {
 	if err := withLinkTo(dir, func(path string) error { return os.WriteFile(path, nil, 0o600) }); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := os.Stat(filepath.Join(dir, adminName)); err != nil {
+	if _, err := os.Stat(filepath.Join(dir, Name)); err != nil {
 		t.Error(err)
 	}
 }

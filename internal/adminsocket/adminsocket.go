@@ -1,4 +1,6 @@
-package realnet
+// Package adminsocket is the Unix socket in a server's directory, through which an operator's commands reach that server.
+// Its functions use the network of their context's host.
+package adminsocket
 
 import (
 	"context"
@@ -11,14 +13,15 @@ import (
 	"parley/internal/host"
 )
 
-const adminName = "admin.sock"
+// Name is that of the socket in the directory.
+const Name = "admin.sock"
 
 // maxSocketPath is what fits into a socket's address everywhere.
 const maxSocketPath = 100
 
 // withSocketPath calls use with a short path to the socket in dir. The socket itself is always in dir, whose rights guard it.
 func withSocketPath(dir string, use func(path string) error) error {
-	if path := filepath.Join(dir, adminName); len(path) <= maxSocketPath {
+	if path := filepath.Join(dir, Name); len(path) <= maxSocketPath {
 		return use(path)
 	}
 	d, err := os.Open(dir)
@@ -28,7 +31,7 @@ func withSocketPath(dir string, use func(path string) error) error {
 	defer d.Close()
 	short := fmt.Sprintf("/proc/self/fd/%d", d.Fd())
 	if _, err := os.Stat(short); err == nil {
-		return use(filepath.Join(short, adminName))
+		return use(filepath.Join(short, Name))
 	}
 	return withLinkTo(dir, use)
 }
@@ -48,7 +51,7 @@ func withLinkTo(dir string, use func(path string) error) error {
 	if err := os.Symlink(dir, link); err != nil {
 		return err
 	}
-	return use(filepath.Join(link, adminName))
+	return use(filepath.Join(link, Name))
 }
 
 // socketListener removes its socket by the long path: the short one is gone by then.
@@ -64,11 +67,12 @@ func (l socketListener) Close() error {
 	return os.Remove(l.path)
 }
 
-func listenSocket(ctx context.Context, dir string) (net.Listener, error) {
+// Listen opens the socket in dir. The caller has the lock of the store.
+func Listen(ctx context.Context, dir string) (net.Listener, error) {
 	if n := host.From(ctx).Network; n != nil {
-		return n.Listen(ctx, "unix", filepath.Join(dir, adminName))
+		return n.Listen(ctx, "unix", filepath.Join(dir, Name))
 	}
-	l := socketListener{path: filepath.Join(dir, adminName)}
+	l := socketListener{path: filepath.Join(dir, Name)}
 	// What an earlier life left behind; the store's lock says that nobody else is alive.
 	if err := os.Remove(l.path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
@@ -87,9 +91,19 @@ func listenSocket(ctx context.Context, dir string) (net.Listener, error) {
 	return l, nil
 }
 
-func dialSocket(ctx context.Context, dir string) (conn net.Conn, err error) {
+// IsOpen reports whether a server holds the socket in dir, even a frozen one. The end of ctx does not change the answer.
+func IsOpen(ctx context.Context, dir string) bool {
+	probe, err := Dial(context.WithoutCancel(ctx), dir)
+	if err == nil {
+		_ = probe.Close() // nothing was written
+	}
+	return err == nil
+}
+
+// Dial connects to the socket in dir.
+func Dial(ctx context.Context, dir string) (conn net.Conn, err error) {
 	if n := host.From(ctx).Network; n != nil {
-		return n.Dial(ctx, "unix", filepath.Join(dir, adminName), 0)
+		return n.Dial(ctx, "unix", filepath.Join(dir, Name), 0)
 	}
 	err = withSocketPath(dir, func(path string) error {
 		conn, err = new(net.Dialer).DialContext(ctx, "unix", path)
