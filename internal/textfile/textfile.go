@@ -23,6 +23,12 @@ func Decode(data []byte) string {
 	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
 }
 
+// ASCII is Decode for a file of keys, which may have been joined from several files. Keys are ASCII, so it also drops the byte-order
+// marks and the zeros of UTF-16 that come later in the file.
+func ASCII(data []byte) string {
+	return strings.NewReplacer("\x00", "", "\ufeff", "").Replace(Decode(data))
+}
+
 // orderOfUTF16 returns nil for another encoding. Without a mark, it goes by the zero in the first character: text has no NUL.
 func orderOfUTF16(data []byte) binary.ByteOrder {
 	switch {

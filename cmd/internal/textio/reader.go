@@ -88,12 +88,6 @@ func (r *Reader) All() (string, error) {
 	return UnixLines(text), err
 }
 
-// ASCII decodes a file of keys, however an editor has saved it. Keys are ASCII, so UTF-16 without a byte-order mark differs only by zeros.
-func ASCII(data []byte) (string, error) {
-	text, err := NewReader(strings.NewReader(string(data))).All()
-	return strings.NewReplacer("\x00", "", "\ufeff", "", "\r", "\n").Replace(text), err
-}
-
 // IsTerminal reports whether a person types or pastes the text.
 func (r *Reader) IsTerminal() bool {
 	f, ok := r.source.(*os.File)

@@ -16,6 +16,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/founder"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/textfile"
 )
 
 // Commands such as recover need a stopped server, but a pod takes commands only while its container runs. So found can be held:
@@ -39,11 +40,6 @@ func (h holdFile) holds() (bool, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	for _, mark := range []string{"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"} { // as Windows saves texts
-		if rest, has := strings.CutPrefix(text, mark); has {
-			text = strings.ReplaceAll(rest, "\x00", "")
-		}
-	}
 	text = strings.TrimSpace(text)
 	return text != "" && text != "false", err
 }
@@ -57,7 +53,7 @@ func (h holdFile) read() (string, error) {
 		return "", fmt.Errorf("%s is not a regular file of at most %d bytes", h, maxHoldFile)
 	}
 	text, err := os.ReadFile(string(h))
-	return string(text), err
+	return textfile.Decode(text), err
 }
 
 // await returns true as soon as the file says held, and false if ctx ends first. A file that cannot be read changes nothing.
