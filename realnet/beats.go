@@ -90,7 +90,7 @@ func (l *loop) announceLost() {
 func (l *loop) tickBeats(now time.Duration) {
 	b := &l.beats
 	b.due = 0
-	b.ticks = b.ticks + 1
+	b.ticks++
 	beat := l.newBeat(b.current.Swap(false))
 	for _, c := range l.conns {
 		s := &c.beats

@@ -98,8 +98,8 @@ func (c *guestConn) Read(b []byte) (int, error) {
 	n, err := c.data.Read(b)
 	if bytes, pieces := c.frames.scan(b[:n]); bytes+pieces > 0 {
 		c.account(func(b *buffered) {
-			b.unread = b.unread + bytes
-			b.pieces = b.pieces + pieces
+			b.unread += bytes
+			b.pieces += pieces
 		})
 	}
 	return n, err
@@ -155,8 +155,8 @@ func countStream(ctx context.Context, info *tap.Info) {
 	}
 	cost := streamCost + max(0, headers-freeHeaders)
 	c.account(func(b *buffered) {
-		b.streams = b.streams + 1
-		b.other = b.other + cost
+		b.streams++
+		b.other += cost
 	})
 	context.AfterFunc(ctx, func() {
 		c.account(func(b *buffered) {
@@ -182,8 +182,8 @@ func (c *guestConn) receive(stream grpc.ServerStream) (f *wire.ClientFrame, held
 		return nil, 0, status.Error(codes.InvalidArgument, in.Err.Error())
 	}
 	c.account(func(b *buffered) {
-		b.unread = b.unread - messageHead - in.Bytes
-		b.other = b.other + in.Memory
+		b.unread -= messageHead + in.Bytes
+		b.other += in.Memory
 	})
 	return f, in.Memory, nil
 }

@@ -331,8 +331,8 @@ func (r *roomyReader) Read(b []byte) (int, error) {
 		}
 	}
 	n, err := r.from.Read(b)
-	r.left = r.left - int64(n)
-	r.unchecked = r.unchecked - n
+	r.left -= int64(n)
+	r.unchecked -= n
 	if r.count != nil {
 		r.count.Add(-int64(n))
 	}

@@ -117,7 +117,7 @@ func (f *files) takeSlot(ctx context.Context, slots *transfer.Slots, uid chat.UI
 	most, ofOne := slots.Most()
 	if errors.Is(err, transfer.ErrPersonBusy) {
 		most = ofOne
-		what = what + " of one person"
+		what += " of one person"
 	}
 	return nil, &transfer.Refusal{Code: string(replica.Busy), Again: true,
 		Why: fmt.Sprintf("%s serves no more than %d %s at once", NodeName(f.server.home.ID), most, what)}

@@ -84,7 +84,7 @@ func (w *Whole) applyLog(ctx context.Context) (err error) {
 	if _, err := w.Store.Save(replica.Save{Seq: w.Found.Seq + 1, Hard: &hard}); err != nil {
 		return err
 	}
-	w.Found.Seq = w.Found.Seq + 1
+	w.Found.Seq++
 	r.Hard = hard
 	w.Found.Digest, err = follow(ctx, w.Home, w.Store, w.Found)
 	r.Applied = last

@@ -189,7 +189,7 @@ func (b *Backup) findFiles(size int64) error {
 		// Without marks this is a guess, which each file's SHA-256 tests.
 		if (marks != nil && marks[i] == 1) || (marks == nil && f.State != chat.FileLost) {
 			b.offsets[f.Key()] = at
-			at = at + f.Size
+			at += f.Size
 		}
 	}
 	if at != end {

@@ -34,7 +34,7 @@ const invitationScheme = "parley://"
 // Invitation names the servers and their keys, those with a key first.
 func (k ClusterKeys) Invitation(code []byte) Invitation {
 	in := Invitation{Code: code}
-	keyless := []string(nil)
+	var keyless []string
 	for _, address := range slices.Sorted(maps.Keys(k.Servers)) {
 		if key := k.Servers[address]; fingerprint.Known(key) {
 			in.Servers = append(in.Servers, address)

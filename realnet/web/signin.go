@@ -47,7 +47,7 @@ func (h *handler) cookieName(r *http.Request) string {
 
 // setCookie stores a device in the browser; nil removes it.
 func (h *handler) setCookie(w http.ResponseWriter, r *http.Request, d *device) {
-	value := []byte(nil)
+	var value []byte
 	life := -time.Second
 	switch {
 	case d == nil:

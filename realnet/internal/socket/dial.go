@@ -69,7 +69,7 @@ func dialAny(ctx context.Context, address string, find lookup, dial func(ctx con
 				ended <- attempt{conn, err}
 			}(ips[0])
 			ips = ips[1:]
-			running = running + 1
+			running++
 			next = time.After(nextAddressAfter)
 		}
 		select {

@@ -87,7 +87,7 @@ func (s *Spiller) drain() {
 		s.err = err
 	}
 	s.draining = false
-	s.drains = s.drains + 1
+	s.drains++
 	s.drained.Broadcast()
 }
 

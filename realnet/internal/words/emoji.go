@@ -44,7 +44,7 @@ func withEmoji(text string) string {
 	shown := ""
 	end := 0
 	for _, e := range namedEmoji(text) {
-		shown = shown + text[end:e.Start] + e.text
+		shown += text[end:e.Start] + e.text
 		end = e.End
 	}
 	return shown + text[end:]

@@ -75,7 +75,7 @@ func CutFilters(text, me string, now time.Time, forgiving bool) (Filters, error)
 		if err != nil {
 			return Filters{}, err
 		}
-		kept = kept + plain[end:at[0]] + " "
+		kept += plain[end:at[0]] + " "
 		end = at[1]
 	}
 	if f.Until != 0 && f.Since >= f.Until {

@@ -242,7 +242,7 @@ func (s *scanner) addElided(w term) {
 		s.elided = w
 		return
 	}
-	s.elided.text = s.elided.text + w.text
+	s.elided.text += w.text
 	s.elided.End = w.End
 	s.aliases = append(s.aliases, s.elided)
 }

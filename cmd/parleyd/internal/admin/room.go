@@ -77,8 +77,8 @@ func (f *roomFlags) clean(ctx context.Context, io cli.Stdio, cmd chat.CleanRooms
 			}
 			return err
 		}
-		rooms = rooms + did.Seq
-		memberships = memberships + did.Discarded
+		rooms += did.Seq
+		memberships += did.Discarded
 	}
 }
 

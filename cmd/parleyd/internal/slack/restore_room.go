@@ -139,7 +139,7 @@ func (r *roomRestore) find(name string) error {
 	wanted := chat.ParseWhere(withHash(name))
 	left := r.now.state.Exportable().Conversations
 	key := chat.Key(wire.NormalRoomName(wanted.Name))
-	found := []string(nil)
+	var found []string
 	problem := cli.Fail(cli.ExitNo, fmt.Errorf("the backup has no room %q", wanted.Name), "give a backup from before the room was deleted")
 	for _, c := range r.then.state.Exportable().Conversations {
 		switch last := r.now.state.RoomName(c.ID); {

@@ -159,7 +159,7 @@ func (s *scheduler) look(ctx context.Context) {
 		s.plan.last = b.name
 	}
 	mount := mountPoint(s.plan.Dir)
-	blocked := error(nil)
+	var blocked error
 	if why := s.folder.find(s.plan.last).damage(now); why == "" {
 		s.plan.mount = mount
 		if s.lost.name == s.plan.last { // it is back

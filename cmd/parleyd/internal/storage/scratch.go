@@ -72,7 +72,7 @@ func scratchError(err error, dir string, need int64) error {
 	}
 	free, _ := realnet.FreeSpace(dir)
 	if strings.HasPrefix(filepath.Base(dir), scratchPrefix) { // it is gone when people read this
-		free = free + DirSize(dir)
+		free += DirSize(dir)
 		dir = filepath.Dir(dir)
 	}
 	amounts := fmt.Sprintf("about %s are needed, and %s are free", cli.Size(need).Rounded(), cli.Size(free).Rounded())

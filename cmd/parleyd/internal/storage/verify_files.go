@@ -105,8 +105,8 @@ func verifyRunning(ctx context.Context, io cli.Stdio, data string, before *wire.
 			bad++
 			fmt.Fprintf(out, "damaged or missing: file %d\n", key.ID)
 		} else {
-			good = good + 1
-			bytes = bytes + n
+			good++
+			bytes += n
 		}
 	})
 	end()
