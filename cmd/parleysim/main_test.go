@@ -324,3 +324,12 @@ func TestReportOfAServerThatRepairsItsLog(t *testing.T) {
 		t.Errorf("the report fails: %+v", r)
 	}
 }
+
+// A plan may be in UTF-16, and have any line ends. An error in it still names the line.
+func TestPlanMayBeInUTF16(t *testing.T) {
+	const text = "\xff\xfe{\x00\r\x00#\x00"
+	r := parleysim(t, "run", "--plan="+file(t, "plan.json", text))
+	if r.code != exitData || !strings.Contains(r.err, "line 2, column 1: JSON has no comments") {
+		t.Errorf("exit %d\n%s", r.code, r.err)
+	}
+}

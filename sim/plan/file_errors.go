@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 )
 
-const jsonSpace = " \t\n"
+const jsonSpace = " \t\r\n"
 
 // decodeOne fills p from a text that has exactly one plan.
 func decodeOne(text string, p *Plan) error {

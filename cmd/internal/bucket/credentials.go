@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/internal/textfile"
+	"parley/cmd/internal/textio"
 )
 
 // CredentialsFile is the name of the file with the credentials, in a server's directory.
@@ -87,11 +87,11 @@ func readText(file string) (string, error) {
 		return "", err
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, 256<<10))
+	data, err := io.ReadAll(io.LimitReader(f, textio.MaxBytes))
 	if err != nil {
 		return "", err
 	}
-	return textfile.ASCII(data), nil
+	return textio.ASCII(data), nil
 }
 
 // parseCredentials reads NAME=VALUE lines, as shells, systemd and the AWS tools have them. The section [BUCKET] is for that

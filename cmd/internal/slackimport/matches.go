@@ -11,7 +11,6 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"parley/cmd/internal/textio"
-	"parley/internal/textfile"
 )
 
 // Match says that a person of the export has an account already.
@@ -42,7 +41,7 @@ func ReadMatches(file io.Reader) (matches []Match, err error) {
 		return nil, refusal("save it as CSV", "the file is a zip or a spreadsheet, and no text")
 	}
 	separator := ","
-	for i, line := range strings.Split(textfile.Decode(data), "\n") {
+	for i, line := range strings.Split(textio.Decode(data), "\n") {
 		n := i + 1
 		if fault, hint := textio.Check(line); fault != "" {
 			return nil, refusal(hint, "line %d %s", n, fault)

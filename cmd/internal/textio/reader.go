@@ -1,4 +1,5 @@
-// Package textio reads text from files, pipes and terminals, by one rule for parley and parleyd.
+// Package textio reads text from files, pipes and terminals, by one rule for all programs. Decode is for a small file that
+// is read whole. A Reader is for a stream, where it must not wait for more than a line.
 package textio
 
 import (

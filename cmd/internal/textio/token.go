@@ -58,7 +58,7 @@ func (r *reading) add(line string) {
 		r.lines = nil
 	}
 	r.lines = append(r.lines, line)
-	r.bytes = r.bytes + len(line)
+	r.bytes += len(line)
 	if token, s := trust.FindToken(strings.Join(r.lines, "\n")); s > r.found || (s == r.found && token != r.token) {
 		r.token = token
 		r.found = s

@@ -1,5 +1,6 @@
-// Package textfile reads a small file of text, however an editor, a shell or a spreadsheet has saved it.
-package textfile
+package textio
+
+// Small files of text, however an editor, a shell or a spreadsheet has saved them.
 
 import (
 	"bytes"

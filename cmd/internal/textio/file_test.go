@@ -1,4 +1,4 @@
-package textfile
+package textio
 
 import (
 	"encoding/binary"
