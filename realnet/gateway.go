@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet/internal/certs"
 	"parley/realnet/internal/fingerprint"
@@ -23,7 +24,7 @@ import (
 )
 
 // Gateway lets package web bring clients to a server that speak no gRPC and cannot follow a redirect. Their connections and
-// sessions count against the same limits as all others.
+// sessions count against the same limits as all others. Other programs only pass it on: they set ServerConfig.Web to web.Site.Serve.
 type Gateway struct {
 	server  *Server
 	ending  context.Context // ends when the server begins to hang up
@@ -111,6 +112,16 @@ func (g *Gateway) Ready(ctx context.Context) bool {
 	case <-ctx.Done():
 		return false
 	}
+}
+
+// Look has the server's loop call look, with all that was acknowledged before the call. look must be quick, change nothing, and keep
+// no part of the state.
+func (g *Gateway) Look(ctx context.Context, look func(*chat.State)) error {
+	_, err := readChat(ctx, g.server, func(s *chat.State) bool {
+		look(s)
+		return true
+	})
+	return err
 }
 
 // Votes says whether this server counts towards the majority.

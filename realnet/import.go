@@ -147,12 +147,6 @@ func (g *Gateway) ImportedNames(ctx context.Context, ids map[string]bool) (map[s
 	return readChat(ctx, g.server, func(s *chat.State) map[string]string { return s.ImportedNames(ids) })
 }
 
-// FindNames is ImportedNames for any names of the chat, such as those of user groups. The server's loop calls find, so that must be
-// quick and change nothing.
-func (g *Gateway) FindNames(ctx context.Context, find func(*chat.State) map[string]string) (map[string]string, error) {
-	return readChat(ctx, g.server, find)
-}
-
 func (im *Import) result(ctx context.Context, answer *wire.Reply, err error) (chat.Result, error) {
 	if err != nil {
 		return chat.Result{}, socketError(ctx, im.dir, err, ErrUndecided)
@@ -166,7 +160,8 @@ func (im *Import) Upload(ctx context.Context, key uint64, name string, size int6
 	return im.upload(ctx, &wire.UploadHead{Key: key, Name: chat.FileName(name), Size: size}, body)
 }
 
-// UploadEmoji is Upload for the picture of the custom emoji with that name. chat.AddEmoji then takes it.
+// UploadEmoji is Upload for the picture of the custom emoji with that name. The emoji exists once Operate has been given a
+// chat.AddEmoji with the file.
 func (im *Import) UploadEmoji(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
 	return im.upload(ctx, &wire.UploadHead{Key: key, Name: name, Size: size, ForEmoji: true}, body)
 }

@@ -92,9 +92,9 @@ type ServerConfig struct {
 
 	ClientSecretFile string // has the client secret of company sign-in; empty: the file in Dir
 
-	// Network has the server's port, its links to the other members, the page's given addresses and the operator's socket, which
-	// parleyd's commands then do not find. Push services, authorities, providers and buckets are reached past it.
-	// nil: the operating system's.
+	// Network replaces the operating system's network, unless it is nil. It carries the server's port, its links to the other members,
+	// the addresses that are configured for the page, and the operator's socket. parleyd's commands do not find that socket there.
+	// Connections to push services, certificate authorities, sign-in providers and buckets never use it.
 	Network client.Network
 	// Disk holds the store, unless OpenStore is set. nil is the operating system's. Only Parley's own tests set it.
 	Disk disk.Disk

@@ -20,18 +20,18 @@ var (
 	doubleStruck = lazyPattern(`(^|[\s("'_*>])~~([^\s~](?:[^~\n]*[^\s~])?)~~($|[^\pL\pN~])`)
 )
 
-// Mrkdwn is the function Mrkdwn with these ids. Unlike that, it also converts the mentions of user groups. userID and channelID get a name as it was typed, and return its id or "".
-// Either may be nil.
+// Mrkdwn gives a text of Parley as Slack writes it. userID and channelID get a name as it was typed, and return its id or "".
+// Either may be nil. IDs.Mrkdwn also converts the mentions of user groups.
 func Mrkdwn(text string, userID, channelID func(name string) string) string {
 	return IDs{User: userID, Channel: channelID}.Mrkdwn(text)
 }
 
-// IDs is the reverse of Names. Each function gets a name as it was typed, and returns its id or "". Any may be nil.
+// IDs is the reverse of Names. Each function gets a name as it was typed, without @ or #, and returns its id or "". Any may be nil.
 type IDs struct {
 	User, Channel, Group func(name string) string
 }
 
-// Mrkdwn is the function Mrkdwn with these ids. Unlike that, it also converts the mentions of user groups.
+// Mrkdwn gives a text of Parley as Slack writes it. A name without an id stays as it is.
 func (ids IDs) Mrkdwn(text string) string {
 	var out strings.Builder
 	done := 0

@@ -84,7 +84,7 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 		for i, number := range v.numbers(wanted[:min(len(wanted), namesAtOnce)]...) {
 			ids.known[wanted[i]] = v.nameOf(number)
 		}
-		c.addUserGroups(v.state, v.bot, &ids, ids.known)
+		c.addUserGroups(v.state, v.bot, &ids)
 	})
 	if err == nil {
 		err = c.inTurn(c.converting, size, convert)

@@ -132,7 +132,7 @@ func (a *API) post(r *http.Request, body []byte) hookAnswer {
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
 			return checked
 		}
-		if ids.known, err = a.namesForHook(ctx, ids); err != nil {
+		if err := a.lookUpForHook(ctx, &ids); err != nil {
 			return tryAgain("the server reaches no majority", 0)
 		}
 		to, text, err = a.convert(ctx, r.Header.Get("Content-Type"), body, ids.names())
@@ -166,11 +166,11 @@ func (a *API) post(r *http.Request, body []byte) hookAnswer {
 	return answer
 }
 
-func (a *API) namesForHook(ctx context.Context, ids slackIDs) (map[string]string, error) {
-	return a.cfg.Gateway.FindNames(ctx, func(s *chat.State) map[string]string {
-		known := s.ImportedNames(ids.wanted)
-		a.addUserGroups(s, 0, &ids, known)
-		return known
+// lookUpForHook fills ids.known.
+func (a *API) lookUpForHook(ctx context.Context, ids *slackIDs) error {
+	return a.cfg.Gateway.Look(ctx, func(s *chat.State) {
+		ids.known = s.ImportedNames(ids.wanted)
+		a.addUserGroups(s, 0, ids)
 	})
 }
 

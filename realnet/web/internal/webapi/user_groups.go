@@ -33,8 +33,8 @@ func (a *API) userGroupNumbers(s *chat.State, ids ...string) map[string]uint64 {
 	return numbers
 }
 
-// addUserGroups puts what the ids of a text want to know of user groups into known. The viewer 0 sees all.
-func (a *API) addUserGroups(s *chat.State, viewer chat.UID, ids *slackIDs, known map[string]string) {
+// addUserGroups looks up ids.groups, and adds their names to ids.known. The viewer 0 sees all.
+func (a *API) addUserGroups(s *chat.State, viewer chat.UID, ids *slackIDs) {
 	numbers := a.userGroupNumbers(s, slices.Collect(maps.Keys(ids.groups))...)
 	for text := range ids.groups {
 		label, isLabel := strings.CutPrefix(text, "@")
@@ -42,7 +42,7 @@ func (a *API) addUserGroups(s *chat.State, viewer chat.UID, ids *slackIDs, known
 			label = ""
 		}
 		if id, name := s.IdentifyUserGroup(viewer, chat.UserGroupID(numbers[text]), label); id != 0 {
-			known[text] = name
+			ids.known[text] = name
 		}
 	}
 }
