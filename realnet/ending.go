@@ -33,7 +33,7 @@ func (s *Server) fail(doing string, err error) {
 
 func (s *Server) stop(why *replica.Stop) { s.fail(why.Doing, why.Err) }
 
-// closeSteps is in how many steps unlessHung waits. A pause of the process ends only one of them.
+// closeSteps divides the wait of unlessHung. A pause of the whole process uses up only one step, so it does not look like a hung disk.
 const closeSteps = 20
 
 // unlessHung has the server end in order, and waits for that unless the disk has stalled.

@@ -88,8 +88,8 @@ func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) 
 		return nil, err
 	}
 	if s := g.leader.shared; origin == sharedOrigin && s != nil && s.conn == cc && s.ctx.Err() == nil {
-		inTime := s.idle.Reset(sharedIdle)
-		if inTime {
+		stillOpen := s.idle.Reset(sharedIdle)
+		if stillOpen {
 			return s, nil
 		}
 	}

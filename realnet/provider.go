@@ -253,16 +253,13 @@ func (w *providerWorkers) checkSecret() {
 	w.server.warn("client secret", warning)
 }
 
-// describeProvider adds the leader's warnings to a status. Their topics are the cluster's, so the next leader does not tell them again.
+// describeProvider adds the leader's warnings to a status.
 func (l *loop) describeProvider(reply *wire.StatusReply) {
 	page := l.provider.page()
 	if page == "" || reply.Role != wire.Role_ROLE_LEADER || reply.Mending != "" {
 		return
 	}
-	warn := func(topic, text string) {
-		reply.WarningTopics = append(reply.WarningTopics, "cluster "+topic)
-		reply.Warnings = append(reply.Warnings, text)
-	}
+	warn := func(topic, text string) { addClusterWarning(reply, topic, text) }
 	if trouble := l.machine.ProviderTrouble(); trouble != "" {
 		warn("provider", trouble)
 	}

@@ -11,7 +11,7 @@ import (
 // warnOfOverdueAfter is longer than an account needs for max-scheduled messages at the default send-rate.
 const warnOfOverdueAfter = 10 * time.Minute
 
-// describeScheduled puts scheduled messages into a status. Only the leader warns, under topics of the cluster, as for Web Push.
+// describeScheduled puts scheduled messages into a status. Only the leader warns.
 func describeScheduled(reply *wire.StatusReply, st *replica.ScheduledStatus) {
 	if *st == (replica.ScheduledStatus{}) {
 		return
@@ -19,12 +19,10 @@ func describeScheduled(reply *wire.StatusReply, st *replica.ScheduledStatus) {
 	reply.Scheduled = &wire.ScheduledStatus{
 		Waiting: int64(st.Waiting), Failed: int64(st.Failed), Held: int64(st.Held), Unconfirmed: st.Unconfirmed, OverdueMs: st.OverdueMs,
 	}
-	warn := func(topic, text string) {
-		if reply.Role == wire.Role_ROLE_LEADER {
-			reply.WarningTopics = append(reply.WarningTopics, "cluster "+topic)
-			reply.Warnings = append(reply.Warnings, text)
-		}
+	if reply.Role != wire.Role_ROLE_LEADER {
+		return
 	}
+	warn := func(topic, text string) { addClusterWarning(reply, topic, text) }
 	if st.Unconfirmed {
 		warn("scheduled messages unconfirmed", "this cluster was restored, and holds the scheduled messages and reminders of its backup "+
 			"when they are due. If the old cluster never runs again, run parleyd confirm-restore")

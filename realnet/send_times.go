@@ -35,8 +35,11 @@ func newSendTimes(latencies *latency.Set) sendTimes {
 func isSend(c *replica.Call) bool {
 	command := c.Command
 	if post, is := c.Query.(replica.Post); is {
-		if post.CheckOnly || post.Command == nil {
-			return !post.CheckOnly
+		if post.CheckOnly {
+			return false
+		}
+		if post.Command == nil { // a webhook's post has only a body
+			return true
 		}
 		command = post.Command
 	}

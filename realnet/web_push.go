@@ -92,17 +92,13 @@ func (n *notifier) isNews(service string, outcome replica.NotificationOutcome, n
 	return true
 }
 
-// describeWebPush puts Web Push into a status. Only the leader warns, because the others send nothing but tests. The topics are the
-// cluster's, so administrators are not told again by the next leader.
+// describeWebPush puts Web Push into a status. Only the leader warns, because the others send nothing but tests.
 func describeWebPush(reply *wire.StatusReply, st *replica.WebPushStatus) {
 	reply.WebPush = wire.EncodeWebPushStatus(st)
 	if reply.Role != wire.Role_ROLE_LEADER || st.Off {
 		return
 	}
-	warn := func(topic, text string) {
-		reply.WarningTopics = append(reply.WarningTopics, "cluster "+topic)
-		reply.Warnings = append(reply.Warnings, text)
-	}
+	warn := func(topic, text string) { addClusterWarning(reply, topic, text) }
 	for _, s := range st.Services {
 		switch {
 		case s.Subscriptions == 0:

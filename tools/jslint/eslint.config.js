@@ -8,7 +8,7 @@ export default [
   { ...js.configs.recommended, ignores: ['**/*.css'] },
   { ignores: ['**/*.css'], languageOptions: { globals: globals.browser } },
   { files: ['realnet/web/page/**/*.js'], plugins: { safari }, languageOptions: { ecmaVersion: 2023 }, rules: { 'safari/scripts': 'error' } },
-  { // The server removes comments line by line: realnet/web/files_comments.go.
+  { // The server removes comments line by line: realnet/web/files_minify.go.
     files: ['realnet/web/page/**/*.js'],
     rules: { 'no-multi-str': 'error', 'no-restricted-syntax': ['error', { selector: 'TemplateElement[value.raw=/\\n/]', message: 'A string must not span lines.' }] },
   },

@@ -101,7 +101,8 @@ func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(c
 	running, stop := context.WithCancel(ctx)
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
-		if held = file.await(running, true, log); held {
+		held = file.await(running, true, log)
+		if held {
 			log.Info("--hold-file asks for a hold, so the server stops")
 			stop()
 		}

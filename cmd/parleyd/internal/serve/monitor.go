@@ -26,7 +26,7 @@ type monitoring struct {
 	profiles bool
 	server   atomic.Pointer[realnet.Server] // nil: none is open
 
-	latencies latency.Set // of all its lives
+	latencies latency.Set // kept across restarts within this process
 }
 
 func (m *monitoring) add(cmd *cobra.Command) {

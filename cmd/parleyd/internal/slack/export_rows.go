@@ -127,7 +127,7 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 		from.Conversations = append(from.Conversations, slackexport.Conversation{
 			ID: c.ID, Type: exportedType(&c), Name: c.Name, Topic: c.Topic, Archived: c.Archived, Members: c.Members, Owners: c.Owners})
 		spans[c.ID] = [2]uint64{c.First, c.Last}
-		messages = messages + int64(c.Last+1-c.First)
+		messages += int64(c.Last + 1 - c.First)
 	}
 	from.Cluster = r.cluster
 	from.UserGroups = r.state.UserGroups(0)

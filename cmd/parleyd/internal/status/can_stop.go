@@ -45,11 +45,11 @@ func (f *canStopFlags) check(fl *pflag.FlagSet) error {
 			return cli.Usage("--can-stop does not go with --%s", name)
 		}
 	}
-	_, notName := realnet.ParseNode(f.of)
+	_, nameErr := realnet.ParseNode(f.of)
 	switch {
 	case min(f.wait, f.lasting) < 0:
 		return cli.Usage("--wait is %v and --for %v: want times of 0 or more", f.wait, f.lasting)
-	case fl.Changed("of") && notName != nil && realnet.CheckAdvertised(f.of) != nil:
+	case fl.Changed("of") && nameErr != nil && realnet.CheckAdvertised(f.of) != nil:
 		return cli.Usage("--of is %q: want a server's name, such as n2, or its HOST:PORT", f.of)
 	}
 	return nil
@@ -140,7 +140,7 @@ func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion)
 		}
 		answer, err := q.judge(ctx, reports, before.Commit())
 		isLate := !time.Now().Before(until) || (f.insist && f.wait == 0)
-		switch topic := subjects(answer.Reason); {
+		switch topic := withoutNumbers(answer.Reason); {
 		case err != nil, answer.CanStop && time.Since(lastNo) >= f.lasting:
 			return answer, err
 		case answer.CanStop:
@@ -165,8 +165,8 @@ func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion)
 	}
 }
 
-// subjects is a reason without the numbers of entries, which change all the time.
-func subjects(reason string) string { return entryNumbers.ReplaceAllString(reason, "") }
+// withoutNumbers drops the numbers of entries from a reason, because they change all the time.
+func withoutNumbers(reason string) string { return entryNumbers.ReplaceAllString(reason, "") }
 
 var entryNumbers = regexp.MustCompile(`\b\d+\b`)
 

@@ -50,9 +50,8 @@ func pushViewOf(server string, r *wire.StatusReply) *pushView {
 	return v
 }
 
-// findPush takes the leader's view, or else that of the server that has applied most. It follows findLeader.
-// It does the same for what is scheduled, which the leader sends too.
-func (v *View) findPush() {
+// findPushAndScheduled takes the leader's view, or else that of the server that has applied most. It follows findLeader.
+func (v *View) findPushAndScheduled() {
 	var applied uint64
 	for _, m := range v.Members {
 		if m.ID == v.Leader || (v.Leader == "" && m.Applied > applied) {

@@ -171,7 +171,7 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *View {
 	v.findPages(replies)
 	v.findDomain(replies)
 	v.findFiles(replies)
-	v.findPush()
+	v.findPushAndScheduled()
 	v.findCopies()
 	v.Erasure = erasureOf(v.Members...)
 	v.compare()

@@ -99,7 +99,11 @@ func splitKeys(ctx context.Context, std cli.Stdio) (keys, backup io.Reader, err 
 	if _, typed := cli.TerminalOf(std); typed {
 		return nil, nil, errTwoInputs
 	}
-	text, rest, err := cli.SplitInput(ctx, std.In, backupcrypt.Magic+"v1\n", "PARLBKUP")
+	const (
+		encryptedStart = backupcrypt.Magic + "v1\n"
+		plainStart     = "PARLBKUP"
+	)
+	text, rest, err := cli.SplitInput(ctx, std.In, encryptedStart, plainStart)
 	if err == nil && (len(text) == 0 || rest == nil) {
 		err = errTwoInputs
 	}

@@ -22,7 +22,7 @@ import (
 	"parley/realnet"
 )
 
-// backup list and backup cat are for the worst day. They need no server, no store and no node.json.
+// backup list and backup cat must work when a server is damaged. So they need no running server, no store and no node.json.
 
 // scheduledBackups lists the backups in all folders that the server in data uses or has used, newest first. A folder may be shared,
 // so those of other clusters are left out, if the directory still tells its own.

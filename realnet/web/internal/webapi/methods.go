@@ -48,8 +48,8 @@ var apiMethods = map[string]apiMethod{
 	"reactions.remove": {func(c *apiCall) (object, error) { return c.react(true) }, "channel timestamp name"},
 	"reactions.get":    {(*apiCall).reactionsOf, "channel timestamp full"},
 	"pins.list":        {(*apiCall).listPins, "channel"},
-	"pins.add":         {atContinuity(func(c *apiCall) (object, error) { return c.pin(false) }), "channel timestamp"},
-	"pins.remove":      {atContinuity(func(c *apiCall) (object, error) { return c.pin(true) }), "channel timestamp"},
+	"pins.add":         {fromLevel(chat.Continuity, func(c *apiCall) (object, error) { return c.pin(false) }), "channel timestamp"},
+	"pins.remove":      {fromLevel(chat.Continuity, func(c *apiCall) (object, error) { return c.pin(true) }), "channel timestamp"},
 
 	"conversations.list":     {(*apiCall).listConversations, "types exclude_archived" + ofPages},
 	"conversations.info":     {(*apiCall).conversationInfo, "channel"},
@@ -58,11 +58,11 @@ var apiMethods = map[string]apiMethod{
 	"conversations.members":  {(*apiCall).members, "channel" + ofPages},
 	"conversations.open":     {(*apiCall).openConversation, "users channel"},
 	"conversations.join":     {(*apiCall).join, "channel"},
-	"conversations.create":   {atContinuity((*apiCall).createRoom), "name is_private"},
-	"conversations.setTopic": {atContinuity((*apiCall).setTopic), "channel topic"},
-	"conversations.invite":   {atContinuity((*apiCall).invite), "channel users force"},
-	"conversations.leave":    {atContinuity((*apiCall).leave), "channel"},
-	"conversations.archive":  {atContinuity((*apiCall).archive), "channel"},
+	"conversations.create":   {fromLevel(chat.Continuity, (*apiCall).createRoom), "name is_private"},
+	"conversations.setTopic": {fromLevel(chat.Continuity, (*apiCall).setTopic), "channel topic"},
+	"conversations.invite":   {fromLevel(chat.Continuity, (*apiCall).invite), "channel users force"},
+	"conversations.leave":    {fromLevel(chat.Continuity, (*apiCall).leave), "channel"},
+	"conversations.archive":  {fromLevel(chat.Continuity, (*apiCall).archive), "channel"},
 
 	"users.list":          {(*apiCall).listUsers, ofPages},
 	"users.info":          {(*apiCall).userInfo, "user"},
@@ -88,8 +88,6 @@ var MethodNames = slices.Sorted(maps.Keys(apiMethods))
 const scopes = "app_mentions:read,channels:history,channels:join,channels:manage,channels:read,chat:write," +
 	"files:read,files:write,groups:history,groups:read,groups:write,im:history,im:read,im:write," +
 	"mpim:history,mpim:read,mpim:write,pins:write,reactions:write,team:read,users.profile:read,users:read"
-
-func atContinuity(run handler) handler { return fromLevel(chat.Continuity, run) }
 
 // fromLevel is for the methods whose commands a post can carry only from a feature level on.
 func fromLevel(level uint8, run handler) handler {

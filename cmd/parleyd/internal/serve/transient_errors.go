@@ -11,7 +11,7 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// Which troubles can pass by themselves. They get an exit code after which a supervisor starts parleyd again.
+// Transient errors, which can pass by themselves. They get an exit code after which a supervisor starts parleyd again.
 
 // mayPass says whether the trouble that has ended a server can be over by the next start, although nobody has done anything.
 // The path to a disk comes back. A process that has waited for that disk ends, or an operator's command does, and lets go of
