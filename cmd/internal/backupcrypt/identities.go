@@ -40,7 +40,8 @@ func ReadIdentities(r io.Reader) (keys Identities, err error) {
 	if IsEncrypted(data) || bytes.Contains(data, []byte("BEGIN AGE ENCRYPTED FILE")) {
 		return nil, errors.New("it is encrypted itself. If it is a key with a passphrase, pipe age -d FILE into --identity -")
 	}
-	for i, line := range strings.Split(textio.ASCII(data), "\n") {
+	text := textio.ASCII(data)
+	for i, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
