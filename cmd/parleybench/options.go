@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/textio"
 	"parley/cmd/parleybench/internal/day"
+	"parley/internal/textfile"
 )
 
 // options are the flags.
@@ -158,7 +158,7 @@ func parse(args []string, out io.Writer) (*options, error) {
 		if err != nil {
 			return nil, err
 		}
-		o.password = strings.Trim(textio.Decode(text), "\n")
+		o.password = strings.Trim(textfile.Decode(text), "\n")
 	}
 	if o.table().run == nil || o.ramp {
 		return &o, o.check()

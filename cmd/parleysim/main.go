@@ -20,7 +20,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"parley/cmd/internal/textio"
 	"parley/sim"
 )
 
@@ -175,8 +174,8 @@ func noArgs(cmd *cobra.Command, args []string) error {
 }
 
 // readPlan reads the plan in a file; - is standard input.
-func readPlan(std stdio, name string) (sim.Plan, error) {
-	in := std.in
+func readPlan(io stdio, name string) (sim.Plan, error) {
+	in := io.in
 	if name != "-" {
 		f, err := os.Open(name)
 		if err != nil {
@@ -185,11 +184,7 @@ func readPlan(std stdio, name string) (sim.Plan, error) {
 		defer f.Close()
 		in = f
 	}
-	data, err := io.ReadAll(in)
-	if err != nil {
-		return sim.Plan{}, &exitError{code: exitData, err: fmt.Errorf("read a plan: %w", err)}
-	}
-	p, err := sim.ReadPlan(strings.NewReader(textio.Decode(data)))
+	p, err := sim.ReadPlan(in)
 	if err != nil {
 		return p, &exitError{exitData, fmt.Errorf("%s: %w", name, err), "sim/plan/plan.go says what a plan holds; parleysim run --seed=1 --save=FILE writes one"}
 	}

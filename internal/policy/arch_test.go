@@ -38,6 +38,7 @@ var rooms = []room{
 	{name: "internal/durable"},
 	{name: "internal/latency"},
 	{name: "internal/onpanic"},
+	{name: "internal/textfile"},
 	{name: "internal/policy", tests: "internal/refpage"},
 	{name: "internal/refpage"},
 	{name: "internal/oidctest"},
@@ -72,7 +73,7 @@ var rooms = []room{
 
 	// Each package of the simulator imports only those that stand above it here. Checkers cannot reach the world.
 	{name: "sim/internal/timing", std: simStd},
-	{name: "sim/plan", ours: inSim("timing") + "core/chat core/raft", std: simStd},
+	{name: "sim/plan", ours: inSim("timing") + "core/chat core/raft internal/textfile", std: simStd},
 	{name: "sim/internal/describe", ours: machines + " sim/internal/timing " + judge, std: simStd + " reflect"},
 	{name: "sim/internal/disk", ours: ofSim("describe"), std: simStd, tests: "core/replica/storagetest"},
 	{name: "sim/internal/view", ours: ofSim("disk"), std: simStd},
@@ -200,18 +201,18 @@ var rooms = []room{
 	{name: "cmd/internal/safename"},
 	{name: "cmd/internal/slackarchive", ours: "cmd/internal/litter realnet/slack",
 		modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
-	{name: "cmd/internal/slackimport", ours: "internal/accountname cmd/internal/overview cmd/internal/slackarchive " +
+	{name: "cmd/internal/slackimport", ours: "internal/accountname internal/textfile cmd/internal/overview cmd/internal/slackarchive " +
 		"cmd/internal/slackexport cmd/internal/textio core/chat core/replica internal/emojiname realnet " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "cmd/internal/slacktest core/row " + goCmp},
 	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename cmd/internal/slackarchive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},
-	{name: "cmd/internal/backupcrypt", ours: "cmd/internal/textio", modules: "filippo.io/age"},
+	{name: "cmd/internal/backupcrypt", ours: "internal/textfile", modules: "filippo.io/age"},
 	{name: "cmd/internal/backupfiles", ours: "cmd/internal/backupcrypt cmd/internal/place core/chat realnet/backup realnet/progress", tests: "filippo.io/age"},
 	{name: "cmd/internal/slacktest"},
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "internal/tier", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
-	{name: "cmd/internal/bucket", ours: "cmd/internal/litter cmd/internal/place cmd/internal/textio",
+	{name: "cmd/internal/bucket", ours: "cmd/internal/litter cmd/internal/place internal/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview core/chat", modules: "github.com/spf13"},
 	{name: "cmd/internal/invites", ours: "core/chat realnet/trust realnet/wire"},
@@ -232,7 +233,7 @@ var rooms = []room{
 		"linearizability realnet/client core/session",
 		tests: examples},
 	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") +
-		"internal/durable cmd/internal/textio cmd/internal/shell core/chat core/replica core/session realnet/client"},
+		"internal/durable internal/textfile cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
@@ -257,7 +258,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/verbs", ours: inParley("app attention check cluster demo editor event exit format geotag linemode "+
 		"localfile problem profile render safe textinput tui when") +
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell " +
-		"cmd/internal/slackexport internal/accountname internal/emojiname internal/markup internal/onetime cmd/internal/textio " +
+		"cmd/internal/slackexport internal/accountname internal/emojiname internal/markup internal/onetime internal/textfile " +
 		"core/chat core/feed core/replica " +
 		"core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
@@ -292,7 +293,7 @@ var rooms = []room{
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
 	{name: "cmd/parleyd/internal/founder", ours: inParleyd("cli") + "internal/founding core/raft internal/durable realnet realnet/wire"},
-	{name: "cmd/parleyd/internal/serve", ours: "internal/host internal/latency cmd/internal/textio " +
+	{name: "cmd/parleyd/internal/serve", ours: "internal/host internal/latency internal/textfile " +
 		inParleyd("cli status setup storage sample founder") +
 		"cmd/internal/shell core/chat core/raft core/replica realnet realnet/diary realnet/monitor realnet/progress " +
 		"realnet/sqlite realnet/web realnet/wire",
@@ -309,12 +310,12 @@ var rooms = []room{
 	{name: "cmd/parleysim/internal/challenge"},
 	{name: "cmd/parleysim/internal/player", ours: "sim"},
 	{name: "cmd/parleysim", ours: "linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary " +
-		"realnet/wire sim sim/explore realnet/progress cmd/internal/textio cmd/parleysim/internal/challenge",
+		"realnet/wire sim sim/explore realnet/progress cmd/parleysim/internal/challenge",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft " + chromedp},
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
-	{name: "cmd/parleybench", ours: "internal/pagerules internal/oidctest internal/openid cmd/internal/textio cmd/internal/slacktest " +
+	{name: "cmd/parleybench", ours: "internal/pagerules internal/oidctest internal/openid internal/textfile cmd/internal/slacktest " +
 		"cmd/parleybench/gauge cmd/parleybench/internal/day cmd/parleybench/internal/delay " +
 		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/web realnet/wire",

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"parley/internal/textfile"
 )
 
 // Read reads one plan, and refuses what would not run as it stands there. What a plan written by hand leaves out is plain:
@@ -14,7 +16,7 @@ func (c Catalog) Read(r io.Reader) (Plan, error) {
 	p := Plan{Format: planFormat, Profile: Lite, Voters: 3, Clients: 2, Chaos: Span(sizes(Lite).chaos), Knobs: PlainKnobs(), Network: PlainNetwork()}
 	data, err := io.ReadAll(r)
 	if err == nil {
-		err = decodeOne(string(data), &p)
+		err = decodeOne(textfile.Decode(data), &p)
 	}
 	if err != nil {
 		return Plan{}, fmt.Errorf("read a plan: %w", err)

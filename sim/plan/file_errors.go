@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 )
 
-const jsonSpace = " \t\r\n"
+const jsonSpace = " \t\n"
 
 // decodeOne fills p from a text that has exactly one plan.
 func decodeOne(text string, p *Plan) error {

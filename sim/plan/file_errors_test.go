@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// An error in a plan's JSON names its line and its cause, with the line ends of Unix and of Windows.
+// An error in a plan's JSON names its line and its cause, whichever line ends the file has.
 func TestErrorsNameLineAndCause(t *testing.T) {
 	for text, want := range map[string]string{
 		"{\n\"seed\": 1,\n}":                        "line 2, column 10: JSON allows no comma",
@@ -21,8 +21,8 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 		"{}\n{}":                                    "line 2, column 1: there is more in the file",
 		"\n":                                        "the file is empty",
 	} {
-		for _, end := range []string{"\n", "\r\n"} {
-			saved := strings.ReplaceAll(text, "\n", end)
+		for _, end := range []string{"\n", "\r\n", "\r"} {
+			saved := "\ufeff" + strings.ReplaceAll(text, "\n", end)
 			if _, err := (Catalog{}).Read(strings.NewReader(saved)); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%q: %v, want %q", saved, err, want)
 			}

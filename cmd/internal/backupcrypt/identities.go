@@ -10,7 +10,7 @@ import (
 
 	"filippo.io/age"
 
-	"parley/cmd/internal/textio"
+	"parley/internal/textfile"
 )
 
 // Magic begins every encrypted file.
@@ -40,7 +40,7 @@ func ReadIdentities(r io.Reader) (keys Identities, err error) {
 	if IsEncrypted(data) || bytes.Contains(data, []byte("BEGIN AGE ENCRYPTED FILE")) {
 		return nil, errors.New("it is encrypted itself. If it is a key with a passphrase, pipe age -d FILE into --identity -")
 	}
-	text := textio.ASCII(data)
+	text := textfile.ASCII(data)
 	for i, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue

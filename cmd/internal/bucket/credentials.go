@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/cmd/internal/textio"
+	"parley/internal/textfile"
 )
 
 // CredentialsFile is the name of the file with the credentials, in a server's directory.
@@ -87,11 +87,11 @@ func readText(file string) (string, error) {
 		return "", err
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, textio.MaxBytes))
+	data, err := io.ReadAll(io.LimitReader(f, 256<<10))
 	if err != nil {
 		return "", err
 	}
-	return textio.ASCII(data), nil
+	return textfile.ASCII(data), nil
 }
 
 // parseCredentials reads NAME=VALUE lines, as shells, systemd and the AWS tools have them. The section [BUCKET] is for that

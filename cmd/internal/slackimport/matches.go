@@ -11,6 +11,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"parley/cmd/internal/textio"
+	"parley/internal/textfile"
 )
 
 // Match says that a person of the export has an account already.
@@ -41,7 +42,7 @@ func ReadMatches(file io.Reader) (matches []Match, err error) {
 		return nil, refusal("save it as CSV", "the file is a zip or a spreadsheet, and no text")
 	}
 	separator := ","
-	for i, line := range strings.Split(textio.Decode(data), "\n") {
+	for i, line := range strings.Split(textfile.Decode(data), "\n") {
 		n := i + 1
 		if fault, hint := textio.Check(line); fault != "" {
 			return nil, refusal(hint, "line %d %s", n, fault)

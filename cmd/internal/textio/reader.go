@@ -1,5 +1,5 @@
-// Package textio reads text from files, pipes and terminals, by one rule for all programs. Decode is for a small file that
-// is read whole. A Reader is for a stream, where it must not wait for more than a line.
+// Package textio reads text as it comes from pipes, terminals and files, by one rule for parley and parleyd. It never waits for
+// more than a line. Package textfile is for a small file that is read whole.
 package textio
 
 import (

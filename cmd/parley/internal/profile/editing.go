@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/cmd/internal/textio"
+	"parley/internal/textfile"
 )
 
 // Edited is a draft that parley tui has given to an editor. It has a folder of its own, which stays until the text is
@@ -53,7 +53,7 @@ func (e *Edited) Read(interrupted bool) error {
 		e.dir = ""
 		return err
 	}
-	e.Text = textio.Decode(data)
+	e.Text = textfile.Decode(data)
 	return nil
 }
 

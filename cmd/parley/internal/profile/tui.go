@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/cmd/internal/textio"
 	"parley/core/chat"
+	"parley/internal/textfile"
 )
 
 // SavedPlace is a conversation or a thread that parley tui keeps for its next start. It goes by its name, because a
@@ -83,5 +83,5 @@ func (p *Profile) KeysFile() (path, text string, _ error) {
 	if err != nil {
 		return path, "", fmt.Errorf("read the keys: %w", err)
 	}
-	return path, textio.Decode(data), nil
+	return path, textfile.Decode(data), nil
 }

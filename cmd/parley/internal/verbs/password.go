@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"parley/cmd/internal/shell"
-	"parley/cmd/internal/textio"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/editor"
@@ -20,6 +19,7 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
 	"parley/cmd/parley/internal/textinput"
+	"parley/internal/textfile"
 	"parley/realnet/client"
 )
 
@@ -93,7 +93,7 @@ func (p *passwords) fromFile() (string, error) {
 		if err != nil {
 			return "", problem.BadConfig("", "read the password: %v", err)
 		}
-		text := textio.Decode(data)
+		text := textfile.Decode(data)
 		p.lines = strings.Split(text, "\n")
 		if slices.Contains(data, '\n') { // then a further CR is part of a password, as on standard input
 			text = string(data)

@@ -13,10 +13,10 @@ import (
 	"syscall"
 	"time"
 
-	"parley/cmd/internal/textio"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/founder"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/textfile"
 )
 
 // Commands such as recover need a stopped server, but a pod takes commands only while its container runs. So found can be held:
@@ -53,7 +53,7 @@ func (h holdFile) read() (string, error) {
 		return "", fmt.Errorf("%s is not a regular file of at most %d bytes", h, maxHoldFile)
 	}
 	text, err := os.ReadFile(string(h))
-	return textio.Decode(text), err
+	return textfile.Decode(text), err
 }
 
 // await returns true as soon as the file says held, and false if ctx ends first. A file that cannot be read changes nothing.

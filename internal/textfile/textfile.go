@@ -1,6 +1,6 @@
-package textio
-
-// Small files of text, however an editor, a shell or a spreadsheet has saved them.
+// Package textfile reads a small file of text, however an editor, a shell or a spreadsheet has saved it.
+// It has no dependencies, so the simulator can use it too. Package textio is for streams.
+package textfile
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package textio
+package textfile
 
 import (
 	"encoding/binary"
