@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet/internal/certs"
 	"parley/realnet/internal/fingerprint"
-	"parley/realnet/internal/media"
 	"parley/realnet/internal/pages"
 	"parley/realnet/internal/socket"
 	"parley/realnet/trust"
@@ -24,7 +24,7 @@ import (
 )
 
 // Gateway lets package web bring clients to a server that speak no gRPC and cannot follow a redirect. Their connections and
-// sessions count against the same limits as all others.
+// sessions count against the same limits as all others. Other programs only pass it on: they set ServerConfig.Web to web.Site.Serve.
 type Gateway struct {
 	server  *Server
 	ending  context.Context // ends when the server begins to hang up
@@ -32,8 +32,7 @@ type Gateway struct {
 	writers *frameWriters
 	leader  leaderConn
 
-	refusals  *refusalQueue
-	previewer *media.Previewer
+	refusals *refusalQueue
 }
 
 // runGateway runs ServerConfig.Web until ctx ends.
@@ -42,7 +41,7 @@ func (s *Server) runGateway(ctx context.Context) {
 		return
 	}
 	ending, end := context.WithCancel(ctx)
-	g := &Gateway{server: s, ending: ending, writers: &frameWriters{}, previewer: media.NewPreviewer()}
+	g := &Gateway{server: s, ending: ending, writers: &frameWriters{}}
 	g.running.Go(func() {
 		defer end()
 		select {
@@ -89,9 +88,6 @@ func (g *Gateway) PortTaken(address string) { g.server.pageTaken.Store(address) 
 // Pages is what the members have told each other about their pages.
 func (g *Gateway) Pages() *pages.Directory { return g.server.pages }
 
-// Previewer makes the previews of pictures, one at a time.
-func (g *Gateway) Previewer() *media.Previewer { return g.previewer }
-
 // Certificates is the cluster's domain, with the means to get its certificates.
 func (g *Gateway) Certificates() *certs.Cluster { return g.server.certs }
 
@@ -116,6 +112,16 @@ func (g *Gateway) Ready(ctx context.Context) bool {
 	case <-ctx.Done():
 		return false
 	}
+}
+
+// Look has the server's loop call look, with all that was acknowledged before the call. look must be quick, change nothing, and keep
+// no part of the state.
+func (g *Gateway) Look(ctx context.Context, look func(*chat.State)) error {
+	_, err := readChat(ctx, g.server, func(s *chat.State) bool {
+		look(s)
+		return true
+	})
+	return err
 }
 
 // Votes says whether this server counts towards the majority.

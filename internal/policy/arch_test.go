@@ -34,6 +34,7 @@ var rooms = []room{
 	{name: "internal/disk"},
 	{name: "internal/disk/platter", ours: "internal/disk", modules: "modernc.org/sqlite modernc.org/libc"},
 	{name: "internal/host", ours: "internal/disk"},
+	{name: "internal/adminsocket", ours: "internal/host"},
 	{name: "internal/durable"},
 	{name: "internal/latency"},
 	{name: "internal/onpanic"},
@@ -160,7 +161,7 @@ var rooms = []room{
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
-	{name: "realnet", ours: "internal/disk internal/emojiname internal/host internal/latency internal/rolling " +
+	{name: "realnet", ours: "internal/adminsocket internal/disk internal/emojiname internal/host internal/latency internal/rolling " +
 		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
 		"realnet/search realnet/sqlite realnet/wire realnet/progress",
@@ -206,13 +207,13 @@ var rooms = []room{
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "cmd/internal/slacktest core/row " + goCmp},
 	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename cmd/internal/slackarchive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},
-	{name: "cmd/internal/backupcrypt", ours: "cmd/internal/textio", modules: "filippo.io/age"},
+	{name: "cmd/internal/backupcrypt", ours: "internal/textfile", modules: "filippo.io/age"},
 	{name: "cmd/internal/backupfiles", ours: "cmd/internal/backupcrypt cmd/internal/place core/chat realnet/backup realnet/progress", tests: "filippo.io/age"},
 	{name: "cmd/internal/slacktest"},
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "internal/tier", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
-	{name: "cmd/internal/bucket", ours: "cmd/internal/litter cmd/internal/place cmd/internal/textio",
+	{name: "cmd/internal/bucket", ours: "cmd/internal/litter cmd/internal/place internal/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview core/chat", modules: "github.com/spf13"},
 	{name: "cmd/internal/invites", ours: "core/chat realnet/trust realnet/wire"},
@@ -271,17 +272,17 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
 		"core/chat core/replica realnet realnet/sqlite",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
-	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli") +
+	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli") + "internal/adminsocket " +
 		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency internal/rolling realnet realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
 		"internal/openid realnet realnet/web realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") +
+	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket " +
 		"cmd/internal/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli status setup") +
+	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli status setup") + "internal/adminsocket " +
 		"internal/durable cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/bucket cmd/internal/litter cmd/internal/place " +
 		"cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
 		"realnet/backup realnet/progress realnet/sqlite realnet/web realnet/wire",
@@ -293,7 +294,8 @@ var rooms = []room{
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
 	{name: "cmd/parleyd/internal/founder", ours: inParleyd("cli") + "internal/founding core/raft internal/durable realnet realnet/wire"},
-	{name: "cmd/parleyd/internal/serve", ours: "internal/host internal/latency " + inParleyd("cli status setup storage sample founder") +
+	{name: "cmd/parleyd/internal/serve", ours: "internal/host internal/latency internal/textfile " +
+		inParleyd("cli status setup storage sample founder") +
 		"cmd/internal/shell core/chat core/raft core/replica realnet realnet/diary realnet/monitor realnet/progress " +
 		"realnet/sqlite realnet/web realnet/wire",
 		modules: "github.com/spf13", tests: inParleyd("servertest") + "realnet/realnettest"},
