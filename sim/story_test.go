@@ -42,6 +42,20 @@ func TestSummaryEndsWithTheMessages(t *testing.T) {
 	}
 }
 
+// A summary tells each fault of a small plan. Of many faults it tells each kind once, and says how many it skips.
+func TestSummaryAccountsForAllFaults(t *testing.T) {
+	t.Parallel()
+	r := Run(readPlan(t, "testdata/lost-message.json"))
+	text := Summary(&r, "how")
+	wantAll(t, text, "The disk of n1 hangs", "The disk of n3 hangs", "n1 crashes", "n2 crashes", "n3 crashes")
+	if strings.Contains(text, "more") {
+		t.Errorf("a fault is skipped:\n%s", text)
+	}
+	jumps := strings.Repeat(`{"kind": "clock-jump", "on": "n1", "at": "1s"}, `, 10)
+	r = Run(smallPlan(t, `"faults": [`+jumps+`{"kind": "crash", "on": "n2", "at": "2s", "for": "1s"}]`))
+	wantAll(t, Summary(&r, "how"), "faults     11 (", "The wall clock of n1 jumps", "n2 crashes", "and 9 more, which the picture shows")
+}
+
 // A summary says which faults and messages of a plan were left out or cut short, and the run passes.
 func TestSummaryNamesWhatWasLeftOut(t *testing.T) {
 	t.Parallel()

@@ -17,7 +17,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Summary tells a run that has passed, in about a dozen short lines. picture is how to see the run. The last lines say what
+// Summary tells a run that has passed, in about twenty short lines. picture is how to see the run. The last lines say what
 // became of the messages.
 func Summary(r *result.Result, picture string) string {
 	var b strings.Builder
@@ -40,6 +40,9 @@ func Summary(r *result.Result, picture string) string {
 	for _, f := range mainFaults(r) {
 		_, text := ExplainFault(f.Kind, string(f.On))
 		line("  "+tenths(time.Duration(f.At)), tape.WithNames(text))
+	}
+	if text := untoldFaults(r); text != "" {
+		line("", text)
 	}
 	for _, text := range LeftOut(r) {
 		line("left out", tape.WithNames(text))
@@ -103,18 +106,51 @@ func faultsByFamily(counts result.FaultCounts) string {
 	return fmt.Sprintf("%d (%s)", all, strings.Join(parts, ", "))
 }
 
-// mainFaults returns up to three faults of the kinds that disturb a cluster most, in the order of time.
+// mostFaultsTold is how many faults a summary tells one by one.
+const mostFaultsTold = 8
+
+// disruptive are the kinds of faults that disturb a cluster most.
+var disruptive = []plan.FaultKind{plan.PowerCut, plan.CrashLeader, plan.Isolate, plan.ReplaceServer, plan.BadStart,
+	plan.CrashWhen, plan.Suspend, plan.PauseLeader, plan.Groups, plan.Rolling, plan.Stall, plan.Partition, plan.Crash,
+	plan.CutLink, plan.Pause, plan.ClientCrash}
+
+// mainFaults returns the faults that struck, in the order of time. If they are too many, it takes the first of each kind, and
+// prefers the disruptive kinds.
 func mainFaults(r *result.Result) (main []plan.Fault) {
-	for _, kind := range []plan.FaultKind{plan.PowerCut, plan.CrashLeader, plan.Isolate, plan.ReplaceServer, plan.BadStart,
-		plan.CrashWhen, plan.Suspend, plan.PauseLeader, plan.Groups, plan.Rolling, plan.Stall, plan.Partition, plan.Crash,
-		plan.CutLink, plan.Pause, plan.ClientCrash} {
-		i := slices.IndexFunc(r.Pinned.Faults, func(f plan.Fault) bool { return f.Kind == kind })
-		if i >= 0 && len(main) < 3 {
-			main = append(main, r.Pinned.Faults[i])
+	struck := slices.DeleteFunc(slices.Clone(r.Pinned.Faults), func(f plan.Fault) bool { return isScenario(f.Kind) })
+	if len(struck) <= mostFaultsTold {
+		return struck
+	}
+	kinds := slices.Clone(disruptive)
+	for _, f := range struck {
+		if !slices.Contains(kinds, f.Kind) {
+			kinds = append(kinds, f.Kind)
+		}
+	}
+	for _, kind := range kinds {
+		i := slices.IndexFunc(struck, func(f plan.Fault) bool { return f.Kind == kind })
+		if i >= 0 && len(main) < mostFaultsTold {
+			main = append(main, struck[i])
 		}
 	}
 	slices.SortStableFunc(main, func(a, b plan.Fault) int { return cmp.Compare(a.At, b.At) })
 	return main
+}
+
+// untoldFaults says how many of the counted faults have no line in the summary. It is "" if all have one.
+func untoldFaults(r *result.Result) string {
+	n := -len(mainFaults(r))
+	for kind, count := range r.Stats.Faults { //arch:allow map order: a sum does not depend on it
+		if !isScenario(kind) {
+			n += count
+		}
+	}
+	return only(n > 0, fmt.Sprintf("and %d more, which the picture shows", n))
+}
+
+func isScenario(kind plan.FaultKind) bool {
+	family, _ := ExplainFault(kind, "")
+	return family == scenarios
 }
 
 // epilogueChecks tells how much of the epilogue's histories was checked. The verdicts count only the calls before it.
