@@ -92,12 +92,13 @@ func retriesText(series []*attempt) string {
 			lost++
 		}
 	}
+	if lost == len(series) {
+		return fmt.Sprintf("Meanwhile %v has made %d more attempts, and none has arrived.", series[0].On, lost)
+	}
 	var fates []string
 	if lost > 0 {
 		fates = append(fates, fmt.Sprintf("%d did not arrive", lost))
 	}
-	if n := len(series) - lost; n > 0 {
-		fates = append(fates, fmt.Sprintf(`%d got the answer "not the leader"`, n))
-	}
+	fates = append(fates, fmt.Sprintf(`%d got the answer "not the leader"`, len(series)-lost))
 	return fmt.Sprintf("Meanwhile %v has made %d more attempts: %s.", series[0].On, len(series), strings.Join(fates, ", and "))
 }

@@ -221,7 +221,7 @@ func judgeVerdict(r *result.Result) (word, why string) {
 	case r.Report.Verdict == lin.Unknown:
 		return "Unknown", "nothing is wrong, but it saw too little: " + result.Gravest(&r.Report).Text
 	}
-	return "Pass", "one order explains all " + describe.Count(s.Operations, "call") + " and their answers"
+	return "Pass", "our own linearizability checker found one order for all " + describe.Count(s.Operations, "call")
 }
 
 func porcupineVerdict(r *result.Result) (word, why string) {
@@ -243,5 +243,5 @@ func opinionOf(c crosscheck.Counts) Opinion {
 	case c.Checked == 0:
 		return Opinion{"Unknown", "no call that its model knows was answered"}
 	}
-	return Opinion{"Pass", "it found " + describe.Count(c.Checked, "operation") + " linearizable"}
+	return Opinion{"Pass", "it found " + describe.Count(c.Checked, "operation") + " on names and messages linearizable"}
 }
