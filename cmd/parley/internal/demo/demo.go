@@ -67,10 +67,14 @@ func Run(ctx context.Context, a *app.App, o Options) error {
 		err = os.RemoveAll(dir)
 	}
 	if err == nil && !a.Settings.JSON {
+		a.Note(twoCounts)
 		a.Note(whatNext)
 	}
 	return err
 }
+
+// twoCounts explains why the line "history" has two numbers.
+const twoCounts = "our own checker judged all operations, and Porcupine those on names and messages"
 
 // whatNext goes to standard error, so that standard output has only the lines of the report.
 const whatNext = `what to try next:
