@@ -142,13 +142,13 @@ func TestStoppedMarkIsExplained(t *testing.T) {
 	far := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 1, Left: mostHistory + 1}}}
 	mention := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 4, Mention: 2, Clear: 5}}}
 	play(t, d, []exchange{
-		{unread, `-- #ops stays unread from message 3; \history #ops 30 shows it, \mark read #ops ends that`, ""},
+		{unread, `-- #ops stays unread from message 3; \history #ops 30 shows it, \mark read #ops skips it`, ""},
 		{unread, "", ""},
 	})
 	d.pastWith(&past{"#ops", []event.Event{inOps(2, 5, "hi")}})
 	play(t, d, []exchange{
-		{unread, `-- #ops stays unread from message 3; \history #ops 30 shows it, \mark read #ops ends that`, ""},
-		{far, `-- #ops stays unread from message 1; \mark read #ops ends that, or: parley unread '#ops' --show`, ""},
+		{unread, `-- #ops stays unread from message 3; \history #ops 30 shows it, \mark read #ops skips it`, ""},
+		{far, `-- #ops stays unread from message 1; \mark read #ops skips it, or: parley unread '#ops' --show`, ""},
 		{mention, `-- a reply in #ops mentions you; \thread #ops 2 shows its thread`, ""},
 	})
 }

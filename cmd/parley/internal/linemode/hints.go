@@ -136,7 +136,7 @@ func (d *Dialogue) toWhom(text string) []Action {
 		text = "TEXT"
 	}
 	name := cmp.Or(d.heard, "NAME")
-	return d.Invalid(text, fmt.Sprintf("to whom? %s %s writes to %s, and so does what you type then", d.address(name), safe.Text(text), safe.Text(format.WithoutMe(name, d.me))))
+	return d.Invalid(text, fmt.Sprintf("name the recipient once, and later lines go there too: %s %s", d.address(name), safe.Text(text)))
 }
 
 func (d *Dialogue) unknownCommand(word, line string) []Action {

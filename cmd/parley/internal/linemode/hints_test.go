@@ -50,9 +50,9 @@ func TestRefusedLoginNamesThePolicy(t *testing.T) {
 func TestHintsAfterMistakes(t *testing.T) {
 	play(t, atTerminal(), []exchange{
 		{typed{""}, "", ""},
-		{typed{"hello"}, invalidCommand + "\n-- to whom? @NAME hello writes to NAME, and so does what you type then", ""},
+		{typed{"hello"}, invalidCommand + "\n-- name the recipient once, and later lines go there too: @NAME hello", ""},
 		{came{from("ivan", 1, 0, "hi")}, "09:00 R[ivan] hi\n<alert ivan>", ""},
-		{typed{"hello"}, invalidCommand + "\n-- to whom? @ivan hello writes to ivan, and so does what you type then", ""},
+		{typed{"hello"}, invalidCommand + "\n-- name the recipient once, and later lines go there too: @ivan hello", ""},
 		{typed{"logout"}, invalidCommand + "\n-- commands begin with \\: \\logout", ""},
 		{typed{`\hlep`}, invalidCommand + "\n-- there is no \\hlep: did you mean \\help? \\help shows all commands", ""},
 		{typed{`\nonsense`}, invalidCommand + "\n-- there is no \\nonsense: \\help shows all commands", ""},
@@ -78,7 +78,7 @@ func TestPlainWordsNeverGoAstray(t *testing.T) {
 		{typed{"@ivna I love you"}, "meet {ivna}>", "busy"},
 		{met{name: "ivna", like: []string{"ivan"}, err: unknown},
 			noRecipient + "\n-- not sent to ivna: I love you\n-- there is no ivna: did you mean @ivan? \\list shows who is here", ""},
-		{typed{"really"}, invalidCommand + "\n-- to whom? @NAME really writes to NAME, and so does what you type then", ""},
+		{typed{"really"}, invalidCommand + "\n-- name the recipient once, and later lines go there too: @NAME really", ""},
 		{typed{"@ivan"}, "meet {ivan}>", "busy"},
 		{met{name: "ivan", uid: 7}, "", "[@ivan] "},
 		{typed{"@müller hi"}, invalidCommand + "\n-- @NAME TEXT writes to NAME. " + nameRule, ""},

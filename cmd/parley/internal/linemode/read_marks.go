@@ -99,10 +99,10 @@ func (d *Dialogue) explain(stop attention.Stop) []Action {
 		return d.hint(`a reply in %s mentions you; \thread %[1]s %d shows its thread`, in, stop.Mention)
 	}
 	if stop.Left > mostHistory {
-		return d.shellHint(fmt.Sprintf(`%s stays unread from message %d; \mark read %[1]s ends that, or: parley unread '%[1]s' --show`,
+		return d.shellHint(fmt.Sprintf(`%s stays unread from message %d; \mark read %[1]s skips it, or: parley unread '%[1]s' --show`,
 			in, stop.Seq))
 	}
-	return d.hint(`%s stays unread from message %d; \history %[1]s %[3]d shows it, \mark read %[1]s ends that`, in, stop.Seq, stop.Left)
+	return d.hint(`%s stays unread from message %d; \history %[1]s %[3]d shows it, \mark read %[1]s skips it`, in, stop.Seq, stop.Left)
 }
 
 // marksByKeysEvery is how often keys move the read marks. A busy room has a new message for each of them.
