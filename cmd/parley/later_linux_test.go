@@ -30,9 +30,9 @@ func TestTUISendsLaterAndReminds(t *testing.T) {
 		return w.tmux("display", "-p", "#{window_bell_flag} #{pane_title}") == "1 (1) Parley\n"
 	})
 	w.press("C-n")
-	w.see("done, or put off")
+	w.see("done, or snooze")
 	w.press("Up", "M-r", "Down", "Enter")
-	w.gone("done, or put off")
+	w.gone("done, or snooze")
 	if list := w.as("ada", "later"); strings.Contains(list, "tea") {
 		t.Errorf("the list is\n%s", list)
 	}

@@ -44,12 +44,15 @@ func (m *model) asDraft(text string) string {
 	return text[:i+1] + text[i:]
 }
 
-// ircVerbs gives the verbs for the commands of IRC that mean the same.
-var ircVerbs = map[string]string{"msg": "send", "j": "join", "part": "leave", "names": "members", "whois": "people"}
+// ircVerbs gives the verbs for the commands of IRC and Slack that mean the same.
+var ircVerbs = map[string]string{
+	"msg": "send", "dm": "send", "j": "join", "part": "leave", "names": "members", "who": "members", "whois": "people",
+}
 
 // ircHints answer those that have no such verb.
 var ircHints = map[string]string{
 	"away": "/me status TEXT tells others that you are away, and /pause stops notifications",
+	"dnd":  "/pause 1h stops notifications for an hour, and /resume turns them on again",
 	"nick": "/me name TEXT changes your display name",
 }
 
@@ -63,16 +66,20 @@ func (m *model) typedCommand(d *draft) {
 		m.command(line) // line mode suggests a verb
 		return
 	}
-	if word == "schedule" || word == "remind" { // their times are easily refused
+	name := format.Bare(strings.TrimSpace(rest))
+	wantsList := (word == "later" && name == "") || ((word == "later" || word == "remind") && name == "list")
+	if (word == "schedule" || word == "remind") && !wantsList { // their times are easily refused
 		m.commandFromDraft(m.active, "/"+line[1:])
 		return
 	}
 	d.remember()
 	d.Clear()
 	m.output = output{}
-	switch name := format.Bare(strings.TrimSpace(rest)); {
-	case word == "later" && (name == "" || name == "list"):
+	switch {
+	case wantsList:
 		m.showLater()
+	case word == "status" && name != "":
+		m.print("/me status TEXT sets your status; /status alone shows the servers")
 	case word == "query" && name == "":
 		m.askWhereTo()
 	case word == "query":

@@ -237,7 +237,7 @@ func (m *model) remindOf(e event.Event) {
 // remindersAbout gives the lines below a message.
 func (m *model) remindersAbout(id event.MessageID) (lines []string) {
 	if _, found := m.reminderThatMade(id); found {
-		lines = append(lines, "select it and press "+m.keys.spelled("remind")+": done, or put off")
+		lines = append(lines, "select it and press "+m.keys.spelled("remind")+": done, or snooze")
 	}
 	for _, item := range m.later.items {
 		if item.AboutSeq == id.Seq && item.About.ID == id.Conversation && item.Due != 0 {
@@ -336,7 +336,7 @@ func (m *model) offerActions(one chat.Scheduled) {
 	offer(s.About.Name != "", faint("…"), func() {
 		m.openMessageAt(event.MessageID{Conversation: s.About.ID, Seq: s.AboutSeq})
 	})
-	offer(hasCome, "put it off", func() { m.askForTime("Again: when?", timesToRemind, false, func(at string) { verb("put-off", at) }) })
+	offer(hasCome, "snooze it", func() { m.askForTime("Again: when?", timesToRemind, false, func(at string) { verb("put-off", at) }) })
 	offer(hasCome, "done", func() { verb("done", "") })
 	offer(!isOver, "change the time", func() {
 		offers := timesToSend

@@ -123,7 +123,7 @@ func TestRemindOfMessage(t *testing.T) {
 	w.post(general, "parley", event.Event{Body: "Reminder"})
 	w.hasScheduled(chat.Scheduled{ID: 7, Kind: chat.Reminder, State: chat.Reminded, LastDue: 1, SentIn: general, SentSeq: 2,
 		About: chat.Where{ID: ops, Name: "#ops"}, AboutSeq: 1})
-	w.sees("done, or put off", 1)
+	w.sees("done, or snooze", 1)
 	w.press("up alt+r down enter down enter up alt+r down down enter")
 	w.hasDone("#general 0 /later put-off 7 in 1 hour", "#general 0 /later done 7")
 	w.press("up alt+r")

@@ -217,8 +217,11 @@ func (w *team) Do(c linemode.Command) {
 
 func (w *team) Answer(text string)          { w.note("answer", text) }
 func (w *team) Interrupt()                  { w.note("interrupt") }
-func (w *team) IsVerb(word string) bool     { return word == "send" || word == "remind" }
 func (w *team) typing(replica.Typing) error { return nil }
+
+func (w *team) IsVerb(word string) bool {
+	return slices.Contains([]string{"send", "remind", "members", "status"}, word)
+}
 
 func (w *team) revise(in string, seq uint64, body string) error {
 	return w.note("revise", in, seq, body)

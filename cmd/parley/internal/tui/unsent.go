@@ -48,14 +48,15 @@ func (m *model) mayLoseChanges() bool {
 	return slices.ContainsFunc(m.changes, func(c *change) bool { return c.in != nil }) || m.state.Unsaved
 }
 
-// unsentAbout gives the lines below a message: its changes that wait, and the draft in its thread.
+// unsentAbout gives the lines below a message: its changes that wait, and the draft in its closed thread.
 func (m *model) unsentAbout(p *pane, seq uint64) (lines []string) {
 	for _, c := range m.changes {
 		if c.in == p.in && c.seq == seq && c.history == m.history {
 			lines = append(lines, "pending: "+c.what)
 		}
 	}
-	if p.root == 0 && m.drafts[place{p.in, seq}].unsent() != "" {
+	isThreadOpen := m.thread != nil && m.thread.root == seq
+	if p.root == 0 && !isThreadOpen && m.drafts[place{p.in, seq}].unsent() != "" {
 		lines = append(lines, "a draft waits in its thread")
 	}
 	return append(lines, m.remindersAbout(event.MessageID{Conversation: p.in.ID, Seq: seq})...)

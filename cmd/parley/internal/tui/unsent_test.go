@@ -59,7 +59,9 @@ func TestWithdrawing(t *testing.T) {
 // A draft in a thread marks its conversation and its first message, and the list of drafts leads to it.
 func TestDraftInAThreadIsFound(t *testing.T) {
 	w := sampleTeam(t).start(120, 36)
-	w.press("up up up enter half esc")
+	w.press("up up up enter half")
+	w.sees("a draft waits in its thread", 0) // it is on the screen
+	w.press("esc")
 	w.sees("a draft waits in its thread", 1)
 	w.press("^k bob enter")
 	w.restart("").sees("draft", 1)
