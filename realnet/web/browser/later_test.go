@@ -274,7 +274,7 @@ func TestScheduledTextIsTreatedAsASentOne(t *testing.T) {
 	ada.until("all('[name=status]').length && !all('.when').length")
 }
 
-// A reminder notifies, can be put off, and shows its message only while its owner may read that.
+// A reminder notifies, can be snoozed, and shows its message only while its owner may read that.
 func TestReminderFollowsRights(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -295,7 +295,7 @@ func TestReminderFollowsRights(t *testing.T) {
 	ada.clickAmong("#people a", "1 unread")
 	ada.sees(".at-reminder", "budget")
 	ada.look("reminder")
-	ada.clicks("Put off", "In 3 hours")
+	ada.clicks("Snooze", "In 3 hours")
 	ada.sees(".at-reminder", "It comes again")
 	ada.click("Later")
 	ada.sees(".later", "budget")

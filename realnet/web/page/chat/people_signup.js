@@ -72,7 +72,11 @@ export function signupNames() {
   async function create(signUp) {
     const wanted = second.hidden ? name.value.trim() : account.value.trim();
     localStorage.removeItem(WISH);
-    if (second.hidden) return signUp(wanted);
+    if (second.hidden)
+      return signUp(wanted).catch((error) => {
+        if (error.code === 'E_NAME_TAKEN') error.message += ' If the account is yours, choose Sign in.';
+        throw error;
+      });
     localStorage.setItem(WISH, JSON.stringify([wanted, oneLine(name.value)]));
     return signUp(wanted).catch((error) => {
       if (error.code) localStorage.removeItem(WISH); // else the account may have been made

@@ -14,6 +14,19 @@ const MAX_CHOICES = 8;
 const COMMAND =
   /^\s*(\/(?:active|apps|archive|away|call|collapse|dm|dnd|expand|gif|giphy|help|huddle|invite|join|kick|leave|me|msg|mute|open|poll|remind|remove|rename|search|shortcuts|shrug|status|topic|who|zoom))(?!\S)/i;
 
+/** wayFor says where the page does what a command of Slack would do, or gives ''. @param {string} command */
+function wayFor(command) {
+  /** @param {string[]} names */
+  const is = (...names) => names.includes(command.slice(1).toLowerCase());
+  if (is('remind') && hasLevel10()) return ' To set a reminder, open Later.';
+  if (is('dm', 'join', 'msg', 'open', 'search')) return ' Choose “Search or jump to…”, or the magnifier on a phone.';
+  if (is('archive', 'invite', 'kick', 'leave', 'mute', 'remove', 'rename', 'topic', 'who'))
+    return ' Open Details, above the conversation.';
+  if (is('active', 'away', 'status')) return ' To set a status, open Settings, Edit profile.';
+  if (is('dnd')) return ' To pause notifications, open Settings, Notifications.';
+  return '';
+}
+
 /**
  * offerChoice gives the chosen label once the dialog has closed, or nothing.
  * @param {string} title
@@ -52,8 +65,7 @@ export async function mayPost(c, text) {
     command &&
     !(await offerChoice(
       `Send ${command} as text?`,
-      'Parley has no slash commands. Everybody in this conversation would read it as a message.' +
-        (command.toLowerCase() === '/remind' && hasLevel10() ? ' To set a reminder, open Later.' : ''),
+      `This page has no slash commands. Everybody in this conversation would read it as a message.${wayFor(command)}`,
       'Send as text',
     ))
   )

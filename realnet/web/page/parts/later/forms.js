@@ -127,7 +127,7 @@ export const remindOf = (m) =>
 
 /** @param {Item} item */
 export const putOff = (item) =>
-  askTime('Put off', REMINDER_TIMES, 'Put off', async ({ due }) => {
+  askTime('Snooze', REMINDER_TIMES, 'Snooze', async ({ due }) => {
     await manage(item, 'PUT_OFF', due);
     toast(`It comes again on ${dueText(due)}.`);
   });
@@ -191,7 +191,7 @@ export function newReminder() {
   const time = new TimeField('When', { mayRepeat: true });
   const show = () => dialog('New reminder', node);
   const node = form(
-    [textField('Remind of', '', true), el('label.field', 'For', whom), time.element, time.examples()],
+    [textField('Text', '', true), el('label.field', 'For', whom), time.element, time.examples()],
     'Set reminder',
     submit,
   );

@@ -127,7 +127,7 @@ function renderActions(item) {
     'div.item-actions',
     hasReminded(item) && [
       control(item, 'Done', () => manage(item, 'DONE')),
-      control(item, 'Put off', () => putOff(item)),
+      control(item, 'Snooze', () => putOff(item)),
     ],
     !isOver && control(item, 'Change', () => change(item, conversationOf(item))),
     maySend && control(item, 'Send now', () => agree(item, 'SEND_NOW', 'Send now', `It goes to ${audience} at once.`)),
@@ -173,7 +173,11 @@ function drawList() {
   if (hadFocus && !rows.contains(document.activeElement)) $(theDialog().open ? 'dialog-title' : 'panel-title').focus();
   reconcile(below, all.length > limit ? ['more'] : all.length > 0 ? [] : ['none'], String, (what) =>
     what === 'none'
-      ? el('p.hint', 'Nothing waits. To send a message later, choose the arrow beside Send. Only you see this list.')
+      ? el(
+          'p.hint',
+          'Nothing is scheduled. To send a message later, choose the arrow beside Send. ',
+          'Only you see this list. Saved messages are under Saved.',
+        )
       : button('Show more', () => {
           limit += ROWS;
           drawList();
@@ -219,7 +223,7 @@ const renderOpenReminder = (item) =>
       el(
         'div.buttons',
         button('Done', () => manage(item, 'DONE')),
-        button('Put off', () => putOff(item)),
+        button('Snooze', () => putOff(item)),
       ),
     item.due && el('small', `It comes again on ${dueText(item.due)}.`),
   );
