@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/simnames"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/report"
 )
@@ -40,6 +41,20 @@ func TestSummaryEndsWithTheMessages(t *testing.T) {
 	if text := Summary(&r, "how"); !strings.HasSuffix(text, want) || strings.Contains(text, "left out") {
 		t.Error(text)
 	}
+}
+
+// A summary tells each fault of a small plan. Of many faults it tells each kind once, and says how many it skips.
+func TestSummaryAccountsForAllFaults(t *testing.T) {
+	t.Parallel()
+	r := Run(readPlan(t, "testdata/lost-message.json"))
+	text := Summary(&r, "how")
+	wantAll(t, text, "The disk of n1 hangs", "The disk of n3 hangs", "n1 crashes", "n2 crashes", "n3 crashes")
+	if strings.Contains(text, "more") {
+		t.Errorf("a fault is skipped:\n%s", text)
+	}
+	jumps := strings.Repeat(`{"kind": "clock-jump", "on": "n1", "at": "1s"}, `, 10)
+	r = Run(smallPlan(t, `"faults": [`+jumps+`{"kind": "crash", "on": "n2", "at": "2s", "for": "1s"}]`))
+	wantAll(t, Summary(&r, "how"), "faults     11 (", "The wall clock of n1 jumps", "n2 crashes", "and 9 more, which the picture shows")
 }
 
 // A summary says which faults and messages of a plan were left out or cut short, and the run passes.
@@ -172,7 +187,7 @@ func TestCardSaysHowFarPorcupineHasSeen(t *testing.T) {
 	wantAll(t, Card(&c), "FAIL budget", "outside Porcupine finds nothing wrong in what the clients saw, until the run stopped at event 301")
 	for events, want := range map[uint64]string{300: "outside Porcupine finds", 350: "the run goes on, and Porcupine finds"} {
 		again := Options{Events: events}.Case(p)
-		report.Continue(&c, &again)
+		report.SetUnchecked(&c, &again)
 		wantAll(t, Card(&c), want, fmt.Sprint("until the run stopped at event ", events+1))
 	}
 }
@@ -180,7 +195,7 @@ func TestCardSaysHowFarPorcupineHasSeen(t *testing.T) {
 // Short hashes and keys are not taken for clients.
 func TestHexIsNoName(t *testing.T) {
 	for _, text := range []string{describe.Hash([]byte{0, 0xc3}), describe.Hash([]byte{0xc3, 0x12}), describe.Value([8]byte{0xc0})} {
-		if named := WithNames(text); named != text {
+		if named := simnames.Replace(text); named != text {
 			t.Errorf("%s became %s", text, named)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/simnames"
 	"parley/sim"
 )
 
@@ -106,12 +107,12 @@ func found(f *sim.Failure) string {
 // named gives people their first names at a terminal. A pipe gets the ids.
 func named(out io.Writer, text string) string {
 	if isTerminal(out) {
-		return sim.WithNames(text)
+		return simnames.Replace(text)
 	}
 	return text
 }
 
-// printCard is like named for a card.
+// printCard prints the card of a failure. As in named, only a terminal gets first names.
 func printCard(out io.Writer, told *sim.Case) {
 	told.KeepIDs = !isTerminal(out)
 	fmt.Fprint(out, sim.Card(told))

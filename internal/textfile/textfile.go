@@ -1,4 +1,5 @@
 // Package textfile reads a small file of text, however an editor, a shell or a spreadsheet has saved it.
+// It has no dependencies, so the simulator can use it too. Package textio is for streams.
 package textfile
 
 import (
@@ -21,6 +22,12 @@ func Decode(data []byte) string {
 	}
 	text = strings.TrimPrefix(text, "\ufeff")
 	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
+}
+
+// ASCII is Decode for a file of keys, which may have been joined from several files. Keys are ASCII, so it also drops the byte-order
+// marks and the zeros of UTF-16 that come later in the file.
+func ASCII(data []byte) string {
+	return strings.NewReplacer("\x00", "", "\ufeff", "").Replace(Decode(data))
 }
 
 // orderOfUTF16 returns nil for another encoding. Without a mark, it goes by the zero in the first character: text has no NUL.

@@ -1,4 +1,5 @@
-// Package textio reads text from files, pipes and terminals, by one rule for parley and parleyd.
+// Package textio reads text as it comes from pipes, terminals and files, by one rule for parley and parleyd. It never waits for
+// more than a line. Package textfile is for a small file that is read whole.
 package textio
 
 import (
@@ -86,12 +87,6 @@ func (r *Reader) All() (string, error) {
 	text := strings.Join(append(r.unread, string(data)), "\n")
 	r.unread = nil
 	return UnixLines(text), err
-}
-
-// ASCII decodes a file of keys, however an editor has saved it. Keys are ASCII, so UTF-16 without a byte-order mark differs only by zeros.
-func ASCII(data []byte) (string, error) {
-	text, err := NewReader(strings.NewReader(string(data))).All()
-	return strings.NewReplacer("\x00", "", "\ufeff", "", "\r", "\n").Replace(text), err
 }
 
 // IsTerminal reports whether a person types or pastes the text.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parley/core/replica"
+	"parley/internal/simnames"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 )
@@ -51,13 +52,13 @@ func (d *picturing) call(c *tape.Call) pageCall {
 	for _, a := range attempts {
 		if hop := &shown.Hops[a.places[0]]; !a.arrived {
 			hop.Lost = true
-			hop.Text = hop.Text + " It does not arrive."
+			hop.Text += " It does not arrive."
 		}
 	}
 	shown.Attempts = len(attempts)
 	shown.Hops = foldRetries(shown.Hops, attempts)
 	for i := range shown.Hops {
-		shown.Hops[i].Text = tape.WithNames(shown.Hops[i].Text)
+		shown.Hops[i].Text = simnames.Replace(shown.Hops[i].Text)
 	}
 	tellRead(&shown, c.Read)
 	return shown

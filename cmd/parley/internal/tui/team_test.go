@@ -215,11 +215,15 @@ func (w *team) Do(c linemode.Command) {
 	w.note(c.Name, c.Root, c.Line)
 }
 
-func (w *team) Answer(text string)           { w.note("answer", text) }
-func (w *team) Interrupt()                   { w.note("interrupt") }
-func (w *team) IsVerb(word string) bool      { return word == "save" || w.IsMultiline(word) }
+func (w *team) Answer(text string)          { w.note("answer", text) }
+func (w *team) Interrupt()                  { w.note("interrupt") }
+func (w *team) typing(replica.Typing) error { return nil }
+
 func (w *team) IsMultiline(verb string) bool { return verb == "send" || verb == "remind" }
-func (w *team) typing(replica.Typing) error  { return nil }
+
+func (w *team) IsVerb(word string) bool {
+	return slices.Contains([]string{"send", "remind", "members", "status", "save"}, word)
+}
 
 func (w *team) revise(in string, seq uint64, body string) error {
 	return w.note("revise", in, seq, body)
