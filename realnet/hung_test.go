@@ -3,6 +3,7 @@ package realnet
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"path/filepath"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/disk"
+	"parley/internal/tier"
 	"parley/realnet/wire"
 )
 
@@ -53,26 +55,12 @@ func (h *hanging) comeBack(t *testing.T) {
 
 // A server whose disk stalls says so, and leads once the disk answers.
 func TestStalledServerGoesOn(t *testing.T) {
-	server, h := openHanging(t)
+	server, h := openHanging(t, io.Discard)
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(t.Context()) }()
-	until := func(holds func(*wire.StatusReply) bool) {
-		t.Helper()
-		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-		defer stop()
-		for range time.Tick(5 * time.Millisecond) {
-			status, err := server.Status(ctx, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if holds(status) {
-				return
-			}
-		}
-	}
-	until(func(r *wire.StatusReply) bool { return r.GetStalledMs() > 0 && r.GetLeader() == 0 })
+	awaitStatus(t, server, func(r *wire.StatusReply) bool { return r.GetStalledMs() > 0 && r.GetLeader() == 0 })
 	close(h.well)
-	until(func(r *wire.StatusReply) bool {
+	awaitStatus(t, server, func(r *wire.StatusReply) bool {
 		return r.GetStalledMs() == 0 && r.GetLeader() == 1 && r.GetApplied() > 0
 	})
 	server.Abort()
@@ -80,9 +68,26 @@ func TestStalledServerGoesOn(t *testing.T) {
 	<-ended
 }
 
+// A stalled server ignores its peers, so its log blames the disk, and does not claim that the cluster has no leader.
+func TestStalledServerDoesNotLogThatNobodyLeads(t *testing.T) {
+	tier.Slow(t)
+	var log strings.Builder
+	server, h := openHanging(t, &log)
+	ended := make(chan error, 1)
+	go func() { ended <- server.Serve(t.Context()) }()
+	awaitStatus(t, server, func(r *wire.StatusReply) bool { return r.GetStalledMs() > (leaderlessFor + time.Second).Milliseconds() })
+	close(h.well)
+	server.Abort()
+	<-h.closed
+	<-ended
+	if text := log.String(); !strings.Contains(text, "the disk has stalled") || strings.Contains(text, "there is no leader") {
+		t.Errorf("the log is:\n%s", text)
+	}
+}
+
 // A server that is told to stop while its disk does not answer ends without it. Should the disk come back, the store is closed.
 func TestStopWhileASaveHangs(t *testing.T) {
-	server, h := openHanging(t)
+	server, h := openHanging(t, io.Discard)
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(context.Background()) }()
 	<-h.asked
@@ -95,7 +100,7 @@ func TestStopWhileASaveHangs(t *testing.T) {
 
 // A server that ends for an I/O error and then hangs is not started again beside its open store.
 func TestHangAfterAnIOErrorIsFinal(t *testing.T) {
-	server, h := openHanging(t)
+	server, h := openHanging(t, io.Discard)
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(context.Background()) }()
 	<-h.asked
@@ -107,7 +112,22 @@ func TestHangAfterAnIOErrorIsFinal(t *testing.T) {
 	h.comeBack(t)
 }
 
-func openHanging(t *testing.T) (*Server, *hanging) {
+func awaitStatus(t *testing.T, server *Server, holds func(*wire.StatusReply) bool) {
+	t.Helper()
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	for range time.Tick(5 * time.Millisecond) {
+		status, err := server.Status(ctx, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if holds(status) {
+			return
+		}
+	}
+}
+
+func openHanging(t *testing.T, log io.Writer) (*Server, *hanging) {
 	t.Helper()
 	birth, err := NewBirth("test", []Member{{ID: 1, Address: "127.0.0.1:1"}}, chat.DefaultSettings())
 	if err != nil {
@@ -118,7 +138,7 @@ func openHanging(t *testing.T) (*Server, *hanging) {
 		t.Fatal(err)
 	}
 	h := &hanging{asked: make(chan struct{}, 99), well: make(chan struct{}), closed: make(chan error, 1)}
-	server, err := OpenServer(ServerConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler), Tuning: replica.Config{StallAfter: stallSoon},
+	server, err := OpenServer(ServerConfig{Dir: dir, Logger: slog.New(slog.NewTextHandler(log, nil)), Tuning: replica.Config{StallAfter: stallSoon},
 		OpenStore: func(dir string, home *Home) (s replica.Store, err error) {
 			h.Store, err = storeOpener(disk.System{})(dir, home)
 			return h, err

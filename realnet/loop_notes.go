@@ -54,6 +54,7 @@ func (l *loop) note(n replica.Note) {
 		l.log.Error("the disk has stalled: this server neither leads nor serves, and goes on by itself when the disk answers. Check the disk",
 			"waited", l.machine.Status().Stalled.Round(time.Second))
 	case replica.DiskBack:
+		l.warnAt = 0 // it needs a moment to hear the leader
 		l.log.Info("the disk answers again, and the server goes on")
 	case replica.Quarantined:
 		l.log.Error("quarantined: this server's data is wrong, and is fetched again", "index", n.Index, "reason", n.Name)

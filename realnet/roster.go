@@ -257,6 +257,10 @@ func (l *loop) noteLeaderless() {
 	if l.warnAt = cmp.Or(l.warnAt, now+leaderlessFor); now < l.warnAt {
 		return
 	}
+	if l.machine.Status().Stalled > 0 { // it ignores its peers, who may well have a leader
+		l.warnAt = 0
+		return
+	}
 	var missing []Member
 	alone := true
 	for _, m := range serversOf(l.roster.now()) {
