@@ -16,7 +16,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not serve. Its log says why."
+          summary: "{{ $labels.instance }} does not serve. Read its log. If the process runs and logs nothing, check its disk."
       # A server that has vanished from service discovery, as a pod without a node does, has no series. The others miss it.
       - alert: ParleyServerMissing
         expr: >-
