@@ -1,9 +1,11 @@
 package realnet
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"parley/internal/latency"
@@ -84,6 +86,53 @@ func (l *loop) probeDisk() {
 		l.saveTimes.probing = false
 		l.noteSync(took)
 	}})
+}
+
+// diskTest is the sync that a request for the status can ask for. An idle server saves nothing, so nothing else would tell it that
+// its disk has stalled. Anybody may ask, so callers share a test while it runs, and for diskTestCountsFor after it.
+type diskTest struct {
+	mu    sync.Mutex
+	done  chan struct{} // of the newest test, and closed at its end; nil: there was none
+	due   time.Time     // when that test is overdue
+	ended time.Time     // zero while it runs
+}
+
+const diskTestCountsFor = time.Second
+
+// testDisk returns when the test has ended or is overdue.
+func (s *Server) testDisk(ctx context.Context) {
+	t := &s.diskTest
+	t.mu.Lock()
+	isOutdated := !t.ended.IsZero() && time.Since(t.ended) >= diskTestCountsFor
+	if t.done == nil || isOutdated {
+		t.done = make(chan struct{})
+		t.due = time.Now().Add(latency.SlowSync)
+		t.ended = time.Time{}
+		s.streams.Go(func() {
+			s.syncProbeFile()
+			t.end()
+		})
+	}
+	done, due := t.done, t.due
+	t.mu.Unlock()
+	select {
+	case <-done:
+	case <-time.After(time.Until(due)):
+	case <-ctx.Done():
+	}
+}
+
+func (t *diskTest) end() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.ended = time.Now()
+	close(t.done)
+}
+
+func (t *diskTest) isOverdue() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.done != nil && t.ended.IsZero() && !time.Now().Before(t.due)
 }
 
 // syncProbeFile ignores errors: only the time matters here, and the store notices a disk that fails or is full.

@@ -172,6 +172,7 @@ type Server struct {
 	pages     *pages.Directory
 	certs     *certs.Cluster
 	bucket    bucketWatch
+	diskTest  diskTest
 	provider  *providerWorkers
 	pauses    *pause.Watch
 
@@ -470,6 +471,9 @@ func (s *Server) tell(to chan<- happening, h happening) bool {
 func (s *Server) Status(ctx context.Context, r *wire.StatusRequest) (*wire.StatusReply, error) {
 	connOf(ctx).account(func(b *buffered) { b.unread -= messageHead })
 	connOf(ctx).keepPace(ctx, 1)
+	if r.GetTestDisk() {
+		s.testDisk(ctx)
+	}
 	answer := make(chan *wire.StatusReply, 1)
 	s.post(happening{ask: answer})
 	select {

@@ -59,6 +59,7 @@ func (l *loop) status() *wire.StatusReply {
 	st.Erasure.Files += l.files.store.HeldBack()
 	reply.Erasure = wire.EncodeErasureStatus(&st.Erasure)
 	reply.Erasure.InputLog, reply.Erasure.BeforeRecover = l.inputLog, l.beforeRecover.Load()
+	reply.DiskTestOverdue = l.diskTest.isOverdue()
 	reply.DateMs = l.cfg.WallDate()
 	reply.Posts = l.posts.describe()
 	reply.WrongPasswords, reply.RefusedGuesses = l.guesses.wrong, l.guesses.refused

@@ -192,3 +192,28 @@ func TestIdleServerKnowsWhetherItsDiskIsSlow(t *testing.T) {
 		}
 	})
 }
+
+// Callers share a test of the disk, so asking often causes no more syncs. A slow disk passes once its sync has ended.
+func TestDiskTestIsSharedAndExpires(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		s := &Server{cfg: ServerConfig{Dir: dir, Disk: slowSyncs{until: time.Now().Add(time.Minute)}}, started: time.Now()}
+		for _, c := range []struct {
+			askedMs, answeredMs time.Duration
+			overdue             bool
+		}{
+			{0, 1000, true},
+			{1500, 1500, true},  // the same sync
+			{2500, 2500, false}, // it has ended at 2000
+			{3000, 4000, true},  // a new one
+			{60_000, 60_000, false},
+		} {
+			time.Sleep(c.askedMs*time.Millisecond - s.now())
+			s.testDisk(t.Context())
+			if s.now() != c.answeredMs*time.Millisecond || s.diskTest.isOverdue() != c.overdue {
+				t.Errorf("asked at %d ms: answered at %v, overdue %t", c.askedMs, s.now(), s.diskTest.isOverdue())
+			}
+		}
+		s.streams.Wait()
+	})
+}

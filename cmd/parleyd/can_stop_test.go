@@ -1,11 +1,14 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
 	"parley/internal/tier"
+	"parley/realnet/realnettest"
 )
 
 func wantCanStop(t *testing.T, wantCode int, wantText string, args ...string) {
@@ -33,6 +36,30 @@ func TestCanStop(t *testing.T) {
 
 	s.start(2)
 	wantCanStop(t, 0, "n1 may stop", "--data", s.dirs[0], "--wait", "1m", "--for", "500ms")
+}
+
+// An idle cluster saves nothing, so the question itself tests the disks. A server whose test hangs is not counted on, and may stop.
+func TestCanStopSeesAStalledDiskInAnIdleCluster(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := cluster(t, 3)
+	wantCanStop(t, 0, "n2 may stop", "--data", s.dirs[1], "--wait", "1m")
+	probe := filepath.Join(s.dirs[2], "disk-probe")
+	// Opening a named pipe hangs until it has a reader, as opening a file hangs on a frozen file system.
+	realnettest.Until(t, "a pipe in place of the file", func() bool { return syscall.Mkfifo(probe, 0o600) == nil })
+	realnettest.Until(t, "a no because of the disk", func() bool {
+		code, _, errOut := outcome(t, "status", "--can-stop", "--data", s.dirs[1])
+		return code == 1 && strings.Contains(errOut, "n3 waits for its disk")
+	})
+	wantCanStop(t, 1, "n3 waits for its disk", "--server", strings.Join(s.addresses, ","), "--of", "n1")
+	wantCanStop(t, 0, "n3 may stop", "--data", s.dirs[2], "--wait", "1m")
+
+	reader, err := os.OpenFile(probe, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Close()
+	wantCanStop(t, 0, "n2 may stop", "--data", s.dirs[1], "--wait", "1m")
 }
 
 // The only server may stop. If nobody answers, the exit code says so.

@@ -98,7 +98,7 @@ func (rs Reports) trouble(id raft.ID, leader *wire.StatusReply, commit uint64) s
 	switch {
 	case r == nil:
 		return "does not answer"
-	case r.GetStalledMs() > 0:
+	case r.GetStalledMs() > 0 || r.GetDiskTestOverdue():
 		return "waits for its disk"
 	case r.GetResigning():
 		return "is stopping"

@@ -237,7 +237,18 @@ func (r *Keyring) whomToAsk() (addresses []string) {
 
 // AskStatus asks the server at an address how it is, and checks its key if that is known.
 func (k ClusterKeys) AskStatus(ctx context.Context, address string) (*wire.StatusReply, error) {
-	target := transport.Target{Address: address, Keys: transport.KeysOf(NewKeyring(k, nil)), Insecure: true}
+	return k.askStatus(ctx, transport.Target{Address: address})
+}
+
+// AskStatusAfterDiskTest is AskStatus, but the server first syncs a small file. That reveals a stalled disk in an idle cluster.
+// If the sync has not ended after a second, the server answers with DiskTestOverdue.
+func (k ClusterKeys) AskStatusAfterDiskTest(ctx context.Context, address string) (*wire.StatusReply, error) {
+	return k.askStatus(ctx, transport.Target{Address: address, TestDisk: true})
+}
+
+func (k ClusterKeys) askStatus(ctx context.Context, target transport.Target) (*wire.StatusReply, error) {
+	target.Keys = transport.KeysOf(NewKeyring(k, nil))
+	target.Insecure = true
 	target.Network = host.From(ctx).Network
 	cc, err := target.Dial()
 	if err != nil {

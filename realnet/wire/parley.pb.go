@@ -13528,7 +13528,8 @@ func (x *Closing) GetMoved() bool {
 
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Proof         []byte                 `protobuf:"bytes,1,opt,name=proof,proto3" json:"proof,omitempty"` // that the caller can read a server's directory, see ProveStatus. Without it the reply has no details
+	Proof         []byte                 `protobuf:"bytes,1,opt,name=proof,proto3" json:"proof,omitempty"`                        // that the caller can read a server's directory, see ProveStatus. Without it the reply has no details
+	TestDisk      bool                   `protobuf:"varint,2,opt,name=test_disk,json=testDisk,proto3" json:"test_disk,omitempty"` // sync a small file first, and wait up to a second for that. Servers of 0.5 ignore it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13568,6 +13569,13 @@ func (x *StatusRequest) GetProof() []byte {
 		return x.Proof
 	}
 	return nil
+}
+
+func (x *StatusRequest) GetTestDisk() bool {
+	if x != nil {
+		return x.TestDisk
+	}
+	return false
 }
 
 // StatusReply describes one replica. PublicStatus in status.go says which fields everybody gets.
@@ -13632,11 +13640,12 @@ type StatusReply struct {
 	Scheduled        *ScheduledStatus       `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
 	Erasure          *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
 	Posts            *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
-	NewestLevel      uint32                 `protobuf:"varint,104,opt,name=newest_level,json=newestLevel,proto3" json:"newest_level,omitempty"`            // the newest feature level that it knows; 0: one below 9, or details are hidden
-	PaceLargeRooms   bool                   `protobuf:"varint,105,opt,name=pace_large_rooms,json=paceLargeRooms,proto3" json:"pace_large_rooms,omitempty"` // it was started with that flag
-	Connections      uint64                 `protobuf:"varint,106,opt,name=connections,proto3" json:"connections,omitempty"`                               // of clients and browsers
-	HeldBytes        int64                  `protobuf:"varint,107,opt,name=held_bytes,json=heldBytes,proto3" json:"held_bytes,omitempty"`                  // memory for what they have sent, and for what waits to be sent to them
-	StalledMs        int64                  `protobuf:"varint,108,opt,name=stalled_ms,json=stalledMs,proto3" json:"stalled_ms,omitempty"`                  // for so long its disk has not answered; 0: the disk is not stalled
+	NewestLevel      uint32                 `protobuf:"varint,104,opt,name=newest_level,json=newestLevel,proto3" json:"newest_level,omitempty"`               // the newest feature level that it knows; 0: one below 9, or details are hidden
+	PaceLargeRooms   bool                   `protobuf:"varint,105,opt,name=pace_large_rooms,json=paceLargeRooms,proto3" json:"pace_large_rooms,omitempty"`    // it was started with that flag
+	Connections      uint64                 `protobuf:"varint,106,opt,name=connections,proto3" json:"connections,omitempty"`                                  // of clients and browsers
+	HeldBytes        int64                  `protobuf:"varint,107,opt,name=held_bytes,json=heldBytes,proto3" json:"held_bytes,omitempty"`                     // memory for what they have sent, and for what waits to be sent to them
+	StalledMs        int64                  `protobuf:"varint,108,opt,name=stalled_ms,json=stalledMs,proto3" json:"stalled_ms,omitempty"`                     // for so long its disk has not answered; 0: the disk is not stalled
+	DiskTestOverdue  bool                   `protobuf:"varint,109,opt,name=disk_test_overdue,json=diskTestOverdue,proto3" json:"disk_test_overdue,omitempty"` // the sync that a test_disk has begun is over a second old, and has not ended
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -14117,6 +14126,13 @@ func (x *StatusReply) GetStalledMs() int64 {
 		return x.StalledMs
 	}
 	return 0
+}
+
+func (x *StatusReply) GetDiskTestOverdue() bool {
+	if x != nil {
+		return x.DiskTestOverdue
+	}
+	return false
 }
 
 type DomainStatus struct {
@@ -22184,9 +22200,10 @@ const file_parley_proto_rawDesc = "" +
 	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x1b\n" +
 	"\twent_back\x18\x06 \x01(\bR\bwentBack\x12\x14\n" +
-	"\x05moved\x18\a \x01(\bR\x05moved\"%\n" +
+	"\x05moved\x18\a \x01(\bR\x05moved\"B\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05proof\x18\x01 \x01(\fR\x05proof\"\x80\x11\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x1b\n" +
+	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xac\x11\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -22258,7 +22275,8 @@ const file_parley_proto_rawDesc = "" +
 	"\n" +
 	"held_bytes\x18k \x01(\x03R\theldBytes\x12\x1d\n" +
 	"\n" +
-	"stalled_ms\x18l \x01(\x03R\tstalledMs\"\xb7\x01\n" +
+	"stalled_ms\x18l \x01(\x03R\tstalledMs\x12*\n" +
+	"\x11disk_test_overdue\x18m \x01(\bR\x0fdiskTestOverdue\"\xb7\x01\n" +
 	"\fDomainStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tdirectory\x18\x02 \x01(\tR\tdirectory\x12.\n" +

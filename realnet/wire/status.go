@@ -44,7 +44,7 @@ func PublicStatus(r *StatusReply) *StatusReply {
 		Saves: r.Saves, FsyncP99Us: r.FsyncP99Us, Boot: r.Boot, UptimeMs: r.UptimeMs, DateMs: r.DateMs,
 
 		ShortOfSpace: r.ShortOfSpace, Full: r.Full, Diverged: r.Diverged, Aside: r.Aside, StalledMs: r.StalledMs,
-		Quarantine: hideReason(r.Quarantine), Mending: hideReason(r.Mending),
+		Quarantine: hideReason(r.Quarantine), Mending: hideReason(r.Mending), DiskTestOverdue: r.DiskTestOverdue,
 	}
 	if b := r.Backups; b != nil {
 		public.Backups = &BackupStatus{EveryMs: b.EveryMs, AgeMs: b.AgeMs, Error: hideReason(b.Error)}

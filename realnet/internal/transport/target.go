@@ -25,6 +25,7 @@ type Target struct {
 	Keys     Keys        // nil if TLS is set
 	Insecure bool
 	Network  host.Network // nil: the system's
+	TestDisk bool         // AskStatus has the server test its disk first
 }
 
 // Dial makes a connection for a single call, whose context says how long that may take.
@@ -64,7 +65,7 @@ func (t Target) newClient(dial dialer, more ...grpc.DialOption) (*grpc.ClientCon
 // AskStatus asks the server how it is, and learns the keys that it tells.
 func (t Target) AskStatus(ctx context.Context, cc *grpc.ClientConn, options ...grpc.CallOption) (*wire.StatusReply, error) {
 	var server grpcpeer.Peer
-	r, err := wire.NewChatClient(cc).Status(ctx, &wire.StatusRequest{}, append(options, grpc.Peer(&server))...)
+	r, err := wire.NewChatClient(cc).Status(ctx, &wire.StatusRequest{TestDisk: t.TestDisk}, append(options, grpc.Peer(&server))...)
 	if err != nil {
 		return nil, t.Explain(err)
 	}

@@ -106,7 +106,7 @@ func (f *statusFlags) runCanStop(ctx context.Context, io cli.Stdio, q stopQuesti
 	case answer.nobody:
 		return cli.Fail(cli.ExitNobody, errors.New("no server answers"), hint)
 	}
-	return cli.Fail(cli.ExitNo, errors.New(text), "bring the other servers back first. If it stops all the same, "+
+	return cli.Fail(cli.ExitNo, errors.New(text), "resolve that first, and ask again. If it stops all the same, "+
 		"nobody can send until a majority is back, but nothing is lost")
 }
 
@@ -175,7 +175,7 @@ func (q *stopQuestion) ask(ctx context.Context) (reports rolling.Reports) {
 	asked := map[string]bool{}
 	var answers []Answer
 	for addresses := q.addresses; len(addresses) > 0; {
-		more, _ := AskEach(ctx, addresses, asked, q.keys) // a server that cannot be asked counts as down
+		more, _ := askEach(ctx, addresses, asked, q.keys.AskStatusAfterDiskTest) // a server that cannot be asked counts as down
 		answers = append(answers, more...)
 		cluster := commonCluster(answers)
 		reports = nil

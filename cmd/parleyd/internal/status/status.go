@@ -236,9 +236,13 @@ type Answer struct {
 
 // AskEach asks the addresses for their status, and adds them to asked. It leaves out the answers that did not come.
 func AskEach(ctx context.Context, addresses []string, asked map[string]bool, keys realnet.ClusterKeys) ([]Answer, []error) {
+	return askEach(ctx, addresses, asked, keys.AskStatus)
+}
+
+func askEach(ctx context.Context, addresses []string, asked map[string]bool, askStatus statusAsker[*wire.StatusReply]) ([]Answer, []error) {
 	ask := func(ctx context.Context, address string) (Answer, error) {
 		sent := time.Now()
-		r, err := keys.AskStatus(ctx, address)
+		r, err := askStatus(ctx, address)
 		return Answer{r, offsetOf(r.GetDateMs(), sent, time.Since(sent))}, err
 	}
 	answers, errs := askPatiently(ctx, ask, addresses, slices.Collect(maps.Keys(asked)))
