@@ -199,13 +199,13 @@ func (it *item) send() Send {
 	return c
 }
 
-// sendOf is send under the present name of the target, unless that has gone.
+// sendOf is send under the present name of the target, unless that has gone, or its writer may not read it any more.
 func (l Schedules) sendOf(it *item) (Send, Code) {
 	c := it.send()
 	people := it.people.list()
 	if it.namesRoom() {
 		r := l.roomOf(it)
-		if r == nil || r.archived {
+		if r == nil || r.archived || !r.readableBy(l.s.byUID(it.account)) {
 			return Send{}, NoSuchRoom
 		}
 		c.To = r.name

@@ -135,6 +135,10 @@ func TestScheduledMessageFailsAsASendWould(t *testing.T) {
 		meanwhile func(*world)
 	}{
 		{"#ops", "E_NO_SUCH_ROOM", bob(ChangeRoom{Op: RemoveMember, Room: ops, User: "ada"})},
+		{"#ops", "E_NO_SUCH_ROOM", func(w *world) { // and not the cause that passes by itself
+			w.must(dev("bob"), ChangeRoom{Op: RemoveMember, Room: ops, User: "ada"})
+			w.operated(Set{"daily-bytes", "200"}, OK)
+		}},
 		{"#general", "E_NOT_MEMBER", ada(ChangeRoom{Op: LeaveRoom, Room: general})},
 		{"#ops", "E_NOT_ALLOWED " + OwnersOnlyLabel, bob(SetRoomOption{Room: ops, Option: OwnersOnly, On: true})},
 		{"#ops", "E_NO_SUCH_ROOM", func(w *world) {
