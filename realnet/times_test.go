@@ -199,7 +199,7 @@ func TestDiskTestIsSharedAndExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Server{cfg: ServerConfig{Dir: dir, Disk: slowSyncs{until: time.Now().Add(time.Minute)}}, started: time.Now()}
 		for _, c := range []struct {
-			askedMs, answeredMs time.Duration
+			askedMs, answeredMs int64
 			overdue             bool
 		}{
 			{0, 1000, true},
@@ -208,9 +208,9 @@ func TestDiskTestIsSharedAndExpires(t *testing.T) {
 			{3000, 4000, true},  // a new one
 			{60_000, 60_000, false},
 		} {
-			time.Sleep(c.askedMs*time.Millisecond - s.now())
+			time.Sleep(time.Duration(c.askedMs)*time.Millisecond - s.now())
 			s.testDisk(t.Context())
-			if s.now() != c.answeredMs*time.Millisecond || s.diskTest.isOverdue() != c.overdue {
+			if s.now().Milliseconds() != c.answeredMs || s.diskTest.isOverdue() != c.overdue {
 				t.Errorf("asked at %d ms: answered at %v, overdue %t", c.askedMs, s.now(), s.diskTest.isOverdue())
 			}
 		}
