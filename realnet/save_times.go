@@ -113,7 +113,8 @@ func (s *Server) testDisk(ctx context.Context) {
 			t.end()
 		})
 	}
-	done, due := t.done, t.due
+	done := t.done
+	due := t.due
 	t.mu.Unlock()
 	select {
 	case <-done:

@@ -91,7 +91,8 @@ func (m *model) typedCommand(d *draft) {
 		return
 	}
 	name := format.Bare(strings.TrimSpace(rest))
-	wantsList := (word == "later" && name == "") || ((word == "later" || word == "remind") && name == "list")
+	hasList := word == "later" || word == "remind"
+	wantsList := (hasList && name == "list") || (word == "later" && name == "")
 	if (word == "schedule" || word == "remind") && !wantsList { // their times are easily refused
 		m.commandFromDraft(m.active, "/"+line[1:])
 		return
