@@ -50,6 +50,7 @@ func TestPendingTextsStandInTheirPlace(t *testing.T) {
 	root := bob.say("#general", "Who brings the slides?")
 	ada.say("Meeting at ten")
 	room.holds("Who brings the slides?", "Meeting at ten")
+	ada.until("!texts('#rooms a').some((t) => t.includes('unread'))") // the page marks a message as read only after a moment
 	bob.reply("#general", root, "I have none")
 	ada.click("Threads")
 	ada.visit("#/c/%d/t/%d", root.Conversation, root.Seq)
