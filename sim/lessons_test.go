@@ -13,18 +13,19 @@ import (
 type logView struct {
 	entries         []playedEntry // oldest first
 	durable, commit int
-	until           int64 // its next change
+	until           int64 // the next change of its entries
 }
 
 func (p *played) logAt(server string, at int64) (l logView) {
 	place := -1
 	for _, c := range p.LogChanges[server] {
-		if c.T > at {
+		if c.T <= at {
+			place = c.L
+			l = logView{durable: c.D, commit: c.C}
+		} else if c.L != place {
 			l.until = c.T
 			break
 		}
-		place = c.L
-		l = logView{durable: c.D, commit: c.C}
 	}
 	for ; place >= 0; place = p.Entries[place].P {
 		l.entries = append(l.entries, p.Entries[place])

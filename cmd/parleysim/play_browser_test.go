@@ -126,7 +126,7 @@ func TestBrowserShowsAReport(t *testing.T) {
 	p := openTab(t, "file://"+page, 1280)
 	p.shows("#verdict", "Passed")
 	p.shows("#picture", "chaos")
-	p.shows("#picture", "convergence")
+	p.shows("#picture", "The servers must become equal") // in the title of a phase, which may be too short for a caption
 	p.await(`$('#picture .leader') && $('#picture .fault') && $('#picture .acknowledged') && !$('.broken')`)
 	p.click("#faults li:nth-child(5) button")
 	p.await(`$('#faults li:nth-child(5).active')`)
