@@ -337,6 +337,17 @@ func (m *Model) Relayed(msg *Message) bool {
 	return false
 }
 
+// ScheduledTwice says that a bot has scheduled the message, and has repeated that call after its key was forgotten.
+// The checker "programs" compares how often a call took effect with how often it was made.
+func (m *Model) ScheduledTwice(msg *Message) bool {
+	if msg.item == nil || !msg.item.Writer.IsProgram() {
+		return false
+	}
+	p := msg.item.Writer.program
+	i := slices.IndexFunc(p.posts, func(q storedPost) bool { return q.index == msg.item.since })
+	return i >= 0 && len(p.Posted(p.posts[i].key)) > 1
+}
+
 func (m *Model) endHooks(ends func(*Program) bool) {
 	for _, p := range filter(m.Hooks(Now), ends) {
 		m.setToken(p, chat.InviteHash{})

@@ -63,10 +63,12 @@ func (k *Checks) written(s *view.Server, r row.Row) {
 	if id&1 == 1 || body == "" || body == chat.ReplacedBody || r.Values[3].Int == 0 { // a notice, taken back, edited, or the servers' own
 		return
 	}
-	if msg := k.Ledger.Model.MessageOf(uint64(id >> 16)); msg != nil && k.Ledger.Model.Relayed(msg) { // see the checkers "imports" and "programs"
+	m := k.Ledger.Model
+	msg := m.MessageOf(uint64(id >> 16))
+	if msg != nil && (m.Relayed(msg) || m.ScheduledTwice(msg)) { // see the checkers "imports" and "programs"
 		return
 	}
-	if msg := k.Ledger.Model.MessageOf(uint64(id >> 16)); msg != nil && msg.MayRepeat(k.w.Fork()) {
+	if msg != nil && msg.MayRepeat(k.w.Fork()) {
 		return
 	}
 	if first, ok := k.once.messages[body]; ok && first != id {
