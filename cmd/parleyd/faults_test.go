@@ -24,24 +24,23 @@ import (
 
 // Disks that fail, fill up and hang, under the real binary.
 
-// The leader's disk hangs, and its heartbeats do not: another leads, and what is sent is acknowledged. When
-// the disk is back, so is the server; when it hangs for too long the process ends, for there is no telling
-// what it would do.
+// The leader's disk hangs, and its heartbeats do not: another leads, and what is sent is acknowledged. A long hang is logged
+// as a stall. When the disk is back, the same process goes on.
 func TestHangingDisk(t *testing.T) {
 	tier.Nightly(t, "disks")
 	t.Parallel()
 	mayTrace(t)
 	t.Run("briefly", func(t *testing.T) { hangDisk(t, false) })
-	t.Run("too long", func(t *testing.T) { hangDisk(t, true) })
+	t.Run("until it stalls", func(t *testing.T) { hangDisk(t, true) })
 }
 
-func hangDisk(t *testing.T, tooLong bool) {
+func hangDisk(t *testing.T, stalls bool) {
 	s := cluster(t, 3)
 	c := talk(t, s)
 	c.say(5)
 	victim := s.leader()
 	delay := "5s"
-	if tooLong {
+	if stalls {
 		delay = "30s"
 	}
 	strace := proctest.Start(t, exec.Command("strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=fsync,fdatasync",
@@ -55,14 +54,10 @@ func hangDisk(t *testing.T, tooLong bool) {
 		return s.leader() != victim
 	})
 	c.say(20)
-	if tooLong {
-		if code := s.wait(victim); code != cli.ExitDisk || !strings.Contains(s.running[victim].Log.Tail(), "the disk has not answered for 20s") {
-			t.Errorf("it ended with %d", code)
-		}
-		s.start(victim)
-	} else {
-		strace.Stop(syscall.SIGTERM) // the disk is well again
+	if stalls {
+		realnettest.Until(t, "the stall in the log", func() bool { return strings.Contains(s.running[victim].Log.Tail(), "the disk has stalled") })
 	}
+	strace.Stop(syscall.SIGTERM) // the disk is well again
 	s.level()
 	c.check(realnettest.NewFeed(c.bob))
 }
