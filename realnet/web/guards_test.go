@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -73,6 +74,13 @@ func TestSecurityHeaders(t *testing.T) {
 			t.Errorf("%s: %s", path, all)
 		}
 	}
+}
+
+// The list of servers is text, whatever its random keys are. With LP at offset 34, net/http would guess that it is a font.
+func TestListOfServersIsAlwaysText(t *testing.T) {
+	answer := httptest.NewRecorder()
+	writeLine(answer, "parley://127.0.0.1:2056/#abcdefghiLPjklmnopqrstuv")
+	contains(t, answer.Header().Get("Content-Type"), "text/plain")
 }
 
 // Plain HTTP is served only to this machine, under a name for it.

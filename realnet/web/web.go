@@ -272,7 +272,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.routes.HandleFunc("GET "+webapi.FilesPath+"{key}", h.bots.ServeDownload)
 	h.routes.HandleFunc("POST "+openid.LogoutPath, h.providerLogout)
 	h.routes.HandleFunc("GET "+realnet.ServersPath, func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintln(w, g.Invitation())
+		writeLine(w, fmt.Sprint(g.Invitation()))
 	})
 	return h
 }
@@ -322,6 +322,12 @@ func (h *handler) cluster(w http.ResponseWriter, r *http.Request) {
 	default:
 		writeJSON(w, http.StatusOK, h.cfg.Cluster(r.Context(), h.gateway.Keys()))
 	}
+}
+
+// writeLine names the type, because net/http would otherwise guess it from the text.
+func writeLine(w http.ResponseWriter, text string) {
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	fmt.Fprintln(w, text)
 }
 
 func writeJSON(w http.ResponseWriter, status int, v any) {
