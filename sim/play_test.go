@@ -203,7 +203,7 @@ func TestPlayExplainsRefusals(t *testing.T) {
 		{`{"faults":[{"kind":"old-image","on":"n1","arg":100000}]}`, "null", "too large"},
 		{`{"ops":[` + strings.Repeat(`{"op":"send"},`, maxPlayItems) + `{"op":"send"}]}`, "null", "too large"},
 		{`{"ops":[{"op":"list","text":"Hi"}]}`, "null", "only a send"},
-		{`{"ops":[{"op":"send","at":"1s"}]}`, "null", "only a send with a text"},
+		{`{"ops":[{"op":"send","at":"1s"}]}`, "null", "or a send with a text, can have a time"},
 		{`{"ops":[{"op":"send","text":"Hi"},{"op":"send","text":"Hi"}]}`, "null", "another send has the text"},
 		{`{"servers":3}`, "null", `unknown field "servers"`},
 	} {
