@@ -37,7 +37,7 @@ var allFigures = []figure{
 	{"files-latency", []string{"--start 3 --tls --connections 4 --rate 200 --files latency --uploads 0,1,4 --warmup 4s --duration 15s"}},
 	{"files-memory", []string{"--start 3 --tls --connections 1 --files memory --file-mib 1024"}},
 	{"files-start", []string{"--start 1 --tls --connections 32 --files start --stored-files 0,100000"}},
-	{"push-channel", []string{"--start 3 --tls --connections 4 --rate 200 --push channel --service-ms 0,100 --rounds 9"}},
+	{"push-channel", []string{"--start 3 --tls --connections 4 --rate 200 --push channel --service-ms 0,100 --rounds 3"}},
 	{"push-silent", []string{"--start 3 --tls --connections 1 --push silent --rate 5 --rounds 5"}},
 	{"sign-ins", []string{"--start 3 --tls --connections 4 --rate 200 --sign-ins 200 --rounds 5"}},
 	{"scheduled-idle", []string{"--start 3 --connections 1 --size 100 --scheduled idle --waiting 0,100000 --warmup 45s --duration 60s"}},
