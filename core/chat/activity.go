@@ -94,7 +94,7 @@ func (ev Evidence) isOf(c *conversation, seq uint64) bool {
 // subjectIn makes a subject of evidence that isOf has checked.
 func (s *State) subjectIn(v view, ev Evidence) *subject {
 	a, _ := decodeActivity(ev.Activity)
-	a = s.pruned(a, ev.Message.Author)
+	a = s.pruned(a, s.ownerOf(ev.Message))
 	return &subject{v, ev.Message, a, ev.Activity, string(a.appendTo(nil))}
 }
 

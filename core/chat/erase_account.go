@@ -128,9 +128,9 @@ func (s *State) withoutErased(reactions []reaction) (left []reaction) {
 }
 
 // pruned is the activity of a message as the sweep leaves it. Commands begin with that, so it makes no difference how far the sweep is.
-func (s *State) pruned(a activity, author UID) activity {
+func (s *State) pruned(a activity, owner UID) activity {
 	a.reactions = s.withoutErased(a.reactions)
-	if s.IsErased(author) {
+	if s.IsErased(owner) {
 		a.reactions = nil
 		a.pinnedBy = 0
 	}

@@ -141,7 +141,7 @@ func (s *State) blank(b *Blanked, out *Outcome) {
 		return
 	}
 	if a, err := decodeActivity(b.Activity); err == nil && b.Activity != "" {
-		left := s.pruned(a, msg.Author)
+		left := s.pruned(a, s.ownerOf(&msg))
 		stored := StoredActivity{Conversation: c.id, Seq: msg.Seq, Message: msg.Index, Bytes: string(left.appendTo(nil))}
 		out.Effects = appendDifference(append(out.Effects, row.Effect{Op: row.Put, Row: stored.row()}), a.listRows(&msg), left.listRows(&msg))
 	}
@@ -181,7 +181,7 @@ func (s *State) Blanking(p Piece, messages []Message, rows []row.Row) (BlankEras
 		}
 		b := Blanked{Text: msg.Body != "" && (s.IsErased(s.ownerOf(&msg)) || (edited[msg.Seq] && msg.Body != ReplacedBody))}
 		if len(activities) > 0 && activities[0].Message == msg.Index {
-			if left := s.pruned(activities[0].activity, msg.Author); string(left.appendTo(nil)) != activities[0].Bytes {
+			if left := s.pruned(activities[0].activity, s.ownerOf(&msg)); string(left.appendTo(nil)) != activities[0].Bytes {
 				b.Activity = activities[0].Bytes
 			}
 			activities = activities[1:]

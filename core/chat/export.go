@@ -153,7 +153,7 @@ func (s *State) ReadMessages(id ConversationID, from, to uint64, fetch func([]ro
 		e := &list[i]
 		e.Message = s.Revised(msg, revisions)
 		if len(activities) > 0 && activities[0].Message == msg.Index {
-			a := s.pruned(activities[0].activity, msg.Author)
+			a := s.pruned(activities[0].activity, s.ownerOf(&msg))
 			e.Replies = a.replies
 			activities = activities[1:]
 			if !e.Unsent() {
