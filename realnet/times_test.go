@@ -208,7 +208,7 @@ func TestDiskTestIsSharedAndExpires(t *testing.T) {
 			{3000, 4000, true},  // a new one
 			{60_000, 60_000, false},
 		} {
-			time.Sleep(time.Duration(c.askedMs)*time.Millisecond - s.now())
+			time.Sleep(time.Duration(c.askedMs)*time.Millisecond - s.now()) // moves synctest's clock
 			s.testDisk(t.Context())
 			if s.now().Milliseconds() != c.answeredMs || s.diskTest.isOverdue() != c.overdue {
 				t.Errorf("asked at %d ms: answered at %v, overdue %t", c.askedMs, s.now(), s.diskTest.isOverdue())
