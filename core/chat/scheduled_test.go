@@ -462,6 +462,27 @@ func TestErasureTakesWhatIsScheduled(t *testing.T) {
 	}
 }
 
+// A reminder has no author. Its pin and its reactions go with the account that it reminds.
+func TestErasureTakesThePinOfAReminder(t *testing.T) {
+	w := withSchedules(t)
+	reminder := w.fire(w.schedule(Schedule{Kind: Reminder, Body: "secret"}))
+	self := Where{Name: "ada"}
+	w.must(dev("ada"), Pin{In: self, Seq: reminder.Seq})
+	w.must(dev("ada"), React{In: self, Seq: reminder.Seq, Emoji: "👍"})
+	equal(t, "pins before", len(w.store.rows(pinTable)), 1)
+
+	w.must(dev("ada"), DeleteAccount{Erase: true})
+	equal(t, "exported as pinned", strings.Contains(w.exportedText(reminder.Conversation), "pinned"), false)
+	(&testLeader{w: w, draw: seeded(1)}).finish(func() {})
+	equal(t, "pins", len(w.store.rows(pinTable)), 0)
+	for _, r := range w.store.rows(activityTable) {
+		stored, err := activityOf(r)
+		equal(t, "error", err, nil)
+		equal(t, "stored reactions", len(stored.activity.reactions), 0)
+		equal(t, "stored pin", stored.activity.pinnedBy, 0)
+	}
+}
+
 // A damaged store keeps an item that has lost its file, and drops a file that has lost its item.
 func TestSalvageOfScheduledFiles(t *testing.T) {
 	for lost, want := range map[*row.Table]string{fileTable: "1 0", scheduledTable: "0 0", confirmationTable: "1 1"} {
