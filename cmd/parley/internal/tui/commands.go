@@ -21,13 +21,13 @@ func (m *model) command(line string) {
 }
 
 // parseDraft tells a command from a message. Pasted code often begins with a slash or two. So several lines are a message as they
-// stand, unless their first word is send, with its marks. submit asks about the other verbs.
+// stand, unless their first word means send, with its marks. submit asks about the other verbs.
 func (m *model) parseDraft(text string) (_ string, isCommand bool) {
 	word, _ := linemode.CutWord(text)
 	switch {
 	case strings.IndexAny(word, `\/`) != 0:
 		return text, false
-	case strings.Contains(text, "\n") && strings.TrimLeft(word, word[:1]) != "send":
+	case strings.Contains(text, "\n") && verbFor(strings.TrimLeft(word, word[:1])) != "send":
 		return text, false
 	case len(word) > 1 && word[1] == word[0]:
 		return strings.Replace(text, word[:1], "", 1), false
@@ -47,7 +47,7 @@ func (m *model) asDraft(text string) string {
 // verbBeforeLines returns the verb that a text of several lines begins with, or "".
 func (m *model) verbBeforeLines(text string) string {
 	word, _ := linemode.CutWord(text)
-	if strings.Contains(text, "\n") && strings.IndexAny(word, `\/`) == 0 && m.backend.IsVerb(word[1:]) {
+	if strings.Contains(text, "\n") && strings.IndexAny(word, `\/`) == 0 && m.isCommandWord(word[1:]) {
 		return word[1:]
 	}
 	return ""
@@ -57,7 +57,7 @@ func (m *model) verbBeforeLines(text string) string {
 func (m *model) askTextOrCommand(p *pane, d *draft) {
 	verb := m.verbBeforeLines(d.Text())
 	send := func() { m.sendText(p, d.Text()) }
-	if !m.backend.IsMultiline(verb) {
+	if !m.backend.IsVerb(verb) || !m.backend.IsMultiline(verb) {
 		m.confirm("/"+verb+" takes only one line. Send these lines as a message?", send)
 		return
 	}
@@ -80,13 +80,20 @@ var ircHints = map[string]string{
 	"nick": "/me name TEXT changes your display name",
 }
 
+func verbFor(word string) string { return cmp.Or(ircVerbs[word], word) }
+
+// isCommandWord reports whether typedCommand knows a word.
+func (m *model) isCommandWord(word string) bool {
+	return word == "query" || ircHints[word] != "" || m.backend.IsVerb(verbFor(word))
+}
+
 // typedCommand does the command in a field. An unknown one stays there, because it may be a text: /tmp is full.
 func (m *model) typedCommand(d *draft) {
 	line := d.Text()
 	word, rest := linemode.CutWord(line[1:])
 	mark := line[:1]
-	verb := cmp.Or(ircVerbs[word], word)
-	if word != "query" && ircHints[word] == "" && !m.backend.IsVerb(verb) {
+	verb := verbFor(word)
+	if !m.isCommandWord(word) {
 		m.command(line) // line mode suggests a verb
 		return
 	}

@@ -146,6 +146,12 @@ func TestLinesThatBeginWithAVerb(t *testing.T) {
 		{"//save the file\nf.Sync()", "enter", "", "//save the file\nf.Sync()"},
 		{"/send bob a\nb", "enter", "#general 0 /send bob a\nb", ""},
 		{"//send bob a\nb", "enter", "", "/send bob a\nb"},
+		{"/dm bob a\nb", "enter", "#general 0 /send bob a\nb", ""},
+		{"/msg bob a\nb", "enter", "#general 0 /send bob a\nb", ""},
+		{"//dm bob a\nb", "enter", "", "/dm bob a\nb"},
+		{"/query bob\nb", "enter enter", "", ""},
+		{"/who\nb", "enter enter", "", ""},
+		{"/away a\nb", "enter y", "", "/away a\nb"},
 	} {
 		w := newTeam(t).start(80, 24)
 		w.tell(tea.PasteMsg{Content: c.pasted})
