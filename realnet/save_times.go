@@ -95,6 +95,8 @@ type diskTest struct {
 	done  chan struct{} // of the newest test, and closed at its end; nil: there was none
 	due   time.Time     // when that test is overdue
 	ended time.Time     // zero while it runs
+
+	wasSlow bool // the last test that has ended was overdue
 }
 
 const diskTestCountsFor = time.Second
@@ -127,13 +129,16 @@ func (t *diskTest) end() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.ended = time.Now()
+	t.wasSlow = t.ended.After(t.due)
 	close(t.done)
 }
 
+// isOverdue stays true until a test is quick. Otherwise a caller who asks again and again would find the moment after a slow sync.
 func (t *diskTest) isOverdue() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.done != nil && t.ended.IsZero() && !time.Now().Before(t.due)
+	isRunning := t.done != nil && t.ended.IsZero()
+	return t.wasSlow || (isRunning && !time.Now().Before(t.due))
 }
 
 // syncProbeFile ignores errors: only the time matters here, and the store notices a disk that fails or is full.

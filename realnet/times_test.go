@@ -193,7 +193,7 @@ func TestIdleServerKnowsWhetherItsDiskIsSlow(t *testing.T) {
 	})
 }
 
-// Callers share a test of the disk, so asking often causes no more syncs. A slow disk passes once its sync has ended.
+// Callers share a test of the disk, so asking often causes no more syncs. A slow disk passes only with a quick sync.
 func TestDiskTestIsSharedAndExpires(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
@@ -203,9 +203,9 @@ func TestDiskTestIsSharedAndExpires(t *testing.T) {
 			overdue             bool
 		}{
 			{0, 1000, true},
-			{1500, 1500, true},  // the same sync
-			{2500, 2500, false}, // it has ended at 2000
-			{3000, 4000, true},  // a new one
+			{1500, 1500, true}, // the same sync
+			{2500, 2500, true}, // it has ended at 2000, too late
+			{3000, 4000, true}, // a new one
 			{60_000, 60_000, false},
 		} {
 			time.Sleep(time.Duration(c.askedMs)*time.Millisecond - s.now()) // moves synctest's clock

@@ -241,7 +241,7 @@ func (k ClusterKeys) AskStatus(ctx context.Context, address string) (*wire.Statu
 }
 
 // AskStatusAfterDiskTest is AskStatus, but the server first syncs a small file. That reveals a stalled disk in an idle cluster.
-// If the sync has not ended after a second, the server answers with DiskTestOverdue.
+// If the sync needs over a second, the server answers with DiskTestOverdue.
 func (k ClusterKeys) AskStatusAfterDiskTest(ctx context.Context, address string) (*wire.StatusReply, error) {
 	return k.askStatus(ctx, transport.Target{Address: address, TestDisk: true})
 }

@@ -13645,7 +13645,7 @@ type StatusReply struct {
 	Connections      uint64                 `protobuf:"varint,106,opt,name=connections,proto3" json:"connections,omitempty"`                                  // of clients and browsers
 	HeldBytes        int64                  `protobuf:"varint,107,opt,name=held_bytes,json=heldBytes,proto3" json:"held_bytes,omitempty"`                     // memory for what they have sent, and for what waits to be sent to them
 	StalledMs        int64                  `protobuf:"varint,108,opt,name=stalled_ms,json=stalledMs,proto3" json:"stalled_ms,omitempty"`                     // for so long its disk has not answered; 0: the disk is not stalled
-	DiskTestOverdue  bool                   `protobuf:"varint,109,opt,name=disk_test_overdue,json=diskTestOverdue,proto3" json:"disk_test_overdue,omitempty"` // the sync that a test_disk has begun is over a second old, and has not ended
+	DiskTestOverdue  bool                   `protobuf:"varint,109,opt,name=disk_test_overdue,json=diskTestOverdue,proto3" json:"disk_test_overdue,omitempty"` // a sync for test_disk has needed over a second, and none has been quick since
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
