@@ -38,7 +38,7 @@ func (o Options) AskPorcupine(c *Case) {
 	}
 }
 
-// Summary tells a run that has passed in about a dozen lines for people, and ends with what became of its messages.
+// Summary tells a run that has passed in a few lines for people, and ends with what became of its messages.
 // Its line "picture" has the given text, which should say how to see the run: a command, or the file of WriteReport.
 func Summary(r *Result, picture string) string { return report.Summary(r, picture) }
 
