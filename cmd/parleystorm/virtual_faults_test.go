@@ -114,12 +114,10 @@ func (c *machines) powerCut(r *round) (func() error, error) {
 	victims := c.victims(r)
 	random := r.random()
 	c.byServer[r.victim].awaitSync()
-	err := c.strike(victims, func(m *machine) error {
-		lost, err := m.cutPower(random)
-		if lost {
+	err := c.strike(victims, func(m *machine) {
+		if lost := m.cutPower(random); lost {
 			c.say("  %v loses writes that were not synced", m.server)
 		}
-		return err
 	})
 	stopped := c.stopServices(victims)
 	return func() (err error) {

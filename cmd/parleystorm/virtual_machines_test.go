@@ -188,11 +188,14 @@ func (c *machines) end(signal syscall.Signal, servers ...*server) (err error) {
 	return errors.Join(err, c.stopServices(servers))
 }
 
-// strike has something happen to servers at one instant, while no goroutine runs.
-func (c *machines) strike(servers []*server, blow func(*machine) error) (err error) {
+// strike kills servers at one instant. A blow wakes goroutines, also of the other servers, so all directories are copied first.
+func (c *machines) strike(servers []*server, blow func(*machine)) (err error) {
 	synctest.Wait()
 	for _, v := range servers {
-		err = errors.Join(err, blow(c.byServer[v]))
+		err = errors.Join(err, c.byServer[v].prepareKill())
+	}
+	for _, v := range servers {
+		blow(c.byServer[v])
 	}
 	return err
 }

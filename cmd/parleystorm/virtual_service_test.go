@@ -175,29 +175,35 @@ func (m *machine) cutOff(l *life) {
 
 func (m *machine) copyAtKill() string { return m.server.dir + ".killed" }
 
-// kill is SIGKILL. No goroutine of the server may be running.
-func (m *machine) kill() error {
+// prepareKill makes that copy. No goroutine of the server may be running.
+func (m *machine) prepareKill() error {
 	l := m.life.Load()
 	if l == nil || l.dead.Err() != nil {
 		return nil
 	}
-	err := copyDirectory(m.server.dir, m.copyAtKill())
 	l.killed.Store(true)
-	m.cutOff(l)
-	if err != nil {
+	if err := copyDirectory(m.server.dir, m.copyAtKill()); err != nil {
 		return notRunError{err}
 	}
 	return nil
 }
 
+// kill is SIGKILL. It is for strike, which has prepared it.
+func (m *machine) kill() {
+	if l := m.life.Load(); l != nil && l.dead.Err() == nil {
+		m.cutOff(l)
+	}
+}
+
 // cutPower is kill, but the other machines are not told, and the store loses a part of what was not synced.
-func (m *machine) cutPower(random *rand.Rand) (lost bool, err error) {
+func (m *machine) cutPower(random *rand.Rand) (lost bool) {
 	m.SetOff(true)
 	l := m.life.Load()
 	l.sockets.Vanish()
 	_ = l.log.Close() // or it could tell of the disk that it has lost
 	lost = m.disk.CutPower(random)
-	return lost, m.kill()
+	m.kill()
+	return lost
 }
 
 func (m *machine) undoAfterlife() error {
