@@ -43,6 +43,8 @@ func (c *feedCheck) hears(uid uint64, o *operation) (must, mustNot bool) {
 		return false, false
 	case (len(list) > 0 && o.place() == 0) || (o.posted && from == 0): // nobody knows when it was said, or by whom
 		return false, false
+	case o.later && from == 0 && c.commands.blocks[uid]: // the writer of the scheduled item may be the blocked one
+		return false, false
 	}
 	on := false
 	for _, b := range list {

@@ -183,6 +183,20 @@ func TestRecordedDeliveries(t *testing.T) {
 	})
 }
 
+// A token that two bots have had does not say who wrote. So a reader who blocks somebody may lack the delivery, and no other reader may.
+func TestScheduledByATokenOfTwoBots(t *testing.T) {
+	const (
+		plans     = withBot + "token-b room schedule to=bob body=s1 = seq=21 @21;"
+		delivered = "d2 history 12,20 0 9 = 1:20:s1@25 last 1 @25;"
+		passedOn  = "d1 admin bot-token robo = @26; d1 admin create-bot other to=token-b = uid=27 @27; phase drained"
+	)
+	judgeFeeds(t, [][2]string{{plans + "d2 block robo = 20 @22;" + delivered + passedOn, ""}})
+	r := checkFile(t, never0, annAndBob+"phase whole; sub 1 d2 0;"+plans+delivered+passedOn)
+	if !strings.Contains(r.String(), RuleFeedComplete) {
+		t.Errorf("without a block: %v", r)
+	}
+}
+
 // A delivery is an event as any message is, and a push alone shows one that should not be.
 func TestScheduledInFeeds(t *testing.T) {
 	const (
