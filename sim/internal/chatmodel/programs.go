@@ -56,6 +56,14 @@ func (m *Model) Hooks(pos uint64) []*Program {
 	return filter(m.programs, func(p *Program) bool { return p.Room != nil && p.hasToken(pos) })
 }
 
+// RoomOfHook returns the room of a webhook, also of one that has ended, or nil.
+func (m *Model) RoomOfHook(id chat.UID) *Conversation {
+	if p := first(m.programs, func(p *Program) bool { return p.Account.UID == id }); p != nil {
+		return p.Room
+	}
+	return nil
+}
+
 // Posted lists the entries in which a post with a key took effect. There are several only if the key was forgotten in between.
 func (p *Program) Posted(key chat.PostKey) (entries []uint64) {
 	for _, post := range p.posts {

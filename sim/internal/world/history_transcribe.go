@@ -52,8 +52,11 @@ func otherCommand(name string) lin.Event {
 
 func isWarningRoom(v *chatmodel.Conversation) bool { return v != nil && v.Name == chat.WarningRoom }
 
-// inWarningRoom says that a call is about the room in which servers write without a call.
+// inWarningRoom says that a call is about the room in which servers write without a call, or about one of its webhooks.
 func inWarningRoom(k *check.Checks, call *lin.Event) bool {
+	if call.Kind == lin.AdminRevokeHook || call.Kind == lin.AdminTakeHook {
+		return isWarningRoom(k.Ledger.Model.RoomOfHook(chat.UID(call.UID)))
+	}
 	return chat.Key(call.To) == chat.WarningRoom || isWarningRoom(k.Ledger.Model.Conversation(chat.ConversationID(call.Room)))
 }
 
