@@ -19,10 +19,9 @@ type generator struct {
 	t      *testing.T
 	draw   func(n int) int // below n
 	leader testLeader
-	erases bool              // in bulk, too
-	said   map[uint64]Said   // what the log has
-	raised uint64            // the entry that ended level Rooms
-	edited map[uint64]uint64 // by message: the entry of its last edit
+	erases bool            // in bulk, too
+	said   map[uint64]Said // what the log has
+	raised uint64          // the entry that ended level Rooms
 
 	// What the next command is about:
 	who *account
@@ -42,7 +41,6 @@ func newGenerator(t *testing.T, draw func(int) int, erases bool) *generator {
 	})
 	g := &generator{world: w, t: t, draw: draw, leader: testLeader{w: w, draw: draw}, erases: erases, said: map[uint64]Said{}}
 	g.every = 16
-	g.edited = map[uint64]uint64{}
 	g.raiseToRooms()
 	g.steps(draw(3) * 20)
 	g.internal(Raise{NewestLevel})
@@ -150,9 +148,6 @@ func (g *generator) give(from DeviceID, cmd Command) {
 		g.want(fmt.Sprintf("events and rows of a refused %T", cmd), len(g.out.Events)+len(g.out.Effects), 0)
 	} else if said, ok := SaidIn(cmd, from, g.at.Time, g.at.Date); ok {
 		g.said[g.at.Index] = said
-	}
-	if msg := g.out.Edited; msg != nil {
-		g.edited[msg.Index] = g.at.Index
 	}
 }
 
