@@ -189,6 +189,8 @@ type remainder struct {
 	erased  erasedPart
 	isRoom  bool
 	room    *room // as its row has it; nil: there is none
+
+	hasReminder bool // the servers have written here. Outside rooms they do that only in a conversation with oneself
 }
 
 func (m *mender) lose(l Lost) { m.lost = append(m.lost, l) }
@@ -247,6 +249,8 @@ func (m *mender) learnMessage(r row.Row) {
 	t.isRoom = t.isRoom || msg.Notice
 	if msg.Author != 0 {
 		t.members = append(t.members, msg.Author)
+	} else if msg.Body != "" && msg.Body != lostBody {
+		t.hasReminder = true
 	}
 }
 
@@ -316,6 +320,9 @@ func (m *mender) conversation(id ConversationID, t *remainder) {
 	}
 	if len(t.members) > 1 && m.s.pairs[pairOf(t.members[0], t.members[1])] != nil {
 		t.members = t.members[:1]
+	}
+	if me := t.members[0]; len(t.members) == 1 && t.hasReminder && m.s.pairs[pairOf(me, me)] == nil {
+		t.members = append(t.members, me)
 	}
 	if len(t.members) == 1 { // nothing says who the other was
 		uid := UID(id) - 1
