@@ -203,8 +203,15 @@ func seedRange(t *testing.T, most uint64) (from, to uint64) {
 	return from, to
 }
 
+// writeHistory writes a NUL for bytes that are no UTF-8. Crowds try such texts, a file cannot hold them, and servers refuse both.
 func writeHistory(t *testing.T, name string, r *Result) {
 	t.Helper()
+	for i := range r.History.Events {
+		e := &r.History.Events[i]
+		for _, text := range []*string{&e.Name, &e.To, &e.Body, &e.Prefix, &e.AfterKey} {
+			*text = strings.ToValidUTF8(*text, "\x00")
+		}
+	}
 	f, err := os.Create(name)
 	if err == nil {
 		err = r.History.Write(f)
@@ -214,6 +221,18 @@ func writeHistory(t *testing.T, name string, r *Result) {
 	}
 	if err != nil {
 		t.Fatal(fmt.Errorf("write history: %w", err))
+	}
+}
+
+func TestHistoryWithBadTextCanBeWritten(t *testing.T) {
+	r := runSeed(1, Lite)
+	history := lin.History{Meta: r.History.Meta, Events: slices.Clone(r.History.Events)}
+	i := slices.IndexFunc(history.Events, func(e lin.Event) bool { return e.Op == lin.OpSend })
+	history.Events[i].Body = "bad\xff"
+	name := filepath.Join(t.TempDir(), "history.jsonl")
+	writeHistory(t, name, &Result{History: &history})
+	if text, err := os.ReadFile(name); err != nil || !strings.Contains(string(text), `"bad\u0000"`) {
+		t.Errorf("the file lacks the text: %v", err)
 	}
 }
 
