@@ -60,6 +60,7 @@ func (w *World) drillBucket() {
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
 	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Network.Streams = saved.Network.Streams
 	w.Plan.Knobs = plainReplicas(&saved.Knobs)
 	w.restartAll()
 	w.announce("an operator sets a bucket that refuses some files")
