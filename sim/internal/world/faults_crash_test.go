@@ -50,7 +50,7 @@ func TestWallClocksJump(t *testing.T) {
 	w.finish(t)
 }
 
-// What clients see is the same whatever wall clocks show.
+// What clients see is the same whatever wall clocks show, unless they schedule something.
 func TestWallClocksDecideNothing(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
@@ -72,12 +72,14 @@ func TestWallClocksDecideNothing(t *testing.T) {
 	for _, f := range DiskFaults().Faults {                                                                                  // damage strikes bytes, and a date is some
 		without[f.Spec.Kind] = true
 	}
+	byTheDate := []plan.OpKind{DoSchedule, DoRemind, DoRevisit, DoLoseRight}
 	for seed := range uint64(12) {
 		p := generate(seed, plan.Lite)
 		p.Knobs.SnapshotChunk = 0                  // how many pieces a snapshot has depends on the length of dates
 		p.Liveness = plan.Liveness{}               // its steps follow each other by events, and a fault is one
 		p.Knobs.BusyDelay, p.Knobs.SlowSave = 0, 0 // they would make other worlds, in one of which a date's length decides what fits an append
 		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return without[f.Kind] })
+		p.Ops = slices.DeleteFunc(p.Ops, func(op plan.Op) bool { return slices.Contains(byTheDate, op.Kind) })
 		calm := seen(p)
 		for i := range uint64(20) {
 			f := plan.Fault{ID: 1000 + i, At: plan.Span(time.Duration(i) * 400 * time.Millisecond), For: plan.Span(time.Second),
