@@ -2,7 +2,6 @@ package chat
 
 import (
 	"fmt"
-	"slices"
 
 	"parley/core/row"
 )
@@ -41,9 +40,7 @@ func (m *mender) isRoom(id ConversationID, t *remainder) bool {
 	case n > 2 || uint64(t.members[n-1]) > uint64(id):
 		return true
 	}
-	return slices.ContainsFunc(m.order, func(other ConversationID) bool {
-		return m.threads[other].row != nil && slices.Equal(m.threads[other].members, t.members)
-	})
+	return m.hasRowFor(t.members)
 }
 
 // room puts a room together. One whose row is gone becomes private: it may have been.

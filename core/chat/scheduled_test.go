@@ -483,6 +483,31 @@ func TestErasureTakesThePinOfAReminder(t *testing.T) {
 	}
 }
 
+// The servers also write into the room of warnings. If little of that is left, it must not displace a conversation with oneself.
+func TestSalvageKeepsTheOwnerOfReminders(t *testing.T) {
+	w := withSchedules(t)
+	w.operated(SetRole{Name: "ada", Admin: true}, OK)
+	w.warned("n3 down", "n3 is down")
+	warning := *w.out.Message
+	w.must(dev("ada"), Send{To: WarningRoom, Body: "I will look"})
+	w.fire(w.schedule(Schedule{Kind: Reminder, Body: "secret"}))
+	reminder := *w.out.Message
+	w.flush()
+
+	left := slices.DeleteFunc(w.store.all(), func(r row.Row) bool {
+		msg := Message{}
+		if r.Table == messageTable {
+			msg, _ = MessageOf(r)
+		}
+		return msg.Notice || !slices.Contains([]*row.Table{settingTable, accountTable, conversationTable, messageTable}, r.Table)
+	})
+	rows, _ := Sound(Remains{Rows: left, Applied: w.at.Index, Level: w.at.Level, Settings: w.s.settings})
+	s := New(Settings{})
+	equal(t, "load", s.Load(stands(t, rows).hot()), nil)
+	equal(t, "the owner of the reminder", s.ownerOf(&reminder), w.uid("ada"))
+	equal(t, "the owner of the warning", s.ownerOf(&warning), 0)
+}
+
 // A damaged store keeps an item that has lost its file, and drops a file that has lost its item.
 func TestSalvageOfScheduledFiles(t *testing.T) {
 	for lost, want := range map[*row.Table]string{fileTable: "1 0", scheduledTable: "0 0", confirmationTable: "1 1"} {

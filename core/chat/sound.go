@@ -190,7 +190,7 @@ type remainder struct {
 	isRoom  bool
 	room    *room // as its row has it; nil: there is none
 
-	hasReminder bool // the servers have written here. Outside rooms they do that only in a conversation with oneself
+	mayHaveReminder bool // the servers have written here: reminders in a conversation with oneself, or warnings in a room
 }
 
 func (m *mender) lose(l Lost) { m.lost = append(m.lost, l) }
@@ -250,7 +250,7 @@ func (m *mender) learnMessage(r row.Row) {
 	if msg.Author != 0 {
 		t.members = append(t.members, msg.Author)
 	} else if msg.Body != "" && msg.Body != lostBody {
-		t.hasReminder = true
+		t.mayHaveReminder = true
 	}
 }
 
@@ -321,7 +321,7 @@ func (m *mender) conversation(id ConversationID, t *remainder) {
 	if len(t.members) > 1 && m.s.pairs[pairOf(t.members[0], t.members[1])] != nil {
 		t.members = t.members[:1]
 	}
-	if me := t.members[0]; len(t.members) == 1 && t.hasReminder && m.s.pairs[pairOf(me, me)] == nil {
+	if me := t.members[0]; len(t.members) == 1 && t.mayHaveReminder && !m.writesToSelf(me) {
 		t.members = append(t.members, me)
 	}
 	if len(t.members) == 1 { // nothing says who the other was
@@ -348,6 +348,18 @@ func (m *mender) conversation(id ConversationID, t *remainder) {
 	}
 	m.fill(c, t)
 	m.s.addConversation(c)
+}
+
+// writesToSelf says that an account has a conversation with itself that is put together already, or whose row is left.
+func (m *mender) writesToSelf(uid UID) bool {
+	return m.s.pairs[pairOf(uid, uid)] != nil || m.hasRowFor([]UID{uid, uid})
+}
+
+// hasRowFor says that the row of a direct conversation between these members is left. They are sorted.
+func (m *mender) hasRowFor(members []UID) bool {
+	return slices.ContainsFunc(m.order, func(id ConversationID) bool {
+		return m.threads[id].row != nil && slices.Equal(m.threads[id].members, members)
+	})
 }
 
 func (c *conversation) names() [2]string { return [2]string{c.members[0].name, c.members[1].name} }
