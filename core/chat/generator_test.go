@@ -19,9 +19,10 @@ type generator struct {
 	t      *testing.T
 	draw   func(n int) int // below n
 	leader testLeader
-	erases bool            // in bulk, too
-	said   map[uint64]Said // what the log has
-	raised uint64          // the entry that ended level Rooms
+	erases bool                // in bulk, too
+	said   map[uint64]Said     // what the log has
+	raised uint64              // the entry that ended level Rooms
+	edited map[uint64]lastEdit // by message
 
 	// What the next command is about:
 	who *account
@@ -41,6 +42,7 @@ func newGenerator(t *testing.T, draw func(int) int, erases bool) *generator {
 	})
 	g := &generator{world: w, t: t, draw: draw, leader: testLeader{w: w, draw: draw}, erases: erases, said: map[uint64]Said{}}
 	g.every = 16
+	g.edited = map[uint64]lastEdit{}
 	g.raiseToRooms()
 	g.steps(draw(3) * 20)
 	g.internal(Raise{NewestLevel})
@@ -149,6 +151,14 @@ func (g *generator) give(from DeviceID, cmd Command) {
 	} else if said, ok := SaidIn(cmd, from, g.at.Time, g.at.Date); ok {
 		g.said[g.at.Index] = said
 	}
+	if msg := g.out.Edited; msg != nil {
+		g.edited[msg.Index] = lastEdit{entry: g.at.Index, author: msg.Author}
+	}
+}
+
+type lastEdit struct {
+	entry  uint64
+	author UID // of the message
 }
 
 func erasesInBulk(cmd Command) bool {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"iter"
 	"maps"
 	"regexp"
 	"slices"
@@ -153,20 +152,10 @@ func (g *generator) subjectOf(r row.Row, messages []ExportedMessage) *ExportedMe
 
 // isUntracedEdit says that a row logs an edit below level Teams which a later one has replaced, or which has gone with its author's
 // texts. Nothing leads a sweep to such a row, and it has only numbers.
-func (g *generator) isUntracedEdit(r row.Row, rows iter.Seq[row.Row]) bool {
+func (g *generator) isUntracedEdit(r row.Row) bool {
 	entry := uint64(r.Values[0].Int)
-	if r.Table != editLogTable || entry >= g.raised {
-		return false
-	}
-	for other := range rows {
-		if other.Table != editTable && other.Table != editedTable {
-			continue
-		}
-		if rev, _ := RevisionOf(other); rev.Index == entry {
-			return false
-		}
-	}
-	return true
+	last := g.edited[uint64(r.Values[1].Int)]
+	return r.Table == editLogTable && entry < g.raised && (entry < last.entry || g.s.erasedAt(last.author) != 0)
 }
 
 // sweep lets all sweeps end. They must tell nobody, change nothing that is read, and delete exactly the rows about what is erased.
@@ -182,7 +171,7 @@ func (g *generator) sweep(deleted map[*row.Table]bool) {
 		}
 		now, stays := g.store[key]
 		msg := g.subjectOf(r, messages)
-		if msg == nil && g.isUntracedEdit(r, maps.Values(before)) {
+		if msg == nil && g.isUntracedEdit(r) {
 			continue
 		}
 		goesWithText := slices.Contains([]*row.Table{pinTable, layoutTable, mentionedTable}, r.Table)

@@ -52,7 +52,7 @@ func (g *generator) wantWholeBack(but ...*row.Table) *generator {
 }
 
 // outlivesSweep says that a row logs an edit from below level Teams, of a message that is swept. Such an edit has no reference, so a
-// sweep finds only a message's last one. The row has no text, and Sound drops it.
+// sweep finds at most a message's last one. The row has no text, and Sound drops it.
 func (g *generator) outlivesSweep(r row.Row) bool {
 	return r.Table == editLogTable && uint64(r.Values[0].Int) < g.raised &&
 		uint64(r.Values[3].Int) <= g.s.threadOf(ConversationID(r.Values[2].Int)).erasedPart().swept
