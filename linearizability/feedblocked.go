@@ -1,6 +1,9 @@
 package linearizability
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // What an account says is no event for whoever has blocked it.
 
@@ -43,14 +46,36 @@ func (c *feedCheck) hears(uid uint64, o *operation) (must, mustNot bool) {
 		return false, false
 	case (len(list) > 0 && o.place() == 0) || (o.posted && from == 0): // nobody knows when it was said, or by whom
 		return false, false
-	case o.later && from == 0 && c.commands.blocks[uid]: // the writer of the scheduled item may be the blocked one
+	case o.later && from == 0 && c.mayBlockWriter(uid, o):
 		return false, false
 	}
+	on := blockedAt(list, o.place())
+	return !on, on
+}
+
+// mayBlockWriter is for a delivery whose writer is not known. It says that an account then blocked somebody who may be the writer.
+func (c *feedCheck) mayBlockWriter(uid uint64, o *operation) bool {
+	byToken := strings.HasPrefix(o.deviceName(), TokenPrefix)
+	for pair, list := range c.blocked {
+		made := c.signupOf[pair[1]]
+		isPerson := made != nil && !made.createsBot()
+		if pair[0] != uid || (byToken && isPerson) {
+			continue
+		}
+		if o.place() == 0 || blockedAt(list, o.place()) {
+			return true
+		}
+	}
+	return false
+}
+
+// blockedAt says whether the last of these changes before a position is a block.
+func blockedAt(list []blocking, position uint64) bool {
 	on := false
 	for _, b := range list {
-		if b.at < o.place() {
+		if b.at < position {
 			on = b.on
 		}
 	}
-	return !on, on
+	return on
 }

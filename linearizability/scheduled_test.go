@@ -183,17 +183,24 @@ func TestRecordedDeliveries(t *testing.T) {
 	})
 }
 
-// A token that two bots have had does not say who wrote. So a reader who blocks somebody may lack the delivery, and no other reader may.
+// A token that two bots have had does not say who wrote. So a reader who blocks a bot may lack the delivery, and no other reader may.
 func TestScheduledByATokenOfTwoBots(t *testing.T) {
 	const (
 		plans     = withBot + "token-b room schedule to=bob body=s1 = seq=21 @21;"
 		delivered = "d2 history 12,20 0 9 = 1:20:s1@25 last 1 @25;"
-		passedOn  = "d1 admin bot-token robo = @26; d1 admin create-bot other to=token-b = uid=27 @27; phase drained"
+		passedOn  = "d1 admin bot-token robo = @28; d1 admin create-bot other to=token-b = uid=29 @29; phase drained"
 	)
 	judgeFeeds(t, [][2]string{{plans + "d2 block robo = 20 @22;" + delivered + passedOn, ""}})
-	r := checkFile(t, never0, annAndBob+"phase whole; sub 1 d2 0;"+plans+delivered+passedOn)
-	if !strings.Contains(r.String(), RuleFeedComplete) {
-		t.Errorf("without a block: %v", r)
+	for name, steps := range map[string]string{
+		"no block":               delivered + passedOn,
+		"a block of a person":    "d2 block ann = 11 @22;" + delivered + passedOn,
+		"a block that has ended": "d2 block robo = 20 @22; d2 unblock robo = 20 @23;" + delivered + passedOn,
+		"a later block":          delivered + "d2 block robo = 20 @26;" + passedOn,
+	} {
+		r := checkFile(t, never0, annAndBob+"phase whole; sub 1 d2 0;"+plans+steps)
+		if !strings.Contains(r.String(), RuleFeedComplete) {
+			t.Errorf("%s: %v", name, r)
+		}
 	}
 }
 
