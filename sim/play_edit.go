@@ -182,7 +182,7 @@ func serverOf(p *Plan, t Target) int {
 
 // whyNotDone says why the edit has done nothing in the run of its plan, or returns "".
 func (e *edit) whyNotDone(c *Case) string {
-	struck := slices.ContainsFunc(c.Result.Pinned.Faults, func(f Fault) bool { return f.ID == e.id && f.When == "" })
+	struck := slices.ContainsFunc(c.Result.Pinned.Faults, func(f Fault) bool { return f.ID == e.id })
 	switch f := c.Result.Failure; {
 	case e.Do == doRemove:
 		return ""

@@ -1,13 +1,16 @@
 package sim
 
 import (
+	"bytes"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"parley/internal/tier"
+	"parley/sim/plan"
 )
 
 // enough is from how many seeds on every mark that is not rare must have been hit. A smaller sweep, of at
@@ -217,5 +220,28 @@ func TestThePinnedPlanRunsTheSame(t *testing.T) {
 	}
 	if waited == 0 {
 		t.Error("no fault waited for anything")
+	}
+}
+
+// Some kinds of faults change a world by being planned: they bring spare machines, operators or a drill.
+func TestFaultsThatNeverStruckStillShapeThePinnedPlan(t *testing.T) {
+	t.Parallel()
+	p := Generate(1, Lite)
+	p.Spares = 1
+	p.Faults = nil
+	for i, kind := range []FaultKind{plan.AddServer, "push-uneven"} {
+		p.Faults = append(p.Faults, Fault{ID: uint64(i + 1), Kind: kind, At: p.Chaos + Span(time.Hour), For: Span(time.Second)})
+	}
+	r := Run(p)
+	if r.Failure != nil || len(r.Pinned.Faults) != 0 {
+		t.Fatalf("failure %v, struck %v", r.Failure, r.Pinned.Faults)
+	}
+	saved, err := ReadPlan(bytes.NewReader(r.Pinned.Encode()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	again := Run(saved)
+	if again.Pinned.Machines() != p.Machines() || again.Trace != r.Trace {
+		t.Errorf("%d machines and trace %x, want %d and %x", again.Pinned.Machines(), again.Trace, p.Machines(), r.Trace)
 	}
 }

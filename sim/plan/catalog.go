@@ -84,6 +84,7 @@ func (c Catalog) DrawnFaults() (kinds []FaultKind) {
 func (p Plan) Without(kinds ...string) (Plan, error) {
 	known := registered.DrawnFaults()
 	p.Faults = slices.Clone(p.Faults)
+	p.Unstruck = slices.Clone(p.Unstruck)
 	for _, k := range kinds {
 		if n := p.Network.rate(k); n != nil {
 			*n = 0
@@ -93,6 +94,7 @@ func (p Plan) Without(kinds ...string) (Plan, error) {
 			return p, fmt.Errorf("there is no fault %q; there are loss, dup, slow, late, %v", k, known)
 		}
 		p.Faults = slices.DeleteFunc(p.Faults, func(f Fault) bool { return f.Kind == FaultKind(k) })
+		p.Unstruck = slices.DeleteFunc(p.Unstruck, func(kind FaultKind) bool { return kind == FaultKind(k) })
 	}
 	return p, nil
 }

@@ -53,15 +53,13 @@ const (
 
 // ChangesMembers says that the members may change.
 func (p *Plan) ChangesMembers() bool {
-	return slices.ContainsFunc(p.Faults, func(f Fault) bool {
-		return slices.Contains([]FaultKind{AddServer, ReplaceServer, RemoveServer, MoveServer, LeadServer,
-			LateJoin, WrongChange, OlderJoin, LostNewcomer, TimedChanges}, f.Kind)
-	})
+	return slices.ContainsFunc([]FaultKind{AddServer, ReplaceServer, RemoveServer, MoveServer, LeadServer,
+		LateJoin, WrongChange, OlderJoin, LostNewcomer, TimedChanges}, p.Expects)
 }
 
 // Machines is how many servers a world has room for.
 func (p *Plan) Machines() int {
-	if slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == TimedChanges }) {
+	if p.Expects(TimedChanges) {
 		return min(p.Voters+p.Spares+2, MaxMachines) // the spares may be used up by then
 	}
 	if p.ChangesMembers() {

@@ -54,6 +54,10 @@ type Plan struct {
 	AllRules bool `json:"all_rules,omitempty"` // a crowd also gives the commands that it otherwise leaves to clients
 
 	Load *Load `json:"load,omitempty"` // nil: work takes no time
+
+	// Unstruck are the kinds of faults that a run had planned, and of which none struck. Its pinned plan names them, because some
+	// kinds change a world by being planned: they bring spare machines, operators or a drill.
+	Unstruck []FaultKind `json:"unstruck,omitempty"`
 }
 
 // planFormat is raised when an older plan would mean something else.
@@ -219,6 +223,9 @@ func (p *Plan) Settings() chat.Settings {
 func (p *Plan) Has(kind FaultKind) bool {
 	return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == kind })
 }
+
+// Expects says that the world is made ready for a fault of this kind: the plan has one, or names the kind in Unstruck.
+func (p *Plan) Expects(kind FaultKind) bool { return p.Has(kind) || slices.Contains(p.Unstruck, kind) }
 
 // HasErasure says that purges come soon, so that a world can wait for them.
 func (p *Plan) HasErasure() bool { return p.Knobs.PurgeAfter > 0 }

@@ -52,6 +52,11 @@ func (c Catalog) Check(p *Plan) error {
 			return fmt.Errorf("fault %d: %w", f.ID, err)
 		}
 	}
+	for _, kind := range p.Unstruck {
+		if !slices.ContainsFunc(c.Faults, func(spec FaultSpec) bool { return spec.Kind == kind }) {
+			return fmt.Errorf("unstruck: there is no fault %q", kind)
+		}
+	}
 	texts := map[string]bool{}
 	for _, o := range p.Ops {
 		if o.Text != "" && texts[o.Text] {

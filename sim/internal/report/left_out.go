@@ -47,7 +47,7 @@ func LeftOut(r *result.Result) (lines []string) {
 func faultLeftOut(r *result.Result, f plan.Fault) (text string, struck bool) {
 	chaos := r.Plan.Chaos
 	name := fmt.Sprintf("fault %d (%s at %v)", f.ID, f.Kind, f.At)
-	i := slices.IndexFunc(r.Pinned.Faults, func(g plan.Fault) bool { return g.ID == f.ID && g.When == "" })
+	i := slices.IndexFunc(r.Pinned.Faults, func(g plan.Fault) bool { return g.ID == f.ID })
 	switch family, _ := ExplainFault(f.Kind, ""); {
 	case i >= 0 && (r.Plan.Load != nil || family == scenarios || r.Pinned.Faults[i].At+f.For <= chaos):
 		return "", true

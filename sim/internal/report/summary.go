@@ -117,7 +117,7 @@ var disruptive = []plan.FaultKind{plan.PowerCut, plan.CrashLeader, plan.Isolate,
 // mainFaults returns the faults that struck, in the order of time. If they are too many, it takes the first of each kind, and
 // prefers the disruptive kinds.
 func mainFaults(r *result.Result) (main []plan.Fault) {
-	struck := slices.DeleteFunc(slices.Clone(r.Pinned.Faults), func(f plan.Fault) bool { return isScenario(f.Kind) || f.When != "" })
+	struck := slices.DeleteFunc(slices.Clone(r.Pinned.Faults), func(f plan.Fault) bool { return isScenario(f.Kind) })
 	if len(struck) <= mostFaultsTold {
 		return struck
 	}

@@ -17,7 +17,7 @@ import (
 // Result is what a run came to.
 type Result struct {
 	Plan    plan.Plan
-	Pinned  plan.Plan // with faults as they struck: aimed at whom they hit. One that still has a When never struck, but brings a drill
+	Pinned  plan.Plan // with faults as they struck: aimed at whom they hit
 	Stats   Stats
 	Trace   uint64 // hash over every event and what came of it
 	Begun   []int  // ops, by client

@@ -41,7 +41,7 @@ type feedState struct {
 
 // newWatcher makes the machine for a new life.
 func (c *Client) newWatcher() {
-	follows := c.follows() || (c.mayFollow() && c.World.Plan.Has(clientStall))
+	follows := c.follows() || (c.mayFollow() && c.World.Plan.Expects(clientStall))
 	cfg := watch.Config{Servers: len(c.World.Servers), FollowRestore: follows, Session: func() *session.Client { return c.machine }}
 	cfg.Backwards = c.Number%2 == 1 && c.World.Plan.Knobs.DrainEvery != 0 // plans from before drains keep their order
 	if c.seen.Epoch == c.box.Pos.Epoch {

@@ -17,7 +17,7 @@ type signInCluster struct{ *crowdCluster }
 func (w *World) RunSignIns(commands int) {
 	w.withCrowd("a crowd tries all ways to sign in", func() {
 		crowd.RunSignIns(signInCluster{w.crowd}, w.model(), w.crowd.r.UpTo, commands,
-			crowd.SignInOptions{AllRules: w.Plan.AllRules, UpgradesLate: w.crowdBeginsOld(), UnevenOutage: w.Plan.Has(providerUneven)})
+			crowd.SignInOptions{AllRules: w.Plan.AllRules, UpgradesLate: w.crowdBeginsOld(), UnevenOutage: w.Plan.Expects(providerUneven)})
 	})
 }
 

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"slices"
 	"time"
 
 	"parley/sim/internal/coverage"
@@ -39,6 +40,18 @@ func (w *World) strike(f plan.Fault) {
 	f.Nth = 0
 	w.pinned = append(w.pinned, f)
 	w.hit(f)
+}
+
+// unstruckKinds lists the kinds of faults that the plan expects, and of which none has struck.
+func (w *World) unstruckKinds() []plan.FaultKind {
+	kinds := slices.Clone(w.Plan.Unstruck)
+	for _, f := range w.Plan.Faults {
+		kinds = append(kinds, f.Kind)
+	}
+	for _, f := range w.pinned {
+		kinds = slices.DeleteFunc(kinds, func(kind plan.FaultKind) bool { return kind == f.Kind })
+	}
+	return slices.Compact(slices.Sorted(slices.Values(kinds)))
 }
 
 // hit lets a fault happen to somebody who is known.

@@ -86,7 +86,7 @@ func FileFaults() Feature {
 		faults[i].Spec.ByHand = true
 		faults[i].Spec.Mixed = true
 	}
-	drill := &Epilogue{Due: func(w *World) bool { return w.Plan.Has(bucketUneven) }, Run: (*World).drillBucket}
+	drill := &Epilogue{Due: func(w *World) bool { return w.Plan.Expects(bucketUneven) }, Run: (*World).drillBucket}
 	return Feature{Name: "file faults", Mix: addFileFaults, Faults: faults, Marks: []plan.Mark{copyUnsynced, unsyncedCopyLost, badCopyFound,
 		badCopyReplaced, noRoomForCopy, bucketAsked, bucketAnswerLost, uploadMoved, fileGivenUp, bucketConfirmed}, Epilogue: drill}
 }

@@ -91,7 +91,8 @@ func (w *World) Result() result.Result {
 	}
 	w.trace.end(w)
 	r := result.Result{Plan: w.Plan, Pinned: w.Plan, Trace: uint64(w.trace)}
-	r.Pinned.Faults = slices.Concat(w.pinned, w.unstruckOutages())
+	r.Pinned.Faults = w.pinned
+	r.Pinned.Unstruck = w.unstruckKinds()
 	result.SetSkipped(&r, w.skipped)
 	pinExiles(&r.Pinned, w.banished)
 	for _, c := range w.Clients[:w.Plan.Clients] {

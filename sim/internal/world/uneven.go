@@ -24,8 +24,6 @@ const (
 	recoveredEarlier   plan.Mark = "outside service is back for one user, and not for another"
 )
 
-var unevenKinds = []plan.FaultKind{providerUneven, pushUneven, bucketUneven}
-
 type unevenOutage struct {
 	plan.Fault               // At is when it struck
 	lastEnd    time.Duration // of the users whom it has failed so far
@@ -35,7 +33,7 @@ type unevenOutage struct {
 func UnevenOutages() Feature {
 	feature := Feature{Name: "uneven outages", Mix: addUnevenOutages,
 		Marks: []plan.Mark{providerServesSome, pushServesSome, bucketServesSome, recoveredEarlier, endpointDrilled, bucketDrilled}}
-	for _, kind := range unevenKinds {
+	for _, kind := range []plan.FaultKind{providerUneven, pushUneven, bucketUneven} {
 		spec := plan.FaultSpec{Kind: kind, Aim: nobody, ByHand: true, Mixed: true}
 		feature.Faults = append(feature.Faults, FaultType{spec, func(w *World, f plan.Fault) {
 			f.At = plan.Span(w.now)
@@ -64,17 +62,6 @@ func addUnevenOutages(p *plan.Plan, r *plan.Roll) {
 	add(slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == DoSignInCrowd }), providerUneven, codeExchanged)
 	add(p.HasNotifications(), pushUneven, coverage.AlertRaised)
 	add(hasFiles(p), bucketUneven, bucketAsked)
-}
-
-// unstruckOutages are those of the plan whose moment never came. A pinned plan keeps them, because they bring the epilogue's drills.
-func (w *World) unstruckOutages() (list []plan.Fault) {
-	for _, f := range w.Plan.Faults {
-		hasStruck := slices.ContainsFunc(w.uneven, func(o unevenOutage) bool { return o.ID == f.ID })
-		if slices.Contains(unevenKinds, f.Kind) && !hasStruck {
-			list = append(list, f)
-		}
-	}
-	return list
 }
 
 // failsFor says whether an outage of this kind fails a request now, and in which of so many ways. A request has one user, or several

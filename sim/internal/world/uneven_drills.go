@@ -23,7 +23,7 @@ func (w *World) failOneEndpoint(devices []*chatmodel.Device) {
 	const untilLongPause = 8500 * time.Millisecond // it fails after 1, 2, 4 and 8 s
 	const longestPause = 16 * time.Second
 	sub := devices[0].Subscription(chatmodel.Now)
-	if !w.Plan.Has(pushUneven) || sub == nil || len(devices) < 3 { // the third has the same service as the first
+	if !w.Plan.Expects(pushUneven) || sub == nil || len(devices) < 3 { // the third has the same service as the first
 		return
 	}
 	w.announce("a push service fails for one endpoint")

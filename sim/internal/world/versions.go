@@ -56,7 +56,7 @@ func retireOlder(p *plan.Plan, r *plan.Roll) {
 // foundedLevel is replica.Config.Level.
 func (s *Server) foundedLevel() uint8 {
 	p := &s.w.Plan
-	if len(p.Older) > 0 && !s.Older && slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.FoundedWithRooms }) {
+	if len(p.Older) > 0 && !s.Older && p.Expects(plan.FoundedWithRooms) {
 		return chat.Rooms
 	}
 	return 0
