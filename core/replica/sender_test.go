@@ -160,6 +160,20 @@ func TestTheLogWaitsForASnapshotThatTravels(t *testing.T) {
 	}
 }
 
+// A snapshot from before an erasure has the erased text, also if the log is cut already. So the files are not clean while it travels.
+func TestPurgeWaitsForAnOlderSnapshotThatTravels(t *testing.T) {
+	s := newSender(t)
+	s.want("a peer needs one", func(*Output) { s.m.courier.want([]raft.ID{2}) }, "export 1")
+	s.exported(1, "load 0+100")
+	for erasure, waits := range map[raft.Index]bool{5: false, 6: true} {
+		s.m.log.compact = erasure
+		round := purging{through: erasure}
+		if why := round.holdsUpPurge(s.m); (why != "") != waits {
+			t.Errorf("a snapshot of 5 and an erasure at %d: the purge waits for %q", erasure, why)
+		}
+	}
+}
+
 // Who has just got a snapshot needs the log behind it, though raft has still to hear where it reads on.
 func TestTheLogWaitsForWhoHasJustGotASnapshot(t *testing.T) {
 	for _, by := range []raft.ID{1, 3} {
