@@ -49,6 +49,7 @@ type alone struct {
 	useReserve bool // as in Config
 
 	stallAfter time.Duration // as in Config
+	restores   uint64        // how often the cluster was restored from a backup
 
 	slowRows bool          // a save with rows is not done for now …
 	unsaved  *replica.Save // … but kept
@@ -86,7 +87,8 @@ func (a *alone) open() {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: a.voters, Seed: rec.Boot, Chain: raft.Chain{1}}, Epoch: 1, SoftSpace: a.soft, KeepLog: a.keep, AnswerBytes: a.answers, Share: a.share,
+	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: a.voters, Seed: rec.Boot, Chain: raft.Chain{1}}, Epoch: 1 + a.restores,
+		SoftSpace: a.soft, KeepLog: a.keep, AnswerBytes: a.answers, Share: a.share,
 		BroadcastBytes: a.broadcast, CheckResetLinks: true, UseReserve: a.useReserve, TakeBursts: a.takeBursts, CompareRenewals: a.compares,
 		StallAfter: a.stallAfter}
 	if a.m, err = replica.New(cfg, rec, a.now); err != nil {

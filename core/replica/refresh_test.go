@@ -165,6 +165,19 @@ func TestEndOfAnOutageSignsNobodyOut(t *testing.T) {
 	c.wantSignedIn("after a slow recovery", 4)
 }
 
+// A restored cluster may be a drill. If it renewed tokens, the provider would refuse those of the live cluster.
+func TestRestoredClusterSpendsNoToken(t *testing.T) {
+	c := startCompany(t, chat.Continuity, 2, 0)
+	c.run(2 * renewEvery)
+	before := c.asked
+	c.restores++
+	c.restart()
+	c.run(2 * renewEvery)
+	if before == 0 || c.asked != before {
+		t.Errorf("%d renewals before the restore and %d after it, want some and none", before, c.asked-before)
+	}
+}
+
 // Leaders that last less than an interval still end a refused token in time, and a doubt at unconfirmed-max.
 func TestDoubtSurvivesChangesOfLeader(t *testing.T) {
 	c := startCompany(t, chat.Continuity, 3, 0)
