@@ -17,8 +17,8 @@ import (
 
 // The newest format that a release writes, and that release's feature level.
 const (
-	releasedFormat format = 7
-	releasedLevel         = chat.Continuity
+	releasedFormat format = 8
+	releasedLevel         = chat.Everyday
 )
 
 // firstDescribed is the oldest format with a golden file.

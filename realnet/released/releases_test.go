@@ -58,6 +58,15 @@ func named(name string) (r release) {
 			logs:   []inputLog{{6711, 10}, {12506, 80}},
 			people: peopleOf05, commandCount: 225, flagCount: 2335, programs: programsOf05,
 			scheduledFiles: 8, exported: `{"read":76,"imported":76,"files":{"imported":6}}`}
+	case "0.6":
+		r = release{port: 26180, servers: []int{1, 2, 4}, accounts: 87,
+			backupRows: []string{"account 92", "message 92", "room 21", "file 12", "program 8", "choice 6", "room_option 2",
+				"import_note 7", "shared_mention 1", "provider_link 5", "second_factor 2", "passkey 1", "refused_address 1",
+				"provider_token 4", "message_layout 5", "bot 1", "restored_room 3", "restored_member 3",
+				"bot_option 3", "bot_delivery 1", "provider_standing 5", "scheduled 8", "user_group 1", "mentioned 5"},
+			logs:   []inputLog{{5892, 10}, {22896, 87}},
+			people: peopleOf05, commandCount: 225, flagCount: 2335, programs: programsOf05,
+			scheduledFiles: 12, exported: `{"read":92,"imported":92}`}
 	default:
 		panic("release " + name + " needs a case here")
 	}

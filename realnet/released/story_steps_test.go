@@ -71,7 +71,7 @@ func (c chapter) steps() (steps []storyStep) {
 }
 
 // nextRelease is the name of the steps that no release has yet.
-const nextRelease = "0.6"
+const nextRelease = "0.7"
 
 // stepsOf returns the steps for the comparison with a release.
 func (c chapter) stepsOf(release string) []storyStep {
