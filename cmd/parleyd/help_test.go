@@ -5,6 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"parley/cmd/internal/hinttest"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/program"
 )
@@ -39,5 +43,38 @@ func TestHelpListsEachCommandOnce(t *testing.T) {
 		if got := titles[cmd.Name()]; len(got) != 1 || got[0] != want {
 			t.Errorf("%s is listed under %q, want only under %q", cmd.Name(), got, want)
 		}
+	}
+}
+
+// Every command that takes arguments has an example, and every example parses.
+func TestHelpExamplesParse(t *testing.T) {
+	for _, fault := range hinttest.ExampleFaults(func() *cobra.Command { return program.NewRoot(cli.Stdio{}) }) {
+		t.Error(fault)
+	}
+}
+
+// The help of serve and join lists each flag once, and all but a few general flags appear under a topic.
+func TestHelpGroupsServeFlags(t *testing.T) {
+	entry := regexp.MustCompile(`(?m)^  (?:-\w,|   ) --([a-z-]+)`)
+	for name, general := range map[string]string{"serve": "data supervised", "join": "data no-serve supervised token-file"} {
+		cmd, _, _ := program.NewRoot(cli.Stdio{}).Find([]string{name})
+		listed := map[string]int{}
+		var ungrouped []string
+		for section := range strings.SplitSeq(cmd.UsageString(), "\n\n") {
+			for _, match := range entry.FindAllStringSubmatch(section, -1) {
+				listed[match[1]]++
+				if strings.HasPrefix(section, "Flags:") {
+					ungrouped = append(ungrouped, match[1])
+				}
+			}
+		}
+		if got := strings.Join(ungrouped, " "); got != general {
+			t.Errorf("%s: the flags without a topic are %q, want %q; add new flags to flagGroups", name, got, general)
+		}
+		cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+			if !flag.Hidden && listed[flag.Name] != 1 {
+				t.Errorf("%s lists --%s %d times", name, flag.Name, listed[flag.Name])
+			}
+		})
 	}
 }

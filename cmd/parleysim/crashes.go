@@ -22,21 +22,22 @@ type crashes struct {
 func newCrashes(io stdio) *cobra.Command {
 	c := &crashes{stdio: io}
 	cmd := &cobra.Command{
-		Use: "crashes --seed=SEED|--plan=FILE", Short: "Crash servers and clients at every step of a short world",
-		Long: `crashes repeats a short world many times, each time with a crash at another step.
+		Use: "crashes --seed=SEED|--plan=FILE", Short: "Inject a crash at every step of a short simulation",
+		Long: `Repeat a short simulation many times, injecting a crash at a different step each time.
 
-After each step of a server or its disk, it crashes that server, or all servers. A write that was in
-progress is then lost, complete, half written, or written but not synced. It also crashes each client
-after each step of the client or its outbox. It stops at the first crash that makes a check fail.`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
+After each step of a server or its disk, the simulator crashes either that server or all servers. A
+write in progress may be lost, completed, half written, or written but not synced. Each client is
+also crashed after every step of the client or its outbox. The command stops at the first failure.`,
+		Example: "  parleysim crashes --seed=7 --save=failure.json",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}
 	f := cmd.Flags()
 	c.flags(f, string(sim.Lite))
 	_ = f.MarkHidden("profile")
-	f.StringVar(&c.seed, "seed", "", "generate a short world from this seed: a number, or any text")
+	f.StringVar(&c.seed, "seed", "", "generate a short simulation from this seed (a number or any text)")
 	f.StringVar(&c.plan, "plan", "", planHelp)
 	f.DurationVar(&c.down, "down", 400*time.Millisecond, "how long a crashed process stays down")
-	f.StringVar(&c.save, "save", "", "write the plan that fails to `FILE`")
+	f.StringVar(&c.save, "save", "", "write the failing plan to `FILE`")
 	return cmd
 }
 

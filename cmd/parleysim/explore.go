@@ -14,13 +14,18 @@ import (
 func newExplore(io stdio) *cobra.Command {
 	s, rollbacks := explore.Scope{}, ""
 	cmd := &cobra.Command{
-		Use: "explore", Short: "Try every order of events among a few Raft nodes",
-		Long: "explore runs Parley's Raft code through every order of deliveries, timeouts and crashes among a few\n" +
-			"nodes. The flags limit how often each may happen in one run. If a rule is broken, it prints the\n" +
-			"shortest sequence of steps that breaks it.\n\n" +
-			"Without flags it takes seconds. Each higher limit, and --streams=false, multiplies that time.\n\n" +
-			"With --rollbacks it takes a real client and a real server through rollbacks and restores instead.\n" +
-			"--rollbacks=quick takes seconds; --rollbacks=all takes minutes, and some gigabytes of memory.",
+		Use: "explore", Short: "Explore every ordering of events in a small Raft cluster",
+		Long: `Run Parley's Raft code through every ordering of message deliveries, timeouts and crashes in a small
+cluster. The flags limit how often each event can occur in one run. If an invariant is violated, the
+command prints the shortest sequence of steps that violates it.
+
+The default search takes seconds. Raising any limit or passing --streams=false multiplies that time.
+
+With --rollbacks, the command instead runs the real client and server code through rollbacks and
+restores. --rollbacks=quick takes seconds, while --rollbacks=all takes minutes and needs several
+gigabytes of memory.`,
+		Example: `  parleysim explore --timeouts=2 --crashes=0
+  parleysim explore --rollbacks=quick`,
 		RunE: func(cmd *cobra.Command, _ []string) (failed error) {
 			if err := s.Check(); err != nil {
 				return usage("%w", err)
@@ -61,15 +66,15 @@ func newExplore(io stdio) *cobra.Command {
 		{&s.Lost, "lost", 0, "number of lost messages (with --streams=false, any message may be lost)"},
 		{&s.Commands, "commands", 1, "number of proposed commands"},
 		{&s.Reads, "reads", 0, "number of linearizable reads"},
-		{&s.Hints, "hints", 0, "number of times that a node hears that its leader is gone"},
+		{&s.Hints, "hints", 0, "number of times a node is told that its leader is down"},
 		{&s.Transfers, "transfers", 0, "number of leadership transfers"},
-		{&s.Learners, "learners", 0, "number of nodes that begin as learners"},
-		{&s.Depth, "depth", 0, "most steps in one run (default: no limit)"},
+		{&s.Learners, "learners", 0, "number of nodes that start as learners"},
+		{&s.Depth, "depth", 0, "maximum steps per run (default: no limit)"},
 		{&s.States, "states", 0, "give up after this many states (default: 20 million)"},
 	} {
 		f.IntVar(bound.n, bound.name, bound.usual, bound.what)
 	}
-	f.Func("change", "ask a leader to change the voters to `VOTERS`, such as n2,n3; may be repeated", func(list string) error {
+	f.Func("change", "ask a leader to change the voters to `VOTERS`, such as n2,n3 (repeatable)", func(list string) error {
 		var voters []raft.ID
 		for name := range strings.SplitSeq(list, ",") {
 			id, err := raft.ParseID(name)
@@ -81,9 +86,10 @@ func newExplore(io stdio) *cobra.Command {
 		s.Changes = append(s.Changes, voters)
 		return nil
 	})
-	f.BoolVar(&s.Instant, "instant", false, "let writes to disk finish at once")
-	f.BoolVar(&s.Streams, "streams", true, "deliver the messages between two nodes in order, as TCP does")
-	f.StringVar(&rollbacks, "rollbacks", "", "explore rollbacks and restores in this `SCOPE`: quick, all, or one of the names that all prints")
+	f.BoolVar(&s.Instant, "instant", false, "complete disk writes immediately")
+	f.BoolVar(&s.Streams, "streams", true, "deliver messages between two nodes in order, as TCP does")
+	f.StringVar(&rollbacks, "rollbacks", "",
+		"explore rollbacks and restores in this `SCOPE`: quick, all, or a name from the output of all")
 	return cmd
 }
 

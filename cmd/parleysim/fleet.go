@@ -37,25 +37,28 @@ type fleet struct {
 func newFleet(io stdio) *cobra.Command {
 	c := &fleet{stdio: io}
 	cmd := &cobra.Command{
-		Use: "fleet --seeds=A-B", Short: "Run many worlds on all cores",
-		Long: `fleet runs one world for each seed, and prints a summary. It reports similar failures once, and shrinks
-the first of each kind. With --out it saves that world's plan, the shrunk plan, and a web page about it.
+		Use: "fleet --seeds=A-B", Short: "Run many simulations on all cores",
+		Long: `Run one simulation per seed and print a summary. Similar failures are reported once, and the first
+failure of each kind is shrunk. Pass --out to save its original plan, its shrunk plan and an HTML
+report.
 
-A fleet fails if one of its worlds fails, or if 8 of 24 failovers in a row are slower than usual.
-It also fails if it has tested too little:
+The command fails if any run fails, or if 8 of 24 consecutive failovers are slower than usual. It
+also fails if coverage is too low:
 
-  from 50 worlds on      in more than a tenth of the worlds, less than a fifth of the clients' attempts
-                         are answered, or the judge (our linearizability checker) sees no answer; or more
-                         than a tenth of all operations are refused for reasons that the judge does not model
-  from 500 worlds on     Porcupine decides less than 95 % of the acknowledged sends, or of the pages read
-  from 10,000 worlds on  a kind of fault never happens, a checker never runs, or no world reaches one of
-                         the common marks (named situations, such as "invite refused")
+  50 or more runs      In over 10% of runs, under 20% of client attempts get a response or the
+                       linearizability checker sees no response. Or over 10% of all operations
+                       are rejected for reasons that this checker does not model.
+  500 or more runs     Porcupine reaches a verdict on under 95% of acknowledged sends or page reads.
+  10,000 or more runs  A fault type never occurs, a checker never runs, or no run reaches one of the
+                       common coverage points (named situations, such as "invite refused").
 
-One extra world, the canary, tests the checkers: a disk loses synced data, and a checker must notice.
+One extra run, the canary, tests the checkers: a disk loses synced data, which they must detect.
 
-On a terminal, fleet shows its progress. In a pipe it writes one JSON object on each line: "failure" for
-each new failure, "progress" every half minute, "seed" for each world with --each, and "summary" at the end.
-Ctrl+C stops it early, and prints the summary so far.`,
+At a terminal, the command shows its progress. When the output is piped, it writes one JSON object
+per line: "failure" for each new failure, "progress" every 30 seconds, "seed" for each run if you
+pass --each, and "summary" at the end. Press Ctrl+C to stop early and print the summary so far.`,
+		Example: `  parleysim fleet --seeds=1-1000
+  parleysim fleet --seeds=1-200 --profile=std --first --out=failures`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !cmd.Flags().Changed("json") {
 				c.json = !isTerminal(io.out)
@@ -67,13 +70,13 @@ Ctrl+C stops it early, and prints the summary so far.`,
 	c.flags(f, mixed)
 	f.StringVar(&c.text, "seeds", "", "the seeds to run: a range `A-B`, or a list such as 1-5,9")
 	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), jobsHelp)
-	f.StringVar(&c.out, "out", "", "save the plans and web pages of failures in `DIR`")
-	f.BoolVar(&c.json, "json", false, "write one JSON object on each line (default: on, unless the output is a terminal)")
-	f.BoolVar(&c.each, "each", false, "print a line for each world, also if it passes")
+	f.StringVar(&c.out, "out", "", "save the plans and HTML reports of failures in `DIR`")
+	f.BoolVar(&c.json, "json", false, "write one JSON object per line (default: on unless the output is a terminal)")
+	f.BoolVar(&c.each, "each", false, "print a line for every run, even if it passes")
 	f.BoolVar(&c.first, "first", false, "stop after the first failure")
 	f.BoolVar(&c.large, "no-shrink", false, "do not shrink failures")
 	f.IntVar(&c.most, "most", 0, mostHelp)
-	f.BoolVar(&c.blind, "no-canary", false, "skip the extra world that tests the checkers")
+	f.BoolVar(&c.blind, "no-canary", false, "skip the extra run that tests the checkers")
 	return cmd
 }
 

@@ -20,12 +20,14 @@ import (
 func newGuards(s stdio) *cobra.Command {
 	return &cobra.Command{
 		Use: "guards [NAME…]", Short: "Check that a test fails when a security check is removed",
-		Long: `guards tests the security tests. A guard is a check in Parley's code, such as a limit or a permission.
-Each guard has a patch that removes it, and names the test that must then fail.
+		Long: `Check that the security tests work. A guard is a check in Parley's code, such as a limit or a
+permission. Each guard has a patch that removes it and names the test that should then fail.
 
-guards applies one patch at a time to a copy of the repository, and runs that test. Give names to try
-only some guards. Run it inside the repository. The exit code is 1 if a test misses its guard's removal.`,
-		Args: cobra.ArbitraryArgs,
+The command applies one patch at a time to a copy of the repository and runs that test. Pass names
+to check only some guards. Run it from inside the repository. The exit code is 1 if a test does not
+detect the removal of its guard.`,
+		Example: "  parleysim guards join-code private-files",
+		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			l, err := newLab(cmd.Context(), 1, "")
 			if err != nil {

@@ -105,29 +105,30 @@ func newRoot(io stdio) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "parleysim",
 		Short: "Test Parley in a simulator",
-		Long: `parleysim runs Parley's servers and clients on a simulated network, with simulated disks and clocks.
-It causes faults, such as crashes and lost packets, and checks that Parley keeps its guarantees.
+		Long: `parleysim runs Parley's servers and clients with a simulated network, disks and clocks. It injects
+faults, such as crashes and packet loss, and checks that Parley's guarantees still hold.
 
-One run is called a world. Its plan lists the servers, the faults and what the clients do. A seed
-generates a plan, and the same seed always gives the same run. Checkers watch each step. If one finds
-a broken rule, the world fails and prints a card: a short report of what went wrong.
+Each simulation run (called a "world" in the output) follows a plan that lists the servers, faults
+and client operations. Plans are generated from seeds, and the same seed always produces the same
+run. Checkers examine every step. If an invariant is violated, the run fails and prints a short
+failure report.
 
-  parleysim play                    watch a cluster in a browser, and try to break it
-  parleysim run --seed=4711         run one world
-  parleysim fleet --seeds=1-10000   run many worlds, on all cores
-  parleysim shrink --seed=4711      if it fails, find a small plan that fails in the same way
-  parleysim mutants                 plant bugs, and count how many are found
+  parleysim play                    watch a cluster in your browser and try to break it
+  parleysim run --seed=4711         run one simulation
+  parleysim fleet --seeds=1-10000   run many simulations on all cores
+  parleysim shrink --seed=4711      reduce a failing run to a small plan that fails the same way
+  parleysim mutants                 plant bugs and count how many are found
 
 Exit codes:
     0  all checks passed
     1  a check failed, or another error occurred
-   64  wrong usage
+   64  usage error
    65  a file is not a valid plan or input log
    66  a file could not be read
-   70  the checkers missed a deliberate loss of data, so their passes prove nothing
+   70  the checkers missed deliberate data loss, so passing runs cannot be trusted
   130  interrupted
 
-The manual is docs/internals/simulator.md.`,
+For more information, see docs/internals/simulator.md.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,

@@ -54,47 +54,56 @@ type mutantsCommand struct {
 func newMutants(s stdio) *cobra.Command {
 	c := &mutantsCommand{stdio: s}
 	cmd := &cobra.Command{
-		Use: "mutants [ID…]", Short: "Plant bugs, and count how many seeds find them",
-		Long: `mutants measures how well the simulator finds bugs. A mutant is a patch in sim/mutants that plants one bug.
-Each is applied to a copy of the repository, and then the same seeds run. If few of them find the bug,
-the seed recorded in sim/mutants/results.md runs too. The output has the first seed that finds the bug,
-how many do, which checker failed, and whether unit tests find it. docs/internals/mutants.md has the method.
+		Use: "mutants [ID…]", Short: "Plant bugs and count how many seeds find them",
+		Long: `Measure how well the simulator finds bugs. A mutant is a patch in sim/mutants that plants one bug.
+Each patch is applied to a copy of the repository and tested with the same seeds. If few of them
+find the bug, the seed recorded in sim/mutants/results.md is tried too. The output shows the first
+seed that finds the bug, how many seeds find it, which checker failed, and whether unit tests find
+it. For the method, see docs/internals/mutants.md.
 
-A seed finds a bug if a checker fails with the bug, and passes without it. A world that does not end,
-or ends in a runtime error, does not count. A bug in the simulator itself (class harness) must fail the
-test that the patch's header names. So must a rare bug that no seed finds, if the header names a fallback test.
+A seed finds a bug if a checker fails with the patch and passes without it. Runs that hang or end in
+a runtime error don't count. A bug in the simulator itself (class harness) must fail the test named
+in the patch header. The same applies to a rare bug that no seed finds, if its header names a
+fallback test.
 
-Run it inside the repository. It needs git, tar and go. The exit code is 1 if a bug is not found, unless
-its header marks it as a survivor: a bug that the simulator is known to miss.
+Run this command from inside the repository. It requires git, tar and go. The exit code is 1 if a
+bug is not found, unless its header marks it as a survivor (a bug that the simulator is known to
+miss).
 
-A bug of your own needs no header and no number. Change the code, and then run:
+Your own patches don't need a header or a number. Change the code, then run:
 
   git diff > /tmp/bugs/late-ack.patch && git checkout .
   parleysim mutants --patches=/tmp/bugs --keep=/tmp/programs --first
   /tmp/programs/late-ack run --profile=std --seed=7      # the seed that found it`,
+		Example: `  parleysim mutants --sentinels
+  parleysim mutants M17 M32 --first --shrink`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, ids []string) error { return c.run(cmd.Context(), ids) },
 	}
 	f := cmd.Flags()
 	f.StringVar(&c.patches, "patches", "", "plant the patches in `DIR` (default sim/mutants)")
-	f.StringVar(&c.keep, "keep", "", "keep a parleysim program for each bug, named after it, in the new directory `DIR`")
-	f.IntVar(&c.from, "from", 0, "begin with seed `N`")
+	f.StringVar(&c.keep, "keep", "", "save each bug's parleysim binary, named after the bug, in the new directory `DIR`")
+	f.IntVar(&c.from, "from", 0, "start at seed `N`")
 	f.IntVar(&c.number, "seeds", 300, "try `N` seeds")
 	f.IntVar(&c.most, "most", 0, fmt.Sprintf("try more seeds, up to `N`-1, until %d of them have found the bug", few))
-	f.StringVar(&c.profile, "profile", string(sim.Std), "size of worlds: lite, std, long, load, or mixed")
-	f.IntVar(&c.shards, "shards", 1, "divide the mutants into `N` shards, and try only one of them")
-	f.IntVar(&c.shard, "shard", 1, "with --shards: try shard number `K`")
-	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), "how many bugs are tried at the same time")
-	f.BoolVar(&c.sentinels, "sentinels", false, "try only a small sample of the bugs, each until a seed finds it")
-	f.BoolVar(&c.survivors, "survivors", false, "also try the bugs that the simulator is known to miss; they never fail the run")
-	f.BoolVar(&c.first, "first", false, "go on to the next bug as soon as one seed finds this one")
-	f.BoolVar(&c.recheck, "recheck", false, "try the seed in sim/mutants/results.md first. If it misses, "+
-		"run the bug's fallback test, or other seeds if it has none. Implies --first")
+	f.StringVar(&c.profile, "profile", string(sim.Std), "simulation size: lite, std, long, load or mixed")
+	f.IntVar(&c.shards, "shards", 1, "split the mutants into `N` shards and test only one shard")
+	f.IntVar(&c.shard, "shard", 1, "with --shards: test shard number `K`")
+	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), "number of bugs to test in parallel")
+	f.BoolVar(&c.sentinels, "sentinels", false,
+		"test only a small sample of bugs, stopping at the first seed that finds each")
+	f.BoolVar(&c.survivors, "survivors", false,
+		"also test bugs that the simulator is known to miss; these never fail the run")
+	f.BoolVar(&c.first, "first", false, "move to the next bug as soon as one seed finds the current bug")
+	f.BoolVar(&c.recheck, "recheck", false,
+		"try the seed in sim/mutants/results.md first; if it misses, run the bug's fallback test, or "+
+			"other seeds if there is none (implies --first)")
 	f.BoolVar(&c.units, "units", true, "also run the unit tests of the patched packages")
-	f.BoolVar(&c.small, "shrink", false, "also shrink the first world that finds each bug")
-	f.BoolVar(&c.ablate, "ablate", false, "also find which faults and checkers each bug needs, and write that into sim/mutants/results.md")
-	f.BoolVar(&c.table, "table", false, "update each tried bug's row in sim/mutants/results.md. Implies --survivors")
-	f.DurationVar(&c.patience, "patience", 3*time.Minute, "time limit for one world")
+	f.BoolVar(&c.small, "shrink", false, "also shrink the first run that finds each bug")
+	f.BoolVar(&c.ablate, "ablate", false,
+		"also determine which faults and checkers each bug needs, and record them in sim/mutants/results.md")
+	f.BoolVar(&c.table, "table", false, "update each tested bug's row in sim/mutants/results.md (implies --survivors)")
+	f.DurationVar(&c.patience, "patience", 3*time.Minute, "time limit per run")
 	return cmd
 }
 

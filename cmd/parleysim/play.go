@@ -28,15 +28,22 @@ type playCommand struct {
 func newPlay(s stdio) *cobra.Command {
 	c := &playCommand{stdio: s, conditions: conditions{codec: "copy"}}
 	cmd := &cobra.Command{
-		Use: "play [--seed=SEED|--plan=FILE] [--static=DIR]", Short: "Watch a simulated cluster in a browser, and try to break it",
-		Long: "play serves a page on this machine, and prints its address. It begins with three calm servers and\n" +
-			"two people, and has five short lessons.\n\n" +
-			"Choose a moment, and send a message, crash or pause a server, cut a link, damage a disk, or cut all\n" +
-			"power. Each click edits the plan, and runs the world again with all checkers. You can undo it, and\n" +
-			"save the plan for go test ./sim -plan=FILE. Ctrl+C stops serving.\n\n" +
-			"A challenge has a planted bug, with which you can lose a message or read a stale one. The bugs are\n" +
-			"built when you first choose a challenge, which needs a checkout of Parley, Go and git.\n\n" +
-			"--static writes all of this as files for any web server. The simulator then runs in the browser.",
+		Use: "play [--seed=SEED|--plan=FILE] [--static=DIR]", Short: "Watch a simulated cluster in your browser and try to break it",
+		Long: `Serve the playground on this machine and print its URL. The playground starts with three healthy
+servers and two users, and includes five short lessons. Press Ctrl+C to stop serving it.
+
+Pick a point in time, then send a message, crash or pause a server, cut a link, corrupt a disk, or
+cut all power. Each click edits the plan and reruns the simulation with all checkers. You can undo
+your changes, or save the plan and run it with go test ./sim -plan=FILE.
+
+Each challenge contains a planted bug that you can use to lose a message or cause a stale read. The
+challenges are built the first time you open one, which requires Go, git and a Parley checkout.
+
+With --static, the command writes the playground as static files for any web server. The simulator
+then runs in the browser.`,
+		Example: `  parleysim play
+  parleysim play --seed=4711 --port=8080
+  parleysim play --static=site`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("static") && c.static == "" {
 				return usage("--static needs a folder, such as --static=site")
@@ -45,12 +52,13 @@ func newPlay(s stdio) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&c.seed, "seed", "", "begin with the world of this `SEED`: a number, or any text")
-	f.StringVar(&c.plan, "plan", "", "begin with the plan in `FILE`; - is standard input")
-	f.StringVar(&c.profile, "profile", string(sim.Lite), "the size of the seed's world: lite or std")
-	f.StringSliceVar(&c.noCheckers, "no-checker", nil, "turn off the checker called `NAME`, to see what a planted bug leads to")
-	f.Uint16Var(&c.port, "port", 0, "listen on this `PORT` of 127.0.0.1 (default: a free one)")
-	f.StringVar(&c.static, "static", "", "serve nothing, and write the page with its simulator into the folder `DIR`")
+	f.StringVar(&c.seed, "seed", "", "start with the simulation for this `SEED` (a number or any text)")
+	f.StringVar(&c.plan, "plan", "", "start with the plan in `FILE` (- for standard input)")
+	f.StringVar(&c.profile, "profile", string(sim.Lite), "simulation size for --seed: lite or std")
+	f.StringSliceVar(&c.noCheckers, "no-checker", nil,
+		"disable the checker `NAME` to see the consequences of a planted bug")
+	f.Uint16Var(&c.port, "port", 0, "listen on this `PORT` on 127.0.0.1 (default: a free port)")
+	f.StringVar(&c.static, "static", "", "write the playground and its simulator to `DIR` instead of serving them")
 	return cmd
 }
 

@@ -30,20 +30,22 @@ type rareConditions struct {
 func newConditions(io stdio) *cobra.Command {
 	c := &rareConditions{fleet: fleet{stdio: io, conditions: conditions{codec: "copy"}}}
 	cmd := &cobra.Command{
-		Use: "conditions --seeds=A-B", Short: "List the conditions in core that a fleet seldom or never sees both ways",
-		Long: `conditions runs a fleet, and counts for each condition in core in how many worlds it was true, and in how many
-false. It lists those that were seldom or never one of the two, because a bug behind them would be found late
-or not at all. Each operand of && and || counts alone. Conditions that lead straight to a panic are left out.
+		Use: "conditions --seeds=A-B", Short: "List the conditions in core that simulations rarely cover both ways",
+		Long: `Run many simulations and count, for each condition in core, the runs in which it was true and the
+runs in which it was false. Conditions that rarely or never take one of the two values are listed,
+because bugs behind them would be found late or not at all. Each operand of && and || is counted
+separately. Conditions that lead directly to a panic are ignored.
 
-It builds a simulator with counters, so it needs Go and a clone of Parley. It changes no file there.`,
+The command builds an instrumented simulator, so it requires Go and a Parley checkout. It does not
+modify the checkout.`,
 		Example: "  parleysim conditions --seeds=1-200 --in=core/chat/room",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}
 	f := cmd.Flags()
-	f.StringVar(&c.text, "seeds", "1-200", "run the worlds of these seeds: `A-B`, or a list such as 1-5,9")
-	f.StringVar(&c.profile, "profile", "std", "size of worlds: lite, std, long or mixed")
-	f.StringVar(&c.prefix, "in", "core/", "look only at the files whose paths begin with `PREFIX`")
-	f.IntVar(&c.percent, "seldom", 2, "a value is seldom if at most `PERCENT` of the worlds have it")
+	f.StringVar(&c.text, "seeds", "1-200", "the seeds to run: a range `A-B`, or a list such as 1-5,9")
+	f.StringVar(&c.profile, "profile", "std", "simulation size: lite, std, long or mixed")
+	f.StringVar(&c.prefix, "in", "core/", "include only files whose paths start with `PREFIX`")
+	f.IntVar(&c.percent, "seldom", 2, "treat a value as rare if it occurs in at most `PERCENT` of runs")
 	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), jobsHelp)
 	f.BoolVar(&c.json, "json", false, "write one JSON object for each listed condition")
 	return cmd

@@ -22,13 +22,14 @@ type replayCommand struct {
 func newReplay(s stdio) *cobra.Command {
 	c := &replayCommand{stdio: s}
 	cmd := &cobra.Command{
-		Use: "replay --plan=FILE|--seed=SEED|--diary=FILE", Short: "Run a world up to an event, or repeat what a real server did",
-		Long: `replay --until=N stops a world after event N, and prints the state of each server and client.
-The last line of a card has the number of the event at which the world failed.
+		Use: "replay --plan=FILE|--seed=SEED|--diary=FILE", Short: "Replay a simulation up to an event, or replay a real server's inputs",
+		Long: `Replay a simulation. With --until=N, the command stops after event N and prints the state of every
+server and client. The last line of a failure report shows the number of the failing event.
 
-With --diary it reads an input log that parleyd serve --diary has recorded. It gives those inputs
-to the server's code again, and stops at the first output that differs from the recorded one.`,
-		RunE: func(*cobra.Command, []string) error { return c.run() },
+With --diary, it reads an input log recorded by parleyd serve --diary, feeds those inputs to the
+server code, and stops at the first output that differs from the recording.`,
+		Example: "  parleysim replay --seed=4711 --until=500",
+		RunE:    func(*cobra.Command, []string) error { return c.run() },
 	}
 	f := cmd.Flags()
 	c.flags(f, string(sim.Lite))

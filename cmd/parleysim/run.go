@@ -23,14 +23,15 @@ type runCommand struct {
 func newRun(io stdio) *cobra.Command {
 	c := &runCommand{stdio: io}
 	cmd := &cobra.Command{
-		Use: "run --seed=SEED|--plan=FILE", Short: "Run one world",
-		Long: `run runs one world. If a check fails, it prints a card that explains the failure. Otherwise it tells
-a terminal what happened, what the plan asked for in vain, and what became of the messages. A pipe
-gets one line of counts, and standard error names what a plan of your own asked for in vain.
-To see a world, use report or play.
+		Use: "run --seed=SEED|--plan=FILE", Short: "Run one simulation",
+		Long: `Run one simulation. If a check fails, the command prints a failure report. Otherwise, at a terminal,
+it describes what happened, which parts of the plan had no effect, and what became of the messages.
+When the output is piped, it prints one line of statistics. To visualize a run, use report or play.
 
-A seed is a number or any text, such as a commit id. A plan is a JSON file. You can get one from
-run --save, shrink or fleet --out, and edit it.`,
+A seed is a number or any text, such as a commit ID. A plan is an editable JSON file, which you can
+get from run --save, shrink or fleet --out.`,
+		Example: `  parleysim run --seed=4711 --save=plan.json
+  parleysim run --plan=plan.json`,
 		RunE: func(*cobra.Command, []string) error { return c.run() },
 	}
 	f := cmd.Flags()

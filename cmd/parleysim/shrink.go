@@ -30,18 +30,21 @@ type shrinkCommand struct {
 func newShrink(io stdio) *cobra.Command {
 	c := &shrinkCommand{stdio: io}
 	cmd := &cobra.Command{
-		Use: "shrink --plan=FILE|--seed=SEED", Short: "Reduce a failing world to what the failure needs",
-		Long: `shrink removes faults, operations, clients and servers from a failing world, as long as it still fails
-in the same way. It saves the smallest plan that it finds, and prints that plan's card.
+		Use: "shrink --plan=FILE|--seed=SEED", Short: "Reduce a failing simulation to a minimal plan",
+		Long: `Remove faults, operations, clients and servers from a failing simulation for as long as it still
+fails in the same way. The command saves the smallest plan that it finds and prints that plan's
+failure report.
 
-Ctrl+C stops the search, and keeps the smallest plan so far. The exit code is 1, because the world still fails.`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context(), true) },
+Press Ctrl+C to stop searching and keep the smallest plan so far. The exit code is 1 because the
+simulation still fails.`,
+		Example: "  parleysim shrink --plan=failure.json --out=small.json --html=small.html",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context(), true) },
 	}
 	c.common(cmd)
 	f := cmd.Flags()
-	f.StringVar(&c.out, "out", "", "write the small plan to `FILE` (default, without --json: a temporary file)")
-	f.StringVar(&c.html, "html", "", "write a web page with the small world's timeline to `FILE`")
-	f.BoolVar(&c.json, "json", false, "print the size of the small plan as JSON")
+	f.StringVar(&c.out, "out", "", "write the shrunk plan to `FILE` (default without --json: a temporary file)")
+	f.StringVar(&c.html, "html", "", "write an HTML timeline of the shrunk run to `FILE`")
+	f.BoolVar(&c.json, "json", false, "print the size of the shrunk plan as JSON")
 	f.IntVar(&c.most, "most", 0, mostHelp)
 	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), jobsHelp)
 	return cmd
@@ -50,10 +53,14 @@ Ctrl+C stops the search, and keeps the smallest plan so far. The exit code is 1,
 func newReport(io stdio) *cobra.Command {
 	c := &shrinkCommand{stdio: io}
 	cmd := &cobra.Command{
-		Use: "report --plan=FILE|--seed=SEED", Short: "Write what happened in a world as a web page or a log",
-		Long: "report draws a whole run, failing or not: the servers' roles, the faults, and the clients' calls.\n" +
-			"You can zoom in to single packets, and follow one message. The page is one file, and needs no network.\n\n" +
-			"--log writes a text with a line for each event and a column for each server and client.",
+		Use: "report --plan=FILE|--seed=SEED", Short: "Write an HTML report or a text log of a simulation",
+		Long: `Draw a timeline of a passing or failing run, showing server roles, faults and client calls. You can
+zoom in to individual packets and follow a single message. The report is one HTML file that works
+offline.
+
+With --log, the command writes a text log with one line per event and one column per server or
+client.`,
+		Example: "  parleysim report --seed=4711 --html=run.html",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if c.html == "" && c.log == "" {
 				return usage("report needs --html=FILE or --log=FILE")
@@ -63,7 +70,7 @@ func newReport(io stdio) *cobra.Command {
 	}
 	c.common(cmd)
 	f := cmd.Flags()
-	f.StringVar(&c.html, "html", "", "write the page to `FILE`")
+	f.StringVar(&c.html, "html", "", "write the HTML report to `FILE`")
 	f.StringVar(&c.log, "log", "", "write the log to `FILE`")
 	return cmd
 }

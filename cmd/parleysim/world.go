@@ -29,20 +29,21 @@ const mixed = "mixed"
 
 // The help of flags that several commands have.
 const (
-	seedHelp = "generate the world from this seed: a number, or any text"
-	planHelp = "read the world's plan from `FILE`; - is standard input"
-	jobsHelp = "how many worlds run at the same time"
-	mostHelp = "try at most `N` plans when shrinking (default: about a minute of processor time)"
+	seedHelp = "generate the simulation from this seed (a number or any text)"
+	planHelp = "read the plan from `FILE` (- for standard input)"
+	jobsHelp = "number of simulations to run in parallel"
+	mostHelp = "try at most `N` plans when shrinking (default: about a minute of CPU time)"
 )
 
 func (c *conditions) flags(f *pflag.FlagSet, profile string) {
 	f.StringVar(&c.profile, "profile", profile,
-		"size of worlds: lite, std, long, load (work takes time), or mixed (every fourth seed std, the others lite)")
+		"simulation size: lite, std, long, load (simulates processing time) or mixed (std for every "+
+			"fourth seed, otherwise lite)")
 	f.StringSliceVar(&c.noFaults, "no-fault", nil,
-		"leave out faults of this `KIND`, such as crash; loss, dup, slow and late are those of single packets")
-	f.StringSliceVar(&c.noCheckers, "no-checker", nil, "turn off the checker called `NAME`, such as liveness")
-	f.StringVar(&c.only, "only-checker", "", "turn off all checkers except the one called `NAME`")
-	f.BoolVar(&c.twin, "twin", false, "run every world twice, and fail if the two runs differ")
+		"disable faults of this `KIND`, such as crash; the per-packet faults are loss, dup, slow and late")
+	f.StringSliceVar(&c.noCheckers, "no-checker", nil, "disable the checker `NAME`, such as liveness")
+	f.StringVar(&c.only, "only-checker", "", "disable all checkers except `NAME`")
+	f.BoolVar(&c.twin, "twin", false, "run every simulation twice and fail if the two runs differ")
 	f.StringVar(&c.codec, "codec", "copy",
 		"how servers pass messages: copy, or wire to encode them as in production (with --twin, only in the first run)")
 }

@@ -15,7 +15,7 @@ import (
 // Manual pages are made from --help. cobra's own generator needs the command tree,
 // so it would put a Markdown parser into both programs.
 
-var summaries = map[string]string{"parley": "Chat through a Parley cluster", "parleyd": "Run servers of a Parley cluster"}
+var summaries = map[string]string{"parley": "Chat through a Parley cluster", "parleyd": "Run and manage Parley servers"}
 
 // addManual adds the pages of a command and of all commands and help topics below it.
 func (r *release) addManual(command []string, summary string) error {

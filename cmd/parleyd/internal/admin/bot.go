@@ -28,31 +28,36 @@ type botFlags struct {
 func BotCommand(io cli.Stdio) *cobra.Command {
 	f := &botFlags{io: io}
 	bot := &cobra.Command{
-		Use: "bot", Short: "Make accounts for programs, and revoke their tokens", Args: cli.NoArgs,
-		Long: "bot manages the accounts of programs, through any server that runs. A bot logs in with its token, in the place of a\n" +
-			"password. A token is a secret, and is shown only when it is made. Administrators do the same with parley bot.\n" +
-			"To suspend or delete a bot, see parleyd user.\n\n" +
-			"Bots wait for feature level 7: see parleyd upgrade.",
+		Use: "bot", Short: "Manage bot accounts and their tokens", Args: cli.NoArgs,
+		Long: `Manage bot accounts through any running server. A bot signs in with a token instead of a password.
+The token is a secret and is shown only once, when it is created.
+
+Administrators can do the same with parley bot. To suspend or delete a bot, see parleyd user. Bots
+require feature level 7 (see parleyd upgrade).`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cli.DataFlag(bot.PersistentFlags(), &f.data, cli.RunningServer)
 	cli.JSONFlag(bot.PersistentFlags(), &f.json)
-	add := func(use, short string, run func(ctx context.Context, name string) error) {
-		bot.AddCommand(&cobra.Command{Use: use + " --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
+	add := func(use, exampleArgs, short string, run func(ctx context.Context, name string) error) {
+		cmd := &cobra.Command{Use: use + " --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != strings.Count(use, " ") || f.data == "" {
 				return cli.Usage("it is parleyd bot %s", cmd.Use)
 			}
 			return run(cmd.Context(), strings.ToValidUTF8(strings.Join(args, ""), "?"))
-		}})
+		}}
+		cmd.Example = example("bot", cmd, exampleArgs)
+		bot.AddCommand(cmd)
 	}
-	add("create NAME", "Make a bot, and print its token", f.create)
-	add("list", "Show the bots, and their last refusals", f.list)
+	add("create NAME", "deploybot", "Create a bot and print its token", f.create)
+	add("list", "", "List bots and their most recent errors", f.list)
 	bot.AddCommand(&cobra.Command{
 		Use: "set NAME SETTING VALUE --data DIR", Short: "Change a bot's setting, such as repeat-window",
-		Long: overview.BotSettingsHelp, RunE: f.set,
+		Long:    overview.BotSettingsHelp,
+		Example: "  parleyd bot set deploybot repeat-window 2m",
+		RunE:    f.set,
 	})
-	add("token NAME", "Print a new token for a bot; the old one ends", f.token)
-	add("revoke NAME", "End a bot's token, and log it out everywhere", f.revoke)
+	add("token NAME", "deploybot", "Create a new token for a bot and revoke the old one", f.token)
+	add("revoke NAME", "deploybot", "Revoke a bot's token and sign the bot out everywhere", f.revoke)
 	return bot
 }
 

@@ -23,16 +23,18 @@ import (
 // Each command that erases first asks the cluster what would go, and says so. The answer also has the id of the room or the account,
 // so the command spares one that takes the name while a person reads the question.
 
-const confirmUsage = "the `NAME` again, instead of a question"
+const confirmUsage = "confirm by repeating the `NAME` instead of being prompted"
 
 func (f *roomFlags) newDelete(io cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete ROOM --data DIR",
-		Short: "Delete a room, and erase its messages and files",
-		Long: "delete ends all memberships of a room, erases its messages and files, and frees its name. That cannot be undone.\n" +
-			"It says how much will go, and asks for the name again. A script gives the name with --confirm.\n\n" +
-			"ROOM is ops or '#ops'. An archived room also needs its id, as parleyd room list shows it: ops:12.\n" +
-			"It works on any server that runs, and needs feature level 7.",
+		Short: "Delete a room and erase its messages and files",
+		Long: `Delete a room. This removes all members, erases the room's messages and files, and frees its name.
+It cannot be undone. The command shows how much will be erased and asks you to retype the name. In a
+script, pass the name with --confirm.
+
+Write ROOM as ops or '#ops'. For an archived room, add the ID that parleyd room list shows, as in
+ops:12. You can run this command on any running server. It requires feature level 7.`,
 		Example: "  parleyd room delete ops --data DIR\n  parleyd room delete ops:12 --confirm ops --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || args[0] == "" || f.data == "" {

@@ -29,19 +29,23 @@ func InviteCommand(io cli.Stdio) *cobra.Command {
 	f := inviteFlags{life: realnet.Lifetime(7 * 24 * time.Hour)}
 	cmd := &cobra.Command{
 		Use:   "invite --data DIR",
-		Short: "Print a string with which a person can join",
-		Long: "invite prints an invite for parley join: the servers' addresses and keys, and a secret code that lets\n" +
-			"somebody sign up. The server in DIR must run. Administrators do the same with parley invite.",
+		Short: "Create an invite for a new user",
+		Long: `Create an invite to use with parley join. The invite contains the servers' addresses and keys, and a
+secret sign-up code. The server in DIR must be running. Administrators can do the same with
+parley invite.`,
+		Example: `  parleyd invite
+  parleyd invite --uses 20 --expires 30d
+  parleyd invite --guest`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), io) },
 	}
 	fl := cmd.Flags()
 	cli.DataFlag(fl, &f.data, cli.AnyServer)
-	fl.IntVar(&f.uses, "uses", 1, "`N` people can sign up with it")
-	fl.Var(&f.life, "expires", "it ends after this time, such as 12h or 30d")
-	fl.BoolVar(&f.admin, "admin", false, "whoever uses it becomes an administrator")
-	fl.BoolVar(&f.guest, "guest", false, "whoever uses it becomes a guest, who sees only the rooms that members add them to")
-	fl.BoolVar(&f.noCode, "no-code", false, "only addresses and keys: for people who have an account")
+	fl.IntVar(&f.uses, "uses", 1, "allow `N` people to sign up with this invite")
+	fl.Var(&f.life, "expires", "how long the invite is valid, such as 12h or 30d")
+	fl.BoolVar(&f.admin, "admin", false, "make anyone who uses the invite an administrator")
+	fl.BoolVar(&f.guest, "guest", false, "invite a guest, who sees only the rooms that members add them to")
+	fl.BoolVar(&f.noCode, "no-code", false, "include only addresses and keys, for people who already have an account")
 	fl.StringVar(&f.record, "record", "", recordUsage)
 	cmd.AddCommand(newInviteServer(io), newInviteList(io), newInviteRevoke(io))
 	return cmd
@@ -87,7 +91,7 @@ func newInviteList(io cli.Stdio) *cobra.Command {
 	var data string
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use: "list --data DIR", Short: "Show the invites with which people can still sign up", Args: cli.NoArgs,
+		Use: "list --data DIR", Short: "List the invites that are still valid", Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			open, err := readInvites(cmd.Context(), data)
 			if err != nil {
@@ -108,9 +112,12 @@ func newInviteRevoke(io cli.Stdio) *cobra.Command {
 	var data string
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use: "revoke ID --data DIR", Short: "End an invite",
-		Long: "revoke ends an invite, whoever made it. ID is what parleyd invite list shows, or the invite itself. Accounts that were\n" +
-			"made with it stay. It needs feature level 7, and does not put that in force: parleyd upgrade does.",
+		Use: "revoke ID --data DIR", Short: "Revoke an invite",
+		Long: `Revoke an invite, regardless of who created it. Pass an ID from parleyd invite list, or the invite
+itself. Accounts that were created with the invite are not affected.
+
+This command requires feature level 7 and does not activate it automatically (see parleyd upgrade).`,
+		Example: "  parleyd invite revoke 3f9a1c2e",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return cli.Usage("it is parleyd invite %s", cmd.Use)

@@ -25,18 +25,23 @@ func MembersCommand(io cli.Stdio) *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "members",
-		Short: "Show the servers of the cluster, or remove some",
-		Long:  "members shows who is there, who votes, who is behind, and who was never heard.\nparleyd invite server adds or replaces one.",
-		Args:  cli.NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return status.ShowMembers(cmd.Context(), io, data, asJSON) },
+		Short: "List or remove the cluster's servers",
+		Long: `List the cluster's servers, and show which ones vote, are lagging or have never connected. To add or
+replace a server, use parleyd invite server.`,
+		Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return status.ShowMembers(cmd.Context(), io, data, asJSON) },
 	}
 	cli.DataFlag(cmd.PersistentFlags(), &data, cli.AnyServer)
 	cli.JSONFlag(cmd.Flags(), &asJSON)
 	cmd.AddCommand(&cobra.Command{
 		Use:   "remove NAME...",
-		Short: "Remove servers for good",
-		Long: "remove takes servers out of the cluster, dead or running. They end, and their directories never serve again.\n" +
-			"It is refused unless a majority of those that stay answers. It waits until such a majority has all files.",
+		Short: "Permanently remove servers from the cluster",
+		Long: `Permanently remove servers from the cluster, whether they are running or down. A removed server
+exits, and its data directory cannot be used again.
+
+A majority of the remaining servers must be reachable. The command waits until such a majority has a
+copy of every attachment.`,
+		Example: "  parleyd members remove n4 n5",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			advice := dnsAdvice(data, args)
 			left, err := removeMembers(cmd.Context(), io, data, args)
@@ -55,8 +60,9 @@ func MembersCommand(io cli.Stdio) *cobra.Command {
 func LeadCommand(io cli.Stdio) *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
-		Use:   "lead NAME",
-		Short: "Hand leadership over to a server",
+		Use:     "lead NAME",
+		Short:   "Transfer leadership to a server",
+		Example: "  parleyd lead n2",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
 				return cli.Usage("lead takes one server, such as n2")
@@ -150,10 +156,15 @@ func newInviteServer(io cli.Stdio) *cobra.Command {
 	var data, insteadOf, tokenFile string
 	cmd := &cobra.Command{
 		Use:   "server [--instead-of n3]",
-		Short: "Print a token with which one new server can join",
-		Long: "invite server prints a token for parleyd join. It is a secret, and good for one server and one hour.\n\n" +
-			"With --instead-of, that member is removed as soon as the new one has all data. It may be dead or running.\n" +
-			"If it runs a version that cannot change members, it is shut out at once: upgrade it first.",
+		Short: "Create a join token for a new server",
+		Long: `Create a token to use with parleyd join. The token is a secret. It admits one server and expires
+after one hour.
+
+To replace a server, pass --instead-of. The old server can be running or down, and is removed as
+soon as the new server has all the data. If the old server's version does not support membership
+changes, it is locked out immediately, so upgrade it first.`,
+		Example: `  parleyd invite server
+  parleyd invite server --instead-of n3`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			var old raft.ID
@@ -181,6 +192,6 @@ func newInviteServer(io cli.Stdio) *cobra.Command {
 	}
 	cli.DataFlag(cmd.Flags(), &data, cli.AnyServer)
 	cmd.Flags().StringVar(&insteadOf, "instead-of", "", "the `member` that the new server replaces")
-	cmd.Flags().StringVar(&tokenFile, "token-file", "", "write the token to `FILE`, instead of printing it")
+	cmd.Flags().StringVar(&tokenFile, "token-file", "", "write the token to `FILE` instead of printing it")
 	return cmd
 }

@@ -15,7 +15,7 @@ import (
 	"parley/realnet"
 )
 
-const recordUsage = "write the change to a new `FILE`, for parley check --join"
+const recordUsage = "record the change in a new `FILE` for parley check --join"
 
 // recordOperator is recordCall for a command that has only a name.
 func recordOperator(ctx context.Context, path, data, kind, name string) error {

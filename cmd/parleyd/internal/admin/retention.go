@@ -29,14 +29,21 @@ func RetentionCommand(io cli.Stdio) *cobra.Command {
 	var f retentionFlags
 	cmd := &cobra.Command{
 		Use:   "retention [ROOM] [DAYS|off|cluster] --data DIR",
-		Short: "Show or set after how many days messages and files are erased",
-		Long: "retention shows for how long the cluster and its rooms keep messages and files. With DAYS, 1 to 36500, it has older\n" +
-			"ones erased from now on; off keeps everything. The cluster's retention covers direct conversations, groups, and\n" +
-			"rooms without one of their own. The word cluster lets a room follow it again.\n\n" +
-			"Before it sets or lowers a retention it says how much will go, and asks. A script adds --yes.\n\n" +
-			"Imported messages age from their import. --imported by-date has them age by their own dates, under all retentions\n" +
-			"and also after later imports. That asks first too, and needs feature level 8.\n\n" +
-			"ROOM is ops or '#ops'. It works on any server that runs, can be repeated, and needs feature level 7.",
+		Short: "Show or set how long messages and files are kept",
+		Long: `Show or set the retention period of the cluster or of one room. Pass DAYS (1 to 36500) to erase
+older messages and files automatically, or off to keep everything. The cluster's period applies to
+direct messages, groups, and rooms that don't have their own. Pass cluster to make a room use the
+cluster's period again.
+
+Before setting or shortening a period, the command shows how much will be erased and asks for
+confirmation. In a script, pass --yes.
+
+By default, the age of an imported message is counted from the time of the import. Pass --imported
+by-date to use the original dates instead. This choice applies to all retention periods and to
+future imports. It also asks for confirmation, and requires feature level 8.
+
+Write ROOM as ops or '#ops'. You can run this command on any running server, and it is safe to
+retry. It requires feature level 7.`,
 		Example: "  parleyd retention 365 --data DIR\n  parleyd retention random 30 --data DIR\n  parleyd retention decisions off --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -59,8 +66,9 @@ func RetentionCommand(io cli.Stdio) *cobra.Command {
 		},
 	}
 	cli.DataFlag(cmd.Flags(), &f.data, cli.RunningServer)
-	cmd.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
-	cmd.Flags().StringVar(&f.imported, "imported", "", "`HOW` imported messages age: by-date or from-import")
+	cmd.Flags().BoolVar(&f.yes, "yes", false, "skip the confirmation prompt")
+	cmd.Flags().StringVar(&f.imported, "imported", "",
+		"`HOW` to count the age of imported messages: by-date or from-import")
 	cli.JSONFlag(cmd.Flags(), &f.json)
 	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
 	return cmd

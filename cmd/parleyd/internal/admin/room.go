@@ -28,12 +28,16 @@ func RoomCommand(io cli.Stdio) *cobra.Command {
 	cli.DataFlag(room.PersistentFlags(), &f.data, cli.RunningServer)
 	clean := &cobra.Command{
 		Use:   "clean NAME|--abandoned --data DIR",
-		Short: "Archive all rooms that one account has created",
-		Long: "clean archives all rooms that NAME has created, also after that account is deleted. It takes out those whom NAME\n" +
-			"has invited and who have written nothing there. No message is removed, but archiving is hard to undo.\n" +
-			"From feature level 8 on, groups stay open and private rooms keep their members, unless you add --spam.\n" +
-			"For a colleague who leaves, see parleyd user offboard.\n\n" +
-			"It works on any server that runs, can be repeated, and needs feature level 7.",
+		Short: "Archive all rooms created by one account",
+		Long: `Archive all rooms created by NAME, even if that account has been deleted. Members whom NAME invited
+are removed from the rooms in which they never posted. No messages are deleted, but archiving is
+hard to undo.
+
+At feature level 8 and later, groups stay open and private rooms keep their members unless you pass
+--spam. If a colleague is leaving, see parleyd user offboard.
+
+You can run this command on any running server, and it is safe to retry. It requires feature level
+7.`,
 		Example: "  parleyd room clean eve --data DIR\n  parleyd room clean --abandoned --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := strings.Join(args, "")
@@ -44,10 +48,12 @@ func RoomCommand(io cli.Stdio) *cobra.Command {
 			return f.clean(cmd.Context(), io, chat.CleanRooms{Name: name, Deleted: f.deleted, Spam: f.spam})
 		},
 	}
-	clean.Flags().BoolVar(&f.deleted, "deleted", false, "mean the deleted accounts called NAME, though somebody has taken the name again")
-	clean.Flags().BoolVar(&f.abandoned, "abandoned", false, "archive the rooms without members whose creator is deleted or not known")
+	clean.Flags().BoolVar(&f.deleted, "deleted", false,
+		"select the deleted accounts called NAME, even if the name has been reused")
+	clean.Flags().BoolVar(&f.abandoned, "abandoned", false,
+		"archive rooms that have no members and whose creator is deleted or unknown")
 	clean.Flags().BoolVar(&f.spam, "spam", false, overview.SpamUsage)
-	clean.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
+	clean.Flags().BoolVar(&f.yes, "yes", false, "skip the confirmation prompt")
 	clean.Flags().StringVar(&f.record, "record", "", recordUsage)
 	room.AddCommand(clean, f.newList(io), f.newArchive(io), f.newOwner(io), f.newDelete(io))
 	return room

@@ -19,7 +19,7 @@ import (
 
 func (f *roomFlags) newList(io cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list --data DIR", Short: "Show all rooms with their owners, private and archived ones too", Args: cli.NoArgs,
+		Use: "list --data DIR", Short: "List all rooms and their owners, including private and archived rooms", Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			rooms, err := f.read(cmd.Context())
 			if err != nil {
@@ -42,19 +42,20 @@ func (f *roomFlags) newList(io cli.Stdio) *cobra.Command {
 }
 
 func (f *roomFlags) newArchive(io cli.Stdio) *cobra.Command {
-	cmd := f.newManage(io, "archive ROOM", "Archive a room that has no owner; only an administrator can undo that")
-	cmd.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
+	cmd := f.newManage(io, "archive ROOM", "ops", "Archive a room that has no owner; only an administrator can undo this")
+	cmd.Flags().BoolVar(&f.yes, "yes", false, "skip the confirmation prompt")
 	return cmd
 }
 
 func (f *roomFlags) newOwner(io cli.Stdio) *cobra.Command {
-	return f.newManage(io, "owner ROOM NAME", "Make a member the owner of a room that has none")
+	return f.newManage(io, "owner ROOM NAME", "ops ada", "Make a member the owner of a room that has no owner")
 }
 
-func (f *roomFlags) newManage(io cli.Stdio, use, short string) *cobra.Command {
+func (f *roomFlags) newManage(io cli.Stdio, use, exampleArgs, short string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: use + " --data DIR", Short: short,
-		Long: short + ". ROOM is ops or '#ops'.\nIt works on any server that runs, can be repeated, and needs feature level 7.",
+		Long: short + ".\n\nWrite ROOM as ops or '#ops'. You can run this command on any running server, and it is safe to\n" +
+			"retry. It requires feature level 7.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != strings.Count(use, " ") || slices.Contains(args, "") {
 				return cli.Usage("it is parleyd room %s", cmd.Use)
@@ -62,6 +63,7 @@ func (f *roomFlags) newManage(io cli.Stdio, use, short string) *cobra.Command {
 			return f.manage(cmd.Context(), io, roomArgument(args[0]), strings.Join(args[1:], ""))
 		},
 	}
+	cmd.Example = example("room", cmd, exampleArgs)
 	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
 	return cmd
 }
@@ -93,7 +95,7 @@ func whyInactive(r chat.RoomOverview) string {
 // manage gives a room an owner, or archives it if owner is empty.
 func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string) error {
 	room, err := f.find(ctx, name)
-	if room.Importing { // archiving it would succeed, and the end of the import would undo that
+	if room.Importing { // archiving it would succeed, and the end of the import would undo this
 		return cli.Fail(cli.ExitNo, errors.New(whyInactive(room)), "give this command again when the import has finished")
 	}
 	if err == nil && owner == "" && len(room.Owners) == 0 && !room.Archived {

@@ -29,18 +29,28 @@ func SetCommand(io cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set [NAME [VALUE]] --data DIR",
 		Short: "Show or change the cluster's settings",
-		Long: "set shows all settings, or the value of one. With a VALUE it changes that one in the whole cluster, and waits\n" +
-			"until the change is in force. It works on any server that runs, and can be repeated.\n\n" +
-			"A change puts feature level 5 in force. Older versions cannot take part afterwards.\n" +
-			"The settings from min-password on can be changed once level 7 is in force: see parleyd upgrade.\n\n" +
-			"max-file, file-quota and file-quota-cluster limit the size of a file, of one person's files and of all. A lower limit\n" +
-			"refuses new uploads, and deletes nothing.\n\n" +
-			"take-back always lets authors take their messages back at any age, not only for a day. parleyd retention has old\n" +
-			"messages erased.\n\n" +
-			"backup-recipient has scheduled backups encrypted for public keys of age, with commas; off ends that. It needs level 8.\n" +
-			"If you lose the secret keys, you lose these backups.\n\n" +
-			"push off keeps the servers from contacting any push service. push-hosts is the whole list of those that they may use\n" +
-			"besides the browsers' own, with commas; none empties it. Subscriptions at a host that leaves the list end.",
+		Long: `Show all cluster settings, or the value of one. Pass a VALUE to change the setting for the whole
+cluster; the command waits until the change takes effect. You can run it on any running server, and
+it is safe to retry.
+
+Changing a setting activates feature level 5, after which older versions cannot participate in the
+cluster. min-password and the settings listed after it require at least level 7 (see
+parleyd upgrade).
+
+max-file limits the size of one file, file-quota limits each user's total, and file-quota-cluster
+limits the cluster's total. Lowering a limit blocks new uploads that exceed it but does not delete
+anything.
+
+Set take-back to always to let authors delete their messages at any time instead of only within a
+day. To erase old messages automatically, see parleyd retention.
+
+Set backup-recipient to a comma-separated list of age public keys to encrypt scheduled backups, or
+to off to stop encrypting them. This requires level 8. If you lose the secret keys, you cannot
+restore those backups.
+
+Set push to off to prevent the servers from contacting any push service. push-hosts is a
+comma-separated list of the push services allowed in addition to the browser vendors' own. A new
+value replaces the whole list, and none clears it. Removing a host cancels its subscriptions.`,
 		Example: "  parleyd set login-policy multi --data DIR\n  parleyd set registration closed --data DIR\n  parleyd set max-file 1GiB --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {

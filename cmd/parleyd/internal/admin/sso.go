@@ -31,30 +31,37 @@ type ssoFlags struct {
 func SSOCommand(io cli.Stdio) *cobra.Command {
 	f := &ssoFlags{io: io}
 	sso := &cobra.Command{
-		Use: "sso --data DIR", Short: "Let people sign in with their company's account", Args: cli.NoArgs,
-		Long: "sso shows the OpenID Connect provider at which people sign in, such as Google, Entra or Keycloak.\n" +
-			"docs/operating/company-sign-in.md has the steps. It needs feature level 8: see parleyd upgrade.",
+		Use: "sso --data DIR", Short: "Show or configure single sign-on (SSO)", Args: cli.NoArgs,
+		Long: `Show the OpenID Connect provider used for single sign-on (SSO), such as Google, Entra or Keycloak.
+For setup instructions, see docs/operating/company-sign-in.md. SSO requires feature level 8 (see
+parleyd upgrade).`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.show(cmd.Context()) },
 	}
 	var removal bool
 	test := &cobra.Command{
-		Use: "test --data DIR", Short: "Try a sign-in, and show its claims and whether they admit the person", Args: cli.NoArgs,
-		Long: "test prints an address. Open it in any browser, sign in, and paste the address at which you arrive. The server in DIR\n" +
-			"then checks the sign-in, renews it once, and tries a dead token. No account is made or changed.\n" +
-			"The exit code is 1 unless the person gets in.\n\n" +
-			"With --removal, sign in as a trial person. test then waits while you remove that person at the provider.\n" +
-			"The exit code is also 1 unless Parley would notice that.",
+		Use: "test --data DIR", Short: "Test an SSO sign-in and show whether its claims grant access", Args: cli.NoArgs,
+		Long: `Test SSO without creating or changing an account. The command prints a URL. Open it in any browser,
+sign in, and paste the URL that you are redirected to. The server in DIR then validates the sign-in,
+shows its claims, refreshes it once, and tries an invalid token. The exit code is 1 unless the user
+would be granted access.
+
+With --removal, sign in as a test user. The command then waits while you remove that user at the
+provider, and also exits with 1 if Parley would not detect the removal.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.test(cmd.Context(), removal) },
 	}
-	test.Flags().BoolVar(&removal, "removal", false, "also lead through the removal of a trial person")
+	test.Flags().BoolVar(&removal, "removal", false, "also check that Parley detects the removal of a test user")
 	off := &cobra.Command{
-		Use: "off --data DIR", Short: "Turn company sign-in off", Args: cli.NoArgs,
-		Long: "off first names the people who would have no way in, and offers a reset link for each. Nobody is signed out.\n" +
-			"If you set the same issuer again, accounts that have got no password meanwhile are still linked.",
+		Use: "off --data DIR", Short: "Turn off SSO", Args: cli.NoArgs,
+		Long: `Turn off SSO. The command first lists the users who have no other authentication method and offers a
+password reset link for each. Nobody is signed out.
+
+If you configure the same issuer again later, accounts remain linked unless they have set a password
+in the meantime.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.off(cmd.Context()) },
 	}
-	off.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
-	off.Flags().BoolVar(&f.resetLinks, "reset-links", false, "print a reset link for each person who has no way in")
+	off.Flags().BoolVar(&f.yes, "yes", false, "skip the confirmation prompt")
+	off.Flags().BoolVar(&f.resetLinks, "reset-links", false,
+		"print a password reset link for each user who has no other way to sign in")
 	cli.DataFlag(sso.PersistentFlags(), &f.data, cli.RunningServer)
 	cli.JSONFlag(sso.Flags(), &f.json)
 	sso.AddCommand(newSSOSet(f), test, off)

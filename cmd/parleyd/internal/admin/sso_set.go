@@ -37,30 +37,37 @@ type ssoSetFlags struct {
 func newSSOSet(shared *ssoFlags) *cobra.Command {
 	f := &ssoSetFlags{ssoFlags: shared}
 	cmd := &cobra.Command{
-		Use: "set --issuer URL --client-id ID --client-secret-file FILE --data DIR", Short: "Turn company sign-in on, or change it", Args: cli.NoArgs,
-		Long: "set tries the provider, and then sets it for the whole cluster. Later, give only the flags that change.\n" +
-			"The client secret is copied into DIR alone, so give --client-secret-file on each other server too.\n\n" +
-			"Without a domain or group, new people need an invite. A list replaces the earlier one, and \"\" empties it.",
+		Use: "set --issuer URL --client-id ID --client-secret-file FILE --data DIR", Short: "Turn on SSO or change its configuration", Args: cli.NoArgs,
+		Long: `Turn on SSO for the whole cluster after checking that the provider works. To change the
+configuration later, pass only the flags that change. The client secret is stored only in DIR, so
+also run this command with --client-secret-file on every other server.
+
+Unless you allow a domain or group, new users need an invite. A new list of domains or groups
+replaces the previous list, and "" clears it.`,
 		Example: "  parleyd sso set --issuer https://id.example.com --client-id parley --client-secret-file secret.txt --allow-domain example.com\n" +
 			"  parleyd sso set --client-secret-file secret.txt",
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context()) },
 	}
 	f.flags = cmd.Flags()
-	f.flags.StringVar(&f.provider.Issuer, "issuer", "", "the provider's `URL`, exactly as it writes it")
+	f.flags.StringVar(&f.provider.Issuer, "issuer", "", "the issuer `URL`, exactly as the provider reports it")
 	f.flags.StringVar(&f.movedFrom, "moved-from", "",
-		"the same provider had the issuer `URL` before: keep its accounts linked; needs feature level 9")
-	f.flags.StringVar(&f.provider.ClientID, "client-id", "", "the `ID` under which the provider knows Parley")
-	f.flags.StringVar(&f.secretFile, "client-secret-file", "", "read the client secret from `FILE`, or with - from standard input")
-	f.flags.StringVar(&f.provider.Name, "name", "", "the sign-in button calls the provider `NAME`")
-	f.flags.StringVar(&f.options.Page, "url", "", "people open the page at `URL` (default: as the servers say)")
-	f.flags.StringSliceVar(&f.provider.Domains, "allow-domain", nil, "admit people with a verified address in `DOMAIN`; can be repeated")
-	f.flags.StringArrayVar(&f.provider.Groups, "allow-group", nil, "admit the members of `GROUP`; can be repeated")
+		"the provider's previous issuer `URL`, to keep accounts linked (requires feature level 9)")
+	f.flags.StringVar(&f.provider.ClientID, "client-id", "", "Parley's client `ID` at the provider")
+	f.flags.StringVar(&f.secretFile, "client-secret-file", "", "read the client secret from `FILE` (- for standard input)")
+	f.flags.StringVar(&f.provider.Name, "name", "", "the provider `NAME` to show on the sign-in button")
+	f.flags.StringVar(&f.options.Page, "url", "", "the web app's public `URL` (default: as reported by the servers)")
+	f.flags.StringSliceVar(&f.provider.Domains, "allow-domain", nil,
+		"allow users with a verified email address in `DOMAIN` (repeatable)")
+	f.flags.StringArrayVar(&f.provider.Groups, "allow-group", nil, "allow members of `GROUP` (repeatable)")
 	f.flags.BoolVar(&f.provider.Everybody, "allow-everybody", false,
-		"admit everybody who can sign in at the provider; --allow-group removes people more surely")
-	f.flags.StringVar(&f.options.GroupsClaim, "groups-claim", "groups", "the `CLAIM` that has the groups, such as roles or realm_access.roles")
-	f.flags.StringVar(&f.scopes, "scopes", "", "ask for this `LIST` (default: openid, email and profile; offline_access and groups if offered)")
-	cli.DurationFlag(f.flags, &f.refreshEvery, "refresh-every", time.Hour, "ask the provider this often whether each person may stay")
-	f.flags.BoolVar(&f.yes, "yes", false, "do not ask before another issuer or narrower rules lock people out")
+		"allow anyone who can sign in at the provider; removing users is more reliable with --allow-group")
+	f.flags.StringVar(&f.options.GroupsClaim, "groups-claim", "groups",
+		"the `CLAIM` that lists a user's groups, such as roles or realm_access.roles")
+	f.flags.StringVar(&f.scopes, "scopes", "",
+		"the `LIST` of scopes to request (default: openid, email and profile, plus offline_access and groups if offered)")
+	cli.DurationFlag(f.flags, &f.refreshEvery, "refresh-every", time.Hour, "how often to recheck each user's access with the provider")
+	f.flags.BoolVar(&f.yes, "yes", false,
+		"skip the confirmation prompt, even if a new issuer or stricter rules would lock users out")
 	return cmd
 }
 

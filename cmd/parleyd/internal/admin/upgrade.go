@@ -23,18 +23,28 @@ func UpgradeCommand(io cli.Stdio) *cobra.Command {
 	var ask bool
 	cmd := &cobra.Command{
 		Use:   "upgrade --data DIR",
-		Short: "Put the newest features in force, once all servers run the new version",
-		Long: "upgrade puts the newest feature level in force that the server in DIR knows. All servers must have been\n" +
-			"started with a version that knows it. It can be run on any server that runs, and again at any time.\n\n" +
-			"A server that is down counts with the version that it ran last. upgrade warns of it, and with --ask asks first.\n" +
-			"It exits with 1 if another server is older than the one in DIR. If that one is old itself, upgrade warns and exits\n" +
-			"with 0, so a script should check the level that it prints.\n\n" +
-			"There is no way back: afterwards versions that do not know the level cannot take part, or open the data.\n\n" + upgradeErases,
+		Short: "Activate new features once all servers run the new version",
+		Long: `Activate the newest feature level that the server in DIR supports. Every server must already have
+been started with a version that supports this level. You can run the command on any running server,
+and it is safe to repeat at any time.
+
+If a server is down, the command uses the version that it last ran and prints a warning. Pass --ask
+to be prompted for confirmation in that case.
+
+The exit code is 1 if another server runs an older version than the server in DIR. If the server in
+DIR is itself out of date, the command prints a warning and exits with 0, so scripts should check
+the level in the output.
+
+An upgrade cannot be undone. Versions that don't support the new level can no longer participate in
+the cluster or open its data.
+
+At level 7 and later, servers erase the text of deleted messages and the previous text of edited
+messages, including those from before the upgrade. Nothing that users can still read is erased.`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return upgrade(cmd.Context(), io, data, ask) },
 	}
 	cli.DataFlag(cmd.Flags(), &data, cli.RunningServer)
-	cmd.Flags().BoolVar(&ask, "ask", false, "if a server is down, ask before going on")
+	cmd.Flags().BoolVar(&ask, "ask", false, "ask for confirmation if a server is down")
 	return cmd
 }
 

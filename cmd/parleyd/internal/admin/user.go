@@ -46,14 +46,17 @@ func UserCommand(io cli.Stdio) *cobra.Command {
 	f := &userFlags{io: io, life: overview.ResetLife, rescueLife: realnet.Lifetime(time.Hour)}
 	user := &cobra.Command{
 		Use: "user", Short: "List and manage accounts", Args: cli.NoArgs,
-		Long: "user manages accounts through any server that runs. Each command waits until its change is in force, and can be\n" +
-			"repeated. Administrators do most of this from their own client: parley user --help.\n\n" +
-			"role puts feature level 4 in force, most other changes level 5. Older versions cannot take part afterwards.\n" +
-			"logout, reset, delete --erase and the role guest wait for level 7: see parleyd upgrade.",
+		Long: `List and manage accounts through any running server. Each command waits until its change takes
+effect and is safe to retry. Administrators can do most of this from their own client (see
+parley user --help).
+
+Changing a role activates feature level 4, and most other changes activate level 5. After that,
+older versions cannot participate in the cluster. logout, reset, delete --erase and the guest role
+require level 7 (see parleyd upgrade).`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cli.DataFlag(user.PersistentFlags(), &f.data, cli.RunningServer)
-	add := func(use, short string, run func(context.Context, []string) error) *cobra.Command {
+	add := func(use, exampleArgs, short string, run func(context.Context, []string) error) *cobra.Command {
 		cmd := &cobra.Command{Use: use + " --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
 			if most := strings.Count(use, " "); len(args) > most || len(args) < most-strings.Count(use, "[") || f.data == "" {
 				return cli.Usage("it is parleyd user %s", cmd.Use)
@@ -65,51 +68,65 @@ func UserCommand(io cli.Stdio) *cobra.Command {
 			}
 			return run(cmd.Context(), args)
 		}}
+		cmd.Example = example("user", cmd, exampleArgs)
 		if recordedAs[cmd.Name()] != "" {
 			cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
 		}
 		user.AddCommand(cmd)
 		return cmd
 	}
-	cli.JSONFlag(add("list", "Show all accounts", f.list).Flags(), &f.json)
-	cli.JSONFlag(add("devices NAME", "Show the devices on which an account is logged in", f.devices).Flags(), &f.json)
-	logout := add("logout NAME [ID]", "Log an account out everywhere, or on one device; its password stays", f.logout)
+	cli.JSONFlag(add("list", "", "List all accounts", f.list).Flags(), &f.json)
+	cli.JSONFlag(add("devices NAME", "ada", "List the devices on which a user is signed in", f.devices).Flags(), &f.json)
+	logout := add("logout NAME [ID]", "ada", "Sign a user out of one or all devices without changing the password", f.logout)
 	cli.JSONFlag(logout.Flags(), &f.json)
 	logout.Flags().StringVar(&f.record, "record", "", recordUsage)
-	rescue := add("rescue NAME", "Print a link that signs a person in once, without provider or second factor", f.rescue)
+	rescue := add("rescue NAME", "ada --expires 15m", "Create a one-time sign-in link that bypasses SSO and 2FA", f.rescue)
 	rescue.Long = rescueHelp
 	cli.JSONFlag(rescue.Flags(), &f.json)
-	rescue.Flags().Var(&f.rescueLife, "expires", "it ends after this time; at most 1d")
-	add("unlink NAME", "Separate an account from its company account, and log it out everywhere", f.unlink)
-	reset := add("reset NAME", "Print a link with which a person chooses a new password, once", f.reset)
+	rescue.Flags().Var(&f.rescueLife, "expires", "how long the link is valid, up to 1d")
+	add("unlink NAME", "ada", "Unlink an account from its SSO identity and sign it out everywhere", f.unlink)
+	reset := add("reset NAME", "ada --expires 2h", "Create a one-time password reset link", f.reset)
 	cli.JSONFlag(reset.Flags(), &f.json)
-	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.life}, "expires", "it ends after this time, such as 2h; at most 7d, or 30d for an imported account that is unclaimed")
-	add("passwd NAME", "Set a new password, typed or from standard input, and log the account out everywhere", f.passwd)
-	factors := add("reset-factors NAME", "Remove the second factors of somebody who has lost them, and log the account out everywhere", f.resetFactors)
+	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.life}, "expires",
+		"how long the link is valid, such as 2h; up to 7d, or 30d for an unclaimed imported account")
+	add("passwd NAME", "ada", "Set a password from a prompt or standard input and sign the user out everywhere", f.passwd)
+	factors := add("reset-factors NAME", "ada", "Reset a user's 2FA and sign them out everywhere", f.resetFactors)
 	factors.Long = overview.ResetFactorsHelp
 	factors.Flags().StringVar(&f.record, "record", "", recordUsage)
-	add("role NAME admin|member|guest", "Make an account an administrator, a member or a guest", f.role).Flags().StringVar(&f.record, "record", "", recordUsage)
-	add("suspend NAME", "Log an account out everywhere, and refuse its logins", func(ctx context.Context, args []string) error {
+	role := add("role NAME admin|member|guest", "ada admin", "Make a user an administrator, a member or a guest", f.role)
+	role.Flags().StringVar(&f.record, "record", "", recordUsage)
+	add("suspend NAME", "eve", "Sign a user out everywhere and block new sign-ins", func(ctx context.Context, args []string) error {
 		return f.change(ctx, chat.Suspend{Name: args[0]}, departure.Suspension, args[0], "is suspended, and logged out everywhere")
 	})
-	add("resume NAME", "Let a suspended account log in again", func(ctx context.Context, args []string) error {
+	add("resume NAME", "eve", "Allow a suspended user to sign in again", func(ctx context.Context, args []string) error {
 		return f.report(cli.Operate(ctx, f.data, chat.Resume{Name: args[0]}), args[0], "can log in")
 	})
-	offboard := add("offboard NAME", "Suspend somebody who leaves, and hand over or end what they have", f.offboard)
+	offboard := add("offboard NAME", "", "Suspend a departing user and transfer or revoke what they own", f.offboard)
 	offboard.Long = departure.Help
 	offboard.Example = "  parleyd user offboard lea --dry-run --data DIR\n  parleyd user offboard lea --to anna --data DIR"
-	f.leaving.AddFlags(offboard.Flags(), "hand rooms and webhooks to `NAME`")
+	f.leaving.AddFlags(offboard.Flags(), "transfer rooms and webhooks to `NAME`")
 	cli.JSONFlag(offboard.Flags(), &f.json)
 	offboard.Flags().StringVar(&f.record, "record", "", recordUsage)
-	del := add("delete NAME", "Delete an account and free its name; what it wrote stays, unless you add --erase", f.delete)
-	del.Long = "delete ends an account and frees its name. What it wrote stays.\n\n" +
-		"With --erase its messages, reactions and files are erased too, also if it is deleted already. That cannot be undone,\n" +
-		"so it asks for the name again. A script gives the name with --confirm; --yes is not enough."
-	del.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
-	del.Flags().BoolVar(&f.erases, "erase", false, "also erase its messages, reactions and files")
+	del := add("delete NAME", "eve", "Delete an account and optionally erase its messages", f.delete)
+	del.Long = `Delete an account and free its name. The account's messages are kept by default.
+
+Pass --erase to also erase its messages, reactions and files, even if the account has already been
+deleted. Erasure cannot be undone, so you are asked to retype the name. In a script, pass the name
+with --confirm; --yes is not enough.`
+	del.Flags().BoolVar(&f.yes, "yes", false, "skip the confirmation prompt")
+	del.Flags().BoolVar(&f.erases, "erase", false, "also erase the account's messages, reactions and files")
 	del.Flags().StringVar(&f.confirmed, "confirm", "", "with --erase: "+confirmUsage)
-	del.Flags().BoolVar(&f.deleted, "deleted", false, "with --erase: mean the last deleted account called NAME that is not erased, though another has taken the name")
+	del.Flags().BoolVar(&f.deleted, "deleted", false,
+		"with --erase: select the most recently deleted, unerased account called NAME, even if the name has been reused")
 	return user
+}
+
+// example returns the help example that calls cmd, a subcommand of parent, with args. It is empty if args is.
+func example(parent string, cmd *cobra.Command, args string) string {
+	if args == "" {
+		return ""
+	}
+	return fmt.Sprintf("  parleyd %s %s %s", parent, cmd.Name(), args)
 }
 
 // report says what is now true of an account, unless the change failed.

@@ -15,9 +15,11 @@ import (
 	"parley/realnet/trust"
 )
 
-const rescueHelp = "rescue prints a link that signs one device in, without password, provider or second factor. Use it while the provider\n" +
-	"is away, or when the last administrator has lost a phone. It changes no credential. The record of actions shows\n" +
-	"that the link was made, and that it was used. It needs feature level 8."
+const rescueHelp = `Create a link that signs in one device without a password, SSO or 2FA. Use it when the SSO provider
+is down or the last administrator has lost their phone. The account's credentials do not change.
+
+The audit log records both the creation and the use of the link. This command requires feature level
+8.`
 
 func (f *userFlags) rescue(ctx context.Context, args []string) error {
 	name := args[0]

@@ -6,38 +6,38 @@ import "github.com/spf13/cobra"
 func helpTopics() []*cobra.Command {
 	return []*cobra.Command{
 		{Use: "environment", Short: "Environment variables", Long: environmentHelp},
-		{Use: "exit-codes", Short: "What the exit codes mean", Long: exitCodesHelp},
+		{Use: "exit-codes", Short: "Exit codes", Long: exitCodesHelp},
 	}
 }
 
-const environmentHelp = `Most commands find a server's directory without --data. They take PARLEYD_DATA if it is set, and
-otherwise look in ./parley-data and at /var/lib/parley. The commands that make, run or give up a
-directory never guess: init, join, found, serve, backup restore, recover and condemn.
+const environmentHelp = `Most commands can find the data directory without --data. They use PARLEYD_DATA if it is set, and
+otherwise look in ./parley-data and /var/lib/parley. Commands that create, run or discard a data
+directory never search for one: init, join, found, serve, backup restore, recover and condemn.
 
-  PARLEYD_DATA                  the server's directory, for the commands that find it
-  PARLEYD_POD                   NAMESPACE/NAME of the Helm chart's pod: hints then use kubectl
-  PARLEYD_RELEASE               the name of that pod's Helm release, for hints
-  PARLEYD_PUBLIC_ADDRESSES      ADVERTISED=PUBLIC pairs of HOST:PORT, with commas: where clients
-                                  reach the servers, if not at their advertised addresses
-  AWS_ACCESS_KEY_ID             the key for a bucket, unless the server's directory has the
-  AWS_SECRET_ACCESS_KEY           file bucket-credentials
-  AWS_SESSION_TOKEN             the token that belongs to a temporary key
-  AWS_SHARED_CREDENTIALS_FILE   a file with the key, if the variables above are not set
-  GOGC                          if it is set, a server leaves the pace of garbage collection to Go
-  NOTIFY_SOCKET                 systemd sets it, to learn when the server is ready
-  TERM                          if it is dumb, long commands draw no line of progress`
+  PARLEYD_DATA                  the data directory, for commands that search for one
+  PARLEYD_POD                   NAMESPACE/NAME of the Helm chart's pod; if set, hints use kubectl
+  PARLEYD_RELEASE               the name of that pod's Helm release, used in hints
+  PARLEYD_PUBLIC_ADDRESSES      comma-separated ADVERTISED=PUBLIC pairs of HOST:PORT, for clients
+                                  that cannot use the servers' advertised addresses
+  AWS_ACCESS_KEY_ID             S3 credentials, used unless the data directory contains a
+  AWS_SECRET_ACCESS_KEY           bucket-credentials file
+  AWS_SESSION_TOKEN             the session token for temporary S3 credentials
+  AWS_SHARED_CREDENTIALS_FILE   a credentials file, used if the variables above are not set
+  GOGC                          if set, the server does not tune Go's garbage collector
+  NOTIFY_SOCKET                 set by systemd so that the server can report when it is ready
+  TERM                          if set to dumb, long-running commands don't show a progress line`
 
-const exitCodesHelp = `  0  done; for status: all is well, or with --can-stop: yes
-  1  the cluster has refused or not answered in time, a check has found a problem, or another
-     error has happened; for status: something needs attention, or with --can-stop: no
-  2  for status: the cluster has no leader or no majority, or no server answers
- 64  wrong usage: an unknown command or flag, or a bad argument
- 69  no server answers: it is stopped or frozen
- 74  the disk has failed, the data is damaged, or the machine has run out of something
- 75  a server has ended for a trouble that may pass, so start it again: its disk hung while it was
-     stopping; with --supervised also a disk that fails, or a port or directory that is in use;
-     under systemd also: init, join or found lacks an address, a name or room on the disk
- 78  wrong configuration, such as the directory, its owner or an address; or the server was removed
+const exitCodesHelp = `  0  Success. For status: the cluster is healthy, or (with --can-stop) the server can be stopped.
+  1  The request was rejected or timed out, a check found a problem, or another error occurred.
+     For status: something needs attention, or (with --can-stop) the server cannot be stopped.
+  2  For status: the cluster has no leader or no majority, or no server is responding.
+ 64  Usage error: an unknown command or flag, or an invalid argument.
+ 69  The server is not responding because it is stopped or frozen.
+ 74  The disk failed, the data is corrupt, or the machine ran out of a resource.
+ 75  The failure may be temporary, so restart the server. Its disk hung during shutdown, or (with
+     --supervised) the disk is failing or a port or directory is in use. Under systemd, init, join
+     and found also use this code if an address, a host name or disk space is unavailable.
+ 78  Configuration error, such as a wrong directory, owner or address, or the server was removed.
 
-After 64, 74 and 78 a restart does not help: follow the hint that was printed. A crash prints a stack
-trace, and also exits with 2.`
+Restarting does not help after 64, 74 or 78. Follow the printed hint instead. A crash also exits
+with 2, and prints a stack trace.`

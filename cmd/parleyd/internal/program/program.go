@@ -36,7 +36,7 @@ var groups = []struct {
 	commands commands
 }{
 	{"Running servers:", commands{serve.DevCommand, serve.InitCommand, serve.JoinCommand, serve.FoundCommand, serve.Command}},
-	{"The cluster:", commands{advising(status.Command), status.HealthCommand, advising(admin.MembersCommand),
+	{"Managing the cluster:", commands{advising(status.Command), status.HealthCommand, advising(admin.MembersCommand),
 		admin.LeadCommand, admin.SetCommand, advising(setup.DomainCommand), admin.SSOCommand, admin.UpgradeCommand}},
 	{"People and rooms:", commands{admin.InviteCommand, admin.UserCommand, admin.BotCommand, roomCommand, admin.RetentionCommand}},
 	{"Backups and data:", commands{storage.BackupCommand, storage.ConfirmRestoreCommand, storage.FilesCommand, slack.ImportCommand,
@@ -62,9 +62,9 @@ func roomCommand(io cli.Stdio) *cobra.Command {
 func NewRoot(io cli.Stdio) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "parleyd",
-		Short: "Run servers of a Parley cluster",
-		Long: "parleyd runs the servers of a Parley cluster, and looks after them. To try things out, run parleyd dev.\n" +
-			"To set up a cluster, begin with parleyd init.",
+		Short: "Run and manage Parley servers",
+		Long: `parleyd runs and manages the servers in a Parley cluster. To try Parley on this machine, run
+parleyd dev. To set up a real cluster, start with parleyd init.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,

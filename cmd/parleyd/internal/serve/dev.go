@@ -28,12 +28,15 @@ func DevCommand(io cli.Stdio) *cobra.Command {
 	f := devFlags{data: "./parley-data"}
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "Run three servers on this machine, to try things out",
-		Long: "dev runs three ordinary server processes. The data is kept: ending and starting again finds everything.\n" +
-			"Kill one of them and watch; Ctrl+C stops all three in order.\n\n" +
-			"At a terminal it shows who comes and goes, who leads, and warnings. With --verbose or in a pipe,\n" +
-			"it prints the servers' logs. --web and --metrics hold for one start.",
-		Args: cli.NoArgs,
+		Short: "Run a local three-server cluster to try Parley",
+		Long: `Run a cluster of three ordinary server processes on this machine. Data persists across restarts.
+Kill one process to watch a failover, or press Ctrl+C to shut down all three cleanly.
+
+At a terminal, the command shows servers starting and stopping, leader changes and warnings. With
+--verbose, or when the output is piped, it prints the server logs instead. --web and --metrics are
+not remembered between runs.`,
+		Example: "  parleyd dev --sample",
+		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			missing := func(lines int) []byte {
 				return fmt.Appendf(nil, "%d lines are missing here: nobody read them\n", lines)
@@ -44,10 +47,12 @@ func DevCommand(io cli.Stdio) *cobra.Command {
 			return unhurried(io, missing, func(io cli.Stdio) error { return f.run(cmd, io) })
 		},
 	}
-	cli.DataFlag(cmd.Flags(), &f.data, "keep the directories of the servers in `DIR`")
-	cmd.Flags().StringVar(&f.peers, "peers", setup.DefaultPeers, "the servers, as `NAME=HOST:PORT` with commas")
-	cmd.Flags().BoolVar(&f.sample, "sample", false, "fill a new cluster with a made-up team: 50 people, 40 rooms, threads and files")
-	cmd.Flags().BoolVar(&f.verbose, "verbose", false, "print the servers' whole logs, also at a terminal")
+	cli.DataFlag(cmd.Flags(), &f.data, "store the servers' data directories in `DIR`")
+	cmd.Flags().StringVar(&f.peers, "peers", setup.DefaultPeers,
+		"the servers, as a comma-separated list of `NAME=HOST:PORT`")
+	cmd.Flags().BoolVar(&f.sample, "sample", false,
+		"fill a new cluster with sample data: 50 people, 40 rooms, threads and files")
+	cmd.Flags().BoolVar(&f.verbose, "verbose", false, "print the full server logs, even at a terminal")
 	f.addresses.add(cmd.Flags())
 	f.policy.add(cmd)
 	return cmd

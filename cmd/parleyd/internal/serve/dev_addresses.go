@@ -25,9 +25,9 @@ import (
 type devAddresses struct{ web, metrics string }
 
 func (a *devAddresses) add(fl *pflag.FlagSet) {
-	fl.StringVar(&a.web, "web", "", "`host:port` of the page for browsers, on loopback, or off (default: a free port)")
+	fl.StringVar(&a.web, "web", "", "loopback `host:port` for the web app, or off (default: a free port)")
 	fl.StringVar(&a.metrics, "metrics", "",
-		"`host:port` for the first server's /metrics, /healthz and /readyz, or off; the others take the next ports")
+		"`host:port` for the first server's /metrics, /healthz and /readyz, or off; the other servers use the next ports")
 }
 
 func namesAddress(value string) bool { return value != "" && value != "off" && value != setup.Default }

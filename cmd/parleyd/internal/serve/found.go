@@ -32,14 +32,20 @@ func FoundCommand(io cli.Stdio) *cobra.Command {
 	f := foundFlags{serve: serve}
 	cmd := &cobra.Command{
 		Use:   "found --founders LIST --advertise HOST:PORT --secret-file FILE --data DIR",
-		Short: "Run one of several servers that all have the same command",
-		Long: "found is for servers that start together and share only a secret, as the pods of the Helm chart do.\n" +
-			"It takes the flags of serve too. If DIR holds a server, found makes the directory private, and runs it.\n\n" +
-			"Otherwise it waits. Once every founder has confirmed that it is empty, they found a cluster. After that the\n" +
-			"secret admits nobody: an empty directory waits for parleyd found join, or for parleyd backup restore.\n\n" +
-			"While the file of --hold-file has anything but white space or false, found runs no server, and stops one that runs.\n" +
-			"It stays healthy meanwhile, so that a pod can take the commands for a stopped server, such as parleyd recover.",
-		Args: cli.NoArgs,
+		Short: "Bootstrap a cluster from a shared secret",
+		Long: `Bootstrap a cluster from servers that start together and share only a secret, such as the Helm
+chart's pods. This command also accepts all serve flags. If DIR already contains a server, the
+command makes the directory private and runs that server.
+
+Otherwise, it waits until every founding server has confirmed that it has no data, and then they
+create the cluster. After that, the secret can no longer be used to join. A server with an empty
+directory waits for you to run parleyd found join or parleyd backup restore.
+
+Use --hold-file for maintenance. While that file contains anything other than whitespace or false,
+the server is stopped but the process still reports that it is healthy. This lets you use a pod for
+commands that require a stopped server, such as parleyd recover.`,
+		Example: "  parleyd found --founders a:2056,b:2056,c:2056 --advertise a:2056 --secret-file secret --data DIR",
+		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.serve.data == "" || f.serve.advertise == "" || len(f.founders) == 0 {
 				return cli.Usage("found needs --founders, --advertise and --data")
@@ -58,10 +64,13 @@ func FoundCommand(io cli.Stdio) *cobra.Command {
 		},
 	}
 	fl := cmd.Flags()
-	fl.StringSliceVar(&f.founders, "founders", nil, "the advertised `addresses` of all servers, in the same order on each")
-	fl.StringVar(&f.secretFile, "secret-file", "", "`FILE` with at least 32 random characters; without it no cluster is founded")
+	fl.StringSliceVar(&f.founders, "founders", nil,
+		"the advertised `addresses` of all servers, in the same order on every server")
+	fl.StringVar(&f.secretFile, "secret-file", "",
+		"`FILE` containing at least 32 random characters; required to create a cluster")
 	fl.StringVar(&f.cluster, "cluster-name", "home", "the cluster's `NAME`")
-	fl.StringVar(&f.holdFile, "hold-file", "", "run no server while `FILE` says so; it is read every second")
+	fl.StringVar(&f.holdFile, "hold-file", "",
+		"keep the server stopped while `FILE` requests a hold (checked every second)")
 	f.policy.add(cmd)
 	serve.lendFlags(fl, "data", "advertise", "listen")
 	cmd.AddCommand(newFoundJoin(io), newFoundCheck(io))
@@ -149,10 +158,12 @@ func newFoundJoin(io cli.Stdio) *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
 		Use:   "join --data DIR",
-		Short: "Make a new member in the directory where a founder waits",
-		Long: "join asks for the token of parleyd invite server, or reads it from standard input. It joins with the addresses\n" +
-			"of the founder that waits in DIR, which then runs the new server.",
-		Args: cli.NoArgs,
+		Short: "Add a waiting server to an existing cluster",
+		Long: `Add the server that is waiting in DIR to an existing cluster. The command prompts for a token from
+parleyd invite server, or reads it from standard input. It joins using the addresses of the waiting
+process, which then runs the new server.`,
+		Example: "  parleyd found join --data DIR < token.txt",
+		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if data == "" {
 				return cli.ErrNoData
@@ -182,10 +193,11 @@ func newFoundCheck(io cli.Stdio) *cobra.Command {
 	var mayBeNew bool
 	cmd := &cobra.Command{
 		Use:   "check --keep LIST --stop LIST",
-		Short: "Check that a shorter list of servers has all voters",
-		Long: "check exits with 1 if a voter has none of the addresses in --keep. The Helm chart runs it before it stops pods.\n" +
-			"It changes nothing, and needs no directory.",
-		Args: cli.NoArgs,
+		Short: "Check that scaling down would not stop a voter",
+		Long: `Check that every voter's address is listed in --keep, and exit with 1 otherwise. The Helm chart runs
+this check before it stops pods. It makes no changes and does not need a data directory.`,
+		Example: "  parleyd found check --keep a:2056,b:2056,c:2056 --stop d:2056,e:2056",
+		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(keep) == 0 {
 				return cli.Usage("check needs --keep")
@@ -206,8 +218,9 @@ func newFoundCheck(io cli.Stdio) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().StringSliceVar(&keep, "keep", nil, "the advertised `addresses` of the servers that stay")
-	cmd.Flags().StringSliceVar(&stop, "stop", nil, "the `addresses` of those that are to stop")
-	cmd.Flags().BoolVar(&mayBeNew, "may-be-new", false, "succeed if no server answers, as before the cluster is founded")
+	cmd.Flags().StringSliceVar(&keep, "keep", nil, "the advertised `addresses` of the servers to keep")
+	cmd.Flags().StringSliceVar(&stop, "stop", nil, "the `addresses` of the servers to stop")
+	cmd.Flags().BoolVar(&mayBeNew, "may-be-new", false,
+		"succeed if no server responds, for example before the cluster is created")
 	return cmd
 }

@@ -28,25 +28,32 @@ func InitCommand(io cli.Stdio) *cobra.Command {
 	var f initFlags
 	cmd := &cobra.Command{
 		Use:   "init [--team] [--domain NAME] [--advertise HOST:PORT]",
-		Short: "Make a server's directory",
-		Long: "init makes the first server of a cluster. It prints a token with which two more servers can join,\n" +
-			"and the invite with which people do.\n\n" +
-			"  parleyd init --team --domain chat.example.com --advertise 10.0.0.1:2056\n\n" +
-			"It takes the flags of serve too, and the server remembers the same ones. With --serve it runs the server, also\n" +
-			"one that is there already. So a container can give the same command at each start.\n\n" +
-			"With --name, several servers found the cluster together. The first prints a cluster token; the others\n" +
-			"are made with it. Anybody with that token can pose as a founder that has not run yet.\n\n" +
-			"  parleyd init --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056\n" +
-			"  parleyd init --name n2 --cluster -      (asks for the token, or reads standard input)",
+		Short: "Create a new cluster",
+		Long: `Create the data directory for a cluster's first server. The command prints a join token for two more
+servers and an invite for users.
+
+It also accepts all serve flags, and remembers the same ones as serve. With --serve, it runs the
+server, creating it first if necessary, so a container can use the same command on every start.
+
+To create a cluster from several servers at once, pass --name on each. The first server prints a
+cluster token, which the others read from a prompt or from standard input when you pass --cluster -.
+Anyone who has this token can impersonate a founding server that has not started yet.`,
+		Example: `  parleyd init --team --domain chat.example.com --advertise 10.0.0.1:2056
+
+  # Create a cluster from three servers at once
+  parleyd init --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056
+  parleyd init --name n2 --cluster -
+  parleyd init --name n3 --cluster -`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd, io) },
 	}
 	f.Founder.AddFlags(cmd)
 	fl := cmd.Flags()
 	fl.StringVar(&f.Cluster, "cluster-name", "home", "the cluster's `NAME`")
-	fl.StringVar(&f.advertise, "advertise", "", "`host:port` at which servers and clients reach this one (default --listen, else 127.0.0.1:2056)")
-	fl.StringVar(&f.tokenFile, "token-file", "", "write the token to `FILE`, and print no secret")
-	fl.BoolVar(&f.thenServe, "serve", false, "run the server, after making it if it is not there")
+	fl.StringVar(&f.advertise, "advertise", "",
+		"`host:port` that peers and clients use to reach this server (default: --listen, or 127.0.0.1:2056)")
+	fl.StringVar(&f.tokenFile, "token-file", "", "write the token to `FILE` and don't print any secrets")
+	fl.BoolVar(&f.thenServe, "serve", false, "run the server, creating it first if necessary")
 	f.policy.add(cmd)
 	f.serveCmd, f.serve = serveCommand(io)
 	f.serve.lendFlags(fl, "backups", "domain", "acme-directory", "acme-root")

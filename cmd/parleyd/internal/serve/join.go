@@ -24,17 +24,26 @@ import (
 func JoinCommand(io cli.Stdio) *cobra.Command {
 	cmd, f := serveCommand(io)
 	cmd.Use = "join [TOKEN] --data DIR"
-	cmd.Short = "Make a new server of a cluster, and run it"
-	cmd.Long = "join makes a server's directory with the token of parleyd init or parleyd invite server, and then does what\n" +
-		"serve does. Without TOKEN, or with -, it asks for it or reads standard input.\n\n" +
-		"With --token-file it waits for that file. If DIR holds a server already, it reads no token and runs that one. So a\n" +
-		"container can give the same command at each start.\n\n" +
-		"The new server fetches all data, and then votes: at once if it replaces another, else as soon as the number of\n" +
-		"voters comes out odd. That also waits until a majority of the new voters has all files; parleyd members shows it.\n" +
-		"By default it advertises the address from which it reaches the cluster, with port 2056."
+	cmd.Short = "Add a new server to a cluster and run it"
+	cmd.Long = `Add a new server to a cluster. The command creates a data directory using a token from parleyd init
+or parleyd invite server, and then runs the server just as serve does. If TOKEN is omitted or is -,
+it prompts for the token or reads it from standard input.
+
+With --token-file, the command waits for that file to appear. If DIR already contains a server, it
+runs that server without reading a token, so a container can use the same command on every start.
+
+The new server copies all data before it becomes a voter. A replacement server is then promoted
+immediately; any other server waits until promotion results in an odd number of voters. A majority
+of the new voters must also have every attachment. To follow the progress, run parleyd members.
+
+By default, the server advertises the address that it uses to reach the cluster, with port 2056.`
+	cmd.Example = `  parleyd join --data DIR --advertise 10.0.0.2:2056
+  parleyd join --data DIR --token-file token.txt --no-serve`
 	serve := cmd.RunE
-	noServe := cmd.Flags().Bool("no-serve", false, "only make the directory: for a server that runs as a service")
-	tokenFile := cmd.Flags().String("token-file", "", "read the token from `FILE`, unless the directory holds a server")
+	noServe := cmd.Flags().Bool("no-serve", false,
+		"only create the data directory, for a server that will run as a service")
+	tokenFile := cmd.Flags().String("token-file", "",
+		"read the token from `FILE`, unless the directory already contains a server")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 1 || (len(args) == 1 && *tokenFile != "") || f.data == "" {
 			return cli.Usage("join takes one token at most, and needs --data DIR: a new directory for this server")

@@ -31,7 +31,8 @@ type monitoring struct {
 
 func (m *monitoring) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&m.address, "metrics", "", "`host:port` for /metrics, /healthz and /readyz, or off (default "+defaultMetrics+", or a free port)")
-	cmd.Flags().BoolVar(&m.profiles, "profiles", false, "serve /debug/pprof/ at the address of --metrics, even if that is not loopback")
+	cmd.Flags().BoolVar(&m.profiles, "profiles", false,
+		"serve /debug/pprof/ on the --metrics address, even if it is not a loopback address")
 }
 
 // start begins to serve. An address that is taken, or not there yet, never stops the server: it is tried again and again.

@@ -40,17 +40,21 @@ var teamSettings = []chat.Set{
 func (p *policyFlags) add(cmd *cobra.Command) {
 	d := chat.DefaultSettings()
 	f := cmd.Flags()
-	f.BoolVar(&p.team, "team", false, "set up for a team: invites only, several devices each, passwords of 10 characters, daily backups, hidden names, limited guests; other flags win")
-	f.StringVar(&p.auth, "auth", "password", "`HOW` people log in: password, or open, where anybody can log in to any account")
-	f.StringVar(&p.login, "login-policy", "exclusive", "the `POLICY` for an account's devices: exclusive allows one at a time, multi several")
-	f.StringVar(&p.registration, "registration", "open", "`WHO` can sign up: open (anybody), invite (people with an invite), or closed (nobody)")
-	f.IntVar(&p.rate, "send-rate", d.SendPerSec, "one account may send `N` messages per second; 0 means no limit")
-	f.IntVar(&p.queue, "max-queue", d.MaxQueue, "at most `N` messages and other events wait for one account")
-	f.Int("min-password", 0, "a new password must have `N` characters")
-	f.String("backup-every", "off", "`time` between the backups of each server, such as 6h")
-	f.Int("backup-keep", chat.DefaultBackupKeep, "each server keeps its newest `N` backups")
-	f.String("hide-names", "off", "`WHETHER` an unknown name gets the same answer as a wrong password: on or off")
-	f.String("guest-daily-files", "off", "one guest may upload files of this `size` per day, such as 250MiB")
+	f.BoolVar(&p.team, "team", false,
+		"use team defaults, which other flags override: invite-only sign-up, multiple devices, "+
+			"10-character passwords, daily backups, hidden names and guest limits")
+	f.StringVar(&p.auth, "auth", "password", "`HOW` users sign in: password, or open (anyone can sign in to any account)")
+	f.StringVar(&p.login, "login-policy", "exclusive",
+		"the device `POLICY`: exclusive (one device per account at a time) or multi")
+	f.StringVar(&p.registration, "registration", "open",
+		"`WHO` can sign up: open (anyone), invite (people with an invite) or closed (nobody)")
+	f.IntVar(&p.rate, "send-rate", d.SendPerSec, "limit each account to `N` messages per second (0 for no limit)")
+	f.IntVar(&p.queue, "max-queue", d.MaxQueue, "queue at most `N` messages and other events per account")
+	f.Int("min-password", 0, "require at least `N` characters in new passwords")
+	f.String("backup-every", "off", "`time` between scheduled backups on each server, such as 6h")
+	f.Int("backup-keep", chat.DefaultBackupKeep, "keep the newest `N` backups on each server")
+	f.String("hide-names", "off", "`WHETHER` an unknown user name gets the same response as a wrong password: on or off")
+	f.String("guest-daily-files", "off", "the total `size` of the files that a guest can upload per day, such as 250MiB")
 	p.flags = f
 }
 

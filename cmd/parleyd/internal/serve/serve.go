@@ -49,6 +49,18 @@ type serveFlags struct {
 	flags                           *pflag.FlagSet
 }
 
+// flagGroups arranges the flags of serve and join in their help.
+var flagGroups = []cli.FlagGroup{
+	{Topic: "Network", Names: "listen advertise peer insecure"},
+	{Topic: "Web App", Names: "web web-url web-name web-cert web-key web-proxy"},
+	{Topic: "Automatic HTTPS", Names: "domain domain-listen acme-directory acme-root"},
+	{Topic: "Backup", Names: "backups backup-every backup-keep"},
+	{Topic: "Storage", Names: "ballast file-cache file-grace purge-after no-search stale-for"},
+	{Topic: "Authentication", Names: "client-secret-file min-password guesses login-within calls-before-login"},
+	{Topic: "Resource Limit", Names: "max-connections max-per-address requests feeds answers buffers share pace-large-rooms"},
+	{Topic: "Monitoring and Debugging", Names: "log metrics warn-after profiles record-pauses diary"},
+}
+
 // Command returns parleyd serve.
 func Command(io cli.Stdio) *cobra.Command {
 	cmd, _ := serveCommand(io)
@@ -62,11 +74,17 @@ func serveCommand(io cli.Stdio) (*cobra.Command, *serveFlags) {
 	cmd := &cobra.Command{
 		Use:   "serve --data DIR",
 		Short: "Run a server in the foreground",
-		Long: "serve runs the server whose directory init made, until SIGTERM or Ctrl+C: then it hands over,\n" +
-			"moves its clients away, answers open requests, and exits within 8 s. Logs go to standard error.\n\n" +
-			"The server remembers --listen, --advertise, --web, --web-cert, --web-key, --web-url, --web-name, --domain-listen,\n" +
-			"--metrics and its backups, once they work. Each start logs them, and how to end each: with off, or default.\n" +
-			"All other flags hold for one start, such as --insecure, --diary, --profiles, --peer and --web-proxy.",
+		Long: `Run a server from a data directory created by init or join. Logs go to standard error. On SIGTERM or
+Ctrl+C, the server transfers leadership, redirects its clients, finishes pending requests and exits
+within 8 seconds.
+
+The server remembers these flags once they have been applied successfully: --listen, --advertise,
+--web, --web-cert, --web-key, --web-url, --web-name, --domain-listen, --metrics and the backup
+flags. At startup, it logs the remembered values and how to clear each one (by passing off or
+default). All other flags, including --insecure, --diary, --profiles, --peer and --web-proxy, apply
+only to the current run.`,
+		Example: `  parleyd serve --data /var/lib/parley
+  parleyd serve --data /var/lib/parley --backups /mnt/backups --backup-every 6h`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.flags.Changed("min-password") && f.password == 0 {
 				f.password = -1 // see ServerConfig.Password
@@ -81,43 +99,58 @@ func serveCommand(io cli.Stdio) (*cobra.Command, *serveFlags) {
 	fl := cmd.Flags()
 	f.flags, f.memory.flags = fl, fl
 	cli.DataFlag(fl, &f.data, cli.ThisServer)
-	fl.StringVar(&f.listen, "listen", "", "`host:port` to listen on; the word default means the advertised address. Without this flag, as last time")
-	fl.StringVar(&f.advertise, "advertise", "", "`host:port` at which servers and clients reach this one from now on")
-	fl.StringVar(&f.peer, "peer", "", "`host:port` of another server; needed only if the addresses of all others have changed")
+	fl.StringVar(&f.listen, "listen", "",
+		"`host:port` to listen on, or default for the advertised address; if omitted, the last value is used")
+	fl.StringVar(&f.advertise, "advertise", "",
+		"`host:port` that peers and clients should use to reach this server from now on")
+	fl.StringVar(&f.peer, "peer", "",
+		"`host:port` of another server; only needed if all other servers have changed address")
 	fl.StringVar(&f.clientSecret, "client-secret-file", "",
-		"read the client secret of company sign-in from `FILE`, and not from the directory")
-	fl.BoolVar(&f.insecure, "insecure", false, "accept clear text from other machines, too: for servers and clients of an older version")
+		"read the SSO client secret from `FILE` instead of the data directory")
+	fl.BoolVar(&f.insecure, "insecure", false,
+		"also accept unencrypted connections from other machines, for older servers and clients")
 	fl.BoolVar(&f.supervised, "supervised", false,
-		"exit with 75 for a failing disk, or a port or directory in use, so that the supervisor starts the server again")
-	fl.BoolVar(&f.noSearch, "no-search", false, "keep no search index, and refuse searches")
-	fl.StringVar(&f.log, "log", "text", "the `FORMAT` of the server's log messages: text or json")
-	fl.Var(&f.ballast, "ballast", "disk space that the server reserves, so that it can start and erase when the disk is full")
-	fl.Var(&f.fileCache, "file-cache", "disk space for copies of files that are in the bucket")
-	cli.DurationFlag(fl, &f.fileGrace, "file-grace", 5*time.Minute, "how long the bytes of a file stay on disk after its message is erased")
+		"exit with 75 if the disk fails or a port or directory is in use, so that a supervisor restarts the server")
+	fl.BoolVar(&f.noSearch, "no-search", false, "disable search and its index")
+	fl.StringVar(&f.log, "log", "text", "log `FORMAT`: text or json")
+	fl.Var(&f.ballast, "ballast",
+		"disk space to reserve so that the server can still start and erase data when the disk is full")
+	fl.Var(&f.fileCache, "file-cache", "disk space for caching files stored in S3")
+	cli.DurationFlag(fl, &f.fileGrace, "file-grace", 5*time.Minute, "how long an attachment stays on disk after its message is erased")
 	cli.DurationFlag(fl, &f.purgeAfter, "purge-after", 2*time.Minute,
-		"how long an erased text stays in the log, so that servers that are briefly away can catch up")
-	fl.Var(&f.answers, "answers", "memory for answers that clients have not taken yet; one account gets at most an eighth")
-	fl.IntVar(&f.requests, "requests", 1024, "requests that one account may have open; all together 16 times as many")
-	fl.Var(&f.buffers, "buffers", "memory for requests and answers that are on their way, of all clients")
-	fl.IntVar(&f.share, "share", 10, "`percent` of the server's time that one account gets while others are active; 100: no limit")
+		"how long erased text stays in the log, so that servers can catch up after a brief outage")
+	fl.Var(&f.answers, "answers",
+		"memory for responses that clients have not read yet; each account can use up to an eighth")
+	fl.IntVar(&f.requests, "requests", 1024,
+		"maximum pending requests per account; the server-wide limit is 16 times this value")
+	fl.Var(&f.buffers, "buffers", "total memory for client requests and responses in transit")
+	fl.IntVar(&f.share, "share", 10,
+		"`percent` of server time that one account can use while others are active (100 for no limit)")
 	fl.BoolVar(&f.paceLargeRooms, "pace-large-rooms", false,
-		"make an account pause between its messages to large rooms; a burst may then be refused")
-	fl.IntVar(&f.feeds, "feeds", 1024, "feeds that one account may have open; all together 64 times as many")
-	fl.IntVar(&f.guesses, "guesses", 10, "wrong passwords that one address may try at one name before it has to wait")
-	fl.IntVar(&f.password, "min-password", 0, "on this server, a new password must have `N` characters (default: the cluster's setting)")
-	fl.StringVar(&f.diary, "diary", "", "write an input log to `DIR`, message texts included, for parleysim replay --diary")
-	fl.BoolVar(&f.recordPauses, "record-pauses", false, "write an execution trace to DIR/pauses for the first long pause, too, and not only for those that follow it")
-	fl.IntVar(&f.limits.Connections, "max-connections", 0, "limit on client connections (default: what file descriptors allow, at most 16384)")
-	fl.IntVar(&f.limits.OfOne, "max-per-address", 0, "limit on connections from one address (default: three quarters of --max-connections)")
-	cli.DurationFlag(fl, &f.limits.Login, "login-within", 2*time.Minute, "close a connection if nobody logs in within this time")
-	fl.IntVar(&f.limits.Calls, "calls-before-login", 100, "calls per second on a connection without a login, after the first 4096 calls")
+		"rate-limit each account's messages to large rooms; bursts may be rejected")
+	fl.IntVar(&f.feeds, "feeds", 1024, "maximum open feeds per account; the server-wide limit is 64 times this value")
+	fl.IntVar(&f.guesses, "guesses", 10,
+		"failed password attempts allowed per address and user name before throttling starts")
+	fl.IntVar(&f.password, "min-password", 0,
+		"require at least `N` characters in new passwords on this server (default: the cluster setting)")
+	fl.StringVar(&f.diary, "diary", "", "write an input log, including message text, to `DIR` for parleysim replay --diary")
+	fl.BoolVar(&f.recordPauses, "record-pauses", false,
+		"write an execution trace to DIR/pauses for the first long pause as well as later ones")
+	fl.IntVar(&f.limits.Connections, "max-connections", 0,
+		"maximum client connections (default: based on the file descriptor limit, up to 16384)")
+	fl.IntVar(&f.limits.OfOne, "max-per-address", 0,
+		"maximum connections from one address (default: three quarters of --max-connections)")
+	cli.DurationFlag(fl, &f.limits.Login, "login-within", 2*time.Minute, "close connections that don't sign in within this time")
+	fl.IntVar(&f.limits.Calls, "calls-before-login", 100,
+		"calls per second allowed on an unauthenticated connection after its first 4096 calls")
 	cli.DurationFlag(fl, &f.staleFor, "stale-for", 0,
-		"how long the server answers stale reads after its last contact with a majority (default 240h)")
+		"how long to serve stale reads after losing contact with a majority (default 240h)")
 	cli.DurationFlag(fl, &f.warnAfter, "warn-after", 10*time.Minute,
-		"how long a problem must last before administrators are told; 0 means never")
+		"how long a problem must last before administrators are notified (0 for never)")
 	f.web.add(fl)
-	fl.BoolVar(&f.attached, "attached", false, "end when standard input does")
+	fl.BoolVar(&f.attached, "attached", false, "exit when standard input is closed")
 	_ = fl.MarkHidden("attached") // for dev, whose children end with it, whatever becomes of it
+	cli.GroupFlags(cmd, flagGroups)
 	return cmd, f
 }
 

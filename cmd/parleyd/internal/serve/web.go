@@ -21,14 +21,21 @@ type webFlags struct {
 }
 
 func (f *webFlags) add(fl *pflag.FlagSet) {
-	fl.StringVar(&f.cfg.Listen, "web", "", "`host:port` of the page for browsers, or off (default: a free port on loopback, which the log names)")
-	fl.StringVar(&f.cfg.Cert, "web-cert", "", "the page's TLS certificate and its chain, a PEM or DER `FILE`; it is read again when it changes")
-	fl.StringVar(&f.cfg.Key, "web-key", "", "the `FILE` with that certificate's key, unless --web-cert has it")
-	fl.StringSliceVar(&f.cfg.Proxies, "web-proxy", nil, "`addresses` or networks of proxies in front of the page, whose X-Forwarded-For is believed")
-	fl.StringVar(&f.cfg.URL, "web-url", "", "the `https://NAME` under which people open the page, for invites (default: from the certificate)")
-	fl.StringVar(&f.cfg.Name, "web-name", "", "this server's own `NAME[:PORT]` under that of --web-url, such as n1.chat.example.com; pages turn to it when their server fails")
+	fl.StringVar(&f.cfg.Listen, "web", "",
+		"`host:port` for the web app, or off (default: a free loopback port, shown in the log)")
+	fl.StringVar(&f.cfg.Cert, "web-cert", "",
+		"PEM or DER `FILE` containing the web app's TLS certificate chain; reloaded when it changes")
+	fl.StringVar(&f.cfg.Key, "web-key", "", "`FILE` containing the private key, if it is not included in --web-cert")
+	fl.StringSliceVar(&f.cfg.Proxies, "web-proxy", nil,
+		"`addresses` or networks of reverse proxies whose X-Forwarded-For header is trusted")
+	fl.StringVar(&f.cfg.URL, "web-url", "",
+		"the web app's public URL (`https://NAME`), used in invites (default: from the certificate)")
+	fl.StringVar(&f.cfg.Name, "web-name", "",
+		"this server's own `NAME[:PORT]` under the --web-url domain, such as n1.chat.example.com; "+
+			"browsers use it for failover")
 	f.domain.AddFlags(fl)
-	fl.StringVar(&f.cfg.DomainListen, "domain-listen", "", "`host:port` at which this server serves the cluster's domain (default :443)")
+	fl.StringVar(&f.cfg.DomainListen, "domain-listen", "",
+		"`host:port` to listen on for the cluster's domain (default :443)")
 }
 
 func (f *webFlags) check() error {

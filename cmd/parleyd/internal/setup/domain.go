@@ -29,14 +29,17 @@ type DomainFlags struct {
 
 // AddFlags declares --domain and the flags for its CA.
 func (f *DomainFlags) AddFlags(fl *pflag.FlagSet) {
-	fl.StringVar(&f.name, "domain", "", "serve the page at https://`NAME` on all servers, or off. They order certificates from Let's Encrypt, "+
-		"and with this flag you accept the CA's terms")
+	fl.StringVar(&f.name, "domain", "",
+		"serve the web app at https://`NAME` on all servers with Let's Encrypt certificates, or off; "+
+			"using this flag accepts the CA's terms")
 	f.addCA(fl)
 }
 
 func (f *DomainFlags) addCA(fl *pflag.FlagSet) {
-	fl.StringVar(&f.directory, "acme-directory", "", "the `URL` of another CA's ACME directory (default: as before, else Let's Encrypt)")
-	fl.StringVar(&f.root, "acme-root", "", "a `FILE` with the root of that URL's own TLS certificate, if the system does not trust it")
+	fl.StringVar(&f.directory, "acme-directory", "",
+		"ACME directory `URL` of another CA (default: the previous value, or Let's Encrypt)")
+	fl.StringVar(&f.root, "acme-root", "",
+		"`FILE` containing the root certificate of the ACME server, if the system does not trust it")
 }
 
 // Check refuses bad flags. Call it before the methods that use them.
@@ -149,17 +152,19 @@ func DomainCommand(io cli.Stdio) *cobra.Command {
 	var f DomainFlags
 	cmd := &cobra.Command{
 		Use:   "domain --data DIR",
-		Short: "Show or change the name under which the cluster serves its page",
-		Long: "domain shows the cluster's domain, its DNS records and its certificates. With a domain, all servers serve the page\n" +
-			"on port 443, and get and renew their certificates by themselves. It needs feature level 7: see parleyd upgrade.",
+		Short: "Show or change the web app's domain",
+		Long: `Show the cluster's domain, DNS records and certificates. When a domain is set, all servers serve the
+web app on port 443 and obtain and renew their certificates automatically. This requires feature
+level 7 (see parleyd upgrade).`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return status.ShowDomain(cmd.Context(), io, data) },
 	}
 	cli.DataFlag(cmd.PersistentFlags(), &data, cli.RunningServer)
 	set := &cobra.Command{
-		Use: "set NAME", Short: "Turn the domain on, or change it or its CA",
-		Long: "set gives the cluster a domain, without a restart. The servers order certificates from Let's Encrypt, or from the CA\n" +
-			"of --acme-directory. With this command you accept that CA's terms. An earlier name is served until its certificate ends.",
+		Use: "set NAME", Short: "Set the domain or change its certificate authority",
+		Long: `Set the cluster's domain. No restart is needed. The servers request certificates from Let's Encrypt,
+or from the CA specified by --acme-directory. By running this command, you accept that CA's terms. A
+previous domain keeps working until its certificate expires.`,
 		Example: "  parleyd domain set chat.example.com --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || args[0] == "" {
@@ -171,9 +176,10 @@ func DomainCommand(io cli.Stdio) *cobra.Command {
 	}
 	f.addCA(set.Flags())
 	cmd.AddCommand(set, offCommand(io, &data), &cobra.Command{
-		Use: "renew", Short: "Order new certificates now", Args: cli.NoArgs,
-		Long: "renew has the servers order all certificates now, with new keys, and ends the pause after a failure. They still keep to\n" +
-			"five validations an hour for each name, and to a pause that the CA has asked for.",
+		Use: "renew", Short: "Request new certificates now", Args: cli.NoArgs,
+		Long: `Request new certificates with new keys immediately, skipping the backoff after a failed attempt. The
+servers still respect the limit of five validations per name per hour, and any delay requested by
+the CA.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := operateDomain(cmd.Context(), data, chat.RenewCertificates{})
 			if err == nil {
@@ -188,7 +194,7 @@ func DomainCommand(io cli.Stdio) *cobra.Command {
 func offCommand(io cli.Stdio, data *string) *cobra.Command {
 	var revoke bool
 	cmd := &cobra.Command{
-		Use: "off", Short: "Stop serving the domain, and forget its certificates and keys", Args: cli.NoArgs,
+		Use: "off", Short: "Stop serving the domain and delete its certificates and keys", Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if revoke && *data != "" {
 				if err := revokeDomain(cmd.Context(), io, *data); err != nil {
@@ -198,7 +204,8 @@ func offCommand(io cli.Stdio, data *string) *cobra.Command {
 			return (&DomainFlags{name: Off}).change(cmd.Context(), io, *data)
 		},
 	}
-	cmd.Flags().BoolVar(&revoke, "revoke", false, "after a theft of the keys: first have the CA deactivate the account, and revoke the certificates")
+	cmd.Flags().BoolVar(&revoke, "revoke", false,
+		"first deactivate the CA account and revoke the certificates; use this if the keys were stolen")
 	return cmd
 }
 

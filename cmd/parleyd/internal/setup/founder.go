@@ -31,10 +31,11 @@ type Founder struct {
 func (f *Founder) AddFlags(cmd *cobra.Command) {
 	fl := cmd.Flags()
 	fl.StringVar(&f.Name, "name", "", "the `NAME` of this server: n1, n2, and so on")
-	cli.DataFlag(fl, &f.Data, "make the server's directory at `DIR` (default parley-data/NAME)")
-	fl.StringVar(&f.Listen, "listen", "", "`host:port` to listen on (default as --peers says)")
-	fl.StringVar(&f.peers, "peers", DefaultPeers, "all servers that found the cluster, as `NAME=HOST:PORT` with commas")
-	fl.StringVar(&f.Token, "cluster", "", "`token` that the first founder has printed; safer is -, which asks for it or reads standard input")
+	cli.DataFlag(fl, &f.Data, "create the data directory at `DIR` (default parley-data/NAME)")
+	fl.StringVar(&f.Listen, "listen", "", "`host:port` to listen on (default: this server's address in --peers)")
+	fl.StringVar(&f.peers, "peers", DefaultPeers, "all founding servers, as a comma-separated list of `NAME=HOST:PORT`")
+	fl.StringVar(&f.Token, "cluster", "",
+		"the `token` printed by the first server; it is safer to pass - and use the prompt or standard input")
 }
 
 // Founding is what differs from one way to begin a cluster to the next.

@@ -45,13 +45,18 @@ func ExportCommand(io cli.Stdio) *cobra.Command {
 	var e export
 	cmd := &cobra.Command{
 		Use:   "export FILE",
-		Short: "Write people, rooms, messages and files as a zip in the format of Slack's exports",
-		Long: "export writes a zip that parleyd import slack and the importers of other chats read. It has the accounts, and the\n" +
-			"public rooms with their threads, reactions, pins and files, as they are at one position. --private adds private\n" +
-			"rooms, groups and direct conversations. It has no passwords or tokens, and nothing that was erased or taken back.\n\n" +
-			"The export goes into the record of actions before it is written, so the server in DIR must run and reach a majority.\n" +
-			"People can chat meanwhile. FILE is never written over; - is standard output.\n\n" +
-			"If a file cannot be fetched and is not known to be lost, export goes on without it, lists it, and exits with 1.",
+		Short: "Export users, rooms, messages and files in Slack's format",
+		Long: `Export a consistent snapshot as a zip file in Slack's export format, for use with parleyd import
+slack or another chat system's importer. It contains the accounts and the public rooms, with their
+threads, reactions, pins and files. Pass --private to include private rooms, groups and direct
+messages. Passwords, tokens, and erased or deleted content are never exported.
+
+The export is recorded in the audit log before it starts, so the server in DIR must be running and
+able to reach a majority. Users can keep chatting during the export. An existing FILE is never
+overwritten. Pass - to write to standard output.
+
+If an attachment cannot be fetched and is not already known to be lost, the command skips it,
+reports it and exits with 1.`,
 		Example: "  parleyd export team.zip\n  parleyd export everything.zip --private",
 		Args:    cli.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -60,9 +65,9 @@ func ExportCommand(io cli.Stdio) *cobra.Command {
 		},
 	}
 	cli.DataFlag(cmd.Flags(), &e.data, cli.RunningServer)
-	cmd.Flags().BoolVar(&e.private, "private", false, "also private rooms, groups and direct conversations")
-	cli.JSONFlag(cmd.Flags(), &e.asJSON).Usage = "print the summary as one JSON object"
-	storage.ScratchFlag(cmd, &e.scratch, "beside FILE")
+	cmd.Flags().BoolVar(&e.private, "private", false, "include private rooms, groups and direct messages")
+	cli.JSONFlag(cmd.Flags(), &e.asJSON).Usage = "print the summary as a JSON object"
+	storage.ScratchFlag(cmd, &e.scratch, "next to FILE")
 	return cmd
 }
 

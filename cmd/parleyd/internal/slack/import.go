@@ -39,18 +39,24 @@ type importFlags struct {
 func ImportCommand(io cli.Stdio) *cobra.Command {
 	f := &importFlags{io: io}
 	from := &cobra.Command{
-		Use: "import", Short: "Bring people and their history from another chat", Args: cli.NoArgs,
+		Use: "import", Short: "Import users and history from another chat system", Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	slack := &cobra.Command{
-		Use: "slack EXPORT --data DIR", Short: "Import an export of Slack or of Parley, from a zip or a folder",
-		Long: "slack imports people, channels, private and group conversations, threads, reactions, pins and files, with their\n" +
-			"authors and dates, through any server that runs. It checks the whole export first. People can chat meanwhile.\n\n" +
-			"It ends with a summary, and a personal invite for each new account. If it is interrupted, give the same command\n" +
-			"again: nothing is doubled. From feature level 8, a later export continues the same conversations.\n\n" +
-			"EXPORT is - for a zip on standard input. Then the import asks nothing, and needs --yes where it would.\n\n" +
-			"The summary is read back from the cluster, and says whether anything would be lost by closing Slack.\n" +
-			"See docs/operating/import.md.",
+		Use: "slack EXPORT --data DIR", Short: "Import a Slack or Parley export from a zip file or directory",
+		Long: `Import users, channels, private and group conversations, threads, reactions, pins and files through
+any running server, preserving authors and dates. The whole export is validated first. Users can
+keep chatting during the import.
+
+When it finishes, the command prints a summary and a personal invite for each new account. The
+summary is based on data read back from the cluster, and tells you whether closing your Slack
+workspace would lose anything.
+
+If the import is interrupted, run the same command again. It does not create duplicates. At feature
+level 8 and later, importing a newer export adds to the same conversations.
+
+Pass - as EXPORT to read a zip file from standard input. The command cannot prompt in that case, so
+any step that needs confirmation requires --yes. See docs/operating/import.md.`,
 		Example: "  parleyd import slack export.zip --dry-run\n  parleyd import slack export.zip --match people.txt --download-files\n" +
 			"  parleyd import slack export.zip --verify\n  cat people.txt export.zip | parleyd import slack - --match -",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -68,18 +74,25 @@ func ImportCommand(io cli.Stdio) *cobra.Command {
 	}
 	cli.DataFlag(from.PersistentFlags(), &f.data, cli.RunningServer)
 	flags := slack.Flags()
-	flags.BoolVar(&f.dryRun, "dry-run", false, "say what would happen, and change nothing")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "show what would be imported without making changes")
 	cli.JSONFlag(flags, &f.json)
-	flags.StringVar(&f.match, "match", "", "`FILE` of people who have an account already; a line has their id, name or email in Slack, and the account's name")
-	flags.Lookup("match").Usage += "; - is standard input, before the zip if that comes from there too"
+	flags.StringVar(&f.match, "match", "",
+		"`FILE` that maps Slack users to existing accounts; each line contains a Slack ID, name or "+
+			"email address, then the account name")
+	flags.Lookup("match").Usage += "; pass - for standard input (before the zip file, if both are piped)"
 	flags.StringVar(&f.scratch, "scratch", "",
-		"`DIR` for a zip from a pipe (default the system's temporary directory or the server's, whichever has more room)")
-	flags.BoolVar(&f.download, "download-files", false, "fetch the files that the export only links to, from Slack's hosts")
-	flags.BoolVar(&f.noInvites, "no-invites", false, "make no personal invites, so that those of an earlier run stay good")
-	flags.BoolVar(&f.claimByEmail, "claim-by-email", false, "keep people's email addresses, so that company sign-in finds their accounts without an invite")
-	flags.BoolVar(&f.verify, "verify", false, "only compare the cluster with the export; exit with 1 if closing Slack would lose something")
-	flags.BoolVar(&f.withDeleted, "with-deleted-rooms", false, "also import the channels whose rooms were deleted here")
-	flags.BoolVar(&f.yes, "yes", false, "do not ask, even if a private conversation has more readers here than in Slack")
+		"temporary `DIR` for a piped zip file (default: the system's temporary directory or the data "+
+			"directory, whichever has more space)")
+	flags.BoolVar(&f.download, "download-files", false, "download linked files from Slack's servers")
+	flags.BoolVar(&f.noInvites, "no-invites", false,
+		"don't create personal invites, so that invites from an earlier run remain valid")
+	flags.BoolVar(&f.claimByEmail, "claim-by-email", false,
+		"store email addresses so that users can claim their accounts through SSO without an invite")
+	flags.BoolVar(&f.verify, "verify", false,
+		"only compare the cluster with the export; exit with 1 if closing Slack would lose data")
+	flags.BoolVar(&f.withDeleted, "with-deleted-rooms", false, "also import channels whose Parley rooms have been deleted")
+	flags.BoolVar(&f.yes, "yes", false,
+		"skip the confirmation prompt, even if a private conversation has more readers here than in Slack")
 	from.AddCommand(slack)
 	return from
 }

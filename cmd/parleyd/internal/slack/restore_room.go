@@ -40,14 +40,22 @@ type roomRestore struct {
 func RestoreRoomCommand(io cli.Stdio) *cobra.Command {
 	r := &roomRestore{io: io}
 	cmd := &cobra.Command{
-		Use: "restore ROOM --from BACKUP --data DIR", Short: "Bring one deleted room back from a backup",
-		Long: "restore copies a deleted room from a backup into the running cluster, with its threads, reactions, pins and files.\n" +
-			"Nothing else is set back. The room returns as a private one. Its only members are the owners that you name.\n\n" +
-			"With --with-members it gets the backup's visibility, members and owners instead, and needs no --owner. The command\n" +
-			"lists them, and asks. Members read no more than before, and suspended or deleted accounts stay out. That needs\n" +
-			"feature level 9. From that level, the room's old ids lead bots to it, and later exports of Slack continue it.\n\n" +
-			"Texts that were taken back, removed or edited since the backup may return. Erased accounts and retention still apply.\n" +
-			"It goes into the record of actions, goes on if you repeat it, and needs feature level 8.",
+		Use: "restore ROOM --from BACKUP --data DIR", Short: "Restore one deleted room from a backup",
+		Long: `Restore a deleted room from a backup into the running cluster, including its threads, reactions,
+pins and files. Nothing else is rolled back. By default, the restored room is private and its only
+members are the owners that you specify.
+
+Pass --with-members to restore the room's visibility, members and owners as well; --owner is then
+optional. The command lists the members and asks for confirmation. Members can read only what they
+could read before, and suspended or deleted accounts are skipped. This flag requires feature level
+9. At that level, bots can also keep using the room's old IDs, and later Slack imports add to the
+restored room.
+
+Text that was deleted, removed or edited since the backup may reappear. Account erasures and
+retention periods still apply.
+
+The restore is recorded in the audit log. If it is interrupted, run the command again to resume. It
+requires feature level 8.`,
 		Example: "  parleyd room restore plans --from monday.backup --owner ada\n" +
 			"  parleyd room restore plans --from monday.backup --with-members",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -63,14 +71,15 @@ func RestoreRoomCommand(io cli.Stdio) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&r.from, "from", "", "the `BACKUP`: a file, its URL in a bucket, or - for standard input")
-	flags.StringSliceVar(&r.owners, "owner", nil, "`NAME` of an account that is to own the room; may be repeated")
-	flags.BoolVar(&r.withMembers, "with-members", false, "bring back its members and owners, and make it public if it was")
-	flags.StringSliceVar(&r.without, "without", nil, "with --with-members: leave out the member `NAME`; may be repeated")
-	flags.StringVar(&r.name, "as", "", "give the room this `NAME` instead of its own")
-	flags.StringArrayVar(&r.places, "files", nil, "also look for files in `SOURCE`: a backup, or a folder of scheduled backups; may be repeated")
-	flags.BoolVar(&r.yes, "yes", false, "do not ask")
-	storage.ScratchFlag(cmd, &r.scratch, "in the directory for temporary files")
+	flags.StringVar(&r.from, "from", "", "the `BACKUP` to read: a file, an S3 URL, or - for standard input")
+	flags.StringSliceVar(&r.owners, "owner", nil, "make the account `NAME` an owner of the room (repeatable)")
+	flags.BoolVar(&r.withMembers, "with-members", false, "also restore the room's members, owners and visibility")
+	flags.StringSliceVar(&r.without, "without", nil, "with --with-members: skip the member `NAME` (repeatable)")
+	flags.StringVar(&r.name, "as", "", "restore the room under a different `NAME`")
+	flags.StringArrayVar(&r.places, "files", nil,
+		"also look for attachments in `SOURCE`: a backup or a directory of scheduled backups (repeatable)")
+	flags.BoolVar(&r.yes, "yes", false, "skip the confirmation prompt")
+	storage.ScratchFlag(cmd, &r.scratch, "the system's temporary directory")
 	storage.IdentityFlag(cmd, io)
 	return cmd
 }

@@ -26,12 +26,14 @@ type canStopFlags struct {
 }
 
 func (f *canStopFlags) add(fl *pflag.FlagSet) {
-	fl.BoolVar(&f.asked, "can-stop", false, "ask whether one server may stop now")
-	fl.StringVar(&f.of, "of", "", "with --can-stop: the `SERVER` in question, as n2 or HOST:PORT (default: the one in --data)")
-	cli.DurationFlag(fl, &f.wait, "wait", 0, "with --can-stop: how long to wait for a yes")
-	cli.DurationFlag(fl, &f.lasting, "for", 0, "with --can-stop: how long the answer must stay yes, in case somebody else stops servers")
-	fl.BoolVar(&f.insist, "insist", false, "with --can-stop: print the answer, and exit with 0 even if it is no")
-	fl.BoolVar(&f.mayBeNew, "may-be-new", false, "with --can-stop: say yes if no server answers, as before a cluster is founded")
+	fl.BoolVar(&f.asked, "can-stop", false, "check whether it is safe to stop one server now")
+	fl.StringVar(&f.of, "of", "",
+		"with --can-stop: the `SERVER` to check, as n2 or HOST:PORT (default: the server in --data)")
+	cli.DurationFlag(fl, &f.wait, "wait", 0, "with --can-stop: how long to wait until stopping is safe")
+	cli.DurationFlag(fl, &f.lasting, "for", 0, "with --can-stop: how long stopping must remain safe, in case someone else is stopping servers")
+	fl.BoolVar(&f.insist, "insist", false, "with --can-stop: print the result, but exit with 0 even if stopping is unsafe")
+	fl.BoolVar(&f.mayBeNew, "may-be-new", false,
+		"with --can-stop: succeed if no server responds, for example before the cluster is created")
 }
 
 func (f *canStopFlags) check(fl *pflag.FlagSet) error {

@@ -14,9 +14,10 @@ func HealthCommand(io cli.Stdio) *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
 		Use:   "health --data DIR",
-		Short: "Check one server, for a container's health check",
-		Long: "health exits with 0 if the server in DIR runs, reaches a majority and has all that was acknowledged, and else\n" +
-			"with 1. It takes 10 seconds at most. Unlike parleyd status it does not fail for trouble of other servers.",
+		Short: "Check one server's health, for use in containers",
+		Long: `Check the health of the server in DIR. The exit code is 0 if the server is running, can reach a
+majority and has all acknowledged writes, and 1 otherwise. The check takes at most 10 seconds.
+Unlike parleyd status, it ignores problems on other servers.`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if data == "" {

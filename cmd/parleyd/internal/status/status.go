@@ -36,15 +36,25 @@ func Command(io cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of the cluster",
-		Long: "status asks all members, seen from here. It exits with 0 if all is well, 1 if the cluster works\n" +
-			"but something is wrong, 2 if there is no majority.\n\n" +
-			"DIGEST compares the data of servers that have stored the same entry, and only DIFFERS is a mismatch. While people\n" +
-			"write, there is often no such pair. It then says \"not compared\", or in a pipe a checksum such as \"af92 at 48\".\n\n" +
-			"With --only it asks one server about itself: 0 if it is well, 1 if not, 2 if it is down or knows no leader.\n\n" +
-			"With --can-stop it asks whether one server may stop now: 0 if the others are a majority that is caught up and linked\n" +
-			"both ways, or if it is the only voter; 1 if not; 69 if no server answers. Ask before each restart or upgrade.\n\n" +
-			"Versions, free disk, numbers of accounts, the state of erasure and the texts of warnings need a server's directory.\n" +
-			"Without --data it is looked for in $PARLEYD_DATA, ./parley-data and " + cli.ServiceData + ".",
+		Long: `Show the state of every server, as seen from this machine. The exit code is 0 if the cluster is
+healthy, 1 if it works but needs attention, and 2 if there is no majority.
+
+The DIGEST column compares the data on servers that are at the same log entry. Only DIFFERS
+indicates a mismatch. In a busy cluster, the servers are often at different entries, so the column
+shows "not compared" (or a checksum such as "af92 at 48" when the output is piped).
+
+Pass --only to check a single server. The exit code is then 0 if the server is healthy, 1 if it is
+not, and 2 if it is down or has no leader.
+
+Use --can-stop before every restart or upgrade to check whether it is safe to stop a server. The
+exit code is 0 if the other servers form a majority that is caught up and connected in both
+directions, or if the server is the only voter. Otherwise it is 1, or 69 if no server responds.
+
+Versions, free disk space, account counts, erasure progress and warning details require access to a
+data directory. Without --data, the command looks in $PARLEYD_DATA, ./parley-data and
+` + cli.ServiceData + `.`,
+		Example: `  parleyd status --watch
+  parleyd status --can-stop --of n2 --wait 2m`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := f.canStop.check(cmd.Flags()); err != nil {
@@ -56,11 +66,12 @@ func Command(io cli.Stdio) *cobra.Command {
 		},
 	}
 	fl := cmd.Flags()
-	cli.DataFlag(fl, &f.data, "ask the cluster of the server whose directory is `DIR`")
-	fl.StringVar(&f.servers, "server", strings.Join(realnet.DefaultServers, ","), "ask the cluster of these servers, as `HOST:PORT` with commas")
+	cli.DataFlag(fl, &f.data, "query the cluster of the server in `DIR`")
+	fl.StringVar(&f.servers, "server", strings.Join(realnet.DefaultServers, ","),
+		"query the cluster at these comma-separated `HOST:PORT` addresses")
 	cli.JSONFlag(fl, &f.json)
-	fl.BoolVar(&f.only, "only", false, "ask only the one server that --server or --data names")
-	fl.BoolVar(&f.watch, "watch", false, "show it again every second, until Ctrl+C")
+	fl.BoolVar(&f.only, "only", false, "query only the server specified by --server or --data")
+	fl.BoolVar(&f.watch, "watch", false, "refresh every second until you press Ctrl+C")
 	f.canStop.add(fl)
 	return cmd
 }

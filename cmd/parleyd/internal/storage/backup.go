@@ -35,10 +35,11 @@ import (
 func BackupCommand(io cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",
-		Short: "Make, check and restore backups",
-		Long: "A backup holds accounts, messages, files, devices and settings as they were at one moment. The\n" +
-			"cluster's secret is not in it, but password hashes, all messages and the private keys of the domain\n" +
-			"and of Web Push are: keep it secret, or encrypt it. It also keeps what is erased after it was made.",
+		Short: "Create, verify and restore backups",
+		Long: `A backup is a point-in-time copy of the cluster's accounts, messages, files, devices and settings.
+Keep backups private or encrypt them. They don't contain the cluster secret, but they do contain
+password hashes, all messages, and the private keys for the domain and for Web Push. Erasing data
+from the cluster does not remove it from existing backups.`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -65,13 +66,20 @@ func newBackupCreate(io cli.Stdio) *cobra.Command {
 	var recipients []string
 	cmd := &cobra.Command{
 		Use:   "create FILE --data DIR",
-		Short: "Write a backup, and verify it",
-		Long: "create asks the server that runs in DIR, which goes on serving; the backup has everything that was\n" +
-			"acknowledged before. If none runs there, it reads the server's files, changes nothing, and says how far its data goes.\n" +
-			"A server that runs needs a majority; --alone reads its files instead. FILE is - for standard output.\n\n" +
-			"The files that people have sent are in it too. Those that this server lacks come from the others, or from the bucket.\n" +
-			"If one cannot be fetched and is not known to be lost, create writes the backup without it, lists it, and exits with 1.\n\n" +
-			"With --recipient it verifies the backup, and then encrypts it with age. If you lose the secret key, you lose the backup.",
+		Short: "Create and verify a backup",
+		Long: `Create and verify a backup without interrupting the server in DIR. The backup contains every write
+that was acknowledged before it started. Pass - as FILE to write to standard output.
+
+A running server must be able to reach a majority, unless you pass --alone to read its data directly
+from disk. If the server is stopped, the command reads the data without modifying it and reports how
+recent it is.
+
+Attachments are included. Any that are missing from this server are fetched from the other servers
+or from S3. If an attachment cannot be fetched and is not already known to be lost, the command
+writes the backup without it, reports it and exits with 1.
+
+With --recipient, the backup is verified and then encrypted with age. If you lose the secret key,
+you cannot restore the backup.`,
 		Example: "  parleyd backup create chat.backup --data DIR",
 		Args:    cli.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -85,12 +93,14 @@ func newBackupCreate(io cli.Stdio) *cobra.Command {
 		},
 	}
 	cli.DataFlag(cmd.Flags(), &c.data, cli.ThisServer)
-	cmd.Flags().BoolVar(&c.damaged, "damaged", false, "back up what is intact in a damaged server that is stopped, and list the rest in FILE.missing.txt")
-	cmd.Flags().BoolVar(&c.alone, "alone", false, "back up what this server has, without asking a majority; another server may have more")
-	cmd.Flags().BoolVar(&c.scheduled, "scheduled", false, "make a scheduled backup")
+	cmd.Flags().BoolVar(&c.damaged, "damaged", false,
+		"back up the intact data of a stopped, corrupt server, and list the rest in FILE.missing.txt")
+	cmd.Flags().BoolVar(&c.alone, "alone", false,
+		"back up this server's data without contacting a majority; other servers may have newer data")
+	cmd.Flags().BoolVar(&c.scheduled, "scheduled", false, "create a scheduled backup")
 	_ = cmd.Flags().MarkHidden("scheduled") // for serve
-	cmd.Flags().StringArrayVar(&recipients, "recipient", nil, "encrypt the backup for this public `KEY` of age; may be repeated")
-	ScratchFlag(cmd, &c.scratch, "beside FILE; with --recipient the system's temporary directory")
+	cmd.Flags().StringArrayVar(&recipients, "recipient", nil, "encrypt the backup with this age public `KEY` (repeatable)")
+	ScratchFlag(cmd, &c.scratch, "next to FILE, or the system's temporary directory with --recipient")
 	return cmd
 }
 
@@ -403,8 +413,13 @@ func newBackupVerify(io cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Check that a backup is intact and can be restored",
-		Long: "verify restores a backup's rows into a directory that is removed again, and compares. It hashes each of its files, and\n" +
-			"lists those that are missing or damaged. FILE is - for standard input, or the URL of a backup in a bucket.",
+		Long: `Check a backup by restoring it into a temporary directory and comparing the result with the
+original. The command also verifies the hash of every attachment and lists any that are missing or
+corrupt.
+
+FILE can be a path, an S3 URL, or - for standard input.`,
+		Example: `  parleyd backup verify chat.backup
+  parleyd backup verify chat.backup --identity key.txt`,
 		Args: cli.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return verifyBackup(cmd.Context(), io, args[0], scratch, sources)
@@ -412,8 +427,8 @@ func newBackupVerify(io cli.Stdio) *cobra.Command {
 	}
 	sourcesFlag(cmd, &sources)
 	IdentityFlag(cmd, io)
-	cmd.Flags().String("data", "", "take the key for a bucket from the file "+bucket.CredentialsFile+" in `DIR`")
-	ScratchFlag(cmd, &scratch, "beside FILE, else or with --identity the system's temporary directory")
+	cmd.Flags().String("data", "", "read S3 credentials from the "+bucket.CredentialsFile+" file in `DIR`")
+	ScratchFlag(cmd, &scratch, "next to FILE, or the system's temporary directory if that fails or with --identity")
 	return cmd
 }
 
@@ -447,27 +462,36 @@ func newBackupRestore(io cli.Stdio) *cobra.Command {
 	var f restoration
 	cmd := &cobra.Command{
 		Use:   "restore FILE --name n1 --peers n1=HOST:PORT",
-		Short: "Make a server of a new cluster that begins with a backup",
-		Long: "restore makes the directory of one founder of a new cluster, with a new id and secret. All founders\n" +
-			"begin with the same backup: the first prints a token, the others are made with it.\n\n" +
-			"  parleyd backup restore FILE --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056\n" +
-			"  parleyd backup restore FILE --name n2 --cluster -      (asks for the token)\n\n" +
-			"Stop the old cluster first: its servers cannot talk to the new one, and clients that go on with it\n" +
-			"go on in another history. FILE is - for standard input, or the URL of a backup in a bucket.\n\n" +
-			"A restore brings back all that was erased or taken back after the backup was made. A retention in the backup is in\n" +
-			"force again from the first start.\n\n" +
-			"A scheduled backup has its files in the folder parley-files beside it. Files that are missing or damaged are listed,\n" +
-			"and the rest is restored.",
+		Short: "Restore a backup into a new cluster",
+		Long: `Restore a backup into the data directory of one server in a new cluster, which gets a new ID and
+secret. Restore the same backup on every server. The first server prints a token, which the others
+prompt for when you pass --cluster -.
+
+FILE can be a path, an S3 URL, or - for standard input.
+
+Stop the old cluster first. Its servers cannot communicate with the new cluster, so clients that
+keep using it would end up with a different history.
+
+Restoring brings back everything that was erased or deleted after the backup was created. The
+backup's retention periods apply as soon as the server starts.
+
+A scheduled backup stores its attachments in the parley-files directory next to it. Missing or
+corrupt attachments are listed, and everything else is restored.`,
+		Example: `  parleyd backup restore chat.backup --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056
+  parleyd backup restore chat.backup --name n2 --cluster -`,
 		Args: cli.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error { return restoreBackup(cmd, io, &f, args[0]) },
 	}
 	f.AddFlags(cmd)
-	cmd.Flags().StringVar(&f.Cluster, "cluster-name", "", "the cluster's `NAME` (default as the backup says)")
-	cmd.Flags().BoolVar(&f.damaged, "damaged", false, "accept a backup that is cut off among its files, and restore the files that it still has")
-	cmd.Flags().BoolVar(&f.withoutFiles, "without-files", false, "leave the files out, if they are in a bucket or do not fit; parleyd files import adds them later")
+	cmd.Flags().StringVar(&f.Cluster, "cluster-name", "", "the cluster's `NAME` (default: the name in the backup)")
+	cmd.Flags().BoolVar(&f.damaged, "damaged", false,
+		"accept a backup whose attachment section is truncated, and restore the remaining attachments")
+	cmd.Flags().BoolVar(&f.withoutFiles, "without-files", false,
+		"skip attachments if they are in S3 or don't fit; you can add them later with parleyd files import")
 	sourcesFlag(cmd, &f.sources)
 	IdentityFlag(cmd, io)
-	cmd.Flags().StringVar(&f.scratch, "scratch", "", "`DIR` for a backup from standard input or a bucket, while it is read (default the system's temporary directory)")
+	cmd.Flags().StringVar(&f.scratch, "scratch", "",
+		"temporary `DIR` for a backup read from standard input or S3 (default: the system's temporary directory)")
 	return cmd
 }
 

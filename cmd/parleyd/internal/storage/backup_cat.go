@@ -22,11 +22,16 @@ func newBackupCat(std cli.Stdio) *cobra.Command {
 	var recipients []string
 	cmd := &cobra.Command{
 		Use:   "cat [NAME] --data DIR",
-		Short: "Write a scheduled backup with its files to standard output",
-		Long: "cat joins a scheduled backup and its files into one backup, which parleyd backup verify and restore take. NAME is from\n" +
-			"parleyd backup list; without it cat takes the newest. The server may be stopped or damaged. If a file is missing or\n" +
-			"damaged, cat writes the backup without it, lists it, and exits with 1.\n\n" +
-			"An encrypted backup that has files needs --identity. It is encrypted again, for the keys of the server's schedule.",
+		Short: "Write a scheduled backup and its attachments to standard output",
+		Long: `Write a scheduled backup and its attachments to standard output as a single file that you can verify
+or restore. NAME is a name from parleyd backup list and defaults to the newest backup. This works
+even if the server is stopped or its data is corrupt.
+
+If an attachment is missing or corrupt, the command writes the backup without it, reports it and
+exits with 1.
+
+An encrypted backup with attachments requires --identity. The output is re-encrypted with the keys
+that the server uses for scheduled backups.`,
 		Example: "  parleyd backup cat > chat.backup",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) > 1 {
@@ -41,8 +46,9 @@ func newBackupCat(std cli.Stdio) *cobra.Command {
 		},
 	}
 	cli.DataFlag(cmd.Flags(), &c.data, cli.ThisServer)
-	cmd.Flags().StringArrayVar(&recipients, "recipient", nil, "encrypt the backup for this public `KEY` of age; may be repeated")
-	cmd.Flags().StringVar(&c.scratch, "scratch", "", "`DIR` for what is read from a bucket (default the system's temporary directory)")
+	cmd.Flags().StringArrayVar(&recipients, "recipient", nil, "encrypt the backup with this age public `KEY` (repeatable)")
+	cmd.Flags().StringVar(&c.scratch, "scratch", "",
+		"temporary `DIR` for data read from S3 (default: the system's temporary directory)")
 	IdentityFlag(cmd, std)
 	return cmd
 }

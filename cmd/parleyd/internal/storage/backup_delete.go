@@ -25,19 +25,22 @@ func newBackupDelete(io cli.Stdio) *cobra.Command {
 	d := deleteFlags{kinds: map[*leftoverKind]*bool{}}
 	cmd := &cobra.Command{
 		Use:   "delete --data DIR",
-		Short: "List and delete the backups that no schedule prunes",
-		Long: "delete lists the backups that parleyd status names as left over, in the folders and buckets of the server in DIR.\n" +
-			"With --yes it deletes those of the kinds that you name, and the files that only they need. It refuses while the\n" +
-			"server has a schedule, but no good backup that would stay.",
+		Short: "List or delete backups that are not pruned automatically",
+		Long: `List the leftover backups that parleyd status reports in this server's backup directories and
+buckets. To delete them, select one or more kinds with the flags below and pass --yes. Attachments
+that no other backup needs are deleted too.
+
+If the server has a backup schedule, nothing is deleted unless at least one good backup would
+remain.`,
 		Example: "  parleyd backup delete --removed-servers --yes --data DIR",
 		Args:    cli.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return d.run(cmd.Context(), io) },
 	}
 	cli.DataFlag(cmd.Flags(), &d.data, cli.ThisServer)
 	for _, kind := range leftoverKinds {
-		d.kinds[kind] = cmd.Flags().Bool(kind.flag, false, kind.what)
+		d.kinds[kind] = cmd.Flags().Bool(kind.flag, false, "select "+kind.what)
 	}
-	cmd.Flags().BoolVar(&d.yes, "yes", false, "delete them; without it they are only listed")
+	cmd.Flags().BoolVar(&d.yes, "yes", false, "delete the selected backups instead of only listing them")
 	return cmd
 }
 

@@ -37,8 +37,9 @@ func accessOf(ctx context.Context) backupAccess {
 
 // IdentityFlag gives --identity to a command that reads backups. Its RunE must be set, and runs only if the keys can be read.
 func IdentityFlag(cmd *cobra.Command, std cli.Stdio) {
-	files := cmd.Flags().StringArray("identity", nil, "decrypt backups with the secret key in `FILE`, or - for standard input, "+
-		"before the backup if that comes from there too; may be repeated")
+	files := cmd.Flags().StringArray("identity", nil,
+		"decrypt backups with the secret key in `FILE` (repeatable); pass - for standard input (before "+
+			"the backup, if both are piped)")
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		flag := func(name string) string {

@@ -118,8 +118,10 @@ func newBackupList(std cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list --data DIR",
 		Short: "List a server's scheduled backups, newest first",
-		Long: "list shows the scheduled backups of the server in DIR, in its folders and buckets. The server may be stopped or damaged.\n" +
-			"SIZE leaves out the files that people have sent. list checks nothing: parleyd backup schedule does.",
+		Long: `List the scheduled backups in this server's backup directories and buckets, newest first. This works
+even if the server is stopped or its data is corrupt. SIZE does not include attachments.
+
+The backups are not checked. To check them, run parleyd backup schedule.`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			list, err := scheduledBackups(cmd.Context(), std.Err, data)

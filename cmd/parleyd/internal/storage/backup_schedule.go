@@ -139,9 +139,11 @@ type Schedule struct {
 // AddFlags declares the flags of serve for backups.
 func (s *Schedule) AddFlags(cmd *cobra.Command) {
 	s.given = defaultPlan
-	cmd.Flags().StringVar(&s.given.Dir, "backups", "", "make verified backups in `DIR`, best on another disk, or at the URL of a bucket. off makes none, default follows the cluster's settings; remembered")
-	cmd.Flags().Var(&s.given.every, "backup-every", "time between this server's backups, such as 6h; remembered")
-	cmd.Flags().IntVar(&s.given.keep, "backup-keep", s.given.keep, "keep the newest `N` scheduled backups; remembered")
+	cmd.Flags().StringVar(&s.given.Dir, "backups", "",
+		"write verified backups to `DIR` (ideally on another disk) or an S3 URL; pass off to disable "+
+			"them, or default to use the cluster settings (remembered)")
+	cmd.Flags().Var(&s.given.every, "backup-every", "time between this server's backups, such as 6h (remembered)")
+	cmd.Flags().IntVar(&s.given.keep, "backup-keep", s.given.keep, "keep the newest `N` scheduled backups (remembered)")
 }
 
 // Check takes the flags that were given. Each changes its own part of the plan.
@@ -291,12 +293,16 @@ func newBackupSchedule(io cli.Stdio) *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
 		Use:   "schedule --data DIR",
-		Short: "Show a server's backup schedule, and check its backups",
-		Long: "schedule shows where and how often the server in DIR makes backups, and checks each of them. It exits with 1 if\n" +
-			"there is a schedule but no good backup. The schedule comes from the cluster's settings backup-every and\n" +
-			"backup-keep, or from the server's own flags. parleyd serve --backups off ends it.\n\n" +
-			"A good backup is intact, and has all its files. schedule reads all files in a directory, and a sample in a bucket.\n" +
-			"It checks encrypted backups by their checksums, and needs no key.",
+		Short: "Show a server's backup schedule and check its backups",
+		Long: `Show where and how often the server in DIR creates backups, and check each backup. The exit code is
+1 if there is a schedule but no good backup.
+
+The schedule comes from the cluster settings backup-every and backup-keep, or from the server's own
+flags. To disable it, use parleyd serve --backups off.
+
+A backup is good if it is intact and none of its attachments are missing. The command reads every
+attachment in a local directory, but only a sample in S3. Encrypted backups are checked against
+their checksums, so no key is needed.`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return showSchedule(cmd.Context(), io, data) },
 	}

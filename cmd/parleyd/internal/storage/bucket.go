@@ -26,12 +26,17 @@ func newFilesBucket(io cli.Stdio, data *string) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "bucket [URL|off]",
-		Short: "Show or choose the S3 bucket that keeps the files",
-		Long: "bucket shows where the files are, and whether each server can use the bucket. With a URL it tries that bucket from\n" +
-			"this server, and then moves all files there while the cluster runs. With off they come back to the servers' disks.\n\n" +
-			"The URL is https://HOST/BUCKET[/PREFIX][?region=REGION]. Each server needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,\n" +
-			"in the file " + bucket.CredentialsFile + " in its directory or in its environment.\n\n" +
-			"A restored cluster only reads the old one's bucket until parleyd confirm-restore. A URL asks for that confirmation, too.",
+		Short: "Show or set the S3 bucket for attachments",
+		Long: `Show where attachments are stored and whether each server can access the bucket. If you pass a URL,
+the command tests the bucket from this server and then moves all attachments there without downtime.
+Pass off to move them back to the servers' disks.
+
+The URL format is https://HOST/BUCKET[/PREFIX][?region=REGION]. Every server needs AWS_ACCESS_KEY_ID
+and AWS_SECRET_ACCESS_KEY, either in its environment or in the ` + bucket.CredentialsFile + ` file in its
+data directory.
+
+A restored cluster treats the old cluster's bucket as read-only until you run
+parleyd confirm-restore. Setting a URL prompts you for the same confirmation.`,
 		Example: "  parleyd files bucket https://s3.eu-west-1.amazonaws.com/our-chat --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -49,7 +54,8 @@ func newFilesBucket(io cli.Stdio, data *string) *cobra.Command {
 			return chooseBucket(cmd.Context(), io, *data, at.String(), yes)
 		},
 	}
-	cmd.Flags().BoolVar(&yes, "replaces-old-cluster", false, "in a restored cluster: confirm that it replaces the old one, and do not ask")
+	cmd.Flags().BoolVar(&yes, "replaces-old-cluster", false,
+		"confirm without a prompt that this restored cluster replaces the old one")
 	return cmd
 }
 

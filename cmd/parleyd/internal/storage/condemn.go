@@ -20,17 +20,24 @@ func CondemnCommand(io cli.Stdio) *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
 		Use:   "condemn --data DIR",
-		Short: "Declare a server's data wrong, so that it fetches the data of the others",
-		Long: "condemn is for servers that hold different data where none is known to be right: parleyd status says so,\n" +
-			"and messages are refused. You decide which server to believe: stop all other servers, condemn each, and\n" +
-			"start them again. parleyd verify --deep can show which server is right. Until parleyd status reports no\n" +
-			"problem, the server that is believed has the only copy: parleyd backup create makes another.\n\n" +
-			"A condemned server keeps its log and its votes, and at its next start takes accounts, messages and settings\n" +
-			"from the one that leads. What only it had is gone. condemn is refused unless another server runs whose data is not\n" +
-			"condemned, and that has applied all entries that this server's log no longer holds.\n" +
-			"It keeps its files, and later deletes those that the other servers' rows do not name: back it up first.",
-		Args: cli.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return condemn(cmd.Context(), io, data) },
+		Short: "Discard a server's data and fetch it again from the other servers",
+		Long: `Use this command when the servers' data has diverged and Parley cannot tell which copy is correct.
+In that state, parleyd status reports the problem and new messages are rejected.
+
+First decide which server to trust; parleyd verify --deep can help. Then stop all other servers, run
+this command on each of them, and restart them. The trusted server has the only copy of the data
+until parleyd status reports no problems, so we recommend backing it up with parleyd backup create.
+
+A condemned server keeps its log and votes. On its next start, it replaces its accounts, messages
+and settings with the leader's, and any data that existed only on this server is lost. It keeps its
+attachments at first but later deletes any that the new data does not refer to, so back it up before
+you condemn it.
+
+The command requires another running server that is not condemned and has applied all the entries
+that are no longer in this server's log.`,
+		Example: "  parleyd condemn --data /var/lib/parley",
+		Args:    cli.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return condemn(cmd.Context(), io, data) },
 	}
 	cli.DataFlag(cmd.Flags(), &data, cli.ThisServer)
 	return cmd

@@ -19,16 +19,19 @@ func ConfirmRestoreCommand(io cli.Stdio) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "confirm-restore --data DIR",
-		Short: "Say that this restored cluster replaces the old one",
-		Long: "A cluster that was restored or recovered may be a drill beside the live one. So it only reads the old cluster's bucket,\n" +
-			"orders no certificates for its domain, sends no notifications, renews no company sign-ins, and holds the scheduled messages\n" +
-			"of its backup when they are due. confirm-restore ends that.\n" +
-			"Give it once, on any server that runs, when the old cluster has stopped for good. Never give it in a drill.",
+		Short: "Confirm that this restored cluster replaces the old one",
+		Long: `Confirm that a restored or recovered cluster replaces the old one. Until you do, Parley assumes that
+it may be a test restore running alongside the live cluster. It treats the old cluster's bucket as
+read-only, and it does not request certificates, send notifications, refresh SSO sessions or deliver
+scheduled messages from the backup.
+
+Run this command once, on any running server, after the old cluster has been shut down permanently.
+Never run it on a test restore.`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return confirmRestore(cmd.Context(), io, data, yes) },
 	}
 	cli.DataFlag(cmd.Flags(), &data, cli.RunningServer)
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	return cmd
 }
 

@@ -133,7 +133,8 @@ func mustHaveKey(ctx context.Context, name string, p place.Place) error {
 
 // sourcesFlag lets people name more places.
 func sourcesFlag(cmd *cobra.Command, to *[]string) {
-	cmd.Flags().StringArrayVar(to, "files", nil, "also look for files in `SOURCE`: a backup, a folder of scheduled backups, or a server's directory; may be repeated")
+	cmd.Flags().StringArrayVar(to, "files", nil,
+		"also look for attachments in `SOURCE`: a backup, a directory of scheduled backups, or a data directory (repeatable)")
 }
 
 // addNamed adds places that a person has named.

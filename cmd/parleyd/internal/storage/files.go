@@ -28,15 +28,16 @@ func FilesCommand(io cli.Stdio) *cobra.Command {
 	var all, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "files",
-		Short: "List the files that are lost, or that a server lacks",
-		Long: "files lists the files that are lost, or that some member is not known to hold, with what each member has said.\n" +
-			"A member that is down cannot say what it holds. Files in a bucket are left out. parleyd status shows how much is stored.",
+		Short: "List attachments that are lost or missing from a server",
+		Long: `List the attachments that are lost or not confirmed on every server, along with what each server
+reported. A server that is down cannot report its attachments. Attachments stored in S3 are not
+listed. For storage usage, see parleyd status.`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return listFiles(cmd.Context(), io, data, all, asJSON) },
 	}
 	cli.DataFlag(cmd.PersistentFlags(), &data, cli.AnyServer)
-	cmd.Flags().BoolVar(&all, "all", false, fmt.Sprintf("list more than the first %d", filesShown))
-	cli.JSONFlag(cmd.Flags(), &asJSON).Usage = "print all of them, as one JSON object"
+	cmd.Flags().BoolVar(&all, "all", false, fmt.Sprintf("list all attachments instead of the first %d", filesShown))
+	cli.JSONFlag(cmd.Flags(), &asJSON).Usage = "print the full list as a JSON object"
 	cmd.AddCommand(newFilesLost(io, &data), newFilesImport(io, &data), newFilesBucket(io, &data))
 	return cmd
 }
@@ -148,12 +149,17 @@ func newFilesLost(io cli.Stdio, data *string) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "lost ID...",
-		Short: "Give up lost files, so that neither status nor a change of servers waits for them",
-		Long: "lost is for files that are lost for good, or whose only copies are on servers that will not return. parleyd files shows their ids.\n" +
-			"People then see them as lost. Nothing is deleted: a file is back once a majority has it, as after parleyd files import SOURCE.",
-		RunE: func(cmd *cobra.Command, args []string) error { return loseFiles(cmd.Context(), io, *data, args, yes) },
+		Short: "Mark attachments as permanently lost",
+		Long: `Mark attachments as lost so that status checks and membership changes stop waiting for them. Use
+this when no copies remain, or when the only copies are on servers that will not return. To find the
+IDs, run parleyd files.
+
+Users then see these attachments as lost, but nothing is deleted. An attachment becomes available
+again once a majority of servers have it, for example after parleyd files import SOURCE.`,
+		Example: "  parleyd files lost 17 42",
+		RunE:    func(cmd *cobra.Command, args []string) error { return loseFiles(cmd.Context(), io, *data, args, yes) },
 	}
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	return cmd
 }
 
@@ -224,15 +230,20 @@ func newFilesImport(io cli.Stdio, data *string) *cobra.Command {
 	var scratch string
 	cmd := &cobra.Command{
 		Use:   "import SOURCE...",
-		Short: "Bring lost files back from a backup or an old directory",
-		Long: "import copies the files that this server lacks from each SOURCE: a backup, a folder of scheduled backups, or a server's\n" +
-			"directory. It checks each by its SHA-256. The server may run or be stopped. The other servers then fetch the files from\n" +
-			"it, and lost ones are back. It exits with 1 if a file is still missing. SOURCE is - for a backup on standard input.",
+		Short: "Recover lost attachments from a backup or an old data directory",
+		Long: `Recover the attachments that this server is missing. Each SOURCE can be a backup, a directory of
+scheduled backups, a data directory, or - to read a backup from standard input. Every attachment is
+verified against its SHA-256 hash.
+
+The server can be running or stopped. The other servers then fetch the attachments from it, and lost
+attachments become available again. The exit code is 1 if any are still missing.`,
+		Example: "  parleyd files import chat.backup /mnt/old-disk/parley",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return importFiles(cmd.Context(), io, *data, scratch, args)
 		},
 	}
-	cmd.Flags().StringVar(&scratch, "scratch", "", "`DIR` for a copy of the store of a server that has crashed (default the system's temporary directory)")
+	cmd.Flags().StringVar(&scratch, "scratch", "",
+		"temporary `DIR` for a copy of a crashed server's database (default: the system's temporary directory)")
 	IdentityFlag(cmd, io)
 	return cmd
 }

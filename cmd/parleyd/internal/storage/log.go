@@ -18,7 +18,7 @@ import (
 // LogCommand returns parleyd log.
 func LogCommand(io cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "log", Short: "Look into a server's log", Args: cli.NoArgs,
+		Use: "log", Short: "Inspect a server's Raft log", Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	var data string
@@ -26,16 +26,17 @@ func LogCommand(io cli.Stdio) *cobra.Command {
 	var limit int
 	inspect := &cobra.Command{
 		Use:   "inspect --data DIR",
-		Short: "List the entries of the log, and check it for damage and gaps",
-		Long: "inspect lists the log of a server that does not run: for each entry its index, term, cluster time,\n" +
-			"size and which command of which device it is. What people wrote is not shown.",
-		Args: cli.NoArgs,
-		RunE: func(*cobra.Command, []string) error { return inspectLog(io, data, from, limit) },
+		Short: "List log entries and check for corruption and gaps",
+		Long: `List the Raft log of a stopped server and check it for corruption and gaps. The output shows each
+entry's index, term, cluster time, size, command and device. Message text is not shown.`,
+		Example: "  parleyd log inspect --from 1200 --limit 50",
+		Args:    cli.NoArgs,
+		RunE:    func(*cobra.Command, []string) error { return inspectLog(io, data, from, limit) },
 	}
 	fl := inspect.Flags()
 	cli.DataFlag(fl, &data, cli.ThisServer)
-	fl.Uint64Var(&from, "from", 0, "begin at the entry with this `INDEX`; without it, list the last entries")
-	fl.IntVar(&limit, "limit", 50, "list at most `N` entries; 0 lists all")
+	fl.Uint64Var(&from, "from", 0, "start at this `INDEX` (default: show the last entries)")
+	fl.IntVar(&limit, "limit", 50, "list at most `N` entries (0 for all)")
 	cmd.AddCommand(inspect)
 	return cmd
 }

@@ -44,25 +44,34 @@ func RecoverCommand(std cli.Stdio) *cobra.Command {
 	var r recovery
 	cmd := &cobra.Command{
 		Use:   "recover --data DIR",
-		Short: "Go on with this server alone, when the majority is gone for good",
-		Long: "recover makes a new cluster of one out of the stopped server in DIR, with all that its log holds. What only\n" +
-			"the lost servers had is gone. The server keeps its name and key, so people stay logged in. The old files are\n" +
-			"kept in DIR. Run it on one server only; the others come back with parleyd join. An old server that\n" +
-			"meets the new cluster stops for good.\n\n" +
-			"The files that people have sent stay in place, and are checked. Those that this server lacks are fetched from servers\n" +
-			"that still answer and from --files, or else listed.\n\n" +
-			"With --from, the new cluster begins with a backup instead of the server's store, which may be damaged or gone.\n" +
-			"A restore loses everything newer than the backup, and undoes each later erasure.",
+		Short: "Rebuild the cluster from one server after permanently losing the majority",
+		Long: `Rebuild the cluster from the stopped server in DIR after permanently losing the majority. The result
+is a new single-server cluster that contains everything in this server's log. Any data that existed
+only on the lost servers is gone. The server keeps its name and key, so users stay signed in. Its
+old data is kept in DIR.
+
+Run this command on only one server, and then add the others with parleyd join. If an old server
+contacts the new cluster, the old server shuts down permanently.
+
+Attachments stay in place and are verified. Missing attachments are fetched from any servers that
+still respond and from --files. Any that cannot be found are listed.
+
+Pass --from to start from a backup instead, for example if the server's database is corrupt or
+missing. This discards everything newer than the backup and undoes any later erasures.`,
+		Example: `  parleyd recover --data /var/lib/parley
+  parleyd recover --data /var/lib/parley --from chat.backup`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return r.run(cmd.Context(), std) },
 	}
 	fl := cmd.Flags()
 	cli.DataFlag(fl, &r.data, cli.ThisServer)
-	fl.StringVar(&r.advertise, "advertise", "", "`host:port` at which servers and clients reach it (default as before)")
-	fl.StringVar(&r.listen, "listen", "", "`host:port` to listen on (default --advertise, or as before)")
-	fl.BoolVar(&r.force, "force", false, "go on although other servers answer")
-	fl.BoolVar(&r.trial, "trial", false, "DIR is a copy, and this is a drill: the new cluster never stops the old servers")
-	fl.BoolVar(&r.damaged, "damaged", false, "keep the data that is intact, and list the rest (default if the store is found damaged)")
+	fl.StringVar(&r.advertise, "advertise", "",
+		"`host:port` that peers and clients use to reach this server (default: unchanged)")
+	fl.StringVar(&r.listen, "listen", "", "`host:port` to listen on (default: --advertise, or unchanged)")
+	fl.BoolVar(&r.force, "force", false, "continue even if other servers respond")
+	fl.BoolVar(&r.trial, "trial", false,
+		"run a test recovery on a copy in DIR; the new cluster will never shut down the old servers")
+	fl.BoolVar(&r.damaged, "damaged", false, "keep the intact data and list the rest (automatic if corruption is detected)")
 	fl.StringVar(&r.from, "from", "",
 		"restore this `BACKUP` in place: a name from parleyd backup list, a file, a URL, or - for standard input")
 	sourcesFlag(cmd, &r.sources)

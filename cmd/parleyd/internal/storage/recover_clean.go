@@ -21,15 +21,17 @@ func newRecoverClean(std cli.Stdio) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "clean --data DIR",
-		Short: "List and delete the old data that recover has kept",
-		Long: "clean lists the folders in which recover has kept the old store and the old files. Nothing is ever erased from them,\n" +
-			"and they may have the only copy of what the new cluster lacks, such as the uploads since a backup.\n" +
-			"With --yes it deletes them, but only while the server runs and reaches a majority.",
+		Short: "List or delete the old data kept by recover",
+		Long: `List the directories in which recover kept the old database and attachments. Erasure never applies
+to these directories, and they may contain the only copy of data that the new cluster is missing,
+such as files uploaded after a backup.
+
+Pass --yes to delete them. The server must then be running and able to reach a majority.`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cleanAfterRecover(cmd.Context(), std, data, yes) },
 	}
 	cli.DataFlag(cmd.Flags(), &data, cli.ThisServer)
-	cmd.Flags().BoolVar(&yes, "yes", false, "delete them; without it they are only listed")
+	cmd.Flags().BoolVar(&yes, "yes", false, "delete the directories instead of only listing them")
 	return cmd
 }
 

@@ -23,7 +23,8 @@ import (
 
 // ScratchFlag declares --scratch, which chooses the place for temporary data.
 func ScratchFlag(cmd *cobra.Command, to *string, usual string) {
-	cmd.Flags().StringVar(to, "scratch", "", "`DIR` for temporary data, about twice as much as the server has (default "+usual+")")
+	cmd.Flags().StringVar(to, "scratch", "",
+		"temporary `DIR`, with space for about twice the server's data (default: "+usual+")")
 }
 
 // ScratchRemedy is the hint for temporary data that cannot go to its usual place.

@@ -28,20 +28,28 @@ func VerifyCommand(io cli.Stdio) *cobra.Command {
 	var v verification
 	cmd := &cobra.Command{
 		Use:   "verify --data DIR",
-		Short: "Check a server's data for damage",
-		Long: "verify opens the store of a stopped server, as the server would. It reads every row, and checks the store's identity,\n" +
-			"the order of its rows, its checksums and the hash chain of its log.\n\n" +
-			"With --deep it also replays the log from the first entry, in a copy, and checks that this gives the stored rows.\n" +
-			"Servers drop old entries. If the first ones are gone, give --since a backup of this cluster that reaches into the\n" +
-			"entries that are left: the replay then begins with that backup.\n\n" +
-			"It also hashes each file that people have sent, and lists those that are damaged or missing. If the server runs,\n" +
-			"verify has it check only its files, and fetch the bad ones again.\n\n" +
-			"To compare the data of servers that run, use parleyd status.",
+		Short: "Check a server's data for corruption",
+		Long: `Check a stopped server's data for corruption. The command opens the database as the server would,
+reads every row, and verifies the database's identity, row order and checksums, and the log's hash
+chain.
+
+With --deep, it also replays the log from the first entry into a temporary copy and compares the
+result with the stored rows. Servers discard old log entries, so the start of the log may be gone.
+In that case, use --since to start the replay from a backup of this cluster that is recent enough to
+overlap the remaining entries.
+
+The command also verifies the hash of every attachment and lists any that are corrupt or missing. If
+the server is running, only attachments are checked, and the server fetches new copies of the bad
+ones.
+
+To compare data between running servers, use parleyd status.`,
+		Example: `  parleyd verify --data /var/lib/parley
+  parleyd verify --data /var/lib/parley --since chat.backup`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return v.run(cmd.Context(), io) },
 	}
 	cli.DataFlag(cmd.Flags(), &v.data, cli.ThisServer)
-	cmd.Flags().BoolVar(&v.deep, "deep", false, "also replay the log, and compare the result with the rows")
+	cmd.Flags().BoolVar(&v.deep, "deep", false, "also replay the log and compare the result with the stored rows")
 	cmd.Flags().StringVar(&v.since, "since", "", "replay the log from the backup in `FILE`; implies --deep")
 	IdentityFlag(cmd, io)
 	ScratchFlag(cmd, &v.scratch, "the system's temporary directory")
