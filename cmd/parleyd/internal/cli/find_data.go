@@ -23,7 +23,7 @@ const (
 
 // FindCluster gives the directory of any server of the one cluster here, if possible of one that runs. It is empty if there is none.
 func FindCluster() (string, error) {
-	dirs, err := serverDirs()
+	dirs, err := ServerDirs()
 	if running := slices.DeleteFunc(slices.Clone(dirs), stopped); len(running) > 0 {
 		dirs = running
 	}
@@ -40,7 +40,7 @@ func FindCluster() (string, error) {
 
 // FindServer gives the directory of the only server here. It is empty if there is none.
 func FindServer() (string, error) {
-	switch dirs, err := serverDirs(); len(dirs) {
+	switch dirs, err := ServerDirs(); len(dirs) {
 	case 0:
 		return "", err
 	case 1:
@@ -58,8 +58,8 @@ func FindBackupSource() (string, error) {
 	return FindServer()
 }
 
-// serverDirs lists the directories of servers in the usual places. The error says that the service's cannot be read.
-func serverDirs() (dirs []string, err error) {
+// ServerDirs lists the directories of servers in the usual places. The error says that the service's cannot be read.
+func ServerDirs() (dirs []string, err error) {
 	if dir := os.Getenv(DataVariable); dir != "" {
 		return []string{dir}, nil
 	}

@@ -71,7 +71,8 @@ requires feature level 8.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&r.from, "from", "", "the `BACKUP` to read: a file, an S3 URL, or - for standard input")
+	flags.StringVar(&r.from, "from", "",
+		"the `BACKUP` to read: a file, a name from parleyd backup list, an S3 URL, or - for standard input")
 	flags.StringSliceVar(&r.owners, "owner", nil, "make the account `NAME` an owner of the room (repeatable)")
 	flags.BoolVar(&r.withMembers, "with-members", false, "also restore the room's members, owners and visibility")
 	flags.StringSliceVar(&r.without, "without", nil, "with --with-members: skip the member `NAME` (repeatable)")

@@ -342,7 +342,7 @@ func openBackup(ctx context.Context, file, name string) (*backup.Backup, func(),
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, explainUnopened(file, err)
 	}
 	return readBackup(ctx, f, name)
 }
@@ -417,7 +417,7 @@ func newBackupVerify(io cli.Stdio) *cobra.Command {
 original. The command also verifies the hash of every attachment and lists any that are missing or
 corrupt.
 
-FILE can be a path, an S3 URL, or - for standard input.`,
+FILE can be a path, a name from parleyd backup list, an S3 URL, or - for standard input.`,
 		Example: `  parleyd backup verify chat.backup
   parleyd backup verify chat.backup --identity key.txt`,
 		Args: cli.OneFile,
@@ -427,12 +427,14 @@ FILE can be a path, an S3 URL, or - for standard input.`,
 	}
 	sourcesFlag(cmd, &sources)
 	IdentityFlag(cmd, io)
-	cmd.Flags().String("data", "", "read S3 credentials from the "+bucket.CredentialsFile+" file in `DIR`")
+	cmd.Flags().String("data", "",
+		"look up backup names and S3 credentials ("+bucket.CredentialsFile+") in the data directory `DIR`")
 	ScratchFlag(cmd, &scratch, "next to FILE, or the system's temporary directory if that fails or with --identity")
 	return cmd
 }
 
 func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sources []string) error {
+	ctx, file = locateBackup(ctx, file)
 	places := []string{TempDir(scratch)}
 	if scratch == "" && accessOf(ctx).identities == nil { // nothing unencrypted goes beside an encrypted backup
 		places = []string{filepath.Dir(file), os.TempDir()}
@@ -467,7 +469,8 @@ func newBackupRestore(io cli.Stdio) *cobra.Command {
 secret. Restore the same backup on every server. The first server prints a token, which the others
 prompt for when you pass --cluster -.
 
-FILE can be a path, an S3 URL, or - for standard input.
+FILE can be a path, a name from parleyd backup list, an S3 URL, or - for standard input. A name
+is looked up in the data directories described in parleyd help environment.
 
 Stop the old cluster first. Its servers cannot communicate with the new cluster, so clients that
 keep using it would end up with a different history.
@@ -502,6 +505,8 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string
 	if f.withoutFiles && len(f.sources) > 0 {
 		return cli.Usage("--files and --without-files exclude each other")
 	}
+	ctx, file := locateBackup(cmd.Context(), file)
+	cmd.SetContext(ctx)
 	return withBackup(cmd.Context(), file, f.scratch, func(b *backup.Backup) error {
 		if b.Contents == backup.CutShort && !f.damaged && !f.withoutFiles {
 			return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errCutShort), "nothing was changed. Copy it again; if there is no better one, add --damaged")

@@ -87,7 +87,7 @@ func (s *fileSources) addBackup(ctx context.Context, file string, b *backup.Back
 	case b.Contents != backup.Beside:
 		s.list = append(s.list, backupfiles.InBackup("the backup", b))
 	case bucket.IsURL(file):
-		return s.addBackupBucket(ctx, file)
+		return s.addBackupBucket(ctx, file, s.data)
 	case file != "-":
 		if real, err := filepath.EvalSymlinks(file); err == nil && !cli.Exists(filepath.Dir(file), backupfiles.FolderName) {
 			file = real
@@ -102,7 +102,8 @@ func (s *fileSources) addFolder(ctx context.Context, dir string) {
 }
 
 // addBackupBucket adds the files of scheduled backups. The URL names their folder, one of them, or the folder of files beside them.
-func (s *fileSources) addBackupBucket(ctx context.Context, url string) error {
+// The server in data has the credentials.
+func (s *fileSources) addBackupBucket(ctx context.Context, url, data string) error {
 	at, err := bucket.Parse(url)
 	if err != nil {
 		return cli.Usage("%v", err)
@@ -110,7 +111,7 @@ func (s *fileSources) addBackupBucket(ctx context.Context, url string) error {
 	if folder, name := at.Split(); strings.HasSuffix(name, ".backup") || name == backupfiles.FolderName {
 		at = folder
 	}
-	p := bucket.Open(at, bucket.CredentialsOf(s.data)).Place()
+	p := bucket.Open(at, bucket.CredentialsOf(data)).Place()
 	keys := accessOf(ctx).identities
 	both := backupfiles.Sources{
 		backupfiles.Remote(at.String(), backupfiles.InFolder(at.String(), p, backupfiles.FolderName).Get),
@@ -148,8 +149,13 @@ func (s *fileSources) addNamed(ctx context.Context, names []string) error {
 }
 
 func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
+	data := s.data
+	if located, path := locateBackup(ctx, name); path != name {
+		data = accessOf(located).data
+		name = path
+	}
 	if bucket.IsURL(name) {
-		return s.addBackupBucket(ctx, name)
+		return s.addBackupBucket(ctx, name, data)
 	}
 	info, err := os.Stat(name)
 	if err != nil && !cli.IsStandardInput(name) {

@@ -50,7 +50,8 @@ To compare data between running servers, use parleyd status.`,
 	}
 	cli.DataFlag(cmd.Flags(), &v.data, cli.ThisServer)
 	cmd.Flags().BoolVar(&v.deep, "deep", false, "also replay the log and compare the result with the stored rows")
-	cmd.Flags().StringVar(&v.since, "since", "", "replay the log from the backup in `FILE`; implies --deep")
+	cmd.Flags().StringVar(&v.since, "since", "",
+		"replay the log from this backup, a `FILE` or a name from parleyd backup list; implies --deep")
 	IdentityFlag(cmd, io)
 	ScratchFlag(cmd, &v.scratch, "the system's temporary directory")
 	return cmd
@@ -157,7 +158,8 @@ func (v *verification) history(ctx context.Context, io cli.Stdio, w *realnet.Who
 		}
 		return err
 	}
-	return withBackup(ctx, v.since, scratch, func(b *backup.Backup) error {
+	ctx, file := locateBackup(ctx, v.since)
+	return withBackup(ctx, file, scratch, func(b *backup.Backup) error {
 		from := realnet.Origin{Snapshot: b.Snapshot, Load: b.Load, Anew: b.Sum == w.Home.Backup, Scratch: scratch}
 		err := followsFrom(ctx, io, w, from, "the backup")
 		var cut *realnet.NoLog
