@@ -117,6 +117,23 @@ type typed struct {
 	kills, stops          int
 }
 
+const usage = `Measure the throughput, latency and failover time of a Parley cluster.
+
+parleybench [flags]                          run a benchmark
+parleybench figures FILE [NAME…]             regenerate all or the named tables in a Markdown file
+parleybench people [--people LIST] [flags]   simulate a working day in the web app on three new servers
+parleybench slack FILE [MESSAGES]            write a Slack export with edge cases and MESSAGES normal messages
+
+Examples:
+  parleybench --start 3 --connections 1,64,256
+  parleybench figures docs/performance.md
+  parleybench people --people 100
+  parleybench slack export.zip 10000
+
+One of the LIST flags can take several numbers, such as 1,64,256, to run once for each.
+
+`
+
 func parse(args []string, out io.Writer) (*options, error) {
 	f := flag.NewFlagSet("parleybench", flag.ContinueOnError)
 	f.SetOutput(out)
@@ -126,10 +143,7 @@ func parse(args []string, out io.Writer) (*options, error) {
 		args = append(strings.Fields("--start 3 --tls --connections 1 --size 100 --warmup 5s --duration 20s"), args[1:]...)
 	}
 	f.Usage = func() {
-		fmt.Fprint(out, "parleybench [flags]\nparleybench figures FILE [NAME…]   all tables of a page, or those named\n",
-			"parleybench people [--people LIST] [flags]   a working day in the page, on three servers of its own\n",
-			"parleybench slack FILE [MESSAGES]   write a Slack export with every oddity, and so many ordinary messages\n\n",
-			"One of the flags that take LIST may be several numbers, as in 1,64,256: a run for each.\n\n")
+		fmt.Fprint(out, usage)
 		f.PrintDefaults()
 	}
 	if err := f.Parse(args); err != nil {
@@ -174,87 +188,99 @@ func parse(args []string, out io.Writer) (*options, error) {
 // define has the flags write into o, and into what it gives back.
 func (o *options) define(f *flag.FlagSet) *typed {
 	t := &typed{}
-	f.StringVar(&t.servers, "server", "", "servers, `H:P,H:P…` (default the three on this machine)")
+	f.StringVar(&t.servers, "server", "", "servers to connect to, as `H:P,H:P…` (default: the three local servers)")
 	o.list(f, &o.start, "start", 0, 7, "start a cluster of `LIST` processes for each run, in a temporary directory")
-	f.StringVar(&o.keep, "keep", "", "with --start: keep its data in `DIR`")
-	f.BoolVar(&o.profile, "profile", false, "with --keep: each server also leaves a CPU profile there")
-	f.BoolVar(&o.recordPauses, "record-pauses", false, "with --keep: a server that pauses for a second leaves an execution trace in its directory")
-	f.StringVar(&t.passwordFile, "password-file", "", "password of the accounts made here (default: one is drawn if the cluster wants any)")
-	f.StringVar(&o.prefix, "prefix", "", "how names of the accounts begin (default: drawn)")
-	f.BoolVar(&o.insecure, "insecure", false, "servers beyond this machine: take their first keys, or speak clear text")
-	f.BoolVar(&o.tls, "tls", false, "with --start or --insecure: clients speak TLS on loopback, too, and take any key")
-	f.IntVar(&o.share, "share", 64, "accounts that share a stream and its TCP connection")
-	f.IntVar(&o.owners, "owners", max(1, runtime.NumCPU()/2), "goroutines that own connections")
+	f.StringVar(&o.keep, "keep", "", "with --start: keep the cluster's data in `DIR`")
+	f.BoolVar(&o.profile, "profile", false, "with --keep: also save a CPU profile of each server")
+	f.BoolVar(&o.recordPauses, "record-pauses", false,
+		"with --keep: save an execution trace in a server's directory if it pauses for a second")
+	f.StringVar(&t.passwordFile, "password-file", "",
+		"file containing the password for the test accounts (default: random, if the cluster requires one)")
+	f.StringVar(&o.prefix, "prefix", "", "prefix for test account names (default: random)")
+	f.BoolVar(&o.insecure, "insecure", false, "trust remote servers' keys on first use, or connect unencrypted")
+	f.BoolVar(&o.tls, "tls", false, "with --start or --insecure: use TLS even on loopback, and accept any server key")
+	f.IntVar(&o.share, "share", 64, "number of accounts that share one stream and TCP connection")
+	f.IntVar(&o.owners, "owners", max(1, runtime.NumCPU()/2), "number of goroutines that handle the connections")
 
-	o.list(f, &o.accounts, "accounts", 0, 1_000_000, "sign up `LIST` further accounts first")
-	o.list(f, &o.messages, "messages", 0, 100_000_000, "store `LIST` messages first")
+	o.list(f, &o.accounts, "accounts", 0, 1_000_000, "create `LIST` extra accounts before measuring")
+	o.list(f, &o.messages, "messages", 0, 100_000_000, "store `LIST` messages before measuring")
 
 	o.connections = 64
-	o.list(f, &o.connections, "connections", 1, 20_000, "`LIST` accounts, each with a device and requests of its own")
-	o.list(f, &o.rate, "rate", 0, 10_000_000, "`LIST` requests a second in all, due at fixed times (0: each when the one before is answered; with people: a message for every 50)")
+	o.list(f, &o.connections, "connections", 1, 20_000, "send requests from `LIST` accounts, each with its own device")
+	o.list(f, &o.rate, "rate", 0, 10_000_000, "send `LIST` requests per second in total, on a fixed schedule "+
+		"(0: send each request after the previous response; with people: one message per second per 50 users)")
 	f.IntVar(&o.inflight, "inflight", 1, "without --rate: requests in flight on each connection")
-	f.IntVar(&o.size, "size", 256, "bytes of a body")
+	f.IntVar(&o.size, "size", 256, "message size in bytes")
 	o.mix = mix{send: 1}
-	f.Var(&o.mix, "mix", "what is asked, with weights: `send=8,list=1,history=1`, or one of them")
-	f.IntVar(&o.page, "page", 10, "names or messages that a list or a history asks for")
-	f.BoolVar(&o.watch, "watch", false, "every recipient watches its feed, and acknowledges it")
-	o.list(f, &o.greedy, "greedy", 0, 1000, "add an unmeasured account that asks for as much as it can, on `LIST` streams")
-	o.list(f, &o.busy, "busy", 0, 10_000, "all send to one account, which `LIST` readers watch")
+	f.Var(&o.mix, "mix", "request types and their weights, such as `send=8,list=1,history=1`, or a single type")
+	f.IntVar(&o.page, "page", 10, "page size for list and history requests")
+	f.BoolVar(&o.watch, "watch", false, "have every recipient watch and acknowledge its feed")
+	o.list(f, &o.greedy, "greedy", 0, 1000, "add an unmeasured account that sends requests as fast as possible on `LIST` streams")
+	o.list(f, &o.busy, "busy", 0, 10_000, "send all messages to one account that `LIST` readers are watching")
 
-	f.StringVar(&o.files, "files", "", "with --start: print a table on files, of `KIND` upload, latency, memory or start")
+	f.StringVar(&o.files, "files", "", "with --start: benchmark attachments; `KIND` is upload, latency, memory or start")
 	o.fileMiB, o.uploads = 100, 1
-	o.list(f, &o.fileMiB, "file-mib", 1, 1<<20, "with --files: a file has `LIST` MiB")
-	o.list(f, &o.uploads, "uploads", 0, 32, "with --files latency: `LIST` unmeasured accounts upload all the time")
+	o.list(f, &o.fileMiB, "file-mib", 1, 1<<20, "with --files: use files of `LIST` MiB")
+	o.list(f, &o.uploads, "uploads", 0, 32, "with --files latency: add `LIST` unmeasured accounts that upload continuously")
 	o.list(f, &o.storedFiles, "stored-files", 0, 1_000_000, "with --files start: store `LIST` small files first")
-	f.StringVar(&o.seaweedfs, "seaweedfs", "", "with --files upload: also store the file in a SeaweedFS, run by `PROGRAM`, such as weed")
+	f.StringVar(&o.seaweedfs, "seaweedfs", "", "with --files upload: compare with SeaweedFS, run by `PROGRAM` (such as weed)")
 	f.IntVar(&o.rounds, "rounds", 7, "with --files upload or start, --push, --sign-ins and --fault: measure `N` times")
 
-	f.StringVar(&o.push, "push", "", "with --start: print a table on Web Push, of `KIND` channel or silent")
+	f.StringVar(&o.push, "push", "", "with --start: benchmark Web Push; `KIND` is channel or silent")
 	o.people = 1000
-	o.list(f, &o.people, "people", 1, 9999, "`LIST` people are online; with --push they have two devices each, and are mentioned")
-	f.BoolVar(&o.messagesOnly, "messages-only", false, "with people: nobody reacts, types, scrolls or marks as read")
+	o.list(f, &o.people, "people", 1, 9999, "simulate `LIST` online users; with --push, each has two devices and is mentioned")
+	f.BoolVar(&o.messagesOnly, "messages-only", false, "with people: omit reactions, typing, scrolling and read marks")
 	f.BoolVar(&o.noKill, "no-kill", false, "with people: do not kill the leader after the measurement")
-	f.Func("fault", "with people: print a table on each of `KINDS` in turn: kill, stop or freeze the leader, stall a\n"+
-		"follower while a server is down, or none. Defaults are then "+faultDefaults, o.setFaults)
-	f.BoolVar(&o.terminals, "terminals", false, "with --fault and --messages-only: people use gRPC, as terminals and bots do")
-	f.BoolVar(&o.oldPages, "old-pages", false, "with people: the pages keep their sockets as those of version 0.4 do")
-	f.BoolVar(&o.ramp, "ramp", false, "with people: look for the most messages a second at a p99 below 100 ms, and print a JSON object a step")
-	f.BoolVar(&o.paceRooms, "pace-large-rooms", false, "start the servers with this flag of parleyd serve")
-	f.Func("flood", "with people, --connections and --rate: one account repeats each of `KINDS` of command, or all, in the largest room", o.setFloods)
-	o.list(f, &o.serviceMs, "service-ms", 0, 5000, "with --push: the push service answers after `LIST` milliseconds")
+	f.Func("fault", "with people: measure each of the fault `KINDS` in turn: kill, stop or freeze the leader, stall a\n"+
+		"follower while a server is down, or none. Changes the defaults to "+faultDefaults, o.setFaults)
+	f.BoolVar(&o.terminals, "terminals", false,
+		"with --fault and --messages-only: connect over gRPC, like terminal clients and bots")
+	f.BoolVar(&o.oldPages, "old-pages", false, "with people: manage sockets like the web app in version 0.4")
+	f.BoolVar(&o.ramp, "ramp", false,
+		"with people: find the highest message rate with p99 below 100 ms, printing one JSON object per step")
+	f.BoolVar(&o.paceRooms, "pace-large-rooms", false, "pass this flag to parleyd serve when starting the servers")
+	f.Func("flood",
+		"with people, --connections and --rate: have one account flood the largest room with these `KINDS` of command, or all", o.setFloods)
+	o.list(f, &o.serviceMs, "service-ms", 0, 5000, "with --push: delay the push service's responses by `LIST` milliseconds")
 
-	o.list(f, &o.signIns, "sign-ins", 1, 250, "with --start and --rate: print a table on `LIST` company sign-ins at once")
+	o.list(f, &o.signIns, "sign-ins", 1, 250, "with --start and --rate: benchmark `LIST` concurrent SSO sign-ins")
 
-	f.StringVar(&o.scheduled, "scheduled", "", "with --start: print a table on scheduled messages, of `KIND` idle or due")
+	f.StringVar(&o.scheduled, "scheduled", "", "with --start: benchmark scheduled messages; `KIND` is idle or due")
 	o.list(f, &o.waiting, "waiting", 0, 1_000_000, "with --scheduled: schedule `LIST` messages")
 
-	f.Func("erase", "with --start: fill a room with --messages, and print a table on erasing them by each of `KINDS`: room,retention,account", func(s string) error {
-		o.erase = strings.Split(s, ",")
-		return nil
-	})
-	f.DurationVar(&o.retention, "retention", 0, "with --start and --rate: print a table on disk use, with this retention and without")
+	f.Func("erase",
+		"with --start: fill a room with --messages and benchmark these `KINDS` of erasure: room,retention,account", func(s string) error {
+			o.erase = strings.Split(s, ",")
+			return nil
+		})
+	f.DurationVar(&o.retention, "retention", 0,
+		"with --start and --rate: compare disk usage with and without this retention period")
 	o.purgeAfter = []time.Duration{defaultPurgeAfter}
-	f.Func("purge-after", "with --erase or --retention: servers wait for `DURATION` before a purge, or one for each kind (default 2m)", o.setPurgeAfter)
+	f.Func("purge-after",
+		"with --erase or --retention: wait `DURATION` before purging; accepts one value per kind (default 2m)", o.setPurgeAfter)
 
-	o.list(f, &o.imports, "import", 1, 100_000_000, "with --start and --rate: print a table on importing a Slack export of `LIST` messages")
-	f.StringVar(&o.parleyd, "parleyd", "", "with --import: the `PROGRAM` that imports (default: ./cmd/parleyd is built)")
+	o.list(f, &o.imports, "import", 1, 100_000_000,
+		"with --start and --rate: benchmark importing a Slack export of `LIST` messages")
+	f.StringVar(&o.parleyd, "parleyd", "", "with --import: `PROGRAM` that runs the import (default: build ./cmd/parleyd)")
 
-	o.list(f, &o.distanceMs, "distance", 1, 2000, "with --start and --rate: print a table on servers that are a round trip of `LIST` milliseconds apart")
-	f.IntVar(&o.farMs, "far", 0, "with --distance: the last server is `MS` away from the others instead")
+	o.list(f, &o.distanceMs, "distance", 1, 2000,
+		"with --start and --rate: simulate a round-trip time of `LIST` milliseconds between servers")
+	f.IntVar(&o.farMs, "far", 0, "with --distance: use a round-trip time of `MS` for the last server instead")
 
 	f.DurationVar(&o.warmup, "warmup", time.Second, "how long to run before measuring")
 	f.DurationVar(&o.duration, "duration", 10*time.Second, "how long to measure")
-	f.DurationVar(&o.timeout, "timeout", 10*time.Second, "of one request")
-	f.Int64Var(&o.most, "most", 0, "stop after this many requests (0: when the time is up)")
+	f.DurationVar(&o.timeout, "timeout", 10*time.Second, "timeout for each request")
+	f.Int64Var(&o.most, "most", 0, "stop after this many requests (0: run for the full duration)")
 	f.IntVar(&t.kills, "failover", 0, "with --start: kill -9 the leader `N` times under load, and measure the pauses")
-	f.IntVar(&t.stops, "handover", 0, "with --start: stop the leader `N` times as an operator would")
-	f.DurationVar(&o.settle, "settle", time.Second, "how long to wait before each failover, handover, fault or round of --push channel")
+	f.IntVar(&t.stops, "handover", 0, "with --start: shut down the leader gracefully `N` times")
+	f.DurationVar(&o.settle, "settle", time.Second,
+		"how long to wait before each failover, handover, fault or round of --push channel")
 
 	f.StringVar(&o.record, "record", "", "write a history (linearizability/README.md) to `FILE`")
-	f.StringVar(&o.latencies, "latencies", "", "write the distribution of latencies to `FILE`, for HdrHistogram's plotters")
-	f.StringVar(&o.svg, "svg", "", "plot throughput and latency over the LIST into `FILE`")
-	f.BoolVar(&o.json, "json", false, "print a JSON object a run")
-	f.BoolVar(&o.markdown, "markdown", false, "print a table for a page")
+	f.StringVar(&o.latencies, "latencies", "", "write the latency distribution to `FILE`, for HdrHistogram plotting tools")
+	f.StringVar(&o.svg, "svg", "", "plot throughput and latency against the LIST values in `FILE`")
+	f.BoolVar(&o.json, "json", false, "print one JSON object per run")
+	f.BoolVar(&o.markdown, "markdown", false, "print a Markdown table")
 	return t
 }
 

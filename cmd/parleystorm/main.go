@@ -89,21 +89,33 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return code
 }
 
+const usage = `Run a chaos test: inject faults into real Parley servers and check what their
+clients observed. See cmd/parleystorm/README.md for details.
+
+Examples:
+  parleystorm --time 5m
+  parleystorm --seed 7 --keep
+  parleystorm --files 1000
+
+Flags:
+`
+
 func parse(args []string, help io.Writer) (options, error) {
 	var o options
 	fl := flag.NewFlagSet("parleystorm", flag.ContinueOnError)
 	fl.SetOutput(io.Discard)
-	fl.Uint64Var(&o.seed, "seed", 0, "chooses the schedule of faults (default: a random one)")
-	fl.DurationVar(&o.time, "time", time.Minute, "start faults for so long, and until each kind has happened")
-	fl.DurationVar(&o.patience, "patience", 3*time.Minute, "fail if a step, such as a few commands of each person, takes so long")
-	names := fl.String("faults", "", "only these kinds, with commas: "+faultNames(allFaults(), ", "))
-	fl.StringVar(&o.parleyd, "parleyd", "", "the server's `program` (default: build it from the module of the working directory)")
-	fl.BoolVar(&o.keep, "keep", false, "keep history, logs and data even if the storm passes")
-	fl.IntVar(&o.files, "files", 0, "a drill instead: upload `N` files while all servers are replaced, damage some, back up and restore")
+	fl.Uint64Var(&o.seed, "seed", 0, "seed for the fault schedule (default: random)")
+	fl.DurationVar(&o.time, "time", time.Minute, "inject faults for this long, and until every kind has occurred")
+	fl.DurationVar(&o.patience, "patience", 3*time.Minute, "timeout for each step, such as a few commands from every user")
+	names := fl.String("faults", "", "inject only these comma-separated faults: "+faultNames(allFaults(), ", "))
+	fl.StringVar(&o.parleyd, "parleyd", "", "server `program` to test (default: build it from the current Go module)")
+	fl.BoolVar(&o.keep, "keep", false, "keep the history, logs and data even if the test passes")
+	fl.IntVar(&o.files, "files", 0,
+		"test file storage instead: upload `N` files while replacing all servers, corrupt some files, then back up and restore")
 	err := fl.Parse(args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
-		fmt.Fprint(help, "parleystorm runs real servers under faults, and judges what their clients saw (cmd/parleystorm/README.md).\n\n")
+		fmt.Fprint(help, usage)
 		fl.SetOutput(help)
 		fl.PrintDefaults()
 		return o, err
