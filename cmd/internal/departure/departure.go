@@ -15,20 +15,24 @@ import (
 )
 
 // Help is the long help of user offboard.
-const Help = `Show what NAME leaves behind, ask, and then do all of this in one step:
+const Help = `Offboard a user who is leaving. The command shows what NAME owns, asks for
+confirmation, and then makes all these changes atomically:
 
-  account   It is suspended, and is no administrator any more. Its devices, invites and reset links end.
-            It leaves its user groups.
-  rooms     If NAME is the only owner, the person of --to becomes one, but only where they are a member.
-            Administrators manage the other rooms. Nobody is added to a room.
-  webhooks  They go to that person, and keep their URLs.
-  bots      The tokens that NAME got are revoked.
+  account   The account is suspended, loses its administrator role and leaves
+            its user groups. Its devices, invites and reset links are revoked.
+  rooms     Where NAME is the only owner, the --to user becomes an owner if they
+            are already a member. Administrators manage the remaining rooms.
+            No one is added to a room.
+  webhooks  Webhooks are transferred to the --to user and keep their URLs.
+  bots      Bot tokens that were issued to NAME are revoked.
 
-It also names the open invites of others, with which NAME could join again. --end-invites ends them afterwards.
-With company sign-in, --refuse-address keeps out somebody whose account is not linked.
+The command also lists other people's active invites, which NAME could use to
+rejoin. Pass --end-invites to revoke them afterwards. With SSO, use
+--refuse-address to block a user whose account is not linked.
 
-Messages stay. NAME may be suspended or deleted already. The command can be repeated, for example after a
-failover, or with another --to for the rooms that are left. It needs feature level 8; --dry-run does not.`
+Messages are kept, and NAME can already be suspended or deleted. You can safely
+run the command again, for example after a failover or with a different --to for
+the remaining rooms. It requires feature level 8, except with --dry-run.`
 
 // Options holds the flags of user offboard.
 type Options struct {
@@ -41,14 +45,14 @@ type Options struct {
 // AddFlags declares them. toUsage describes --to, whose default depends on the program.
 func (o *Options) AddFlags(fl *pflag.FlagSet, toUsage string) {
 	fl.StringVar(&o.choices.To, "to", "", toUsage)
-	fl.BoolVar(&o.choices.EndHooks, "end-hooks", false, "revoke the webhooks instead of handing them over")
-	fl.BoolVar(&o.choices.KeepTokens, "keep-tokens", false, "let the bots keep their tokens, although NAME can use them")
-	fl.BoolVar(&o.choices.ArchiveRooms, "archive-rooms", false, "archive the rooms that get no owner")
-	fl.BoolVar(&o.EndInvites, "end-invites", false, "also end the open invites that others have made")
+	fl.BoolVar(&o.choices.EndHooks, "end-hooks", false, "revoke webhooks instead of transferring them")
+	fl.BoolVar(&o.choices.KeepTokens, "keep-tokens", false, "keep bot tokens valid, even though NAME can still use them")
+	fl.BoolVar(&o.choices.ArchiveRooms, "archive-rooms", false, "archive rooms that would be left without an owner")
+	fl.BoolVar(&o.EndInvites, "end-invites", false, "also revoke active invites created by other people")
 	fl.StringSliceVar(&o.addresses, "refuse-address", nil,
-		"company sign-in refuses `ADDRESS` until NAME is resumed or deleted; can be repeated; needs feature level 9")
-	fl.BoolVar(&o.DryRun, "dry-run", false, "only show what would happen")
-	fl.BoolVar(&o.Yes, "yes", false, "do not ask")
+		"block SSO for `ADDRESS` until NAME is resumed or deleted (repeatable; requires feature level 9)")
+	fl.BoolVar(&o.DryRun, "dry-run", false, "show what would happen without changing anything")
+	fl.BoolVar(&o.Yes, "yes", false, "skip the confirmation prompt")
 }
 
 // To is the account that --to names, or empty.

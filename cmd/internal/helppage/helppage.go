@@ -81,12 +81,12 @@ func (p *page) command(c *cobra.Command) {
 		p.block(refpage.Escape(c.Short) + ".")
 	}
 	if c.Name() == "completion" { // cobra's texts for the shells depend on the version of cobra, and say little
-		p.block("Give the name of your shell: bash, fish, powershell or zsh. With `--help` behind it, the command says how to install the script.")
+		p.block("Pass the name of your shell: bash, fish, powershell or zsh. Add `--help` for installation instructions.")
 		return
 	}
 	p.text(c.Long)
 	if len(c.Aliases) > 0 {
-		p.block("It is also called `" + strings.Join(c.Aliases, "`, `") + "`.")
+		p.block("Aliases: `" + strings.Join(c.Aliases, "`, `") + "`.")
 	}
 	if c.Example != "" {
 		p.block("For example:")
@@ -117,7 +117,7 @@ func (p *page) flags(c *cobra.Command) {
 			name = refpage.Code("-"+f.Shorthand) + ", " + name
 		}
 		if c.HasParent() && c.HasSubCommands() && c.PersistentFlags().Lookup(f.Name) != nil {
-			usage += " (also for the subcommands)"
+			usage += " (also applies to subcommands)"
 		}
 		rows = append(rows, []string{name, refpage.Code(defaultOf(f)), refpage.Escape(usage)})
 	})

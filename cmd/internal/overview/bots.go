@@ -10,19 +10,25 @@ import (
 )
 
 // BotSettingsHelp is the help of bot set, in both programs.
-const BotSettingsHelp = `Change a setting of a bot that uses the Web API. It needs feature level 9.
+const BotSettingsHelp = `Change a setting for a bot that uses the Web API. This requires feature level 9.
 
-  repeat-window TIME|off  Within this time, up to 1h, the same message to the same place is not posted again,
-                          unless it has a key. That also swallows one that was meant twice. At first: off.
-  backlog TIME|all        A new socket skips the events that are older than this, up to 30d. At first: all.
-  edit-events on|off      Sockets also tell of edited and deleted messages. At first: off.
-  legacy-api on|off       As in Parley 0.4, conversations.history always begins with the newest message, and
-                          chat.update replaces the whole text. For a new bot: off.
-  events NAMES|all        Sockets bring only these events, with commas between them: message.channels,
-                          message.groups, message.im, message.mpim, app_mention. At first: all.
-  retry-forever on|off    Sockets repeat an envelope until it is acknowledged, and not only 3 times. At first: off.
+  repeat-window TIME|off  Drop identical messages sent to the same place within
+                          TIME (up to 1h), unless they have an idempotency key.
+                          This also drops intentional duplicates. Default: off.
+  backlog TIME|all        Skip events older than TIME (up to 30d) when a socket
+                          connects. Default: all.
+  edit-events on|off      Send events for edits and deletions. Default: off.
+  legacy-api on|off       Behave like Parley 0.4: conversations.history always
+                          starts with the newest message, and chat.update
+                          replaces the whole text. Default for new bots: off.
+  events NAMES|all        Send only these comma-separated events:
+                          message.channels, message.groups, message.im,
+                          message.mpim, app_mention. Default: all.
+  retry-forever on|off    Retry an envelope until it is acknowledged, instead of
+                          only 3 times. Default: off.
 
-The last three need feature level 10. A TIME is written like 90s, 2m, 1h or 7d. See docs/programming/bots.md.`
+legacy-api, events and retry-forever require feature level 10. Write TIME as
+90s, 2m, 1h or 7d. See docs/programming/bots.md.`
 
 // ParseBotSetting reads the arguments of bot set.
 func ParseBotSetting(bot, setting, value string) (chat.SetBotOption, error) {

@@ -3,9 +3,13 @@ package overview
 import "parley/core/chat"
 
 // ResetFactorsHelp is the long help of user reset-factors.
-const ResetFactorsHelp = `For somebody who has lost a phone and the recovery codes: remove NAME's authenticator app, passkeys and recovery
-codes, and log NAME out everywhere. The password stays, and logs in alone. If the team requires a second factor, NAME
-adds one at that login. This is recorded. Make sure that it is really NAME who asks.`
+const ResetFactorsHelp = `Reset two-factor authentication (2FA) for a user who has lost both their phone
+and their recovery codes. Verify that the request really comes from that user.
+
+This removes their authenticator app, passkeys and recovery codes, and signs them
+out everywhere. They can then sign in with just their existing password. If the
+team requires 2FA, they set it up again at that sign-in. The reset is recorded in
+the audit log.`
 
 // FactorsReset follows the name when that is done.
 const FactorsReset = "has no second factor now, and is logged out everywhere"

@@ -155,7 +155,7 @@ func SparedNote(n uint64) string {
 }
 
 // SpamUsage describes that flag of room clean.
-const SpamUsage = "also close groups, and take people out of private rooms; they lose the history for good"
+const SpamUsage = "also close group DMs and remove people from private rooms; they permanently lose access to the history"
 
 // RoomName is the name by which commands reach a room. An archived one has given up its name, and needs its id.
 func RoomName(r chat.RoomOverview) string {

@@ -38,18 +38,19 @@ type Settings struct {
 // Flags defines the global flags.
 func (s *Settings) Flags(f *pflag.FlagSet) {
 	s.flags = f
-	f.StringSliceVar(&s.Servers, "server", client.DefaultServers, "the servers to ask, as `HOST:PORT` with commas")
-	f.StringVar(&s.Profile, "profile", "default", "the `NAME` of the profile; each has its own login")
-	f.DurationVar(&s.Timeout, "timeout", usualTimeout, "how long to wait for an answer")
-	f.BoolVar(&s.Stale, "stale", false, "read from any server, however old its answer")
+	f.StringSliceVar(&s.Servers, "server", client.DefaultServers, "servers to connect to, as a comma-separated list of `HOST:PORT`")
+	f.StringVar(&s.Profile, "profile", "default", "profile `NAME`; each profile has its own session")
+	f.DurationVar(&s.Timeout, "timeout", usualTimeout, "how long to wait for a response")
+	f.BoolVar(&s.Stale, "stale", false, "read from any server, even if its data is out of date")
 	f.BoolVar(&s.JSON, "json", false, "print one JSON object per line")
-	f.BoolVar(&s.Plain, "plain", false, "print the prompts even into a pipe, and do not redraw")
-	f.BoolVarP(&s.Quiet, "quiet", "q", false, "print nothing but what was asked for")
+	f.BoolVar(&s.Plain, "plain", false, "print prompts even when piped, and do not redraw the screen")
+	f.BoolVarP(&s.Quiet, "quiet", "q", false, "print only the requested output")
 	f.StringVar(&s.color, "color", "auto", "`WHEN` to colour names: auto, always or never")
 	f.StringVar(&s.Notify, "notify", "",
-		"`HOW` line mode and tui tell of new messages: off, bell or desktop (default: as last time; tui begins with bell)")
-	f.StringVar(&s.Record, "record", "", "write a history of all calls and answers to a new `FILE`, for parley check")
-	f.BoolVar(&s.Insecure, "insecure", false, "trust a server's key at first contact without asking, and use no encryption with a server that has no key")
+		"`HOW` line mode and tui announce new messages: off, bell or desktop (default: your last choice; initially bell in tui)")
+	f.StringVar(&s.Record, "record", "", "record all requests and responses in a new `FILE`, for parley check")
+	f.BoolVar(&s.Insecure, "insecure", false,
+		"trust a new server's key without asking, and connect unencrypted to a server that has no key")
 }
 
 // environment names the variables that stand for flags.
@@ -67,7 +68,7 @@ func (s *Settings) fill(f *pflag.FlagSet, getenv func(string) string, configPath
 	known := func(name string) bool { return f.Lookup(name) != nil || name == "password-file" }
 	for _, l := range lines {
 		if !known(l.flag) || l.flag == "help" {
-			return problem.BadConfig(problem.DidYouMean("", problem.SimilarFlags(l.flag, f), "parley help lists the global flags"), "%s: no flag %q", configPath, l.flag)
+			return problem.BadConfig(problem.DidYouMean("", problem.SimilarFlags(l.flag, f), "parley help --all lists the global flags"), "%s: no flag %q", configPath, l.flag)
 		}
 	}
 	var failed error

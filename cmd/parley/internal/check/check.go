@@ -46,17 +46,19 @@ func New(a *app.App) *Checker {
 
 // Flags defines the flags that set the checker's options.
 func (c *Checker) Flags(f *pflag.FlagSet) {
-	f.BoolVar(&c.options.Certificate, "certificate", false, "verify the order that the positions claim")
-	f.BoolVar(&c.options.Search, "search", false, "search for any order, without looking at positions")
-	f.BoolVar(&c.porcupine, "porcupine", false, fmt.Sprintf("have only Porcupine check names and conversations, with a small model of its own; "+
-		"it gets %d steps for each, unless a budget is given", crosscheck.DefaultBudget))
-	f.StringVar(&c.core.path, "core", "", "write a small history that still fails to the file `OUT`; for several files, OUT is a directory")
-	f.StringVar(&c.join, "join", "", "judge all files as one history, which is written to `OUT`")
-	f.DurationVar(&c.skew, "skew", time.Second, "by how much the clocks of joined recorders may have differed")
-	f.StringVar(&c.html.path, "html", "", "draw what was found as a web page in the file `OUT`; for several files, OUT is a directory")
-	f.DurationVar(&c.lease, "lease", 0, "how long the cluster's leases last, usually 30s; one that ends sooner is illegal (default: as the file says)")
-	f.Uint64Var(&c.devices, "max-devices", 0, "the cluster allows `N` devices an account, usually 16 (default: as the file says)")
-	f.IntVar(&c.options.Budget, "budget", 0, fmt.Sprintf("each method gives up after trying `N` states; the search gets 16 more for each operation (default %d)", lin.DefaultBudget))
+	f.BoolVar(&c.options.Certificate, "certificate", false, "verify the order given by the log positions")
+	f.BoolVar(&c.options.Search, "search", false, "search for any valid order, ignoring log positions")
+	f.BoolVar(&c.porcupine, "porcupine", false, fmt.Sprintf("use only Porcupine, with its own small model of names and conversations; "+
+		"each gets %d steps unless you pass --budget", crosscheck.DefaultBudget))
+	f.StringVar(&c.core.path, "core", "", "write a reduced history that still fails to `OUT` (a directory if you check several files)")
+	f.StringVar(&c.join, "join", "", "merge all files into one history, write it to `OUT` and check it")
+	f.DurationVar(&c.skew, "skew", time.Second, "maximum clock difference between the recordings being merged")
+	f.StringVar(&c.html.path, "html", "", "write an HTML report to `OUT` (a directory if you check several files)")
+	f.DurationVar(&c.lease, "lease", 0,
+		"the cluster's lease duration, usually 30s; an earlier expiry is a violation (default: read from the file)")
+	f.Uint64Var(&c.devices, "max-devices", 0, "the cluster's limit of `N` devices per account, usually 16 (default: read from the file)")
+	f.IntVar(&c.options.Budget, "budget", 0,
+		fmt.Sprintf("limit each method to `N` states; the search gets 16 more per operation (default %d)", lin.DefaultBudget))
 }
 
 // Run judges the files. Its error has the exit code of the worst.

@@ -22,29 +22,36 @@ const (
 )
 
 // Help is the text of parley help exit-codes.
-const Help = `  0  done
-  1  the answer is no, or an error that has no code of its own
- 10  for check: the history is not linearizable
- 11  for check: the order of the log positions does not explain the history
- 12  for check: undecided, because the budget is spent or too little was recorded
- 64  wrong usage
- 65  bad data: a name, a text or a file is invalid, empty or too large; for check: a file is no history
+const Help = `  0  success
+  1  a negative result, or an error that has no specific code
+ 10  check: the history is not linearizable
+ 11  check: the log order does not explain the history
+ 12  check: undecided, because the budget ran out or too little was recorded
+ 64  incorrect usage
+ 65  bad input: a name, message or file is invalid, empty or too large;
+     check: a file is not a history
  66  a file could not be read
- 67  no such user, room or file; or the file is lost
- 69  not applied, so it is safe to run again: there is no server or no leader, or they are busy or full
- 70  a bug: one of the program's own checks has failed, as when the feed has a gap
- 73  the name is taken; for download and export: the file to write exists
- 74  a file could not be written here, or arrived damaged
- 75  not known yet: parley outbox retry settles it. Running send again would send a
-     second message, unless it has an --id
- 76  the server has another protocol version, cluster or key; or a restore has interrupted the command
- 77  not allowed: wrong password, not logged in, taken over, and every other refusal
- 78  wrong configuration, such as a global flag, a variable, the config file or the profile
+ 67  the user, room or file does not exist, or the file has been lost
+ 69  not applied, and safe to retry: no server or leader is available, or the
+     servers are busy or full
+ 70  internal error: a consistency check failed, such as a gap in the feed
+ 73  the name is taken; download and export: the output file already exists
+ 74  a local file could not be written, or a file was corrupted in transit
+ 75  not known yet: run parley outbox retry to find out the result. Running
+     send again creates a second message unless you used --id
+ 76  the server's protocol version, cluster or key does not match, or a restore
+     interrupted the command
+ 77  not allowed: wrong password, not signed in, session taken over, or any
+     other rejected request
+ 78  invalid configuration: a global flag, an environment variable, the config
+     file or the profile, for example
  79  the account is logged in on another device
-130  Ctrl+C; 129 and 143: stopped by SIGHUP and SIGTERM before it was done
+130  interrupted by Ctrl+C (129 for SIGHUP, 143 for SIGTERM)
 
-The exit code tells what became of the command in the cluster. If the cluster has acknowledged a
-message, the code is 0 even if the disk of this machine is full; a warning then says so.
+The exit code reflects what happened in the cluster. Once the cluster has
+acknowledged a message, the code is 0. A local problem such as a full disk only
+produces a warning.
 
-Line mode in a pipe exits with the code of the first line that was not done. After SIGHUP or SIGTERM,
-watch exits with 0. So does line mode at a terminal, or with 75 if something waits in the outbox.`
+With piped input, line mode exits with the code of the first line that failed.
+On SIGHUP or SIGTERM, watch exits with 0. Interactive line mode also exits with
+0, or with 75 if the outbox still contains commands.`

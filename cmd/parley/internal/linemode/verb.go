@@ -90,11 +90,11 @@ const (
 // headings stand above the sections.
 var headings = [...]string{
 	Anywhere:          "\n",
-	InConversation:    "\nIn the conversation of the prompt (N is a message's number, . the last):\n",
-	InRoom:            "\nIn the room of the prompt, or with #ROOM first:\n",
-	ForList:           "\nYour list, on all your devices:\n",
-	ForLater:          "\nSending later, and reminders:\n",
-	ForNotifications:  "\nNotifications, on all your devices:\n",
+	InConversation:    "\nIn the current conversation (N is a message number, or . for the latest):\n",
+	InRoom:            "\nIn the current room (or put #ROOM first):\n",
+	ForList:           "\nSidebar and saved messages (on all your devices):\n",
+	ForLater:          "\nScheduled messages and reminders:\n",
+	ForNotifications:  "\nNotifications (on all your devices):\n",
 	ForAdministrators: "\nFor administrators:\n",
 }
 
@@ -124,13 +124,13 @@ func (list Verbs) section(s Section) string {
 func (list Verbs) Help() string {
 	return list.sections(Section(len(headings)-1)) + `
 
-  Tab        completes commands, names, rooms, paths and :emoji:; twice: lists them
-  Ctrl+C     clears the line; logs out on an empty one
-  Ctrl+D     leaves; you stay logged in
-  Ctrl+R     searches what you typed earlier; Up and Down go through it
-  \\ or //   begin a text with \ or /
+  Tab        complete a command, name, room, path or :emoji: (twice to list)
+  Ctrl+C     clear the line, or sign out if the line is empty
+  Ctrl+D     quit without signing out
+  Ctrl+R     search your input history (Up and Down browse it)
+  \\ or //   start a message with \ or /
 
-S[NAME] is what you sent to NAME, R[NAME] what you received.`
+S[NAME] marks a message you sent to NAME, and R[NAME] a message you received.`
 }
 
 // What a verb may ask of the dialogue.

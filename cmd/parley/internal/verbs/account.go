@@ -27,16 +27,18 @@ func signupCommand(a *app.App) *cobra.Command {
 	c := cluster.Login{Signup: true}
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
-		Long: `Make an account, and log in. Its name has up to 32 ASCII letters, digits, '.', '_' and '-'. At a terminal NAME may
-also be your own name in any script: that becomes your display name, and signup proposes a name for the account.`,
-		Example: "  parley signup ada\n  parley signup 'Zoë Müller'",
+		Long: `Create an account and sign in. A username can contain up to 32 ASCII letters,
+digits, '.', '_' and '-'.
+
+At a terminal, you can pass your full name instead, in any writing system. It
+becomes your display name, and signup suggests a username.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			c.Name = list[0]
 			return logIn(cmd.Context(), a, c, pw)
 		},
 	}
 	pw.flags(cmd.Flags())
-	cmd.Flags().StringVar(&c.Label, "label", "", "show this device to your other devices as `TEXT` (default: the host's name)")
+	cmd.Flags().StringVar(&c.Label, "label", "", "`TEXT` that identifies this device in your device list (default: the hostname)")
 	return cmd
 }
 
@@ -45,11 +47,12 @@ func loginCommand(a *app.App) *cobra.Command {
 	var c cluster.Login
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `Log in. A bot gives its token in the place of a password. If the account has a second factor, login asks for a code.
+		Long: `Sign in to an existing account. If the account uses two-factor authentication
+(2FA), you are also prompted for a code. Bots use their token as the password.
 
-With --browser, login prints an address and a code. Sign in there, type the code, and this terminal is logged in.
-That needs no NAME. Where people sign in with their company's account or a passkey, parley login alone does the same.`,
-		Example: "  parley login ada\n  parley login --browser\n  parley login deploy --profile deploy --password-file token.txt",
+With --browser, you do not need NAME. The command prints a URL and a code: open
+the URL, sign in and enter the code to approve this terminal. If your team uses
+SSO or passkeys, this is the default when you omit NAME.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if len(list) == 0 && !c.Browser && pw.flag()+c.Code == "" {
 				server, _ := a.AnyServer(cmd.Context()) // if none answers, the error below asks for a name
@@ -64,8 +67,9 @@ That needs no NAME. Where people sign in with their company's account or a passk
 	}
 	proofFlags(cmd, &c.Proof)
 	pw.flags(cmd.Flags())
-	cmd.Flags().StringVar(&c.Label, "label", "", "show this device to your other devices as `TEXT` (default: the host's name)")
-	cmd.Flags().BoolVar(&c.Takeover, "takeover", false, "if another device is using the account, end its login; if the account has too many devices, end the one that was idle longest")
+	cmd.Flags().StringVar(&c.Label, "label", "", "`TEXT` that identifies this device in your device list (default: the hostname)")
+	cmd.Flags().BoolVar(&c.Takeover, "takeover", false,
+		"sign out another device that is using the account; at the device limit, sign out the least recently used device")
 	return cmd
 }
 
@@ -240,8 +244,8 @@ func passwdCommand(a *app.App) *cobra.Command {
 	var closeOthers bool
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: `Change the password. --password-stdin and --password-file take two lines: the present password,
-then the new one.`,
+		Long: `Change your password. With --password-stdin or --password-file, provide two
+lines: the current password, then the new password.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := cluster.OpenLoggedIn(a, nil)
 			if err != nil {
@@ -252,7 +256,7 @@ then the new one.`,
 		},
 	}
 	pw.flags(cmd.Flags())
-	cmd.Flags().BoolVar(&closeOthers, "close-others", false, "log out the account's other devices")
+	cmd.Flags().BoolVar(&closeOthers, "close-others", false, "sign out your other devices")
 	return cmd
 }
 
@@ -300,9 +304,12 @@ func deleteCommand(a *app.App) *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: `Delete the account, for good. What you wrote stays, unless you give --erase: then your profile, messages,
-reactions and files are erased for everybody. That asks for your name; a script gives it with --confirm.
-An account with company sign-in has no password, so you confirm in a browser.`,
+		Long: `Permanently delete your account. Your messages are kept by default.
+
+Pass --erase to also erase your profile, messages, reactions and files for
+everyone. You must type your username to confirm this, or pass it with --confirm
+in a script. SSO accounts have no password, so you confirm the deletion in a
+browser.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if name != "" && !erase {
 				return problem.Usage("--confirm goes with --erase")
@@ -325,9 +332,9 @@ An account with company sign-in has no password, so you confirm in a browser.`,
 	}
 	browserFlag(cmd, &proof)
 	pw.flags(cmd.Flags())
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask; --erase needs --confirm instead")
+	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt; with --erase, use --confirm instead")
 	cmd.Flags().BoolVar(&erase, "erase", false, "also erase your profile, messages, reactions and files")
-	cmd.Flags().StringVar(&name, "confirm", "", "with --erase: the account's `NAME`, in place of the question")
+	cmd.Flags().StringVar(&name, "confirm", "", "confirm --erase without a prompt by passing your account `NAME`")
 	return cmd
 }
 

@@ -130,9 +130,9 @@ func setCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args:    args(cobra.MaximumNArgs(2)),
 		Aliases: []string{"set"}, // as parleyd has it
-		Long:    "Print all settings of the cluster, or the value of one. With a VALUE, change that one. Only administrators may.",
-		Example: "  parley settings\n  parley settings login-policy multi\n  parley settings contact 'Ada, ada@example.com'",
-		RunE:    func(cmd *cobra.Command, list []string) error { return runSingle(cmd.Context(), a, settings(list)) },
+		Long: `Show all cluster settings, or only the setting NAME. Pass a VALUE to change the
+setting. Only administrators can use this command.`,
+		RunE: func(cmd *cobra.Command, list []string) error { return runSingle(cmd.Context(), a, settings(list)) },
 	}
 }
 

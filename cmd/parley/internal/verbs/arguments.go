@@ -162,6 +162,10 @@ func noSuchCommand(parent *cobra.Command, name string) error {
 		}
 	}
 	p := problem.Usage("there is no command %q", name)
-	p.Hint = problem.DidYouMean(parent.CommandPath()+" ", problem.Similar(name, names), parent.CommandPath()+" --help lists all")
+	listAll := "parley help --all"
+	if parent.HasParent() {
+		listAll = parent.CommandPath() + " --help"
+	}
+	p.Hint = problem.DidYouMean(parent.CommandPath()+" ", problem.Similar(name, names), listAll+" lists all commands")
 	return p
 }

@@ -23,9 +23,11 @@ func auditCommand(a *app.App) *cobra.Command {
 	var resend, dismiss bool
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: `Compare this profile's receipts with the cluster, and print each message that is not there any more.
-That happens when a cluster is restored from a backup, or put back to an older copy.
-The exit code is 1 if one is missing.`,
+		Long: `Compare this profile's message receipts with the cluster and list any messages
+that are missing. Messages can go missing when a cluster is restored from a
+backup or rolled back to an older copy.
+
+The exit code is 1 if any message is missing.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := cluster.OpenLoggedIn(a, nil)
 			if err != nil {
@@ -36,8 +38,8 @@ The exit code is 1 if one is missing.`,
 			return audit(cmd.Context(), s, resend, dismiss)
 		},
 	}
-	cmd.Flags().BoolVar(&resend, "resend", false, "send the missing messages again, each once")
-	cmd.Flags().BoolVar(&dismiss, "dismiss", false, "do not report the missing messages any more")
+	cmd.Flags().BoolVar(&resend, "resend", false, "resend each missing message once")
+	cmd.Flags().BoolVar(&dismiss, "dismiss", false, "stop reporting the missing messages")
 	cmd.MarkFlagsMutuallyExclusive("resend", "dismiss")
 	return cmd
 }

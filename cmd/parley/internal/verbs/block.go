@@ -20,10 +20,15 @@ import (
 func blockCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `Block messages from NAME, on every device of the account, until parley unblock NAME. NAME can
-go on writing: parley history NAME shows those messages. Earlier ones stay. You cannot write to NAME either,
-because no answer would reach you. NAME gets no word of the block, but can find it out: an invitation to a
-room does not add you. Without NAME, list who is blocked.`,
+		Long: `Block messages from NAME on all your devices until you run parley unblock NAME.
+Omit NAME to list the users you have blocked.
+
+Earlier messages are kept. A blocked user can still send messages, which you can
+view with parley history NAME. You cannot message a blocked user, because their
+replies would not reach you.
+
+The user is not notified, but may notice that inviting you to a room has no
+effect.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			s, err := cluster.OpenLoggedIn(a, nil)
 			if err != nil {

@@ -18,21 +18,25 @@ import (
 
 // botVerbs are the rows of the table for the accounts of programs.
 var botVerbs = []verb{
-	{use: "bot", short: "For administrators: make accounts for programs, and revoke their tokens", group: groupAdministration, command: parentCommand,
-		line: `\bot WHAT [NAME]`, help: "bots; WHAT: create, list, set, token or revoke", section: linemode.ForAdministrators,
+	{use: "bot", short: "Manage bot accounts and tokens (admin)", group: groupAdministration, command: parentCommand,
+		line: `\bot WHAT [NAME]`, help: "manage bots: create, list, set, token or revoke", section: linemode.ForAdministrators,
 		words: []string{"create", "list", "set", "token", "revoke"}, typed: typedBot},
-	{use: "bot create NAME", short: "Make a bot, and print its token", command: botCommand(createBot,
-		`Make an account that is marked as a program, and print its token. The token is a secret, and is shown only now.
-The bot logs in with it, in the place of a password. It begins in no room: parley room invite ROOM NAME adds it.
+	{use: "bot create NAME", short: "Create a bot and print its token", command: botCommand(createBot,
+		`Create a bot account and print its token, which the bot uses instead of a
+password. The token is a secret and is shown only once. A new bot is not in any
+room, so add it with parley room invite ROOM NAME.
 
-After exit code 75 the token is printed all the same, and works once parley outbox retry has succeeded.`)},
-	{use: "bot list", short: "Print the bots, who got their tokens, and their last refusals", command: listBotsCommand},
+If the command exits with code 75, the token is still printed, and works once
+parley outbox retry succeeds.`)},
+	{use: "bot list", short: "List bots, their token holders and their latest errors", command: listBotsCommand},
 	{use: "bot set NAME SETTING VALUE", short: "Change a bot's setting, such as repeat-window", arguments: []argument{argPerson},
 		command: setBotCommand},
-	{use: "bot token NAME", short: "Print a new token for a bot; the old one ends", arguments: []argument{argPerson}, command: botCommand(replaceToken,
-		"Give a bot a new token, and print it. The old one stops working, and the bot is logged out everywhere.")},
-	{use: "bot revoke NAME", short: "End a bot's token, and log it out everywhere", arguments: []argument{argPerson}, command: botCommand(revokeToken,
-		"End a bot's token, and log it out everywhere. Its account, rooms and messages stay; parley bot token NAME makes a new token.")},
+	{use: "bot token NAME", short: "Replace a bot's token and print the new token", arguments: []argument{argPerson}, command: botCommand(replaceToken,
+		`Replace a bot's token and print the new token. The old token stops working, and
+the bot is signed out everywhere.`)},
+	{use: "bot revoke NAME", short: "Revoke a bot's token and sign the bot out everywhere", arguments: []argument{argPerson}, command: botCommand(revokeToken,
+		`Revoke a bot's token and sign the bot out everywhere. Its account, rooms and
+messages are kept. To issue a new token, run parley bot token NAME.`)},
 }
 
 type botJSON struct {

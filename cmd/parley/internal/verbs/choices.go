@@ -26,29 +26,29 @@ import (
 
 // choiceVerbs are the rows of the table for them.
 var choiceVerbs = []verb{
-	conversationRow(star, verb{use: "star CONV", short: "Keep a conversation at the top of your list",
-		line: `\star [#ROOM|@NAME]`, help: "keep the prompt's conversation, or that one, at the top"}),
-	conversationRow(unstar, verb{use: "unstar CONV", short: "Take the star of a conversation away",
-		line: `\unstar [#ROOM|@NAME]`, help: "take its star away"}),
-	listRow(listStars, verb{use: "stars", short: "Print the conversations that have a star",
-		line: `\stars`, help: "the conversations with a star"}),
-	conversationRow(closeConversation, verb{use: "close CONV", short: "Take a person or a group off your list, until the next message",
-		line: `\close [@NAME]`, help: "take a person or a group off the list, until the next message"}),
-	conversationRow(reopen, verb{use: "reopen CONV", short: "Put a closed conversation back on your list",
-		line: `\reopen [@NAME]`, help: "put it back"}),
-	listRow(listClosed, verb{use: "closed", short: "Print the conversations that you have closed",
-		line: `\closed`, help: "the closed conversations"}),
-	{use: "only-unread [on|off]", short: "Leave what is read out of your list, or show it again", group: groupList,
+	conversationRow(star, verb{use: "star CONV", short: "Star a conversation to keep it at the top of the sidebar",
+		line: `\star [#ROOM|@NAME]`, help: "star the current or named conversation"}),
+	conversationRow(unstar, verb{use: "unstar CONV", short: "Remove the star from a conversation",
+		line: `\unstar [#ROOM|@NAME]`, help: "remove the star"}),
+	listRow(listStars, verb{use: "stars", short: "List starred conversations",
+		line: `\stars`, help: "list starred conversations"}),
+	conversationRow(closeConversation, verb{use: "close CONV", short: "Hide a DM or group DM until its next message",
+		line: `\close [@NAME]`, help: "hide a DM or group DM until its next message"}),
+	conversationRow(reopen, verb{use: "reopen CONV", short: "Show a closed conversation in the sidebar again",
+		line: `\reopen [@NAME]`, help: "show a closed conversation again"}),
+	listRow(listClosed, verb{use: "closed", short: "List closed conversations",
+		line: `\closed`, help: "list closed conversations"}),
+	{use: "only-unread [on|off]", short: "Show only unread conversations in the sidebar", group: groupList,
 		arguments: []argument{argWord}, words: []string{"on", "off"}, command: onlyUnreadCommand,
-		line: `\only-unread [on|off]`, help: "list only what is unread", section: linemode.ForList, typed: typedOnlyUnread},
+		line: `\only-unread [on|off]`, help: "show only unread conversations", section: linemode.ForList, typed: typedOnlyUnread},
 	{use: "save CONV NUMBER", short: "Save a message for later", group: groupList, arguments: oneMessage,
 		command: messageCommand(saveMessage), line: `\save N`, help: "save message N for later", section: linemode.ForList,
 		typed: typedSave},
-	{use: "unsave CONV NUMBER", short: "Take a message off your saved ones", group: groupList, arguments: oneMessage,
-		command: messageCommand(unsaveMessage), line: `\unsave N`, help: "take it off the saved ones", section: linemode.ForList,
+	{use: "unsave CONV NUMBER", short: "Remove a message from your saved messages", group: groupList, arguments: oneMessage,
+		command: messageCommand(unsaveMessage), line: `\unsave N`, help: "remove message N from your saved messages", section: linemode.ForList,
 		typed: typedSave},
-	{use: "saved", short: "Print your saved messages, the last saved first", group: groupList, command: savedCommand,
-		line: `\saved`, help: "your saved messages", section: linemode.ForList, typed: typedSaved},
+	{use: "saved", short: "List saved messages, most recently saved first", group: groupList, command: savedCommand,
+		line: `\saved`, help: "list saved messages", section: linemode.ForList, typed: typedSaved},
 }
 
 // conversationRow completes the row of a verb that takes one conversation. In line mode that of the prompt will do.
@@ -188,8 +188,9 @@ type filterJSON struct {
 func onlyUnreadCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `With on, the list of conversations in parley tui and in the page has only those in which something waits,
-those with a draft, and the open one. Without an argument, print whether that is so.`,
+		Long: `When this setting is on, the sidebar in the terminal UI and the web app shows
+only conversations that need your attention, conversations with a draft, and the
+open conversation. Omit the argument to show the current setting.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			job, err := onlyUnread(strings.Join(list, ""))
 			if err != nil {
@@ -275,8 +276,9 @@ func setSaved(m messageRef, saved bool) cluster.Job {
 func savedCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: `Print the messages that you have saved, here or in the page. Saving makes no copy, so each has its present text.
-The list forgets a message that was taken back or erased, or that you may not read any more.`,
+		Long: `List the messages you have saved, here or in the web app. Saving does not copy a
+message, so you always see its current text. A message disappears from the list
+if it is deleted or erased, or if you lose access to it.`,
 	}
 	return withLimit(0, cmd, func(cmd *cobra.Command, _ []string, limit int) error {
 		return runSingle(cmd.Context(), a, listSaved(limit))

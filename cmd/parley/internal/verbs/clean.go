@@ -30,10 +30,14 @@ func cleanRoomsCommand(a *app.App) *cobra.Command {
 	var deleted, abandoned, spam, yes bool
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `Archive all rooms that NAME has created, also after that account is deleted. Those whom NAME has invited and
-who have written nothing there are taken out. No message is removed. To undo it, each room must be unarchived,
-and its people invited again. From feature level 8 on, groups stay open and private rooms keep their members,
-unless you add --spam. For a colleague who leaves, see parley user offboard.`,
+		Long: `Archive all rooms created by NAME, even if that account has been deleted.
+Members who were invited by NAME and never posted are removed from those rooms.
+No messages are deleted. To undo this, you must unarchive each room and invite
+its members again.
+
+At feature level 8 and later, group DMs stay open and private rooms keep their
+members unless you pass --spam. For a departing colleague, use
+parley user offboard instead.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			name, err := nameOrFlag(cmd, list, abandoned, "--abandoned")
 			if err != nil {
@@ -47,10 +51,11 @@ unless you add --spam. For a colleague who leaves, see parley user offboard.`,
 			}))
 		},
 	}
-	cmd.Flags().BoolVar(&deleted, "deleted", false, "mean the deleted accounts called NAME, though somebody has taken the name again")
-	cmd.Flags().BoolVar(&abandoned, "abandoned", false, "instead of NAME: the rooms without members whose creator is deleted or not known")
+	cmd.Flags().BoolVar(&deleted, "deleted", false, "select the deleted accounts called NAME, even if the name has been reused")
+	cmd.Flags().BoolVar(&abandoned, "abandoned", false,
+		"instead of NAME, select rooms with no members whose creator is deleted or unknown")
 	cmd.Flags().BoolVar(&spam, "spam", false, overview.SpamUsage)
-	cmd.Flags().BoolVar(&yes, "yes", false, "confirm this, although it is hard to undo")
+	cmd.Flags().BoolVar(&yes, "yes", false, "confirm the operation, which is hard to undo")
 	return cmd
 }
 
@@ -58,9 +63,11 @@ func leaveRoomsCommand(a *app.App) *cobra.Command {
 	var archived bool
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `Leave all rooms to which NAME has invited you, also after that account is deleted. You stay in those in which you
-have written, and in groups. To get back into a private room you need a new invitation, which may not bring its
-history back. parley block NAME stops further invitations.`,
+		Long: `Leave all rooms that NAME invited you to, even if that account has been deleted.
+You stay in group DMs and in rooms where you have posted.
+
+To rejoin a private room you need a new invitation, and you may not regain
+access to its history. Use parley block NAME to prevent further invitations.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			name, err := nameOrFlag(cmd, list, archived, "--archived")
 			if err != nil {
@@ -71,7 +78,7 @@ history back. parley block NAME stops further invitations.`,
 			}))
 		},
 	}
-	cmd.Flags().BoolVar(&archived, "archived", false, "instead of NAME: the archived rooms in which you have written nothing")
+	cmd.Flags().BoolVar(&archived, "archived", false, "instead of NAME, select archived rooms where you never posted")
 	return cmd
 }
 

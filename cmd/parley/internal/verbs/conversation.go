@@ -19,7 +19,7 @@ const shellComment = "a shell takes #ops for a comment: write '#ops' or --room o
 
 // withRoomFlag lets --room NAME stand for a first argument '#NAME', which a shell takes for a comment unless it is quoted.
 func withRoomFlag(cmd *cobra.Command) *cobra.Command {
-	room := cmd.Flags().String("room", "", "the room `NAME`, in place of the argument '#NAME'")
+	room := cmd.Flags().String("room", "", "room `NAME`, as an alternative to the '#NAME' argument")
 	all := func(list []string) []string {
 		if !cmd.Flags().Changed("room") {
 			return list

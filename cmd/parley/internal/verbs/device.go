@@ -47,8 +47,11 @@ func listDevicesCommand(a *app.App) *cobra.Command {
 func endDeviceCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
-		Long: `Log out another device of yours, at once. ID is what parley device list shows; "others" means all but this one.
-Whoever knows the password can log in again: parley passwd changes it.`,
+		Long: `Sign out one of your other devices immediately. Pass an ID from
+parley device list, or "others" for every device except this one.
+
+Anyone who knows your password can sign in again. To change it, run
+parley passwd.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runSingle(cmd.Context(), a, endDevices("", list[0]))
 		},
@@ -67,8 +70,9 @@ func userDevicesCommand(a *app.App) *cobra.Command {
 func userLogoutCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.RangeArgs(1, 2)),
-		Long: `Log NAME out everywhere, or on the device that parley user devices NAME shows with this ID. The password stays.
-If NAME is you, this device stays logged in.`,
+		Long: `Sign NAME out on all devices, or on one device if you pass an ID from
+parley user devices NAME. The password does not change. If NAME is your own
+account, this device stays signed in.`,
 		RunE: func(cmd *cobra.Command, list []string) error { return runSingle(cmd.Context(), a, logOutUser(list)) },
 	}
 }

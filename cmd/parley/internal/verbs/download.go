@@ -39,18 +39,19 @@ func downloadCommand(a *app.App) *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Args: args(cobra.MinimumNArgs(2)),
-		Long: `Save the files of a message in the current folder, and print their paths. NUMBER is the one that parley files
-and parley history show; last is the last message with files. NAME chooses among several files: by the name, or
-by the place in the message, counting from 1.
+		Long: `Download a message's attachments to the current directory and print their paths.
+NUMBER is the message number shown by parley files and parley history, or "last"
+for the latest message with attachments. To download only some attachments, pass
+their names or their positions in the message, starting at 1.
 
-Nothing is ever replaced: if report.pdf exists, the file becomes "report (1).pdf". A file appears only when it is
-whole and its SHA-256 is right. A name that would be hidden, or that Windows forbids, is changed.
+Existing files are never overwritten: if report.pdf exists, the download is
+saved as "report (1).pdf". A file appears only after it is complete and its
+SHA-256 checksum has been verified. Files are renamed if their names would be
+hidden or are invalid on Windows.
 
---output is a folder, the path of a new file, or - for standard output. There, only exit code 0 says that all
-bytes have come.`,
-		Example: `  parley download '#ops' 12
-  parley download bob last report.pdf --output ~/Downloads
-  parley download '#ops' 12 2 --output - | tar xz`,
+--output accepts a directory, a new file path, or - for standard output. When
+writing to standard output, check for exit code 0 to be sure that the download
+is complete.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			m, err := parseMessage(list)
 			switch {
@@ -66,7 +67,7 @@ bytes have come.`,
 			return runSingle(withProgress(cmd.Context(), a), a, download(m, list[2:], output))
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", ".", "save into this folder, or as this new `FILE`; - is standard output")
+	cmd.Flags().StringVarP(&output, "output", "o", ".", "directory or new `FILE` to save to, or - for standard output")
 	return cmd
 }
 
@@ -244,8 +245,9 @@ func unwritable(path string, err error) error {
 func filesCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
-		Long: `Print the files of a conversation, newest first: the number of the message, its time and author, and the file's
-size and name. parley download CONV NUMBER saves them.`,
+		Long: `List a conversation's attachments, newest first. Each line shows the message
+number, time, author, file size and file name. To download an attachment, run
+parley download CONV NUMBER.`,
 	}
 	return withLimit(usualFiles, cmd, func(cmd *cobra.Command, list []string, limit int) error {
 		return runSingle(cmd.Context(), a, listFiles(format.Bare(list[0]), limit))

@@ -27,11 +27,13 @@ import (
 func editCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.MinimumNArgs(3)),
-		Long: `Give a message of yours another text, within a day; at any age if the cluster's setting edit is always.
-CONV is alice or '#ops'. SEQ is the number that
-parley history shows; last is the last one that you wrote there. - as the text is all of standard input.
-The message keeps its files.`,
-		Example:     "  parley edit '#ops' last the deploy is at ten",
+		Long: `Edit one of your messages. You can edit a message for one day after sending it,
+or at any time if the cluster's "edit" setting is "always". Attachments are
+kept.
+
+CONV is a conversation, such as alice or '#ops'. SEQ is the message number shown
+by parley history, or "last" for your latest message in that conversation. Pass
+- as the text to read it from standard input.`,
 		Annotations: map[string]string{takesText: "CONV SEQ"},
 		RunE: func(cmd *cobra.Command, list []string) error {
 			seq, err := parseSeq(list[1])
@@ -53,9 +55,12 @@ The message keeps its files.`,
 func unsendCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.ExactArgs(2)),
-		Long: `Take a message of yours back, within a day; at any age if the cluster's setting take-back is always.
-It keeps its number, and its text, files and reactions are erased. Others may have read it already, and
-backups keep it until they are pruned.`,
+		Long: `Delete one of your messages. You can delete a message for one day after sending
+it, or at any time if the cluster's "take-back" setting is "always".
+
+The text, attachments and reactions are erased, but the message keeps its
+number. Other people may already have read the message, and it remains in
+backups until they are pruned.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			seq, err := parseSeq(list[1])
 			if err != nil {

@@ -34,12 +34,12 @@ import (
 
 // emojiVerbs are the rows of the table for custom emoji.
 var emojiVerbs = []verb{
-	{use: "emoji", short: "Add, list and remove the team's own emoji", group: groupMessages, command: parentCommand},
-	{use: "emoji add [NAME] FILE|FOLDER", short: "Make an emoji of a picture, or of each picture in a folder", command: addEmojiCommand},
-	{use: "emoji list", short: "Print the team's own emoji, and who added them", command: listEmojiCommand},
-	{use: "emoji remove NAME", short: "Remove an emoji; messages then show its name", arguments: []argument{argCustomEmoji},
+	{use: "emoji", short: "Manage custom emoji", group: groupMessages, command: parentCommand},
+	{use: "emoji add [NAME] FILE|FOLDER", short: "Add custom emoji from an image or a folder of images", command: addEmojiCommand},
+	{use: "emoji list", short: "List custom emoji and who added them", command: listEmojiCommand},
+	{use: "emoji remove NAME", short: "Remove a custom emoji", arguments: []argument{argCustomEmoji},
 		command: removeEmojiCommand},
-	{line: `\emoji [WHAT …]`, help: "the team's emoji; add NAME FILE, or remove NAME", section: linemode.Anywhere,
+	{line: `\emoji [WHAT …]`, help: "list custom emoji, add NAME FILE, or remove NAME", section: linemode.Anywhere,
 		arguments: []argument{argPaths, argEmoji}, words: []string{"add", "list", "remove"}, typed: typedEmoji},
 }
 
@@ -73,14 +73,18 @@ func emojiCode(name string) string { return ":" + safe.Text(name) + ":" }
 func addEmojiCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: cobra.MatchAll(args(cobra.RangeArgs(1, 2)), noneEmpty),
-		Long: `Make an emoji that everybody can write as :NAME: and react with. The picture is a PNG, GIF, JPEG or WebP of at most
-256 KiB and 1024×1024 pixels. Where it was taken is removed from it. NAME has lower-case letters of any script, digits
-and _ - + ', and is no standard emoji's. Without NAME the file gives it: "Party Parrot.gif" becomes :party_parrot:.
+		Long: `Add a custom emoji that everyone can use as :NAME: in messages and reactions.
+The image must be a PNG, GIF, JPEG or WebP of at most 256 KiB and 1024×1024
+pixels. Location metadata is removed.
 
-With a FOLDER, each file in it is added in that way, except hidden files and subfolders. A file that is refused does not
-stop the others, and the exit code is that of the first refusal. It is safe to repeat: an emoji that is there with the
-same picture is left as it is.`,
-		Example: "  parley emoji add shipit squirrel.png\n  parley emoji add ~/slack-emoji",
+NAME can contain lowercase letters in any writing system, digits and _ - + ',
+and must not be the name of a standard emoji. It defaults to the file name:
+"Party Parrot.gif" becomes :party_parrot:.
+
+Pass a FOLDER to add all its files, except hidden files and subfolders. If a
+file is rejected, the rest are still added and the exit code reflects the first
+error. The command is safe to retry, because it skips emoji that already exist
+with the same image.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runSingle(withProgress(cmd.Context(), a), a, addEmoji(list))
 		},
@@ -90,7 +94,8 @@ same picture is left as it is.`,
 func listEmojiCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: "Print each custom emoji's name, the kind and size of its picture, and who added it. The page shows the pictures.",
+		Long: `List each custom emoji's name, image type, size and creator. To see the images,
+use the web app.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listEmoji) },
 	}
 }
@@ -98,9 +103,9 @@ func listEmojiCommand(a *app.App) *cobra.Command {
 func removeEmojiCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: cobra.MatchAll(args(cobra.ExactArgs(1)), noneEmpty),
-		Long: `Remove an emoji and its picture. The member who added it may, and so may administrators. Messages and reactions
-that have it show its name, until somebody adds an emoji of that name again.`,
-		Example: "  parley emoji remove shipit",
+		Long: `Remove a custom emoji and its image. You must be an administrator or the member
+who added it. Messages and reactions that use the emoji show its name instead,
+until someone adds another emoji with that name.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runSingle(cmd.Context(), a, removeEmoji(list[0]))
 		},

@@ -23,28 +23,28 @@ import (
 
 // erasureVerbs are the rows of the table for erasure, moderation (moderate.go) and retention (retention.go).
 var erasureVerbs = []verb{
-	{line: `\delete --erase`, help: "delete the account, and erase all that you wrote", section: linemode.ForAccount, typed: typedDelete},
-	{use: "retention [ROOM] [DAYS|off|cluster]", short: "Print for how long messages are kept; administrators set it", group: groupMessages,
+	{line: `\delete --erase`, help: "delete your account and erase your messages", section: linemode.ForAccount, typed: typedDelete},
+	{use: "retention [ROOM] [DAYS|off|cluster]", short: "Show or set how long messages are kept", group: groupMessages,
 		arguments: []argument{argRoom, argWord}, words: []string{"off", "cluster"}, command: retentionCommand,
-		line: `\retention [#ROOM]`, help: "for how long messages are kept; DAYS or off sets it", section: linemode.Anywhere, typed: typedRetention},
-	{use: "report CONV NUMBER [REASON…]", short: "Show a message to the administrators, who can remove it", group: groupMessages,
+		line: `\retention [#ROOM]`, help: "show the retention period; add DAYS or off to set it", section: linemode.Anywhere, typed: typedRetention},
+	{use: "report CONV NUMBER [REASON…]", short: "Report a message to the administrators", group: groupMessages,
 		arguments: oneMessage, command: reportCommand,
-		line: `\report N [REASON]`, help: "show a message to the administrators", section: linemode.InConversation, typed: typedReport},
-	{use: "remove CONV NUMBER", short: "For owners and administrators: remove anybody's message from a room", group: groupMessages,
+		line: `\report N [REASON]`, help: "report a message to the administrators", section: linemode.InConversation, typed: typedReport},
+	{use: "remove CONV NUMBER", short: "Remove anyone's message from a room (owner or admin)", group: groupMessages,
 		arguments: oneMessage, command: removeCommand,
-		line: `\remove-message N`, help: "erase anybody's message, as an owner", section: linemode.InRoom, typed: typedRemove},
+		line: `\remove-message N`, help: "remove anyone's message (owners only)", section: linemode.InRoom, typed: typedRemove},
 
-	{use: "reports", short: "For administrators: print the reported messages", group: groupAdministration, command: reportsCommand,
-		line: `\reports [HOW ID]`, help: "reported messages; HOW is remove or dismiss", section: linemode.ForAdministrators,
+	{use: "reports", short: "List reported messages (admin)", group: groupAdministration, command: reportsCommand,
+		line: `\reports [HOW ID]`, help: "list reports, or remove or dismiss by ID", section: linemode.ForAdministrators,
 		words: []string{"remove", "dismiss"}, typed: typedReports},
-	{use: "reports remove ID", short: "Remove the message of a report", command: settleCommand(true)},
-	{use: "reports dismiss ID", short: "Close the reports on a message, and keep the message", command: settleCommand(false)},
-	{use: "room delete ROOM", short: "For administrators: delete a room, and erase its messages and files", arguments: []argument{argRoom}, command: deleteRoomCommand,
-		line: `\delete-room #ROOM`, help: "delete a room, and erase all of it", section: linemode.ForAdministrators, typed: typedDeleteRoom},
-	{use: "user erase NAME", short: "Delete NAME, and erase its messages, reactions and files", arguments: []argument{argPerson}, command: eraseUserCommand,
-		line: `\erase NAME`, help: "delete an account, and erase all that it wrote", section: linemode.ForAdministrators, typed: typedEraseUser},
-	{use: "actions", short: "For administrators: print the record of what administrators and operators did", group: groupAdministration, command: actionsCommand,
-		line: `\actions [N]`, help: "what administrators and operators did last", section: linemode.ForAdministrators, typed: typedActions},
+	{use: "reports remove ID", short: "Remove a reported message", command: settleCommand(true)},
+	{use: "reports dismiss ID", short: "Dismiss all reports on a message and keep the message", command: settleCommand(false)},
+	{use: "room delete ROOM", short: "Delete a room and erase its messages and files (admin)", arguments: []argument{argRoom}, command: deleteRoomCommand,
+		line: `\delete-room #ROOM`, help: "delete a room and erase its contents", section: linemode.ForAdministrators, typed: typedDeleteRoom},
+	{use: "user erase NAME", short: "Delete a user and erase their messages, reactions and files", arguments: []argument{argPerson}, command: eraseUserCommand,
+		line: `\erase NAME`, help: "delete a user and erase their messages", section: linemode.ForAdministrators, typed: typedEraseUser},
+	{use: "actions", short: "Show the audit log (admin)", group: groupAdministration, command: actionsCommand,
+		line: `\actions [N]`, help: "show the latest audit log entries", section: linemode.ForAdministrators, typed: typedActions},
 }
 
 // confirmed makes a plan, says what it erases, and asks if the flags do not answer.
@@ -142,15 +142,16 @@ func deleteRoomCommand(a *app.App) *cobra.Command {
 	var given cluster.Consent
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
-		Long: `Delete a room for all its members, and erase its messages and files. It cannot be undone. The command says
-how much will go, and asks for the room's name; a script gives that with --confirm. An archived room is
-named with its id, as parley room list --all shows it.`,
-		Example: "  parley room delete ops\n  parley room delete '#ops:12' --confirm ops",
+		Long: `Delete a room for all its members and erase its messages and files. This cannot
+be undone. The command shows how much will be erased and asks you to type the
+room name. In a script, pass the name with --confirm.
+
+To delete an archived room, include its ID as shown by parley room list --all.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runPlan(cmd.Context(), a, planRoomDeletion(list[0]), given)
 		},
 	}
-	cmd.Flags().StringVar(&given.Name, "confirm", "", "the room's `NAME` again, in place of the question")
+	cmd.Flags().StringVar(&given.Name, "confirm", "", "confirm without a prompt by repeating the room `NAME`")
 	return cmd
 }
 
@@ -201,15 +202,18 @@ func eraseUserCommand(a *app.App) *cobra.Command {
 	var deleted bool
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
-		Long: `Delete the account NAME, unless it is deleted already, and erase its profile, messages, reactions and files for
-everybody. It cannot be undone. Its messages keep their numbers, and its name stays beside them. The command
-asks for the name again; a script gives it with --confirm. With --deleted it asks for NAME:ID, and says the id.`,
+		Long: `Delete the account NAME, if it still exists, and erase its profile, messages,
+reactions and files for everyone. This cannot be undone. Erased messages keep
+their numbers and still show the username.
+
+You must type the username to confirm, or pass it with --confirm in a script.
+With --deleted, the command shows the account ID and you confirm with NAME:ID.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runPlan(cmd.Context(), a, planErasure(list[0], deleted), given)
 		},
 	}
-	cmd.Flags().StringVar(&given.Name, "confirm", "", "the account's `NAME` again, in place of the question")
-	cmd.Flags().BoolVar(&deleted, "deleted", false, "mean the deleted account called NAME, though somebody has taken the name again")
+	cmd.Flags().StringVar(&given.Name, "confirm", "", "confirm without a prompt by repeating the account `NAME`")
+	cmd.Flags().BoolVar(&deleted, "deleted", false, "select the deleted account called NAME, even if the name has been reused")
 	return cmd
 }
 

@@ -27,15 +27,18 @@ import (
 func exportCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
-		Long: `Save all that you may read as a zip in the format of Slack's exports: the public rooms, your private rooms, groups and
-direct conversations, with their threads, reactions, pins and files. Other chats can import it, and viewers can show it.
+		Long: `Export everything you can read as a zip file in Slack's export format, for use
+with other chat systems and export viewers. The export contains public rooms and
+your private rooms, DMs and group DMs, with their threads, reactions, pins and
+attachments.
 
-Only you can read FILE. It appears when it is whole, and nothing is ever replaced; - is standard output. There, only
-exit code 0 says that all has come.
+FILE is readable only by you and appears once it is complete. An existing file
+is never overwritten. Pass - to write to standard output, and check for exit
+code 0 to be sure that the export is complete.
 
-A file that is lost is listed, and the export has its name. If no server can send a file just now, the export is saved
-without it, and the exit code is 1.`,
-		Example: "  parley export mine.zip",
+Lost attachments are reported, and only their names are exported. If an
+attachment is temporarily unavailable on all servers, the export is saved
+without it and the exit code is 1.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			switch file := list[0]; {
 			case file == "":

@@ -1,59 +1,113 @@
 package verbs
 
 import (
+	"fmt"
+	"strings"
+
 	"github.com/spf13/cobra"
 
+	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/exit"
 )
+
+// commonCommands are the commands in the short help, in the order in which a new user needs them.
+var commonCommands = []string{
+	"join", "signup", "login", "tui", "send", "read", "unread", "history", "search", "download", "room", "people", "remind",
+	"status", "logout",
+}
+
+const moreUsage = `
+More help:
+  parley help --all       List all commands, global flags and help topics
+  parley COMMAND --help   Show a command's flags and examples
+`
+
+// shortenHelpAtTerminal makes the top-level help list only the common commands, unless the user runs help --all.
+// Piped help stays complete, because scripts and the man page generator read it.
+func shortenHelpAtTerminal(root *cobra.Command, a *app.App) {
+	root.InitDefaultHelpCmd()
+	help, _, _ := root.Find([]string{"help"})
+	help.Short = "Show help for a command or topic"
+	help.Long = ""
+	help.Example = "  parley help room create\n  parley help exit-codes\n  parley help --all"
+	all := help.Flags().Bool("all", false, "list all commands, even at a terminal")
+	fullHelp := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		if cmd != root || *all || !a.StdoutIsTerminal() {
+			fullHelp(cmd, args)
+			return
+		}
+		fmt.Fprint(a.Stdout, shortHelp(root))
+	})
+}
+
+func shortHelp(root *cobra.Command) string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "%s\n\nUsage:\n  %s [command] [flags]\n\nCommon commands:\n", root.Long, root.Name())
+	for _, name := range commonCommands {
+		cmd, _, _ := root.Find([]string{name})
+		fmt.Fprintf(&text, "  %-10s %s\n", cmd.Name(), cmd.Short)
+	}
+	return text.String() + moreUsage
+}
 
 // topics are pages of help that are no commands.
 func topics() []*cobra.Command {
 	return []*cobra.Command{
-		{Use: "environment", Short: "Variables and files", Long: environmentHelp},
-		{Use: "exit-codes", Short: "What the exit codes mean", Long: exit.Help},
-		{Use: "line-mode", Short: "What can be typed in line mode", Long: lineModeHelp + LineMode().Help()},
+		{Use: "environment", Short: "Environment variables and configuration files", Long: environmentHelp},
+		{Use: "exit-codes", Short: "Exit codes and their meanings", Long: exit.Help},
+		{Use: "line-mode", Short: "Commands and keys in line mode", Long: lineModeHelp + LineMode().Help()},
 	}
 }
 
-const environmentHelp = `A flag wins over the environment, the environment over the config file, and that over the default.
+const environmentHelp = `Flags override environment variables, which override the config file, which
+overrides the defaults.
 
-You name the servers once, at join, signup or login. The profile remembers them, and learns the others
-from them. Servers in --server, PARLEY_SERVER or the config file still win, so you can name another
-cluster at the next login. parley status shows which servers are asked.
+You only need to specify servers once, when you join, sign up or sign in. The
+profile saves their addresses and discovers the other servers automatically.
+Addresses in --server, PARLEY_SERVER or the config file take precedence, so you
+can switch clusters at your next sign-in. Run parley status to see which servers
+are in use.
 
-PARLEY_SERVER         as --server
-PARLEY_PROFILE        as --profile
-PARLEY_PASSWORD_FILE  as --password-file
-PARLEY_COLOR          as --color
-PARLEY_HOME           replaces all directories below
-VISUAL, EDITOR        the editor that Ctrl+X opens in tui; default vi
-BROWSER               the program that opens links in tui; default: the desktop's own
-NO_COLOR              if it is set, names get no colour
-TERM                  if it is dumb, there is no colour and no editing of lines
-TZ                    the time zone of printed and typed times, and the default one of quiet hours
+  PARLEY_SERVER         same as --server
+  PARLEY_PROFILE        same as --profile
+  PARLEY_PASSWORD_FILE  same as --password-file
+  PARLEY_COLOR          same as --color
+  PARLEY_HOME           overrides all the directories below
+  VISUAL, EDITOR        editor that Ctrl+X opens in tui (default: vi)
+  BROWSER               opens links in tui (default: the desktop's browser)
+  NO_COLOR              disables coloured names if set
+  TERM                  "dumb" disables colour and line editing
+  TZ                    time zone for input and output, and the default zone
+                        for quiet hours
 
-$XDG_CONFIG_HOME/parley/config     global flags, one "flag = value" per line
-$XDG_CONFIG_HOME/parley/tui-keys   your own keys for tui
-$XDG_STATE_HOME/parley/PROFILE/    the device (a secret), its outbox, inbox, receipts and locks,
-                                   and the addresses and keys of its servers
-$XDG_STATE_HOME/parley/history     lines typed in line mode, without passwords
+Configuration and state are stored in these files:
 
-If the XDG variables are not set, they are ~/.config and ~/.local/state, where ~ is HOME.
+  $XDG_CONFIG_HOME/parley/config     global flags, one "flag = value" per line
+  $XDG_CONFIG_HOME/parley/tui-keys   custom key bindings for tui
+  $XDG_STATE_HOME/parley/PROFILE/    device credentials (secret), outbox, inbox,
+                                     receipts, locks, server addresses and keys
+  $XDG_STATE_HOME/parley/history     line mode input history, without passwords
 
-These variables seldom need your attention:
+The XDG variables default to $HOME/.config and $HOME/.local/state.
 
-  LC_ALL, LC_CTYPE, LANG      the character set of the terminal
-  LC_TERMINAL, TERM_PROGRAM   which terminal this is, for desktop notifications
-  TMUX, STY, XTERM_VERSION    whether it is tmux, screen or xterm, for notifications and redrawing
-  DISPLAY, WAYLAND_DISPLAY    whether tui has a desktop on which to open links and files
-  SSH_CONNECTION              whether it runs on another machine than that desktop
-  XDG_RUNTIME_DIR             where versions 0.1 and 0.2 look for the locks of a profile
-  GOGC, GOMEMLIMIT            if one is set, the command check leaves garbage collection to Go
-  PARLEY_CHECKS_APART         the command check sets it for the process in which it judges large files`
+You rarely need to set the following variables:
+
+  LC_ALL, LC_CTYPE, LANG      select the terminal's character set
+  LC_TERMINAL, TERM_PROGRAM   identify the terminal, for desktop notifications
+  TMUX, STY, XTERM_VERSION    identify tmux, screen or xterm, for notifications
+                              and redrawing
+  DISPLAY, WAYLAND_DISPLAY    tell tui that a desktop can open links and files
+  SSH_CONNECTION              tells tui that it is running on a remote machine
+  XDG_RUNTIME_DIR             where versions 0.1 and 0.2 look for profile locks
+  GOGC, GOMEMLIMIT            override check's garbage collector tuning
+  PARLEY_CHECKS_APART         set by check for its large-file subprocess`
 
 // lineModeHelp stands above the verbs.
 const lineModeHelp = `At the first prompt:
-  1|NAME   sign up          2|NAME   log in          2|NAME!   log in, and end the login elsewhere
+  1|NAME    sign up
+  2|NAME    sign in
+  2|NAME!   sign in and sign out your other device
 
-After that, you can type these lines. A / works in place of the \.
+Once you are signed in, these commands are available. You can use / instead of \.
 `

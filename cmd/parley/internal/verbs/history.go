@@ -20,13 +20,14 @@ func historyCommand(a *app.App) *cobra.Command {
 	var with, without bool
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
-		Long: `Print the last messages of a conversation: alice, '#ops', or ada,bob for a group.
+		Long: `Show the latest messages in a conversation. CONV is a user (alice), a room
+('#ops') or a group DM (ada,bob).
 
-At a terminal, replies are left to their threads. A row below a message shows its thread, its pin and
-its reactions. A pipe and --json get every message, with the replies.`,
-		Example: "  parley history '#ops'\n  parley history '#ops' --thread 12",
+At a terminal, thread replies are hidden, and a line below each message
+summarises its thread, pin and reactions. Piped and --json output includes all
+replies.`,
 	}
-	thread := threadFlag(cmd, "message `NUMBER` and the replies in its thread")
+	thread := threadFlag(cmd, "show message `NUMBER` and its thread replies")
 	cmd.RunE = func(cmd *cobra.Command, list []string) error {
 		root, err := thread()
 		if err != nil {
@@ -45,10 +46,10 @@ its reactions. A pipe and --json get every message, with the replies.`,
 		_, err = printHistory(cmd.Context(), s, q, limit)
 		return err
 	}
-	cmd.Flags().Uint64Var(&before, "before", 0, "the messages before number `SEQ`")
-	cmd.Flags().IntVar(&limit, "limit", 50, "at most `N` messages (0: all)")
-	cmd.Flags().BoolVar(&with, "replies", false, "print the replies in threads too, even at a terminal")
-	cmd.Flags().BoolVar(&without, "no-replies", false, "leave out the replies in threads, even in a pipe or with --json")
+	cmd.Flags().Uint64Var(&before, "before", 0, "show messages before message number `SEQ`")
+	cmd.Flags().IntVar(&limit, "limit", 50, "show at most `N` messages (0 for no limit)")
+	cmd.Flags().BoolVar(&with, "replies", false, "include thread replies, even at a terminal")
+	cmd.Flags().BoolVar(&without, "no-replies", false, "omit thread replies, even when piped or with --json")
 	return cmd
 }
 

@@ -30,13 +30,13 @@ import (
 
 // hookVerbs are the rows of the table for incoming webhooks.
 var hookVerbs = []verb{
-	{use: "hook", short: "For owners: let programs write to a room with an HTTP request", group: groupMessages, command: parentCommand,
-		line: `\hook WHAT [NAME]`, help: "its webhooks; WHAT: create, list, take or revoke", section: linemode.InRoom,
+	{use: "hook", short: "Manage a room's incoming webhooks (owner)", group: groupMessages, command: parentCommand,
+		line: `\hook WHAT [NAME]`, help: "manage webhooks: create, list, take or revoke", section: linemode.InRoom,
 		words: []string{"create", "list", "take", "revoke"}, typed: typedHook},
-	{use: "hook create ROOM [NAME]", short: "Make a webhook, and print its URL", arguments: []argument{argRoom}, command: createHookCommand},
-	{use: "hook list [ROOM]", short: "Print a room's webhooks; for administrators, without ROOM, all", arguments: []argument{argRoom}, command: listHooksCommand},
-	{use: "hook take ROOM [ID|NAME]", short: "Take a webhook over from its maker, with the same URL or a new one", arguments: []argument{argRoom}, command: takeHookCommand},
-	{use: "hook revoke ROOM [ID|NAME]", short: "End a webhook; its messages stay", arguments: []argument{argRoom}, command: revokeHookCommand},
+	{use: "hook create ROOM [NAME]", short: "Create a webhook and print its URL", arguments: []argument{argRoom}, command: createHookCommand},
+	{use: "hook list [ROOM]", short: "List a room's webhooks, or all webhooks (admin)", arguments: []argument{argRoom}, command: listHooksCommand},
+	{use: "hook take ROOM [ID|NAME]", short: "Take ownership of a webhook, optionally replacing its URL", arguments: []argument{argRoom}, command: takeHookCommand},
+	{use: "hook revoke ROOM [ID|NAME]", short: "Revoke a webhook and keep its messages", arguments: []argument{argRoom}, command: revokeHookCommand},
 }
 
 // defaultHookName is the author of a webhook's messages unless its maker chooses another.
@@ -92,37 +92,39 @@ func (job hookJob) command(a *app.App, least, most int) *cobra.Command {
 
 func createHookCommand(a *app.App) *cobra.Command {
 	cmd := hookJob(createHook).command(a, 1, 2)
-	cmd.Long = `Make a webhook, and print its URL. Programs that can post to Slack or Mattermost can post there. Their messages
-come from "NAME (bot)"; without NAME, from "webhook (bot)". You must manage the room to make one.
+	cmd.Long = `Create an incoming webhook and print its URL. You must be able to manage the
+room. Programs that post to Slack or Mattermost webhooks can use this URL. Their
+messages appear as "NAME (bot)", or "webhook (bot)" if you omit NAME.
 
-The URL is a secret, and is shown only now. After exit code 75 it is printed all the same, and works once
-parley outbox retry has succeeded.`
-	cmd.Example = `  url=$(parley hook create ops alerts)
-  curl -d '{"text": "the backup is done"}' "$url"`
+The URL is a secret and is shown only once. If the command exits with code 75,
+the URL is still printed, and works once parley outbox retry succeeds.`
 	return cmd
 }
 
 func listHooksCommand(a *app.App) *cobra.Command {
 	cmd := hookJob(listHooks).command(a, 0, 1)
-	cmd.Long = "Print each webhook's id, name, room and maker, when it was made and last used, and why it is stopped, if it is.\nThe cluster does not have the URLs."
+	cmd.Long = `List each webhook's ID, name, room, owner, creation time and last use. Disabled
+webhooks also show the reason. Administrators can omit ROOM to list all
+webhooks. URLs are not shown, because the cluster does not store them.`
 	return cmd
 }
 
 func revokeHookCommand(a *app.App) *cobra.Command {
 	cmd := hookJob(revokeHook).command(a, 1, 2)
-	cmd.Long = "End a webhook: its URL stops working, and its messages stay. If the room has only one, it need not be named."
-	cmd.Example = "  parley hook revoke ops\n  parley hook revoke ops alerts"
+	cmd.Long = `Revoke a webhook so that its URL stops working. Its messages are kept. You can
+omit the ID or name if the room has only one webhook.`
 	return cmd
 }
 
 func takeHookCommand(a *app.App) *cobra.Command {
 	var newURL bool
 	cmd := hookJob(func(room chat.Where, which string) cluster.Job { return takeHook(newURL)(room, which) }).command(a, 1, 2)
-	cmd.Long = `Become the maker of a webhook, so that it works although its earlier maker is suspended. Owners of the room and
-administrators may. With --new-url the old URL stops working, and the new one is printed, only now. For that you
-must be a member if the room is private.`
-	cmd.Example = "  parley hook take ops alerts\n  url=$(parley hook take ops alerts --new-url)"
-	cmd.Flags().BoolVar(&newURL, "new-url", false, "replace the URL, which the earlier maker may know")
+	cmd.Long = `Take ownership of a webhook so that it works even if its previous owner is
+suspended. You must be a room owner or an administrator.
+
+With --new-url, the old URL stops working and a new URL is shown once. To
+replace a URL in a private room, you must be a member of that room.`
+	cmd.Flags().BoolVar(&newURL, "new-url", false, "replace the URL, which the previous owner may still know")
 	return cmd
 }
 

@@ -30,12 +30,13 @@ func inviteCommand(a *app.App) *cobra.Command {
 	life := trust.Lifetime(7 * 24 * time.Hour)
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: `Print an invite for parley join. It holds the servers' addresses and keys, and a secret code that lets
-somebody sign up. Only administrators can make one. With --guest, whoever uses it sees only the rooms that
-members add them to, and the people in those.
+		Long: `Create an invite for use with parley join. An invite contains the server
+addresses, their keys and a secret sign-up code. Only administrators can create
+one. With --guest, the new user sees only the rooms they are added to and the
+people in those rooms.
 
-Anybody can print one with --no-code. It only says where the cluster is: for your own next device, or
-where anybody may sign up.`,
+Anyone can use --no-code to print just the connection details. This is useful
+for setting up another device, or when sign-up is open to everyone.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if guest && (admin || noCode) {
 				return &problem.Error{Exit: exit.Usage, Text: "--guest goes with neither --admin nor --no-code", Hint: "parley invite --help"}
@@ -66,11 +67,11 @@ where anybody may sign up.`,
 			return s.Show(newInviteJSON{made, create.Hash.ID(), guest}, safe.Text(in.Text(page)))
 		},
 	}
-	cmd.Flags().IntVar(&uses, "uses", 1, "`N` people can sign up with it")
-	cmd.Flags().Var(&life, "expires", "it ends after this time, such as 12h or 30d")
-	cmd.Flags().BoolVar(&admin, "admin", false, "whoever uses it becomes an administrator")
-	cmd.Flags().BoolVar(&guest, "guest", false, "whoever uses it becomes a guest")
-	cmd.Flags().BoolVar(&noCode, "no-code", false, "only addresses and keys")
+	cmd.Flags().IntVar(&uses, "uses", 1, "allow `N` people to sign up with this invite")
+	cmd.Flags().Var(&life, "expires", "how long the invite is valid, such as 12h or 30d")
+	cmd.Flags().BoolVar(&admin, "admin", false, "make the invited users administrators")
+	cmd.Flags().BoolVar(&guest, "guest", false, "make the invited users guests")
+	cmd.Flags().BoolVar(&noCode, "no-code", false, "print only server addresses and keys, with no sign-up code")
 	for _, flag := range []string{"uses", "expires", "admin"} {
 		cmd.MarkFlagsMutuallyExclusive("no-code", flag)
 	}
@@ -95,7 +96,8 @@ type openInviteJSON struct {
 func listInvitesCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: "Print all open invites, without their secret codes. Only administrators may.",
+		Long: `List all active invites, without their secret codes. Only administrators can use
+this command.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listInvites) },
 	}
 }
@@ -103,8 +105,9 @@ func listInvitesCommand(a *app.App) *cobra.Command {
 func revokeInviteCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
-		Long: `End an invite, whoever made it. ID is what parley invite list shows, or the invite itself. Accounts that
-were made with it stay. Only administrators may.`,
+		Long: `Revoke an invite, regardless of who created it. Pass an ID from
+parley invite list, or the invite itself. Accounts already created with the
+invite are not affected. Only administrators can use this command.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runSingle(cmd.Context(), a, revokeInvite(list[0]))
 		},
@@ -179,14 +182,18 @@ func joinCommand(a *app.App) *cobra.Command {
 	var login bool
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `Sign up with an invite. The profile remembers the servers and their keys, so no command needs an
-address again. Without an argument, join asks for the invite or reads it from standard input.
-That is safer: others on this machine can see a command line.
+		Long: `Sign up with an invite. Your profile saves the server addresses and keys, so
+later commands do not need them.
 
-A personal invite is for an account that was imported: join lets you choose its password, and logs in.
+If you omit INVITE, the command prompts for it or reads it from standard input.
+We recommend this, because other users of this machine can see command-line
+arguments.
 
-In a profile that is logged in, an invite without a code replaces addresses and keys, and the login stays.`,
-		Example: "  parley join\n  parley join --name bot --password-file FILE < invite.txt",
+A personal invite lets you claim an imported account: you choose a password and
+are then signed in.
+
+If you are already signed in, an invite without a sign-up code updates the saved
+addresses and keys without signing you out.`,
 
 		Annotations: map[string]string{ownServers: "the invite names them"},
 		RunE: func(cmd *cobra.Command, list []string) error {
@@ -213,9 +220,9 @@ In a profile that is logged in, an invite without a code replaces addresses and 
 	}
 	pw.flags(cmd.Flags())
 	proofFlags(cmd, &c.Proof)
-	cmd.Flags().StringVar(&c.Name, "name", "", "the account's `NAME`, or at a terminal your own (default: ask)")
-	cmd.Flags().BoolVar(&login, "login", false, "log in to an account that exists")
-	cmd.Flags().StringVar(&c.Label, "label", "", "show this device to your other devices as `TEXT` (default: the host's name)")
+	cmd.Flags().StringVar(&c.Name, "name", "", "account `NAME`; at a terminal, this can be your full name (default: prompt)")
+	cmd.Flags().BoolVar(&login, "login", false, "sign in to an existing account")
+	cmd.Flags().StringVar(&c.Label, "label", "", "`TEXT` that identifies this device in your device list (default: the hostname)")
 	return cmd
 }
 

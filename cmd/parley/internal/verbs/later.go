@@ -27,16 +27,16 @@ import (
 
 // laterVerbs are the rows of the table for all that waits for its time.
 var laterVerbs = append([]verb{
-	{line: `\schedule TIME TEXT`, help: "send later; TIME is such as tomorrow 9:00", section: linemode.ForLater,
+	{line: `\schedule TIME TEXT`, help: "schedule a message, for example for tomorrow 9:00", section: linemode.ForLater,
 		typed: typedSchedule, multiline: true},
-	{use: "remind [#ROOM|@NAME] TIME [TEXT…]", short: "Remind yourself or a room, once or again and again", group: groupMessages,
+	{use: "remind [#ROOM|@NAME] TIME [TEXT…]", short: "Set a one-time or recurring reminder", group: groupMessages,
 		arguments: []argument{argNewRoom, argText}, command: remindCommand,
-		line: `\remind TIME TEXT`, help: "remind yourself, or with #ROOM first that room", section: linemode.ForLater,
+		line: `\remind TIME TEXT`, help: "remind yourself, or put #ROOM first to remind a room", section: linemode.ForLater,
 		typed: typedRemind, multiline: true},
 	{line: `\remind-about N TIME`, help: "remind yourself of message N", section: linemode.ForLater, typed: typedRemindAbout},
-	{line: `\status-until TIME`, help: "end your status then; a new one may follow", section: linemode.ForLater, typed: typedStatusUntil},
-	{use: "later", short: "Print and change your scheduled messages and reminders", group: groupMessages, command: laterCommand,
-		line: `\later [ACTION ID]`, help: "the list; edit, move, send, cancel, put-off, done", section: linemode.ForLater,
+	{line: `\status-until TIME`, help: "clear your status at TIME; add text to set it too", section: linemode.ForLater, typed: typedStatusUntil},
+	{use: "later", short: "Manage scheduled messages and reminders", group: groupMessages, command: laterCommand,
+		line: `\later [ACTION ID]`, help: "list, edit, move, send, cancel, put-off or done", section: linemode.ForLater,
 		words: []string{"edit", "move", "send", "cancel", "put-off", "done"}, typed: typedLater, multiline: true},
 }, laterRows()...)
 
@@ -51,16 +51,16 @@ type laterAction struct {
 type laterStep func(ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime) (c chat.Command, state string, _ error)
 
 var laterActions = []laterAction{
-	{"move", " TIME", "Give it another time; one that has failed or is held is then tried again", nil, moveScheduled},
-	{"send", "", "Send it now", nil, sendNow},
-	{"cancel", "", "Delete it, so that it is never sent", []string{"delete", "remove"}, cancelScheduled},
-	{"put-off", " [TIME]", "Have your reminder come again at TIME, or in an hour", []string{"snooze"}, putOff},
-	{"done", "", "Mark a reminder as done; a repeating one goes on", nil, markDone},
+	{"move", " TIME", "Reschedule an item, including one that failed or is held", nil, moveScheduled},
+	{"send", "", "Send a scheduled item now", nil, sendNow},
+	{"cancel", "", "Cancel a scheduled item so that it is never sent", []string{"delete", "remove"}, cancelScheduled},
+	{"put-off", " [TIME]", "Snooze a reminder until TIME, or for an hour", []string{"snooze"}, putOff},
+	{"done", "", "Mark a reminder as done; a recurring reminder continues", nil, markDone},
 }
 
 func laterRows() []verb {
 	id := []argument{argScheduled}
-	rows := []verb{{use: "later edit ID [TEXT…]", short: "Change its text or its files", arguments: id, command: laterEditCommand}}
+	rows := []verb{{use: "later edit ID [TEXT…]", short: "Edit the text or attachments of a scheduled item", arguments: id, command: laterEditCommand}}
 	for _, action := range laterActions {
 		rows = append(rows, verb{use: "later " + action.word + " ID" + action.takes, short: action.short, arguments: id, command: action.command})
 	}
@@ -76,17 +76,17 @@ func laterCommand(a *app.App) *cobra.Command {
 			}
 			return noArgs(cmd, list)
 		},
-		Long: `Print what you have scheduled with parley send --at, parley remind and parley me --until. Nobody else sees it.
-Each line begins with an ID and a state:
+		Long: `List the items you have scheduled with parley send --at, parley remind and
+parley me --until. Only you can see them. Each line starts with an ID and one of
+these states:
 
-  scheduled   it waits for its time
-  reminded    your reminder has come, and waits until you put it off or mark it as done
-  failed      it could not be sent, and says why. It keeps its text and its files
-  held        it became due after a backup was restored, so you decide whether it is sent
+  scheduled   not due yet
+  reminded    the reminder was delivered; snooze it or mark it as done
+  failed      could not be sent for the reason shown; text and files are kept
+  held        became due after a backup was restored; you decide whether to send
 
-In place of an ID, last is the reminder that came last.`,
-		Example: "  parley later\n  parley later move 57 friday 16:00\n  parley later put-off last 20m",
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listScheduled(at)) },
+Use "last" as the ID to select the most recently delivered reminder.`,
+		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listScheduled(at)) },
 	}
 	at.zoneFlag(cmd)
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {

@@ -43,9 +43,9 @@ func laterEditCommand(a *app.App) *cobra.Command {
 			}
 			return cobra.MinimumNArgs(2)(cmd, list)
 		}),
-		Long: `Change the text of a scheduled message or a reminder, or add and remove a message's files. What you do not name stays.
-A TEXT of - is standard input.`,
-		Example:     "  parley later edit 57 see you at ten\n  parley later edit 57 --remove-file plan.pdf --file plan.pdf",
+		Long: `Edit the text of a scheduled message or reminder, or add and remove a message's
+attachments. Anything you do not specify is unchanged. Pass - as the text to
+read it from standard input.`,
 		Annotations: map[string]string{takesText: "ID"},
 		RunE: func(cmd *cobra.Command, list []string) (err error) {
 			e.id = list[0]
@@ -64,9 +64,9 @@ A TEXT of - is standard input.`,
 			})
 		},
 	}
-	cmd.Flags().StringArrayVar(&e.paths, "file", nil, "add a `FILE`; may be repeated")
-	cmd.Flags().StringArrayVar(&e.remove, "remove-file", nil, "remove the file of this `NAME`; may be repeated")
-	cmd.Flags().BoolVar(&e.removeLocation, "remove-location", false, "add photos and videos without where they were taken")
+	cmd.Flags().StringArrayVar(&e.paths, "file", nil, "attach a `FILE` (repeatable)")
+	cmd.Flags().StringArrayVar(&e.remove, "remove-file", nil, "remove the attachment called `NAME` (repeatable)")
+	cmd.Flags().BoolVar(&e.removeLocation, "remove-location", false, "remove location metadata from the photos and videos you attach")
 	return cmd
 }
 

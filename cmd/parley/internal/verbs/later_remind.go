@@ -21,14 +21,19 @@ import (
 
 // parley remind, and its verbs in line mode.
 
-const remindHelp = `Remind yourself at a TIME: the text comes as a message from parley, and notifies as a direct message does.
-With '#ROOM' or @NAME first, it is sent there in your name. parley later shows your reminders, and changes them.
+const remindHelp = `Set a reminder for TIME. It arrives as a message from "parley" and notifies you
+like a DM. If you put '#ROOM' or @NAME first, the text is sent to that
+conversation under your name. Use parley later to view and change your
+reminders.
 
 ` + timeHelp + `
-A reminder can repeat: "every day 9:00", "every weekday 9:00", "every mon and thu 10:00" or
-"every month on the 31st 17:00". A repeat follows the summer time of its zone.
 
-The text begins where the words of a time end. If it begins with a number, a day or a month, put -- before it.`
+For a recurring reminder, use "every day 9:00", "every weekday 9:00",
+"every mon and thu 10:00" or "every month on the 31st 17:00". Recurring
+reminders follow daylight saving time in their time zone.
+
+Everything after the time is the reminder text. If the text starts with a
+number, a day or a month, put -- before it.`
 
 func remindCommand(a *app.App) *cobra.Command {
 	o := &scheduling{Schedule: chat.Schedule{Kind: chat.Reminder}}
@@ -40,10 +45,7 @@ func remindCommand(a *app.App) *cobra.Command {
 			}
 			return cobra.MinimumNArgs(1)(cmd, list)
 		}),
-		Long: remindHelp,
-		Example: `  parley remind in 20 minutes tea is ready
-  parley remind '#ops' 'every weekday 9:45' stand-up
-  parley remind --about '#ops' --message 12 tomorrow`,
+		Long:        remindHelp,
 		Annotations: map[string]string{takesText: "TIME", keepsDashes: "yes"},
 		RunE: func(cmd *cobra.Command, list []string) (err error) {
 			words := o.takeArguments(list, cmd.Flags().Changed("at"))
@@ -63,10 +65,10 @@ func remindCommand(a *app.App) *cobra.Command {
 			return runSingle(cmd.Context(), a, o.remind(m, !isStdin(words)))
 		},
 	}
-	cmd.Flags().StringVar(&o.at.text, "at", "", "the `TIME`, in place of the argument")
-	cmd.Flags().StringVar(&about, "about", "", "remind of a message in `CONV`; the text may then be left out")
-	cmd.Flags().StringVar(&number, "message", "", "with --about: the `NUMBER` of that message, or last")
-	cmd.Flags().StringVar(&o.key, "id", "", "set it once, however often this is run with the same `KEY`")
+	cmd.Flags().StringVar(&o.at.text, "at", "", "reminder `TIME`, as an alternative to the argument")
+	cmd.Flags().StringVar(&about, "about", "", "set a reminder about a message in `CONV`; the text is then optional")
+	cmd.Flags().StringVar(&number, "message", "", "message `NUMBER` for --about, or last")
+	cmd.Flags().StringVar(&o.key, "id", "", "idempotency `KEY`: retries with the same key create only one reminder")
 	o.at.zoneFlag(cmd)
 	return cmd
 }

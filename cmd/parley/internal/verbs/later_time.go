@@ -23,8 +23,9 @@ import (
 
 // How a typed TIME becomes an instant: in which zone, and counted from when.
 
-const timeHelp = `TIME is RFC 3339, or such as "in 20 minutes", "14:30", "tomorrow 9am", "mon 2pm" or "1 March 9:00".
-A day alone means 9:00. The time zone is this machine's, unless TZ or --zone names another.`
+const timeHelp = `TIME is an RFC 3339 timestamp or a phrase such as "in 20 minutes", "14:30",
+"tomorrow 9am", "mon 2pm" or "1 March 9:00". A day without a time means 9:00.
+The local time zone is used unless you set TZ or pass --zone.`
 
 // typedTime is a TIME as it was typed.
 type typedTime struct {
@@ -57,7 +58,7 @@ func cutTime(line string) (t typedTime, text string) {
 }
 
 func (t *typedTime) zoneFlag(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&t.zone, "zone", "", "the time `ZONE` of times, such as Europe/Berlin; default: this machine's")
+	cmd.Flags().StringVar(&t.zone, "zone", "", "time `ZONE`, such as Europe/Berlin (default: the local zone)")
 }
 
 // localZone is this machine's time zone. It is time.Local if only its name is unknown. With an error it is UTC.

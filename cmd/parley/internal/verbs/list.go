@@ -15,8 +15,8 @@ func listCommand(a *app.App) *cobra.Command {
 	var limit int
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `Print the names that begin with PREFIX, or all. It is a prefix and nothing else: *, ? and [ stand
-for themselves, so no name matches.`,
+		Long: `List all usernames, or only those that start with PREFIX. Wildcards are not
+supported: *, ? and [ are treated literally and match no username.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if len(list) > 0 {
 				q.Prefix = list[0]
@@ -31,7 +31,7 @@ for themselves, so no name matches.`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&q.After, "after", "", "the names after `NAME`")
-	cmd.Flags().IntVar(&limit, "limit", 0, "at most `N` names (0: all)")
+	cmd.Flags().StringVar(&q.After, "after", "", "start listing after `NAME`")
+	cmd.Flags().IntVar(&limit, "limit", 0, "show at most `N` names (0 for no limit)")
 	return cmd
 }

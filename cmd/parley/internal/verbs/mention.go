@@ -19,8 +19,9 @@ import (
 func mentionsCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: `Print the messages of rooms and groups that mention you, newest first: by your name or a user group,
-with @here while you were online, with @channel or @everyone, or by quoting a message of yours.`,
+		Long: `List the messages that mention you in rooms and group DMs, newest first. This
+includes mentions of your name or your user groups, @channel, @everyone, @here
+if you were online, and replies that quote you.`,
 	}
 	return withLimit(usualHits, cmd, func(cmd *cobra.Command, _ []string, limit int) error {
 		return runSingle(cmd.Context(), a, listMentions(limit))

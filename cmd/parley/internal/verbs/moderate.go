@@ -32,12 +32,16 @@ func removeCommand(a *app.App) *cobra.Command {
 	var given cluster.Consent
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(2)),
-		Long: `Remove anybody's message from a room, at any age. The room's owners may, and administrators who can read it.
-Its text, files and reactions are erased, and the room shows who removed it. It cannot be undone, so a
-terminal shows the message and asks. With --quiet, --json or a pipe, it does not ask if you give a NUMBER.
-NUMBER may be last, which can be a message that nobody has seen yet: that always needs an answer, or --yes.
-For a direct message or one in a group, see parley report.`,
-		Example: "  parley remove '#ops' 12",
+		Long: `Remove anyone's message from a room, regardless of its age. You must be a room
+owner, or an administrator who can read the message. The text, attachments and
+reactions are erased, and the room shows who removed the message.
+
+This cannot be undone, so at a terminal the command shows the message and asks
+for confirmation. With --quiet, --json or a pipe, there is no prompt if you pass
+a message number. Passing "last" always requires confirmation or --yes, because
+it could select a message that has only just arrived.
+
+For messages in DMs and group DMs, use parley report.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			m, err := parseMessage(list)
 			if err != nil {
@@ -46,7 +50,7 @@ For a direct message or one in a group, see parley report.`,
 			return runPlan(cmd.Context(), a, planRemoval(m), given)
 		},
 	}
-	cmd.Flags().BoolVar(&given.Yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&given.Yes, "yes", false, "skip the confirmation prompt")
 	return cmd
 }
 
@@ -118,12 +122,16 @@ func settled(s *cluster.Session, reply replica.Reply, state, name string, seq ui
 func reportCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.MinimumNArgs(2)),
-		Long: `Report a message of somebody else, a direct one too. Administrators then see that message, your name and
-the reason, and can remove it. They see nothing else of the conversation. Its author is not told,
-but an author who is an administrator sees the report and your name, like any administrator.
-The author can still edit the message or take it back, which erases its text: quote what matters in the reason.
-NUMBER may be last: the last message that you received there.`,
-		Example:     "  parley report eve last threatens me",
+		Long: `Report someone else's message, including a DM. Administrators see the message,
+your name and your reason, and can remove the message. They cannot see the rest
+of the conversation. Use "last" as NUMBER for the latest message you received in
+the conversation.
+
+The author is not notified. However, an author who is an administrator can see
+the report and your name.
+
+The author can still edit or delete the message, which erases the original text,
+so quote anything important in your reason.`,
 		Annotations: map[string]string{takesText: "CONV NUMBER"},
 		RunE: func(cmd *cobra.Command, list []string) error {
 			m, err := parseMessage(list)
@@ -201,8 +209,9 @@ type reportJSON struct {
 func reportsCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: noArgs,
-		Long: `Print the open reports, the oldest first, each with its id and its message as that is now. Removing the
-message or dismissing a report closes all reports on that message.`,
+		Long: `List open reports, oldest first, with their IDs and the current text of each
+message. Removing a message or dismissing a report closes all reports on that
+message.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return runSingle(cmd.Context(), a, listReports(a.Complete("parley reports remove ID")+" removes a message, "+a.Complete("parley reports dismiss ID")+" leaves it"))
 		},
@@ -223,7 +232,7 @@ func settleCommand(remove bool) func(*app.App) *cobra.Command {
 			},
 		}
 		if remove {
-			cmd.Flags().BoolVar(&given.Yes, "yes", false, "do not ask")
+			cmd.Flags().BoolVar(&given.Yes, "yes", false, "skip the confirmation prompt")
 		}
 		return cmd
 	}
@@ -341,12 +350,13 @@ const usualActions = 50
 func actionsCommand(a *app.App) *cobra.Command {
 	cmd := withLimit(usualActions, &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: `Print what administrators and operators did, the newest first: when, who and what. The record never has
-the text of a message, and no erasure removes it.`,
+		Long: `Show the audit log of administrator and operator actions, newest first. Each
+entry records who did what and when. The log never contains message text and is
+not affected by erasure.`,
 	}, func(cmd *cobra.Command, _ []string, limit int) error {
 		return runSingle(cmd.Context(), a, listActions(limit, a.Complete("parley actions --limit 0")))
 	})
-	cmd.Flags().Lookup("limit").Usage = "at most `N` actions (0: all)"
+	cmd.Flags().Lookup("limit").Usage = "show at most `N` entries (0 for no limit)"
 	return cmd
 }
 

@@ -26,25 +26,25 @@ import (
 
 // notifyVerbs are the rows of the table for notifications.
 var notifyVerbs = []verb{
-	{use: "notifications [CONV [LEVEL]]", short: "Print what notifies you, or choose it for a conversation", group: groupNotifications,
+	{use: "notifications [CONV [LEVEL]]", short: "Show or change notification settings", group: groupNotifications,
 		arguments: []argument{argConversation, argWord}, words: render.NotifyLevels, command: notificationsCommand,
-		line: `\notifications [WHAT]`, help: "all settings; or, for the prompt's conversation: everything, mentions, nothing or default", section: linemode.ForNotifications, typed: typedNotifications},
-	{use: "mute CONV", short: "Get no notifications from a conversation", group: groupNotifications, arguments: []argument{argConversation}, command: muteCommand(mute),
-		line: `\mute [#ROOM|@NAME]`, help: "get none from the prompt's conversation, or that one", section: linemode.ForNotifications, typed: typedMute(mute)},
-	{use: "unmute CONV", short: "Get notifications from a muted conversation again", group: groupNotifications, arguments: []argument{argConversation}, command: muteCommand(unmute),
-		line: `\unmute [#ROOM|@NAME]`, help: "get them again", section: linemode.ForNotifications, typed: typedMute(unmute)},
+		line: `\notifications [WHAT]`, help: "show settings, or set this conversation to everything, mentions, nothing or default", section: linemode.ForNotifications, typed: typedNotifications},
+	{use: "mute CONV", short: "Turn off notifications for a conversation", group: groupNotifications, arguments: []argument{argConversation}, command: muteCommand(mute),
+		line: `\mute [#ROOM|@NAME]`, help: "mute the current or named conversation", section: linemode.ForNotifications, typed: typedMute(mute)},
+	{use: "unmute CONV", short: "Turn notifications for a conversation back on", group: groupNotifications, arguments: []argument{argConversation}, command: muteCommand(unmute),
+		line: `\unmute [#ROOM|@NAME]`, help: "unmute the conversation", section: linemode.ForNotifications, typed: typedMute(unmute)},
 	settingRow(parsePause, pauseHelp, verb{
-		use: "pause [TIME]", short: "Pause all notifications for a time such as 2h, or until you resume", words: []string{"30m", "1h", "2h", "1d"},
-		line: `\pause [TIME]`, help: `pause all for 30m, 2h or 1d, or until \resume`}),
+		use: "pause [TIME]", short: "Pause all notifications (do not disturb)", words: []string{"30m", "1h", "2h", "1d"},
+		line: `\pause [TIME]`, help: `pause for 30m, 2h or 1d, or until \resume`}),
 	settingRow(parseResume, "", verb{
-		use: "resume", short: "End a pause of notifications",
-		line: `\resume`, help: "end the pause"}),
+		use: "resume", short: "Resume paused notifications",
+		line: `\resume`, help: "resume notifications"}),
 	settingRow(parseQuiet, quietHelp, verb{
-		use: "quiet [[FROM-TO] [DAYS] [ZONE]|off]", short: "Set hours and days without notifications, such as 22:00-07:00 sat,sun", words: []string{"22:00-07:00", "off"},
-		line: `\quiet [FROM-TO|off]`, help: "quiet hours: 22:00-07:00; sat,sun or a zone may follow"}),
+		use: "quiet [[FROM-TO] [DAYS] [ZONE]|off]", short: "Set quiet hours and days", words: []string{"22:00-07:00", "off"},
+		line: `\quiet [FROM-TO|off]`, help: "set quiet hours: 22:00-07:00 [sat,sun] [ZONE]"}),
 	settingRow(parsePreviews, "", verb{
-		use: "previews [on|off]", short: "Show or hide the text of messages in notifications", words: []string{"on", "off"},
-		line: `\previews [on|off]`, help: "show or hide the text of messages in them"}),
+		use: "previews [on|off]", short: "Show or hide message text in notifications", words: []string{"on", "off"},
+		line: `\previews [on|off]`, help: "show or hide message text in notifications"}),
 }
 
 // levelJSON is what notifies in one conversation.
@@ -95,15 +95,16 @@ func parseLevel(word string) (chat.NotifyLevel, bool) {
 func notificationsCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.MaximumNArgs(2)),
-		Long: `Print all notification settings, or the level of one conversation. With LEVEL, change that one:
+		Long: `Show all notification settings, or the level for one conversation. Pass a LEVEL
+to change what you are notified about:
 
-  everything   each message, but replies only in threads that you follow
-  mentions     mentions, and replies in threads that you follow
-  nothing      no message, as after parley mute CONV
-  default      everything in direct conversations and groups, mentions in rooms
+  everything   all messages, except replies in threads you do not follow
+  mentions     mentions, and replies in threads you follow
+  nothing      no messages; the same as parley mute CONV
+  default      everything in DMs and group DMs, mentions in rooms
 
-The settings belong to your account. They hold for the page, for pushes to your phone, and for line mode.`,
-		Example: "  parley notifications\n  parley notifications '#ops' everything",
+These settings are stored in your account. They apply to the web app, push
+notifications and line mode.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			job, err := notifications(list)
 			if err != nil {
@@ -173,8 +174,11 @@ func muteCommand(choose levelChoice) func(*app.App) *cobra.Command {
 	return func(a *app.App) *cobra.Command {
 		return &cobra.Command{
 			Args: args(cobra.ExactArgs(1)),
-			Long: `A muted conversation notifies you of nothing, on any device, not even of mentions. Its messages still arrive.
-parley unmute CONV gives it the default again, and parley notifications lists what is muted.`,
+			Long: `Turn off all notifications for a conversation on all your devices, including
+mentions. You still receive its messages.
+
+Use parley unmute CONV to restore the default level, and parley notifications to
+see which conversations are muted.`,
 			RunE: func(cmd *cobra.Command, list []string) error {
 				return runSingle(cmd.Context(), a, chooseLevel(list[0], choose))
 			},

@@ -29,9 +29,8 @@ type belongingsJSON struct {
 func offboardCommand(a *app.App) *cobra.Command {
 	var o departure.Options
 	cmd := &cobra.Command{
-		Args:    args(cobra.ExactArgs(1)),
-		Long:    departure.Help,
-		Example: "  parley user offboard lea --dry-run\n  parley user offboard lea --to anna",
+		Args: args(cobra.ExactArgs(1)),
+		Long: departure.Help,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			name := strings.TrimPrefix(list[0], "@")
 			if !format.ValidName(name) {
@@ -43,7 +42,7 @@ func offboardCommand(a *app.App) *cobra.Command {
 			return runSingle(cmd.Context(), a, showOffboarding(name, &o))
 		},
 	}
-	o.AddFlags(cmd.Flags(), "hand rooms and webhooks to `NAME`; without it, to you")
+	o.AddFlags(cmd.Flags(), "transfer rooms and webhooks to `NAME` (default: your account)")
 	return cmd
 }
 

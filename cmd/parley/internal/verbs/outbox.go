@@ -50,8 +50,11 @@ func eachUnsent(s *cluster.Session, state string, do func(chat.UID, profile.Unse
 func resendCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: `Send the messages that had no answer when your last session ended. The outbox marks them as unsent.
-One may have arrived just before the end: parley history CONV shows that.`,
+		Long: `Resend the messages that were still unconfirmed when your last session ended.
+They are marked as unsent in the outbox.
+
+A message may have been delivered just before the session ended. You can check
+with parley history CONV.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, cluster.ResendUnsent) },
 	}
 }

@@ -36,7 +36,7 @@ type passwords struct {
 
 func (p *passwords) flags(f *pflag.FlagSet) {
 	p.set = f
-	f.BoolVar(&p.stdin, "password-stdin", false, "read the password from standard input, one line")
+	f.BoolVar(&p.stdin, "password-stdin", false, "read the password from one line of standard input")
 	f.StringVar(&p.file, "password-file", "", "read the password from the first line of `FILE`")
 }
 

@@ -25,15 +25,19 @@ import (
 
 // The notification settings that hold for all conversations: a pause, quiet hours and previews.
 
-const pauseHelp = `Pause the notifications of all your devices for a TIME such as 30m, 1h30m or 2d, or until parley resume.
-Messages still arrive. What is unread when the pause ends is pushed to your phone then.`
+const pauseHelp = `Pause notifications on all your devices for a TIME such as 30m, 1h30m or 2d, or
+until you run parley resume. You still receive messages. When the pause ends,
+you get push notifications for anything that is still unread.`
 
-const quietHelp = `Get no notifications between two times of each day, on any device. The times are those of this machine's
-time zone, or of a ZONE such as Europe/Berlin, and follow its summer time. What is unread when the quiet
-hours end is pushed to your phone then. Without arguments, print the quiet hours.
+const quietHelp = `Set daily hours during which none of your devices notify you. When quiet hours
+end, you get push notifications for anything that is still unread. Omit the
+arguments to show your current quiet hours.
 
-DAYS such as sat,sun or fri-sun are quiet from midnight to midnight. Hours alone keep the days, and days
-alone keep the hours. off ends both.`
+Times use the local time zone, or a ZONE such as Europe/Berlin, and follow
+daylight saving time. DAYS such as sat,sun or fri-sun are quiet from midnight to
+midnight.
+
+You can change the hours and the days independently. Pass "off" to clear both.`
 
 // notifySettingsJSON is those settings.
 type notifySettingsJSON struct {

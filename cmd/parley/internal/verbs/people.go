@@ -23,35 +23,35 @@ import (
 
 // peopleVerbs are the rows of the table for profiles, the directory, and the names and histories of rooms.
 var peopleVerbs = []verb{
-	{use: "me", short: "Print or change your display name, title, status and photo", group: groupAccount, command: meCommand,
-		line: `\me [PART TEXT]`, help: "your profile; PART: name, title, status or photo", section: linemode.ForAccount, typed: typedMe},
-	{use: "people [WORDS…]", short: "Print the directory: names, titles, and who is online", group: groupMessages, arguments: []argument{argPerson}, command: peopleCommand,
-		line: `\people [WORDS]`, help: "the directory, and who is online", section: linemode.Anywhere, typed: typedPeople},
+	{use: "me", short: "Show or change your display name, title, status and photo", group: groupAccount, command: meCommand,
+		line: `\me [PART TEXT]`, help: "show your profile, or set name, title, status or photo", section: linemode.ForAccount, typed: typedMe},
+	{use: "people [WORDS…]", short: "List people, their titles and who is online", group: groupMessages, arguments: []argument{argPerson}, command: peopleCommand,
+		line: `\people [WORDS]`, help: "list people and who is online", section: linemode.Anywhere, typed: typedPeople},
 
 	configureRow(chat.UnarchiveRoom, verb{
-		use: "room unarchive ROOM", short: "For owners: open an archived room again, if its name is free", arguments: []argument{argNewRoom},
-		line: `\unarchive #ROOM`, help: "open an archived room again", section: linemode.Anywhere}),
+		use: "room unarchive ROOM", short: "Unarchive a room if its name is still available (owner)", arguments: []argument{argNewRoom},
+		line: `\unarchive #ROOM`, help: "unarchive a room", section: linemode.Anywhere}),
 	configureRow(chat.FreeRoomName, verb{
-		use: "room free OLD", short: "For owners: give up an old name of a renamed room", arguments: []argument{argNewRoom},
-		line: `\free #OLD`, help: "give up an old name of a room", section: linemode.Anywhere}),
+		use: "room free OLD", short: "Release a renamed room's former name (owner)", arguments: []argument{argNewRoom},
+		line: `\free #OLD`, help: "release a room's former name", section: linemode.Anywhere}),
 	configureRow(0, verb{
-		use: "room info ROOM", short: "Describe a room, with its old names and who reads its history", arguments: []argument{argRoom},
-		line: `\info`, help: "its owners, old names, and who reads its history", section: linemode.InRoom}),
+		use: "room info ROOM", short: "Show a room's details, former names and history visibility", arguments: []argument{argRoom},
+		line: `\info`, help: "show owners, former names and history visibility", section: linemode.InRoom}),
 	configureRow(chat.RenameRoom, verb{
-		use: "room rename ROOM NEW", short: "For owners: rename a room; the old name still leads there", arguments: []argument{argRoom, argNewRoom},
-		line: `\rename NEW`, help: "rename it; the old name still leads there", section: linemode.InRoom}),
+		use: "room rename ROOM NEW", short: "Rename a room; the old name keeps working (owner)", arguments: []argument{argRoom, argNewRoom},
+		line: `\rename NEW`, help: "rename the room; the old name keeps working", section: linemode.InRoom}),
 	configureRow(chat.ShareHistory, verb{
-		use: "room share ROOM", short: "For owners: let all members of a private room read all of its history", arguments: []argument{argRoom},
-		line: `\share`, help: "let newcomers read its history, if it is private", section: linemode.InRoom}),
+		use: "room share ROOM", short: "Let all members read a private room's full history (owner)", arguments: []argument{argRoom},
+		line: `\share`, help: "let new members read a private room's history", section: linemode.InRoom}),
 	configureRow(chat.HideHistory, verb{
-		use: "room unshare ROOM", short: "For owners: let members of a private room read only what was said since they joined", arguments: []argument{argRoom},
-		line: `\unshare`, help: "hide from members what came before they joined", section: linemode.InRoom}),
+		use: "room unshare ROOM", short: "Hide messages sent before each member joined a private room (owner)", arguments: []argument{argRoom},
+		line: `\unshare`, help: "hide messages sent before each member joined", section: linemode.InRoom}),
 	optionRow(chat.OwnersOnly, verb{
-		use: "room owners-only ROOM on|off", short: "For owners: let only owners begin messages; others reply in threads",
-		line: `\ownersonly on|off`, help: "let only owners begin messages", section: linemode.InRoom}),
+		use: "room owners-only ROOM on|off", short: "Allow only owners to post; others can reply in threads (owner)",
+		line: `\ownersonly on|off`, help: "allow only owners to post outside threads", section: linemode.InRoom}),
 	optionRow(chat.AutoJoin, verb{
-		use: "room auto-join ROOM on|off", short: "For administrators: have new accounts join a public room",
-		line: `\autojoin on|off`, help: "have new accounts join it", section: linemode.InRoom}),
+		use: "room auto-join ROOM on|off", short: "Add new users to a public room automatically (admin)",
+		line: `\autojoin on|off`, help: "add new users to the room automatically", section: linemode.InRoom}),
 }
 
 // personJSON is a line of the directory, or one's own profile.
@@ -133,14 +133,17 @@ func meCommand(a *app.App) *cobra.Command {
 	var until typedTime
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: `Print your profile, or change the parts that flags name. An empty text removes one. Others see the profile in
-parley people, and the display name beside your messages. Your account's name stays, for logins and @mentions.
-The page shows your photo. It is cut to its middle square, and keeps no metadata, such as where it was taken.
+		Long: `Show your profile, or use the flags to change it. Pass an empty value to clear a
+field. Your profile appears in parley people, and your display name appears next
+to your messages. Your username, which is used for sign-ins and @mentions, does
+not change.
 
-With --until TIME the status ends by itself.
+Your photo appears in the web app. It is cropped to a centred square, and all
+metadata, including location, is removed.
+
+Use --until TIME to clear your status automatically.
+
 ` + timeHelp,
-		Example: "  parley me --name 'Zoë Müller' --title Operations\n  parley me --status 'at lunch' --until 14:00\n" +
-			"  parley me --status ''\n  parley me --photo me.jpg",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			texts := map[string]string{}
 			for _, part := range profileParts {
@@ -158,7 +161,7 @@ With --until TIME the status ends by itself.
 			return runSingle(cmd.Context(), a, ownProfile(texts))
 		},
 	}
-	cmd.Flags().StringVar(&until.text, "until", "", "end the status at `TIME`")
+	cmd.Flags().StringVar(&until.text, "until", "", "clear the status at `TIME`")
 	until.zoneFlag(cmd)
 	cmd.Flags().String(photoWord, "", "your photo: a PNG, JPEG, GIF or WebP `FILE`")
 	for _, part := range profileParts {
@@ -273,14 +276,14 @@ func (p personJSON) profileText() string {
 func peopleCommand(a *app.App) *cobra.Command {
 	var online bool
 	cmd := &cobra.Command{
-		Long: `Print everybody's account name, role, presence, display name, title and status. With WORDS, print those in
-whose names, role, title or status all of them occur. Case and accents do not count.`,
-		Example: "  parley people\n  parley people muller\n  parley people --online",
+		Long: `List everyone's username, role, presence, display name, title and status. Pass
+WORDS to show only people whose names, role, title or status contain all of
+those words. Matching ignores case and accents.`,
 		RunE: func(cmd *cobra.Command, words []string) error {
 			return runSingle(cmd.Context(), a, listPeople(strings.Join(words, " "), online))
 		},
 	}
-	cmd.Flags().BoolVar(&online, "online", false, "only those who are online")
+	cmd.Flags().BoolVar(&online, "online", false, "show only people who are online")
 	return cmd
 }
 

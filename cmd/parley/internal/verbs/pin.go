@@ -87,7 +87,7 @@ func listPins(name string, limit int) cluster.Job {
 
 // withLimit gives a command that prints a list its flag --limit.
 func withLimit(usual int, cmd *cobra.Command, run func(cmd *cobra.Command, list []string, limit int) error) *cobra.Command {
-	limit := cmd.Flags().Int("limit", usual, "at most `N` messages (0: all)")
+	limit := cmd.Flags().Int("limit", usual, "show at most `N` messages (0 for no limit)")
 	cmd.RunE = func(cmd *cobra.Command, list []string) error {
 		if *limit < 0 {
 			return problem.Usage("--limit %d: it must be 0 or more", *limit)

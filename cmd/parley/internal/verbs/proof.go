@@ -13,25 +13,32 @@ func checkCommand(a *app.App) *cobra.Command {
 	c := check.New(a)
 	cmd := &cobra.Command{
 		Args: args(cobra.MinimumNArgs(1)),
-		Long: `Decide whether each history is linearizable: whether one correct server, doing one thing at a time, could
-have given these answers. If not, say why. - is standard input. A history holds everything that the clients of a cluster did
-since it was empty (parley --record, parleybench --record, the simulator): see
-linearizability/README.md. If several recorded, --join makes one history of their files first.
+		Long: `Check whether each history is linearizable, meaning that a single correct server
+handling one request at a time could have produced the same responses. If it is
+not, the command explains why. Pass - to read standard input.
 
-There are two methods. --certificate checks the order given by the log positions in the servers' answers.
---search looks for any order, and ignores the positions. With neither flag, the positions are tried first,
-and the search runs if there are none or they do not explain the history.
+A history must contain every client operation since the cluster was empty. You
+can record one with parley --record, parleybench --record, or the simulator. Use
+--join to merge recordings from several clients. See linearizability/README.md
+for details.
 
---porcupine asks the checker Porcupine instead, for a second opinion. Its model is small, and covers only
-accounts and conversations. It reads the times of calls and answers, and no positions.
+There are two methods. --certificate verifies the order given by the log
+positions in the responses. --search ignores those positions and looks for any
+valid order. By default, the positions are tried first, and the search runs if
+they are missing or do not explain the history.
 
-The exit code is that of the worst file:
-  0  pass: an order that explains everything was exhibited
- 10  illegal: no order does
- 11  position contract: the order that the positions claim does not
- 12  unknown: budget spent, recording cut short or begun late, or too little seen
- 65  a file is no history         (if none is worse than unknown)
- 66  a file could not be read     (the same)`,
+For a second opinion, --porcupine uses the Porcupine checker instead. Its
+smaller model covers only accounts and conversations, and it uses request and
+response times rather than log positions.
+
+The exit code reflects the worst result among the files:
+  0  pass: an order was found that explains every response
+ 10  illegal: no such order exists
+ 11  position contract: the log order does not explain the responses
+ 12  unknown: the budget ran out, or the recording is truncated, started late
+     or contains too little
+ 65  a file is not a history (if no result is worse than unknown)
+ 66  a file could not be read (if no result is worse than unknown)`,
 		Annotations: map[string]string{offline: "it reads what others recorded"},
 		RunE:        func(cmd *cobra.Command, files []string) error { return c.Run(cmd.Context(), files) },
 	}
@@ -43,9 +50,13 @@ func demoCommand(a *app.App) *cobra.Command {
 	var o demo.Options
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: `Start three server processes in a temporary directory, let ada write to bob, kill the leader with
-SIGKILL halfway, stop and start all, and have the judge and Porcupine check the recorded history.
-Exit code 0 if everything held, else 1: then the line that broke is named, and directory and history stay.`,
+		Long: `Run a failover demo with three server processes in a temporary directory. While
+ada sends messages to bob, the demo kills the leader with SIGKILL. It then
+restarts all servers and verifies the recorded history with both Parley's
+linearizability checker and Porcupine.
+
+The exit code is 0 if every check passes. Otherwise, the demo reports the failed
+check, keeps the directory and history, and exits with 1.`,
 		Annotations: map[string]string{offline: "records by itself"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.Messages < 2 {
@@ -54,8 +65,8 @@ Exit code 0 if everything held, else 1: then the line that broke is named, and d
 			return demo.Run(cmd.Context(), a, o)
 		},
 	}
-	cmd.Flags().IntVar(&o.Messages, "messages", 200, "ada writes `N` messages")
-	cmd.Flags().BoolVar(&o.Keep, "keep", false, "keep the directory, with data, logs and history")
+	cmd.Flags().IntVar(&o.Messages, "messages", 200, "send `N` messages")
+	cmd.Flags().BoolVar(&o.Keep, "keep", false, "keep the directory containing the data, logs and history")
 	return cmd
 }
 

@@ -25,10 +25,13 @@ func reactCommand(a *app.App) *cobra.Command {
 	var remove bool
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(3)),
-		Long: `React to a message. NUMBER is what parley history shows, or last. EMOJI is the emoji itself or its
-name: tada, :tada:, +1, :wave::skin-tone-4:. Each person gives an emoji once, so it is safe to repeat this.
-The name can be that of a custom emoji, or of a reaction that came with an import where a message has it.`,
-		Example:     "  parley react '#ops' 12 tada\n  parley react bob last +1 --remove",
+		Long: `React to a message. NUMBER is the message number shown by parley history, or
+"last". Adding the same reaction twice has no effect, so the command is safe to
+retry.
+
+EMOJI is an emoji or its name, such as tada, :tada:, +1 or :wave::skin-tone-4:.
+You can also name a custom emoji, or an imported reaction that is already on the
+message.`,
 		Annotations: map[string]string{takesText: "CONV NUMBER"}, // -1 is an emoji, and no flag
 		RunE: func(cmd *cobra.Command, list []string) error {
 			m, err := parseMessage(list)
@@ -38,7 +41,7 @@ The name can be that of a custom emoji, or of a reaction that came with an impor
 			return runSingle(cmd.Context(), a, react(m, list[2], remove))
 		},
 	}
-	cmd.Flags().BoolVar(&remove, "remove", false, "take the reaction back")
+	cmd.Flags().BoolVar(&remove, "remove", false, "remove your reaction")
 	return cmd
 }
 

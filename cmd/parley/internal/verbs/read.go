@@ -27,9 +27,12 @@ func readCommand(a *app.App) *cobra.Command {
 	var unread bool
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `Print the messages that have arrived and were not printed before: all, or those of one conversation
-(alice, '#ops' or ada,bob). They then count as read on all your devices: see parley unread.
-With --since, those of the conversation after that number, printed before or not.`,
+		Long: `Show the messages that have not been printed yet and mark them as read on all
+your devices (see parley unread). To read a single conversation, pass a user
+(alice), a room ('#ops') or a group DM (ada,bob).
+
+With --since, the command shows the conversation's messages after that number,
+even if they were printed before.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if len(list) > 0 {
 				o.with = format.Bare(list[0])
@@ -50,9 +53,9 @@ With --since, those of the conversation after that number, printed before or not
 			return readNew(cmd.Context(), s, o)
 		},
 	}
-	cmd.Flags().BoolVar(&unread, "unread", false, "what was not printed before (the default)")
-	cmd.Flags().Uint64Var(&o.since, "since", 0, "messages after number `SEQ`")
-	cmd.Flags().IntVar(&o.limit, "limit", 0, "at most `N` messages (0: all)")
+	cmd.Flags().BoolVar(&unread, "unread", false, "show messages that have not been printed yet (the default)")
+	cmd.Flags().Uint64Var(&o.since, "since", 0, "show messages after message number `SEQ`")
+	cmd.Flags().IntVar(&o.limit, "limit", 0, "show at most `N` messages (0 for no limit)")
 	cmd.Flags().BoolVar(&o.peek, "peek", false, "do not mark the messages as read")
 	return cmd
 }

@@ -32,15 +32,19 @@ func resetLinkCommand(a *app.App) *cobra.Command {
 	life := overview.ResetLife
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
-		Long: `Print a link with which NAME chooses a new password, once, in a browser or with parley reset. That logs NAME out
-everywhere else. Until then the password and the logins stay. An earlier link for NAME ends.
+		Long: `Create a single-use password reset link for NAME, replacing any earlier link.
+The user can open it in a browser or pass it to parley reset, which signs out
+their other devices. Until then, their current password and sessions remain
+valid.
 
-For an imported account that is unclaimed, this is a new personal invite.`,
+For an imported account that has not been claimed, this creates a new personal
+invite.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runSingle(cmd.Context(), a, makeResetLink(list[0], life))
 		},
 	}
-	cmd.Flags().Var(overview.ResetFlag{Lifetime: &life}, "expires", "it ends after this time, such as 2h; at most 7d, or 30d for an unclaimed account")
+	cmd.Flags().Var(overview.ResetFlag{Lifetime: &life}, "expires",
+		"how long the link is valid, such as 2h; at most 7d, or 30d for an unclaimed account")
 	return cmd
 }
 
@@ -95,12 +99,15 @@ func useResetCommand(a *app.App) *cobra.Command {
 	var c cluster.Login
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `Choose a new password with a reset link from an administrator, and log in. The account's other devices are logged out.
-Without an argument, reset asks for the link or reads it from standard input. That is safer: others on this machine can
-see a command line.
+		Long: `Reset your password with a link from an administrator and sign in. Your other
+devices are signed out.
 
-An account with a second factor also needs a code. An operator's rescue link logs in without password or code.`,
-		Example: "  parley reset\n  parley reset --password-file FILE < link.txt",
+If you omit LINK, the command prompts for it or reads it from standard input. We
+recommend this, because other users of this machine can see command-line
+arguments.
+
+If your account uses 2FA, you also need a code. A rescue link from an operator
+signs you in without a password or code.`,
 
 		Annotations: map[string]string{ownServers: "the link names them"},
 		RunE: func(cmd *cobra.Command, list []string) error {
@@ -109,7 +116,7 @@ An account with a second factor also needs a code. An operator's rescue link log
 	}
 	pw.flags(cmd.Flags())
 	codeFlag(cmd, &c.Proof)
-	cmd.Flags().StringVar(&c.Label, "label", "", "show this device to your other devices as `TEXT` (default: the host's name)")
+	cmd.Flags().StringVar(&c.Label, "label", "", "`TEXT` that identifies this device in your device list (default: the hostname)")
 	return cmd
 }
 

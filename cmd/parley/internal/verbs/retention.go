@@ -33,13 +33,15 @@ func retentionCommand(a *app.App) *cobra.Command {
 	var given cluster.Consent
 	cmd := &cobra.Command{
 		Args: cobra.MatchAll(args(cobra.MaximumNArgs(2)), noneEmpty),
-		Long: `Print for how long messages and files are kept: in the cluster and in those of your rooms that differ, or in
-one room. The cluster's retention also holds for direct conversations and groups.
+		Long: `Show how long messages and files are kept. Without ROOM, the command shows the
+cluster's retention period and any of your rooms that override it. The cluster's
+period also applies to DMs and group DMs.
 
-Administrators set it: to a number of days, or to off, which keeps everything. A room can also have cluster,
-which follows the cluster's retention. If messages will go sooner than before, the command says how much
-goes now, and asks; a script needs --yes. Erasing cannot be undone.`,
-		Example:     "  parley retention\n  parley retention 90\n  parley retention '#legal' off\n  parley retention '#ops' 7 --yes",
+Administrators can set a number of days, or "off" to keep everything. Set a room
+to "cluster" to remove its override.
+
+If you shorten the period, the command shows how much will be erased immediately
+and asks for confirmation. In a script, pass --yes. Erasure cannot be undone.`,
 		Annotations: map[string]string{takesText: "ROOM"}, // so that -1 is refused as a retention, and not as a flag
 		RunE: func(cmd *cobra.Command, list []string) error {
 			planner, err := planRetention(list, given)
@@ -49,7 +51,7 @@ goes now, and asks; a script needs --yes. Erasing cannot be undone.`,
 			return runPlan(cmd.Context(), a, planner, given)
 		},
 	}
-	cmd.Flags().BoolVar(&given.Yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&given.Yes, "yes", false, "skip the confirmation prompt")
 	return cmd
 }
 

@@ -48,12 +48,13 @@ func roomRow(op chat.RoomOp, state, done string, row verb) verb {
 
 func roomCommand(a *app.App) *cobra.Command {
 	cmd := parentCommand(a)
-	cmd.Long = `Create, join and manage rooms. ROOM is ops or '#ops': without quotes a shell takes #ops for a comment.
+	cmd.Long = `Create, join and manage rooms. Write ROOM as ops or '#ops'. The quotes are
+needed because the shell treats # as the start of a comment. Room names can
+contain up to 80 characters in any writing system, but no spaces.
 
-Everybody can read and join a public room. A private one is known only to its members, who read what was
-said since they were invited, unless its owner shares the history. Administrators manage a room that has no
-owner. A name has up to 80 characters in any script, and no spaces.`
-	cmd.Example = "  parley room create ops deploys and alarms\n  parley room invite ops bob\n  parley send '#ops' hello @bob"
+Anyone can read and join a public room. A private room is visible only to its
+members. They can read the messages sent since they were invited, or the full
+history if an owner shares it. Administrators manage rooms that have no owner.`
 	return cmd
 }
 
@@ -68,9 +69,9 @@ func listRoomsCommand(a *app.App) *cobra.Command {
 			return runSingle(cmd.Context(), a, listRooms(mine, archived))
 		},
 	}
-	cmd.Flags().BoolVar(&mine, "mine", false, "the rooms that you are in, archived ones too")
-	cmd.Flags().BoolVar(&all, "all", false, "for administrators: all rooms with their owners, private and archived ones too")
-	cmd.Flags().BoolVar(&archived, "archived", false, "the archived rooms that you may read")
+	cmd.Flags().BoolVar(&mine, "mine", false, "list the rooms you belong to, including archived rooms")
+	cmd.Flags().BoolVar(&all, "all", false, "list all rooms and their owners, including private and archived rooms (admin)")
+	cmd.Flags().BoolVar(&archived, "archived", false, "list the archived rooms you can read")
 	cmd.MarkFlagsMutuallyExclusive("mine", "all", "archived")
 	return cmd
 }
@@ -91,7 +92,7 @@ func (v roomVerb) command(a *app.App) *cobra.Command {
 		},
 	}
 	if v.op == chat.CreateRoom {
-		cmd.Flags().BoolVar(&private, "private", false, "only those who are invited know of it")
+		cmd.Flags().BoolVar(&private, "private", false, "make the room visible only to invited members")
 	}
 	if v.most > v.least {
 		cmd.Annotations = map[string]string{takesText: "ROOM"}

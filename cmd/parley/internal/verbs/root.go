@@ -25,9 +25,10 @@ func Run(ctx context.Context, a *app.App, args []string) int {
 func newRoot(a *app.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "parley",
-		Short: "Chat through servers that do not lose, double or reorder a message",
-		Long: `parley alone is line mode: sign up or log in, then type. With a command it does one thing and
-ends, for people and scripts.`,
+		Short: "Team chat that does not lose, duplicate or reorder messages",
+		Long: `The command-line client for Parley team chat. Run it without a command to sign
+up or sign in and chat interactively (line mode). Use the commands below for
+individual tasks and in scripts.`,
 		Example: `  parley signup ada
   parley send bob hello there
   parley watch`,
@@ -50,6 +51,7 @@ ends, for people and scripts.`,
 	addCommands(root, a)
 	a.Commands = profileCommands(root)
 	root.AddCommand(topics()...)
+	shortenHelpAtTerminal(root, a)
 	root.CompletionOptions.HiddenDefaultCmd = false
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	completer{a}.completeFlags(root)

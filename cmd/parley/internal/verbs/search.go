@@ -27,22 +27,25 @@ func searchCommand(a *app.App) *cobra.Command {
 	var forgives bool
 	cmd := &cobra.Command{
 		Args: args(cobra.MinimumNArgs(1)),
-		Long: `Print the messages that have all these words, newest first, among all that you may read. Case and accents
-do not count. '"two words"' is a phrase, 'dep*' the beginning of a word. Finding nothing is no error.
+		Long: `Search all the messages you can read. Results contain every word you pass and
+are listed newest first. Matching ignores case and accents. Use '"two words"'
+for a phrase and 'dep*' for a prefix. A search with no results is not an error.
 
-Filters narrow the search, and need no words:
-  from:@ada  from:me     who wrote the message
-  in:#ops  in:@bob       where
-  before:DAY  after:DAY  when, in your time zone and without that day: 2026-03-14, 2026-03, 2026, today, yesterday, friday, march
-To find such a text itself, put it in quotes: '"from:ada"'.
+You can use these filters with or without search words:
+  from:@ada  from:me     by author
+  in:#ops  in:@bob       by conversation
+  before:DAY  after:DAY  by date in your time zone, excluding DAY itself
 
-At a terminal the search forgives. In a pipe, and with --json or --plain, that needs --forgiving:
-  policy                 also finds policies; '"policy"' does not
-  -draft                 leaves out the messages with this word
-  -from:@ada  -in:#ops   leaves out this person's, or those in this room
-  on:DAY  during:DAY     within that day, month or year
+DAY can be 2026-03-14, 2026-03, 2026, today, yesterday, friday or march. To
+search for text that looks like a filter, quote it: '"from:ada"'.
+
+The following features are enabled at a terminal. To use them in a pipe or with
+--json or --plain, pass --forgiving:
+  policy                 also matches policies; '"policy"' does not
+  -draft                 excludes messages that contain this word
+  -from:@ada  -in:#ops   excludes an author or a room
+  on:DAY  during:DAY     matches that day, month or year
   has:link  has:file  is:thread`,
-		Example:     "  parley search deploy friday\n  parley search 'roll*' --in '#ops'\n  parley search from:@ada in:#ops after:yesterday",
 		Annotations: map[string]string{takesText: "[--in CONV]"},
 		RunE: func(cmd *cobra.Command, list []string) error {
 			switch flags := cmd.Flags(); {
@@ -62,10 +65,11 @@ At a terminal the search forgives. In a pipe, and with --json or --plain, that n
 			return runSingle(cmd.Context(), a, r.job)
 		},
 	}
-	cmd.Flags().StringVar(&in, "in", "", "only in `CONV`: alice, '#ops' or ada,bob")
-	cmd.Flags().StringVar(&room, "room", "", "only in the room `NAME`")
-	cmd.Flags().IntVar(&limit, "limit", usualHits, "at most `N` messages (0: all)")
-	cmd.Flags().BoolVar(&forgives, forgivingFlag, false, "find other forms of words, and know -word and more filters (default at a terminal)")
+	cmd.Flags().StringVar(&in, "in", "", "search only in `CONV`: alice, '#ops' or ada,bob")
+	cmd.Flags().StringVar(&room, "room", "", "search only in room `NAME`")
+	cmd.Flags().IntVar(&limit, "limit", usualHits, "show at most `N` messages (0 for no limit)")
+	cmd.Flags().BoolVar(&forgives, forgivingFlag, false,
+		"match other word forms, and enable -word and extra filters (default at a terminal)")
 	return cmd
 }
 

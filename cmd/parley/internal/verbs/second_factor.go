@@ -72,8 +72,10 @@ func listFactors(ctx context.Context, s *cluster.Session) (r cluster.JobResult, 
 }
 
 func addFactorCommand(a *app.App) *cobra.Command {
-	return provingCommand(a, 0, `Add an authenticator app, or replace the one that you have. add prints a key, asks for the app's first code, and
-prints ten new recovery codes. From then on a login needs a code. Passkeys are added in the page.`, addApp)
+	return provingCommand(a, 0, `Add an authenticator app, or replace your current app. The command prints a
+setup key, asks for the first code from the app, and then prints ten new
+recovery codes. After that, you need a code to sign in. To add a passkey, use the
+web app.`, addApp)
 }
 
 func addApp(ctx context.Context, s *cluster.Session, p *prover, _ []string) (r cluster.JobResult, _ error) {
@@ -109,7 +111,7 @@ func recoveryResult(s *cluster.Session, codes []string) (r cluster.JobResult) {
 }
 
 func renewRecoveryCommand(a *app.App) *cobra.Command {
-	return provingCommand(a, 0, "Print ten new recovery codes. The earlier ones stop working.", renewRecovery)
+	return provingCommand(a, 0, "Generate ten new recovery codes. Your previous codes stop working.", renewRecovery)
 }
 
 func renewRecovery(ctx context.Context, s *cluster.Session, p *prover, _ []string) (r cluster.JobResult, _ error) {
@@ -126,8 +128,9 @@ func renewRecovery(ctx context.Context, s *cluster.Session, p *prover, _ []strin
 }
 
 func removeFactorCommand(a *app.App) *cobra.Command {
-	return provingCommand(a, 1, `Remove your authenticator app or a passkey. ID is what parley factor list shows. With the last one the recovery
-codes go, and the password alone logs in again.`, removeFactor)
+	return provingCommand(a, 1, `Remove your authenticator app or a passkey, using an ID from parley factor list.
+Removing the last one also deletes your recovery codes, and you can then sign in
+with just your password.`, removeFactor)
 }
 
 func removeFactor(ctx context.Context, s *cluster.Session, p *prover, list []string) (r cluster.JobResult, _ error) {
@@ -186,8 +189,9 @@ func resetFactors(p *prover, name string) cluster.Job {
 	}
 }
 
-const unlinkHelp = `Unlink NAME's account from its company account, and log it out everywhere. NAME then needs a link
-from parley user reset NAME, to choose a password or to link another company account.`
+const unlinkHelp = `Unlink NAME from their SSO identity and sign them out everywhere. To choose a
+password or link another SSO identity, they need a link from
+parley user reset NAME.`
 
 func unlinkCommand(a *app.App) *cobra.Command { return provingUserCommand(a, unlinkHelp, unlink) }
 

@@ -30,45 +30,44 @@ func sendCommand(a *app.App) *cobra.Command {
 	var thread func() (uint64, error)
 	cmd := &cobra.Command{
 		Args: args(cobra.MinimumNArgs(1)),
-		Long: `Send a message to alice or @alice. Several words are joined by spaces; - instead of them is all of
-standard input. With --lines each line of standard input is a message: empty ones are left out, and
-if it has to stop, it says at which line.
+		Long: `Send a message to a user (alice or @alice), a room ('#ops' in quotes, or --room
+ops) or a group DM (ada,bob). The remaining arguments are joined with spaces.
+Flags can appear anywhere, but everything after -- is treated as text, including
+--json and -h.
 
-A room is '#ops', in quotes, or --room ops. There, @alice in the text mentions her, and @channel
-all members; at a terminal, a large room asks first. @oncall mentions the members of that user group.
-ada,bob is a group of you and those people.
-At a terminal, a display name such as @João mentions too, and send tells of names that reach nobody.
+Mentions: in a room, @alice mentions a user, @oncall a user group, and @channel
+all members. At a terminal, you can also use a display name such as @João. You
+are warned there about mentions that reach no one, and asked to confirm @channel
+in a large room.
 
---thread NUMBER replies in the thread of that message, or in the one that the message is a reply in.
+Threads: --thread NUMBER replies in a thread. NUMBER can be the first message of
+the thread or any reply.
 
---file FILE sends a file, and may be given up to 10 times. The text may then be left out. --file - is
-standard input, and needs --name. An upload goes on at another server if its own fails. If a photo
-or a video tells where it was taken, send says so, and --remove-location leaves that out.
+Attachments: pass --file FILE up to 10 times. The text is then optional. To
+attach standard input, use --file - with --name. If a server fails, the upload
+continues on another server. You are warned if a photo or video contains
+location metadata, which --remove-location removes.
 
---at TIME sends it later, and nobody sees it before. parley later shows, changes and cancels it.
+Piped text: pass - as the text to send all of standard input as one message, or
+--lines to send each non-empty line separately. If --lines fails partway, it
+reports the line number. Input must be UTF-8, or UTF-16 with a byte-order mark,
+and can use Windows line endings. Colour codes are not removed and appear as
+text.
+
+Scheduling: --at TIME sends the message later, and no one else sees it until
+then. Use parley later to view, change or cancel it.
+
 ` + timeHelp + `
 
-Flags may stand anywhere. Behind -- everything is text, --json and -h as well.
+Retries: exit code 75 means that the message may or may not have been sent. Run
+parley outbox retry to resolve it, because running send again would create a
+second message.
 
-Piped text needs - or --lines. It is UTF-8, or UTF-16 with a byte-order mark; lines may end as on
-Windows. Colour codes are not removed: readers see them as text.
-
-Exit code 75 means that the message may or may not have been sent: parley outbox retry settles it.
-Running send again would be another message, unless it has a key: with --id KEY the same command can
-be run until it ends with 0, after a crash and at the same time as well. The message is sent once, and
-each run prints its receipt. The profile remembers the last 1000 keys; a copy restored from a backup
-does not know the later ones. A repeated run uploads nothing, and its files must have the same bytes.`,
-		Example: `  parley send bob hello there
-  parley send '#ops' --reply 12 thanks @bob
-  parley send '#ops' --thread 12 it is rolled back
-  parley send ada,bob lunch at noon
-  parley send '#ops' --file graph.png --file build.log it broke at noon
-  pg_dump shop | parley send bob --file - --name shop.sql
-  parley send bob --at 'tomorrow 9:00' happy birthday
-  parley send bob - <letter.txt
-  tail -f build.log | parley send bob --lines
-  parley send bob --id backup-2026-12-21 backup is done
-  parley send bob -- --json is a flag`,
+With --id KEY, you can safely repeat the same command until it exits with 0,
+even concurrently or after a crash. The message is sent once, and every run
+prints its receipt. Attachments are not uploaded again and must be unchanged.
+The profile remembers the last 1000 keys, but a profile restored from a backup
+is missing the keys used since that backup.`,
 		Annotations: map[string]string{takesText: "TO"},
 		RunE: func(cmd *cobra.Command, list []string) (err error) {
 			o.to = format.Bare(list[0])
@@ -127,17 +126,17 @@ does not know the later ones. A repeated run uploads nothing, and its files must
 			a.Note("nothing was sent; parley send %s -- -h sends the text -h", shell.Word(cmd.Flags().Arg(0)))
 		}
 	})
-	cmd.Flags().BoolVar(&o.lines, "lines", false, "each line of standard input is a message")
-	cmd.Flags().Uint64Var(&o.reply, "reply", 0, "answer message `SEQ` of the conversation")
+	cmd.Flags().BoolVar(&o.lines, "lines", false, "send each line of standard input as a separate message")
+	cmd.Flags().Uint64Var(&o.reply, "reply", 0, "quote and reply to message number `SEQ`")
 	thread = threadFlag(cmd, "reply in the thread of message `NUMBER`")
-	cmd.Flags().BoolVar(&o.also, "also", false, "with --thread: show the reply in the conversation too")
-	cmd.Flags().StringArrayVar(&o.paths, "file", nil, "send this `FILE`; - is standard input")
-	cmd.Flags().StringVar(&o.name, "name", "", "the `NAME` that others see for standard input, or for the only file")
-	cmd.Flags().BoolVar(&o.removeLocation, "remove-location", false, "send photos and videos without where they were taken")
-	cmd.Flags().StringVar(&o.id, "id", "", "send it once, however often this is run with the same `KEY`")
-	cmd.Flags().StringVar(&o.at.text, "at", "", "send it later, at `TIME`")
+	cmd.Flags().BoolVar(&o.also, "also", false, "with --thread, also show the reply in the conversation")
+	cmd.Flags().StringArrayVar(&o.paths, "file", nil, "attach a `FILE`, or - for standard input")
+	cmd.Flags().StringVar(&o.name, "name", "", "file `NAME` to show for standard input or a single attachment")
+	cmd.Flags().BoolVar(&o.removeLocation, "remove-location", false, "remove location metadata from the photos and videos you attach")
+	cmd.Flags().StringVar(&o.id, "id", "", "idempotency `KEY`: retries with the same key send only one message")
+	cmd.Flags().StringVar(&o.at.text, "at", "", "schedule the message for `TIME`")
 	o.at.zoneFlag(cmd)
-	cmd.Flags().StringVar(&o.wait, "wait", "applied", "`WHAT` to wait for; the only choice is applied")
+	cmd.Flags().StringVar(&o.wait, "wait", "applied", "`WHAT` to wait for; only applied is supported")
 	return cmd
 }
 

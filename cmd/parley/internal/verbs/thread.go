@@ -179,12 +179,14 @@ func showUnreadThreads(ctx context.Context, s *cluster.Session, roots []event.Ev
 func threadsCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: `Print the first message of each thread that you follow and that has unread replies. The thread with the
-newest reply comes first. You follow the threads that you began, replied in or were mentioned in.
+		Long: `List the first message of each followed thread that has unread replies, most
+recently active first. You automatically follow threads that you start, reply to
+or are mentioned in.
 
-parley history CONV --thread NUMBER prints one; parley mark read CONV --thread NUMBER marks it as read.`,
+To read a thread, run parley history CONV --thread NUMBER. To mark it as read,
+run parley mark read CONV --thread NUMBER.`,
 	}
-	all := cmd.Flags().Bool("all", false, "also those without news")
+	all := cmd.Flags().Bool("all", false, "include threads with no unread replies")
 	return withLimit(usualThreads, cmd, func(cmd *cobra.Command, _ []string, limit int) error {
 		return runSingle(cmd.Context(), a, listThreads(*all, limit))
 	})

@@ -23,14 +23,16 @@ func init() { screenVerbs = LineMode }
 func tuiCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `Fill the terminal with your conversations, one of them, and a thread beside it. CONV is the one to open
-first: alice, '#ops' or ada,bob. If this device is not logged in, it first asks for your name, and logs in.
+		Long: `Open the full-screen terminal UI, which has a sidebar, a conversation and a
+thread pane. CONV is the conversation to open first: alice, '#ops' or ada,bob.
+You are prompted to sign in if necessary.
 
-The last line shows the main keys, and F1 shows all. The commands of line mode work too: type /help.
-Ctrl+Q leaves, and you stay logged in. Mentions and direct messages ring the bell, unless --notify says otherwise.
+The bottom line shows the main keyboard shortcuts, and F1 lists them all. Line
+mode commands also work: type /help to see them. Ctrl+Q quits without signing
+you out. Mentions and DMs ring the terminal bell unless you change --notify.
 
-To change keys, write lines such as go-to = alt+k into ~/.config/parley/tui-keys. F1 has the names of the actions.`,
-		Example: "  parley tui\n  parley tui '#ops' --notify desktop",
+To customise shortcuts, add lines such as "go-to = alt+k" to
+~/.config/parley/tui-keys. F1 shows the action names.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			first := format.Bare(strings.Join(list, ""))
 			if err := tui.Check(a, first); err != nil {

@@ -29,14 +29,19 @@ func unreadCommand(a *app.App) *cobra.Command {
 	var show bool
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `Count the messages that you have read on none of your devices, and those of them that mention you.
-The conversation with the newest message comes first.
+		Long: `Count the messages and mentions that you have not read on any device. The most
+recently active conversation is listed first.
 
-parley read, line mode and parley mark move the read mark. parley watch, history and search do not.
+Messages are marked as read by line mode and by the read and mark commands, but
+not by watch, history or search.
 
-A terminal counts as parley tui and the page do: no replies in a room's threads, nothing that was taken back, and
-only mentions where you have chosen mentions or nothing. A note says how many threads that you follow have news.
-A pipe and --json count every message; unread_replies says how many of them only threads show.`,
+At a terminal, the counts match the terminal UI and the web app. They exclude
+deleted messages and thread replies in rooms. If you have set a conversation's
+notifications to "mentions" or "nothing", only mentions are counted. A note
+shows how many followed threads have unread replies.
+
+Piped and --json output counts every message. The unread_replies field shows how
+many of those messages appear only in threads.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			name := format.Bare(strings.Join(list, ""))
 			if !show {
@@ -47,7 +52,7 @@ A pipe and --json count every message; unread_replies says how many of them only
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&show, "show", false, "print these messages, and mark them as read")
+	cmd.Flags().BoolVar(&show, "show", false, "show the unread messages and mark them as read")
 	return cmd
 }
 
@@ -81,7 +86,7 @@ func markReadCommand(a *app.App) *cobra.Command {
 		}
 		return markRead(name, seq)
 	})(a)
-	thread = threadFlag(cmd, "mark the thread of message `NUMBER`, and not the conversation")
+	thread = threadFlag(cmd, "mark the thread of message `NUMBER` instead of the conversation")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		_, err := thread()
 		return err

@@ -22,16 +22,22 @@ import (
 
 func userCommand(a *app.App) *cobra.Command {
 	cmd := parentCommand(a)
-	cmd.Long = `Change the account of somebody else. Only administrators may; parley whoami says whether you are one.
-Whoever runs a server can make one: parleyd user role NAME admin --data DIR.`
+	cmd.Long = `Manage other users' accounts. Only administrators can use these commands. To
+check your role, run parley whoami.
+
+A server operator can make someone an administrator with
+parleyd user role NAME admin --data DIR.`
 	return cmd
 }
 
 func suspendCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
-		Long: `Log NAME out everywhere, and refuse new logins until parley user resume NAME. Messages to NAME wait.
-Invites that NAME has made end, and NAME's webhooks stop. For somebody who leaves, see parley user offboard.`,
+		Long: `Suspend NAME, which signs them out everywhere and blocks new sign-ins until you run
+parley user resume NAME. Messages sent to them are kept. Their invites are
+revoked and their webhooks are disabled.
+
+For someone who is leaving the team, use parley user offboard.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return withUser(a, list[0], func(s *cluster.Session, name string) error {
 				return restrictUser(cmd.Context(), s, chat.Suspend{Name: name}, departure.Suspension, render.AccountJSON{Name: name, State: "suspended"}, "is suspended.")
@@ -55,10 +61,13 @@ func resetPasswordCommand(a *app.App) *cobra.Command {
 	pw := &passwords{app: a}
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
-		Long: `Give NAME a new password, log NAME out everywhere, and end NAME's invites. The password is asked for, or read
-with --password-stdin or --password-file. PARLEY_PASSWORD_FILE is not used: that is your own password.
+		Long: `Set a new password for NAME, sign them out everywhere and revoke their invites.
+You are prompted for the password unless you pass --password-stdin or
+--password-file. PARLEY_PASSWORD_FILE is ignored, because it refers to your own
+password.
 
-With parley user reset NAME, nobody but NAME learns the new password.`,
+To let the user choose a password that only they know, use
+parley user reset NAME.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return withUser(a, list[0], func(s *cluster.Session, name string) error { return resetPassword(cmd.Context(), s, name, pw) })
 		},
@@ -90,8 +99,11 @@ func resetPassword(ctx context.Context, s *cluster.Session, name string, pw *pas
 
 func roleCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
-		Long: `Make NAME an administrator, a member or a guest. A demoted administrator leaves #parley, and their invites end.
-A guest sees only its rooms and the people in them. An account that becomes one stays in its rooms.`,
+		Long: `Change a user's role to administrator, member or guest. A demoted administrator
+is removed from #parley, and their invites are revoked.
+
+Guests see only their own rooms and the people in them. A user who becomes a
+guest stays in their current rooms.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if len(list) != 2 || !overview.IsRole(list[1]) {
 				return &problem.Error{Exit: exit.Usage, Text: "it is parley user " + cmd.Use, Hint: cmd.CommandPath() + " --help"}

@@ -31,27 +31,27 @@ var (
 // userGroupVerbs are the rows of the table for user groups.
 var userGroupVerbs = []verb{
 	{use: "usergroup", short: "List and manage user groups, such as @oncall", group: groupMessages, command: parentCommand,
-		line: `\usergroup [NAME]`, help: "user groups, or who is in one; also add NAME PERSON…", section: linemode.Anywhere,
+		line: `\usergroup [NAME]`, help: "list user groups or members; also add NAME PERSON…", section: linemode.Anywhere,
 		words:       []string{"list", "show", "create", "add", "remove", "set", "managers", "rename", "describe", "delete"},
 		namesFollow: true, typed: typedUserGroup},
-	{use: "usergroup list", short: "Print the user groups", command: userGroupCommand("list")},
-	{use: "usergroup show NAME", short: "Print a user group's members, and who may change them", arguments: oneUserGroup,
+	{use: "usergroup list", short: "List user groups", command: userGroupCommand("list")},
+	{use: "usergroup show NAME", short: "Show a user group's members and managers", arguments: oneUserGroup,
 		command: userGroupCommand("show")},
-	{use: "usergroup create NAME [PERSON…]", short: "For administrators: make a user group", arguments: []argument{argText, argPeople},
+	{use: "usergroup create NAME [PERSON…]", short: "Create a user group (admin)", arguments: []argument{argText, argPeople},
 		command: userGroupCommand("create")},
 	{use: "usergroup add NAME PERSON…", short: "Add people to a user group", arguments: userGroupAndPeople,
 		command: userGroupCommand("add")},
-	{use: "usergroup remove NAME PERSON…", short: "Take people out of a user group", arguments: userGroupAndPeople,
+	{use: "usergroup remove NAME PERSON…", short: "Remove people from a user group", arguments: userGroupAndPeople,
 		command: userGroupCommand("remove")},
-	{use: "usergroup set NAME [PERSON…]", short: "Replace all members of a user group, in one step", arguments: userGroupAndPeople,
+	{use: "usergroup set NAME [PERSON…]", short: "Replace all members of a user group atomically", arguments: userGroupAndPeople,
 		command: userGroupCommand("set")},
-	{use: "usergroup managers NAME [PERSON…]", short: "For administrators: choose who else may change the members",
+	{use: "usergroup managers NAME [PERSON…]", short: "Choose who can manage a user group's members (admin)",
 		arguments: userGroupAndPeople, command: userGroupCommand("managers")},
-	{use: "usergroup rename NAME NEW", short: "For administrators: give a user group another name", arguments: oneUserGroup,
+	{use: "usergroup rename NAME NEW", short: "Rename a user group (admin)", arguments: oneUserGroup,
 		command: userGroupCommand("rename")},
-	{use: "usergroup describe NAME TEXT…", short: "For administrators: set a user group's description, or remove it with ''",
+	{use: "usergroup describe NAME TEXT…", short: "Set a user group's description, or clear it with '' (admin)",
 		arguments: oneUserGroup, command: userGroupCommand("describe")},
-	{use: "usergroup delete NAME", short: "For administrators: delete a user group", arguments: oneUserGroup,
+	{use: "usergroup delete NAME", short: "Delete a user group (admin)", arguments: oneUserGroup,
 		command: userGroupCommand("delete")},
 }
 
@@ -62,37 +62,44 @@ type userGroupAction struct {
 	least, most int              // words, with the group's name
 	flags       []string
 
-	Long, Example string // as in cobra.Command
+	Long string // as in cobra.Command
 }
 
 // anyNumber is userGroupAction.most for a list of people, or a text.
 const anyNumber = 1 << 20
 
-const whoChangesMembers = "Administrators may do this, and the user group's managers."
+const whoChangesMembers = "You must be an administrator or one of the group's managers."
 
 var userGroupActions = map[string]userGroupAction{
-	"list": {Long: "Print each user group's name, size, members and description. A guest sees only the people whom she sees anyway."},
+	"list": {Long: `List each user group's name, size, members and description. Guests see only the
+members who are already visible to them.`},
 	"show": {least: 1, most: 1},
 	"create": {op: chat.CreateUserGroup, state: "created", least: 1, most: anyNumber, flags: []string{"description"},
-		Long: `Make a user group. @NAME in a message then mentions those of its members who are in that conversation.
-User groups share their names with accounts, and cannot be called here, channel or everyone.`,
-		Example: "  parley usergroup create oncall ada bob --description 'Answers the pager this week'"},
+		Long: `Create a user group. Writing @NAME in a message mentions the group members who
+are in that conversation. A group cannot have the same name as an account, or be
+called here, channel or everyone. Only administrators can create groups.`},
 	"add": {op: chat.AddToUserGroup, state: "added", least: 2, most: anyNumber,
-		Long: "Add people to a user group. Somebody who is in it already is no error.\n" + whoChangesMembers},
+		Long: `Add people to a user group. Existing members are ignored.
+` + whoChangesMembers},
 	"remove": {op: chat.RemoveFromUserGroup, state: "removed", least: 2, most: anyNumber,
-		Long: "Take people out of a user group. Somebody who is not in it is no error.\n" + whoChangesMembers},
+		Long: `Remove people from a user group. Users who are not in the group are ignored.
+` + whoChangesMembers},
 	"set": {op: chat.SetUserGroupMembers, state: "members set", least: 1, most: anyNumber, flags: []string{"nobody"},
-		Long: `Replace all members in one step, so that each mention reaches either the old ones or the new ones.
-If a name is wrong, nothing changes. ` + whoChangesMembers,
-		Example: "  parley usergroup set oncall cy\n  parley usergroup set oncall --nobody"},
+		Long: `Replace all members of a user group atomically, so that a mention reaches either
+the old members or the new members. If any name is invalid, nothing changes.
+` + whoChangesMembers},
 	"managers": {op: chat.SetUserGroupManagers, state: "managers set", least: 1, most: anyNumber, flags: []string{"nobody", "members"},
-		Long:    "Choose who may change the members, beside the administrators. This replaces the earlier choice. A bot can be a manager.",
-		Example: "  parley usergroup managers oncall rota-bot\n  parley usergroup managers oncall nora --members"},
+		Long: `Choose who can change a user group's members, in addition to administrators.
+This replaces the current list of managers. Bots can be managers. Only
+administrators can use this command.`},
 	"rename": {op: chat.RenameUserGroup, state: "renamed", least: 2, most: 2,
-		Long: "Give a user group another name. The old one mentions nobody from then on, and is free. Earlier messages stay as they are."},
+		Long: `Rename a user group. The old name no longer mentions anyone and can be reused.
+Existing messages are unchanged. Only administrators can rename groups.`},
 	"describe": {op: chat.DescribeUserGroup, state: "described", least: 2, most: anyNumber},
 	"delete": {op: chat.DeleteUserGroup, state: "deleted", least: 1, most: 1, flags: []string{"yes"},
-		Long: "Delete a user group, and free its name. Earlier mentions stay. A terminal asks first; a script is not asked."},
+		Long: `Delete a user group and release its name. Existing mentions are kept. You are
+asked to confirm at a terminal, but not in a script. Only administrators can
+delete groups.`},
 }
 
 // userGroupCall is a command as it was typed, in a shell or in line mode.
@@ -110,9 +117,8 @@ func userGroupCommand(name string) func(*app.App) *cobra.Command {
 		action := userGroupActions[name]
 		call := userGroupCall{action: name}
 		cmd := &cobra.Command{
-			Args:    args(cobra.RangeArgs(action.least, action.most)),
-			Long:    action.Long,
-			Example: action.Example,
+			Args: args(cobra.RangeArgs(action.least, action.most)),
+			Long: action.Long,
 			RunE: func(cmd *cobra.Command, list []string) error {
 				call.words = list
 				planner, err := call.plan()
@@ -125,13 +131,13 @@ func userGroupCommand(name string) func(*app.App) *cobra.Command {
 		for _, flag := range action.flags {
 			switch flag {
 			case "description":
-				cmd.Flags().StringVar(&call.description, flag, "", "one line of `TEXT` that says what it is for")
+				cmd.Flags().StringVar(&call.description, flag, "", "one line of `TEXT` describing the group's purpose")
 			case "nobody":
-				cmd.Flags().BoolVar(&call.nobody, flag, false, "in the place of PERSON: leave nobody")
+				cmd.Flags().BoolVar(&call.nobody, flag, false, "clear the list instead of naming people")
 			case "members":
-				cmd.Flags().BoolVar(&call.members, flag, false, "the members may change the members too")
+				cmd.Flags().BoolVar(&call.members, flag, false, "also let the group's members change its membership")
 			case "yes":
-				cmd.Flags().BoolVar(&call.yes, flag, false, "do not ask")
+				cmd.Flags().BoolVar(&call.yes, flag, false, "skip the confirmation prompt")
 			}
 		}
 		return cmd

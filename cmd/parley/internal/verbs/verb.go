@@ -37,11 +37,11 @@ type group string
 
 const (
 	groupMessages       group = "Messages:"
-	groupList           group = "Your list:"
+	groupList           group = "Sidebar and saved messages:"
 	groupNotifications  group = "Notifications:"
 	groupAccount        group = "Account:"
 	groupAdministration group = "Administration:"
-	groupServers        group = "Servers and proof:"
+	groupServers        group = "Servers and verification:"
 	groupOther          group = "Additional Commands:" // cobra prints it above those without a group
 )
 
@@ -98,6 +98,9 @@ func (v verb) singleCommand(a *app.App) *cobra.Command {
 	cmd := v.command(a)
 	cmd.Use = strings.TrimSpace(strings.TrimPrefix(v.use, v.parent()))
 	cmd.Short = v.short
+	if lines := exampleUsage[v.path()]; len(lines) > 0 {
+		cmd.Example = "  " + strings.Join(lines, "\n  ")
+	}
 	if v.group != groupOther {
 		cmd.GroupID = string(v.group)
 	}

@@ -32,23 +32,26 @@ func watchCommand(a *app.App) *cobra.Command {
 	var o watching
 	cmd := &cobra.Command{
 		Args: args(cobra.ArbitraryArgs),
-		Long: `Print messages as they come, one JSON object per line, until stopped. It begins with what was not
-printed before, goes on through failures of servers, and continues where it was stopped. With
-conversations (alice, '#ops' or ada,bob), those only; the others stay unread. With --from now, what came
-before stays unread.
+		Long: `Stream messages as they arrive, one JSON object per line, until interrupted. The
+stream starts with messages that have not been printed yet, survives server
+failures, and resumes where it left off when you run it again.
 
-What you wrote yourself, on any device, comes too, and has "mine":true. --others leaves it out: a
-program that answers each message needs that, or it answers itself. What bots and webhooks write has
-"program":true; leave that out too, or two programs answer each other for ever.
+To watch only some conversations, name them (alice, '#ops' or ada,bob). Other
+conversations stay unread, as do earlier messages if you pass --from now.
 
-A message has "t":"msg". Edits have "t":"edit", changes of a room "notice", those of your membership "room".
-A reply in a thread is a message with "thread". --live adds "t":"activity" when the reactions, the pin or
-the thread of a message change, and "t":"typing". Those are not repeated after a failure or a restart.
+Your own messages from any device are included, with "mine":true. A program that
+replies to messages should pass --others to avoid replying to itself. It should
+also skip messages from bots and webhooks, which have "program":true, so that
+two programs do not reply to each other forever.
 
-With --text each message is a line of text: R[alice] hello is from alice, S[alice] hello is yours to
-her. A newline in a message is shown as \n.`,
-		Example: `  parley watch --others | jq --unbuffered -r 'select(.t == "msg") | .from + ": " + .body'
-  parley watch alice --text`,
+The "t" field is "msg" for a message, "edit" for an edit, "notice" for a room
+change and "room" for a change to your membership. Thread replies are messages
+with a "thread" field. --live adds "typing" events, and "activity" events for
+changes to reactions, pins and threads. Live events are not replayed after a
+failure or restart.
+
+With --text, each message is one line: "R[alice] hello" was received from alice,
+and "S[alice] hello" was sent to her. Newlines are shown as \n.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if o.from != "cursor" && o.from != "now" {
 				return problem.Usage("--from %s: cursor or now", o.from)
@@ -80,10 +83,10 @@ her. A newline in a message is shown as \n.`,
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&o.from, "from", "cursor", "`WHERE` to begin: cursor (behind what was printed before) or now")
-	cmd.Flags().BoolVar(&o.text, "text", false, "print lines of text instead of JSON")
-	cmd.Flags().BoolVar(&o.others, "others", false, "leave out what this account wrote itself")
-	cmd.Flags().BoolVar(&o.live, "live", false, "also print changes of reactions, pins and threads, and who is typing")
+	cmd.Flags().StringVar(&o.from, "from", "cursor", "`WHERE` to start: cursor (after the last printed message) or now")
+	cmd.Flags().BoolVar(&o.text, "text", false, "print plain text instead of JSON")
+	cmd.Flags().BoolVar(&o.others, "others", false, "omit your own messages")
+	cmd.Flags().BoolVar(&o.live, "live", false, "include typing events and changes to reactions, pins and threads")
 	return cmd
 }
 
