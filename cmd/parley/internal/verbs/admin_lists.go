@@ -178,7 +178,8 @@ func badSetting(err error) error {
 }
 
 func changeSetting(ctx context.Context, s *cluster.Session, v chat.Setting, value string) (cluster.JobResult, error) {
-	set := chat.Set{Name: v.Name, Value: value}
+	set := overview.ConvertUnits(chat.Set{Name: v.Name, Value: value})
+	value = set.Value
 	if err := set.Check(); err != nil {
 		return cluster.JobResult{}, badSetting(err)
 	}

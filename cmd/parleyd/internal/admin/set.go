@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/backupcrypt"
+	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
@@ -57,7 +58,7 @@ value replaces the whole list, and none clears it. Removing a host cancels its s
 			case len(args) > 2 || f.data == "":
 				return cli.Usage("it is parleyd %s", cmd.Use)
 			case len(args) == 2:
-				return f.change(cmd.Context(), io, chat.Set{Name: args[0], Value: args[1]})
+				return f.change(cmd.Context(), io, overview.ConvertUnits(chat.Set{Name: args[0], Value: args[1]}))
 			}
 			return f.show(cmd.Context(), io, args)
 		},

@@ -169,10 +169,20 @@ function bytesIn(text) {
   return unit ? `${Math.round(Number(n) * 1024 ** ' KMGT'.indexOf(unit))}` : '';
 }
 
+/** withShortUnits reverses inWords: 12 hours is 12h. @param {string} text */
+const withShortUnits = (text) => text.replace(/(?:(s)econd|(m)inute|(h)our|(d)ay)s?| /g, '$1$2$3$4');
+
+/** secondsIn converts a duration such as 1m30s to seconds, or returns 0 for any other text. @param {string} text */
+function secondsIn(text) {
+  const parts = withShortUnits(text).match(/^(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?$/) ?? [];
+  return [86400, 3600, 60, 1].reduce((sum, unit, i) => sum + unit * Number(parts[i + 1] ?? 0), 0);
+}
+
 /** asValue reads what describe has written, and gives it as servers take it. @param {Setting} s @param {string} typed */
 function asValue({ name, range, hasUnits }, typed) {
   if (IN_BYTES.includes(name) && bytesIn(typed)) return bytesIn(typed);
-  if (hasUnits) return typed.replace(/(?:(s)econd|(m)inute|(h)our|(d)ay)s?| /g, '$1$2$3$4');
+  if (name === 'lease' && secondsIn(typed)) return `${secondsIn(typed)}`; // servers accept only a number
+  if (hasUnits) return withShortUnits(typed);
   // as the page writes numbers
   return range && /^\d{1,3}([\s,.'’]\d{3})+$/.test(typed) ? typed.replace(/\D/g, '') : typed;
 }
