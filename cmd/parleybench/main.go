@@ -26,7 +26,10 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
+
+	"parley/cmd/internal/suggest"
 )
 
 func main() {
@@ -41,7 +44,12 @@ func main() {
 		return
 	}
 	fmt.Fprintln(os.Stderr, "parleybench:", err)
-	if e := (usageError{}); errors.As(err, &e) {
+	if e := (usageError{}); errors.As(err, &e) { // the defaults are valid, so there is an argument
+		for _, name := range suggest.BySpelling(os.Args[1], []string{"figures", "people", "slack"}) {
+			if name != strings.TrimLeft(os.Args[1], "-") {
+				fmt.Fprintf(os.Stderr, "hint: did you mean parleybench %s?\n", name)
+			}
+		}
 		os.Exit(64)
 	}
 	os.Exit(1)

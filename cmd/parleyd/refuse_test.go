@@ -36,6 +36,7 @@ func TestRefusals(t *testing.T) {
 	says(t, cli.ExitUsage, "serve needs --data", "serve")
 	says(t, cli.ExitUsage, "unknown flag", "serve", "--nonsense")
 	says(t, cli.ExitUsage, "unknown command", "nonsense")
+	says(t, cli.ExitUsage, "did you mean parleyd status?", "stauts")
 	says(t, cli.ExitUsage, "takes no argument", "serve", "nonsense")
 	says(t, cli.ExitUsage, "they are n1, n2", "init", "--name", "ada", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitUsage, "want password or open", "init", "--name", "n1", "--auth", "secret", "--data", filepath.Join(empty, "x"))

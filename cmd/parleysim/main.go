@@ -74,7 +74,11 @@ func said(code int) error { return &exitError{code: code, err: errors.New("")} }
 func run(ctx context.Context, args []string, io stdio) int {
 	root := newRoot(io)
 	root.SetArgs(args)
-	return report(root.ExecuteContext(ctx), io.err)
+	cmd, err := root.ExecuteContextC(ctx)
+	if hint := synonyms.Hint(cmd, "parleysim help"); err != nil && hint != "" {
+		err = &exitError{exitUsage, err, hint}
+	}
+	return report(err, io.err)
 }
 
 // report prints an error and picks the exit code.

@@ -71,6 +71,7 @@ func TestWrongUsageHasItsCode(t *testing.T) {
 		says string
 	}{
 		{"nonsense", exitUsage, `unknown command "nonsense"`},
+		{"rnu --seed=1", exitUsage, "did you mean parleysim run?"},
 		{"run", exitUsage, "either --seed or --plan"},
 		{"run --seed=1 --plan=" + plan, exitUsage, "either --seed or --plan"},
 		{"run --sneed=1", exitUsage, "--sneed"},

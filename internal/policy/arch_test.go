@@ -196,6 +196,7 @@ var rooms = []room{
 
 	// Each package of the terminal client imports only those that stand above it here.
 	{name: "cmd/internal/shell"},
+	{name: "cmd/internal/suggest", modules: "github.com/spf13"},
 	{name: "cmd/internal/exitcode"},
 	{name: "cmd/internal/litter"},
 	{name: "cmd/internal/place", ours: "cmd/internal/litter internal/durable"},
@@ -211,7 +212,7 @@ var rooms = []room{
 	{name: "cmd/internal/backupfiles", ours: "cmd/internal/backupcrypt cmd/internal/place core/chat realnet/backup realnet/progress", tests: "filippo.io/age"},
 	{name: "cmd/internal/slacktest"},
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
-	{name: "cmd/internal/hinttest", ours: "internal/tier", modules: "github.com/spf13"},
+	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/tier", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
 	{name: "cmd/internal/bucket", ours: "cmd/internal/litter cmd/internal/place internal/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
@@ -248,7 +249,7 @@ var rooms = []room{
 		"linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inParley("app attention cluster editor event exit format problem profile "+
 		"render safe textinput") +
-		"internal/onpanic core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress",
+		"cmd/internal/suggest internal/onpanic core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress",
 		tests: inParley("verbs") + "core/session internal/attentiontest realnet/realnettest realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
 	{name: "cmd/parley/internal/tui", ours: inParley("app attention cluster editor event exit format hideterm linemode problem "+
@@ -260,7 +261,7 @@ var rooms = []room{
 		"localfile problem profile render safe textinput tui when") +
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell " +
 		"cmd/internal/slackexport internal/accountname internal/emojiname internal/markup internal/onetime internal/textfile " +
-		"core/chat core/feed core/replica " +
+		"cmd/internal/suggest core/chat core/feed core/replica " +
 		"core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
@@ -299,8 +300,9 @@ var rooms = []room{
 		"cmd/internal/shell core/chat core/raft core/replica realnet realnet/diary realnet/monitor realnet/progress " +
 		"realnet/sqlite realnet/web realnet/wire",
 		modules: "github.com/spf13", tests: inParleyd("servertest") + "realnet/realnettest"},
-	{name: "cmd/parleyd/internal/program", ours: inParleyd("cli status setup admin storage slack serve") + "realnet realnet/progress",
-		modules: "github.com/spf13"},
+	{name: "cmd/parleyd/internal/program", ours: inParleyd("cli status setup admin storage slack serve") +
+		"cmd/internal/suggest realnet realnet/progress",
+		modules: "github.com/spf13", tests: "cmd/internal/hinttest"},
 	{name: "cmd/parleyd/parleydtest", ours: inParleyd("cli program")},
 	{name: "cmd/parleyd", ours: inParleyd("cli program"),
 		tests: inParleyd("status setup admin storage slack serve servertest") + "realnet realnet/progress github.com/spf13 " +
@@ -310,13 +312,14 @@ var rooms = []room{
 
 	{name: "cmd/parleysim/internal/challenge"},
 	{name: "cmd/parleysim/internal/player", ours: "sim"},
-	{name: "cmd/parleysim", ours: "linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary " +
+	{name: "cmd/parleysim", ours: "cmd/internal/suggest linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary " +
 		"realnet/wire sim sim/explore realnet/progress cmd/parleysim/internal/challenge internal/simnames",
-		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft " + chromedp},
+		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf",
+		tests: "cmd/internal/hinttest core/chat core/raft " + chromedp},
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
-	{name: "cmd/parleybench", ours: "internal/pagerules internal/oidctest internal/openid internal/textfile cmd/internal/slacktest " +
+	{name: "cmd/parleybench", ours: "cmd/internal/suggest internal/pagerules internal/oidctest internal/openid internal/textfile cmd/internal/slacktest " +
 		"cmd/parleybench/gauge cmd/parleybench/internal/day cmd/parleybench/internal/delay " +
 		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/web realnet/wire",

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/cmd/internal/suggest"
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
@@ -144,5 +145,5 @@ func (d *Dialogue) unknownCommand(word, line string) []Action {
 	if line[0] == '/' {
 		otherwise += ", // begins a text with /"
 	}
-	return d.Invalid(line, "there is no "+line[:1]+safe.Text(word)+": "+problem.DidYouMean(line[:1], problem.Similar(word, d.verbs.names()), otherwise))
+	return d.Invalid(line, "there is no "+line[:1]+safe.Text(word)+": "+problem.DidYouMean(line[:1], suggest.BySpelling(word, d.verbs.names()), otherwise))
 }

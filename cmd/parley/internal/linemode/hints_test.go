@@ -55,6 +55,7 @@ func TestHintsAfterMistakes(t *testing.T) {
 		{typed{"hello"}, invalidCommand + "\n-- name the recipient once, and later lines go there too: @ivan hello", ""},
 		{typed{"logout"}, invalidCommand + "\n-- commands begin with \\: \\logout", ""},
 		{typed{`\hlep`}, invalidCommand + "\n-- there is no \\hlep: did you mean \\help? \\help shows all commands", ""},
+		{typed{`\delet`}, invalidCommand + "\n-- there is no \\delet: \\help shows all commands", ""},
 		{typed{`\nonsense`}, invalidCommand + "\n-- there is no \\nonsense: \\help shows all commands", ""},
 		{typed{`/usr/bin`}, invalidCommand + "\n-- there is no /usr/bin: \\help shows all commands, // begins a text with /", ""},
 		{typed{`\history`}, invalidCommand + "\n-- with whom? \\history NAME", ""},

@@ -126,9 +126,9 @@ func tooFew(check cobra.PositionalArgs, cmd *cobra.Command, n int) bool {
 }
 
 // noArgs is for commands behind which only another command may stand.
-func noArgs(cmd *cobra.Command, list []string) error {
+func noArgs(_ *cobra.Command, list []string) error {
 	if len(list) > 0 {
-		return noSuchCommand(cmd, list[0])
+		return problem.Usage("there is no command %q", list[0]) // Run adds suggestions
 	}
 	return nil
 }
@@ -150,22 +150,5 @@ func badFlag(cmd *cobra.Command, err error) error {
 	if unknown {
 		p.Hint = problem.DidYouMean("--", problem.SimilarFlags(name, cmd.Flags()), p.Hint)
 	}
-	return p
-}
-
-// noSuchCommand is what to say of a command that there is not.
-func noSuchCommand(parent *cobra.Command, name string) error {
-	var names []string
-	for _, c := range parent.Commands() {
-		if c.IsAvailableCommand() {
-			names = append(names, c.Name())
-		}
-	}
-	p := problem.Usage("there is no command %q", name)
-	listAll := "parley help --all"
-	if parent.HasParent() {
-		listAll = parent.CommandPath() + " --help"
-	}
-	p.Hint = problem.DidYouMean(parent.CommandPath()+" ", problem.Similar(name, names), listAll+" lists all commands")
 	return p
 }

@@ -1,7 +1,9 @@
 package verbs
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
 	"parley/realnet"
 
@@ -17,7 +19,11 @@ func Run(ctx context.Context, a *app.App, args []string) int {
 	return a.Run(ctx, func(ctx context.Context) error {
 		root := newRoot(a)
 		root.SetArgs(separate(root, args, a.StdoutIsTerminal()))
-		return root.ExecuteContext(ctx)
+		cmd, err := root.ExecuteContextC(ctx)
+		if p, ok := errors.AsType[*problem.Error](err); ok {
+			p.Hint = cmp.Or(synonyms.Hint(cmd, "parley help --all"), p.Hint)
+		}
+		return err
 	})
 }
 

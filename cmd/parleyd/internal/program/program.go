@@ -25,7 +25,11 @@ func Run(ctx context.Context, args []string, io cli.Stdio) int {
 	io.Err = cli.WriterForPod(io.Err)
 	root := NewRoot(io)
 	root.SetArgs(args)
-	return cli.Report(cli.CompleteHints(root.ExecuteContextC(ctx)), io.Err)
+	cmd, err := root.ExecuteContextC(ctx)
+	if hint := synonyms.Hint(cmd, "parleyd help"); err != nil && hint != "" {
+		return cli.Report(cli.Fail(cli.ExitUsage, err, hint), io.Err)
+	}
+	return cli.Report(cli.CompleteHints(cmd, err), io.Err)
 }
 
 type commands []func(cli.Stdio) *cobra.Command
