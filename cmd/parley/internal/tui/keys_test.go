@@ -83,7 +83,7 @@ func TestChangedKeys(t *testing.T) {
 	w.sees("^F search", 0)
 	w.press("p y esc ^p bob enter a enter b ^j f1")
 	w.sees("^P       go to a conversation", 1)
-	w.sees("Ctrl+↑   what you typed", 1)
+	w.sees("Ctrl+↑   recall earlier input", 1)
 	if !slices.Equal(w.did, []string{`#general 0 \pin 4`}) || len(w.sent) != 1 || w.sent[0].To != "bob" || w.sent[0].Body != "a\nb" {
 		t.Errorf("did %q, and sent %+v", w.did, w.sent)
 	}
