@@ -304,7 +304,7 @@ func (c *Client) resume() {
 	for i := range c.numbers {
 		n := &c.numbers[i]
 		n.due = n.due || n.parked && !n.settled
-		n.parked, n.asleep = false, n.asleep && n.Secret
+		n.parked, n.asleep = false, n.asleep && n.needsSecret()
 	}
 }
 
@@ -363,15 +363,17 @@ func (c *Client) fill(from, to uint64) {
 }
 
 func (c *Client) void(in Void, out *ClientOutput) {
-	invariant(in.ID != 0, "a Void without an ID")
 	i := c.find(in.DSeq)
 	if i < 0 || !c.numbers[i].voidable() {
-		done(out, Outcome{ID: in.ID, DSeq: in.DSeq, Reply: Reply{Class: NotApplied, Code: string(Misuse)}})
+		if in.ID != 0 {
+			done(out, Outcome{ID: in.ID, DSeq: in.DSeq, Reply: Reply{Class: NotApplied, Code: string(Misuse)}})
+		}
 		return
 	}
 	n := &c.numbers[i]
 	c.wakeVoids(i)
 	n.void = in.ID
+	n.markWithdrawn()
 	n.burn(c.route.attempt)
 }
 
@@ -388,7 +390,7 @@ func (n *number) voidable() bool { return !n.First && !n.Void && !n.settled && n
 func (c *Client) retry(in Retry, out *ClientOutput) {
 	invariant(in.ID != 0, "a Retry without an ID")
 	i := c.find(in.DSeq)
-	if i < 0 || c.numbers[i].settled || c.numbers[i].Void || c.numbers[i].voidFrom != 0 || c.numbers[i].id != 0 {
+	if i < 0 || !c.numbers[i].retriable() {
 		done(out, Outcome{ID: in.ID, DSeq: in.DSeq, Reply: Reply{Class: NotApplied, Code: string(Misuse)}})
 		return
 	}
@@ -405,7 +407,7 @@ func (c *Client) retry(in Retry, out *ClientOutput) {
 // wakeVoids lets the held Voids before a place leave, because the number there cannot pass them.
 func (c *Client) wakeVoids(before int) {
 	for i := range before {
-		if n := &c.numbers[i]; n.Void {
+		if n := &c.numbers[i]; n.Void || n.Withdrawn {
 			n.asleep = false
 		}
 	}

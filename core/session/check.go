@@ -63,7 +63,7 @@ func (n *number) hash(h *hasher, now time.Duration) {
 		h.word(v)
 	}
 	h.flag(n.First, n.Alone, n.Secret, n.Void, n.again, n.persist, n.dirty, n.saving, n.settled, n.due,
-		n.sent, n.asleep, n.parked, n.maybe, n.patient, n.fresh)
+		n.sent, n.asleep, n.parked, n.maybe, n.patient, n.fresh, n.Withdrawn, n.withdrawalUnsaved)
 	h.text(string(n.Command))
 	h.text(n.code)
 	h.time(n.deadline, now)

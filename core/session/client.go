@@ -65,7 +65,10 @@ func NewClient(cfg ClientConfig, rec ClientRecovered, now time.Duration) *Client
 	for _, l := range slices.SortedFunc(slices.Values(rec.Lines), byDSeq) {
 		n := number{Line: l, deadline: Never, persist: true, due: true, from: c.route.attempt}
 		n.maybe = true // an earlier life may have sent it
-		n.asleep = l.Secret || cfg.Hold
+		n.asleep = l.needsSecret() || cfg.Hold
+		if l.Withdrawn {
+			n.voidFrom = c.route.attempt
+		}
 		c.numbers = append(c.numbers, n)
 		c.next = max(c.next, l.DSeq+1)
 	}
@@ -196,7 +199,7 @@ func (c *Client) greet(out *ClientOutput) {
 	}
 	c.greeted = true
 	for i := range c.numbers {
-		if n := &c.numbers[i]; n.Secret {
+		if n := &c.numbers[i]; n.needsSecret() {
 			out.Notes = append(out.Notes, ClientNote{Kind: NeedsSecret, DSeq: n.DSeq})
 		}
 	}

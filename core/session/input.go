@@ -48,8 +48,9 @@ type (
 	// applies, or meets what became of it. It ends with one Outcome under ID: Code is E_SEQ_REUSED
 	// if the command stood first, and the reply is then the one to the command. A first contact
 	// cannot be voided. What has a smaller number goes first, so while Stopped void from the front.
+	// The next Save marks the line as Withdrawn, so that a restarted client also sends the Void.
 	Void struct {
-		ID   uint64
+		ID   uint64 // 0: nobody waits for the Void's own outcome
 		DSeq uint64
 	}
 
@@ -140,6 +141,8 @@ type Line struct {
 	Secret  bool // it needs a secret, which is never written down
 	Void    bool // Command is the Void: nobody waits for the answer
 	Command []byte
+
+	Withdrawn bool // a Void is sent instead of Command: see withdraw.go
 }
 
 // Save is one atomic step of the outbox: drop the lines of Settle, then add those of Add, each in
@@ -198,6 +201,10 @@ type Outcome struct {
 	DSeq    uint64 // 0: a read, or no number was given
 	Command []byte // of that number
 	Reply   Reply
+
+	// Withdrawn is set in the outcome of a withdrawn command. The code is E_VOIDED if its Void was applied.
+	// E_SEQ_REUSED means that the command was decided first, and the reply contains its result.
+	Withdrawn bool
 }
 
 // The codes that the client itself gives.

@@ -63,12 +63,13 @@ const (
 	lineAlone
 	lineSecret
 	lineVoid
-	lineFlags = lineFirst | lineAlone | lineSecret | lineVoid
+	lineWithdrawn
+	lineFlags = lineFirst | lineAlone | lineSecret | lineVoid | lineWithdrawn
 )
 
 // Append appends the canonical bytes of s to b: a version byte, 1; then, all as uvarints, Seq, Next,
 // Through, the epoch and index of Pos, the number of Settle and each of them, the number of Add; then
-// each line as its number (uvarint), a byte of flags (1 First, 2 Alone, 4 Secret, 8 Void), and length
+// each line as its number (uvarint), a byte of flags (1 First, 2 Alone, 4 Secret, 8 Void, 16 Withdrawn), and length
 // (uvarint) and bytes of the command. Numbers ascend in both lists. Framing and checksums are the
 // shell's. A Save with a History has version 2, and the bytes of History.Append follow the version byte.
 func (s *Save) Append(b []byte) []byte {
@@ -97,7 +98,7 @@ func (l *Line) flags() (f byte) {
 	for _, on := range []struct {
 		flag bool
 		bit  byte
-	}{{l.First, lineFirst}, {l.Alone, lineAlone}, {l.Secret, lineSecret}, {l.Void, lineVoid}} {
+	}{{l.First, lineFirst}, {l.Alone, lineAlone}, {l.Secret, lineSecret}, {l.Void, lineVoid}, {l.Withdrawn, lineWithdrawn}} {
 		if on.flag {
 			f |= on.bit
 		}
@@ -214,6 +215,7 @@ func (d *reader) line() Line {
 		return l
 	}
 	l.First, l.Alone, l.Secret, l.Void = f&lineFirst != 0, f&lineAlone != 0, f&lineSecret != 0, f&lineVoid != 0
+	l.Withdrawn = f&lineWithdrawn != 0
 	d.rest = d.rest[1:]
 	n := d.count()
 	if d.err == nil {

@@ -24,6 +24,8 @@ type number struct {
 	saving  bool // … or that is out
 	settled bool // answered; waits for the outbox to know
 
+	withdrawalUnsaved bool // the next Save must rewrite the line with Withdrawn set
+
 	due    bool // to be sent, or sent again, as soon as order allows
 	sent   bool // in this life, in its present form
 	asleep bool // waits for a Retry or a Resume, and everything behind it too
@@ -92,7 +94,7 @@ func (n *number) answered(id uint64) (attempt, bool) {
 
 // outcome is o for whoever waits.
 func (n *number) outcome(r Reply) Outcome {
-	return Outcome{ID: n.id, DSeq: n.DSeq, Command: n.Command, Reply: r}
+	return Outcome{ID: n.id, DSeq: n.DSeq, Command: n.Command, Reply: r, Withdrawn: n.Withdrawn}
 }
 
 // tell gives whoever waits an outcome, after which nobody does.

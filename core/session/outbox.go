@@ -189,7 +189,10 @@ func (c *Client) save(out *ClientOutput) {
 		case n.dirty:
 			s.Add = append(s.Add, n.Line)
 			n.dirty, n.saving = false, true
+		case n.withdrawalUnsaved:
+			s.Add = append(s.Add, n.Line)
 		}
+		n.withdrawalUnsaved = false
 	}
 	slices.Sort(s.Settle)
 	s.Settle = slices.Compact(s.Settle)
@@ -209,7 +212,7 @@ func (c *Client) unsaved() bool {
 	}
 	settled := 0
 	for i := range c.numbers {
-		if c.numbers[i].dirty {
+		if c.numbers[i].dirty || c.numbers[i].withdrawalUnsaved {
 			return true
 		}
 		if c.numbers[i].settled {

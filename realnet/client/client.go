@@ -121,6 +121,8 @@ type Outcome struct {
 	DSeq  uint64 // 0: a read, or no number was given
 	Reply replica.Reply
 	Err   error
+
+	Withdrawn bool // Void was called for this command, so it should not be offered for resending
 }
 
 // UnknownError says that a command was sent and nobody answered for it: it may or may not have been
@@ -231,6 +233,7 @@ func (c *Client) Ask(ctx context.Context, q replica.Query, stale bool) (replica.
 
 // Void settles the doubt about a number: it takes the place of the lost command, which then never
 // applies (the reply has no code), or brings what became of it (E_SEQ_REUSED, with its result).
+// The Store records the withdrawal, so the command is not sent again even if the call times out or the process exits.
 func (c *Client) Void(ctx context.Context, dseq uint64) (replica.Reply, error) {
 	return c.wait(ctx, Request{Void: dseq}, nil)
 }
@@ -284,6 +287,8 @@ type PendingLine struct {
 	Secret  bool         // a password belongs to it, which is never kept: Retry with one, or Void
 	Void    bool         // it is being voided
 	Command chat.Command // nil: not one that this version knows
+
+	Withdrawn bool // Void was called for it, possibly by an earlier process, so Command is never sent again
 }
 
 // Pending lists the outbox, by number; of a closed client, what stays in it.

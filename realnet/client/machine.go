@@ -274,7 +274,10 @@ func (c *Client) send(s *session.ClientSend) {
 // done is the machine's word on a request.
 func (c *Client) done(d *session.Outcome) {
 	o := c.ops[d.ID]
-	out := Outcome{DSeq: d.DSeq, Reply: c.reply(d)}
+	out := Outcome{DSeq: d.DSeq, Reply: c.reply(d), Withdrawn: d.Withdrawn}
+	if d.Withdrawn && d.Reply.Code == string(session.SeqReused) && !c.awaitsVoid(d.DSeq) {
+		out.Reply = out.Reply.Decided()
+	}
 	switch d.Reply.Class {
 	case session.Unknown:
 		out.Err = &UnknownError{d.DSeq, d.Reply.Code, c.cause(d.Reply.Code)}
@@ -288,7 +291,8 @@ func (c *Client) done(d *session.Outcome) {
 			c.answers[d.DSeq] = doubt
 		}
 	}
-	if out.Err == nil && d.DSeq != 0 {
+	isVoided := d.Withdrawn && d.Reply.Code == string(session.Voided)
+	if (out.Err == nil || isVoided) && d.DSeq != 0 {
 		c.opened = true
 		if c.cfg.Store != nil {
 			c.answers[d.DSeq] = encodeAnswer(answerToCommand(o, out.Reply))
@@ -393,13 +397,17 @@ func (c *Client) tell(n Note) {
 
 func (c *Client) pending() (list []PendingLine) {
 	for _, line := range c.machine.Outbox() {
-		p := PendingLine{DSeq: line.DSeq, Secret: line.Secret, Void: line.Void}
-		if cmd, err := chat.DecodeCommand(line.Command); err == nil {
-			p.Command = cmd
-		}
-		list = append(list, p)
+		list = append(list, pendingLine(line))
 	}
 	return list
+}
+
+func pendingLine(line session.Line) PendingLine {
+	p := PendingLine{DSeq: line.DSeq, Secret: line.Secret, Void: line.Void, Withdrawn: line.Withdrawn}
+	if cmd, err := chat.DecodeCommand(line.Command); err == nil {
+		p.Command = cmd
+	}
+	return p
 }
 
 func (clientClosed) happen(c *Client) {

@@ -39,7 +39,7 @@ type Store interface {
 // length of its payload and the CRC-32C of it, 4 bytes big-endian each, then the payload: changes,
 // one after the other. A change is a kind byte and
 //
-//	put      number, flags (1 first, 2 alone, 4 secret, 8 void), length and bytes of the command
+//	put      number, flags (1 first, 2 alone, 4 secret, 8 void, 16 withdrawn), length and bytes of the command
 //	settled  number, length and bytes of the answer; the line goes
 //	dropped  number: the line goes without an answer
 //	numbers  the next number, through, epoch and index of the highest position
@@ -171,7 +171,7 @@ func (s *OutboxFile) Save(save *session.Save, answers map[uint64][]byte) error {
 		}
 		moved := s.box.next-1 != s.seen
 		switch crosses := s.epoch != 0 && (save.Pos.Epoch > s.epoch || save.History.Crossings > s.crossings); {
-		case s.crossedElsewhere(), crosses && (moved || s.answeredElsewhere(save)):
+		case s.crossedElsewhere(), s.box.undoesWithdrawal(save, answers), crosses && (moved || s.answeredElsewhere(save)):
 			return ErrOutboxMoved
 		case crosses: // what others have loaded they cannot send to the new cluster
 			s.carryKeys(save, answers)

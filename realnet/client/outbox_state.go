@@ -269,6 +269,7 @@ const (
 	lineAlone
 	lineSecret
 	lineVoid
+	lineWithdrawn
 )
 
 func appendLine(b []byte, l session.Line) []byte {
@@ -276,7 +277,7 @@ func appendLine(b []byte, l session.Line) []byte {
 	for _, f := range []struct {
 		set bool
 		bit uint64
-	}{{l.First, lineFirst}, {l.Alone, lineAlone}, {l.Secret, lineSecret}, {l.Void, lineVoid}} {
+	}{{l.First, lineFirst}, {l.Alone, lineAlone}, {l.Secret, lineSecret}, {l.Void, lineVoid}, {l.Withdrawn, lineWithdrawn}} {
 		if f.set {
 			flags |= f.bit
 		}
@@ -292,6 +293,7 @@ func readLine(r *outboxReader) session.Line {
 	return session.Line{
 		DSeq: n, First: flags&lineFirst != 0, Alone: flags&lineAlone != 0,
 		Secret: flags&lineSecret != 0, Void: flags&lineVoid != 0, Command: r.bytes(),
+		Withdrawn: flags&lineWithdrawn != 0,
 	}
 }
 

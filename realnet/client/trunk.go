@@ -226,6 +226,10 @@ func (t *trunk) flush() error {
 	if t.stream == nil || t.closed {
 		return nil
 	}
+	t.dropWithdrawnCalls()
+	if t.closed { // its last client could not read the outbox
+		return nil
+	}
 	if !t.greeted {
 		t.greeted = true
 		t.next.Hello = &wire.ClientHello{Protocol: wire.Protocol, Agent: t.key.agent, Cluster: []byte(t.cluster), FollowMembers: true}

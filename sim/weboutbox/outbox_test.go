@@ -32,6 +32,9 @@ func run(script *goja.Program, seed uint64) *world {
 
 // check compares what users were told with what the cluster has done.
 func (w *world) check() error {
+	if w.sentWithdrawn != "" {
+		return fmt.Errorf("%s was sent after it was withdrawn", w.sentWithdrawn)
+	}
 	last := map[goja.Value]int{}
 	for _, l := range w.lines {
 		at := -1
@@ -230,6 +233,7 @@ func TestPagePlantedBugs(t *testing.T) {
 		{"a text that has left is corrected", "line.tries === 0 && !line.givenUp", "!line.givenUp", "last saw", 0},
 		{"a correction changes only what is shown", "if (part) part.body = reworded(part.body);", ";", "last saw", 0},
 		{"cancelling needs no Void", "if (line.tries > 0) return giveUp(box, line, 'E_CANCELLED');", "", "was applied", 16},
+		{"a reload forgets a withdrawal", "let settled = [];", "let settled = []; for (const l of box.lines) l.givenUp = '';", "withdrawn", 16},
 	} {
 		if strings.Count(source(), bug.right) != 1 {
 			t.Fatalf("%s: outbox.js does not have %q once", bug.name, bug.right)

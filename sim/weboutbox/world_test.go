@@ -148,6 +148,9 @@ type world struct {
 	sockets int
 
 	corrections map[bool]int // by whether the box took them
+
+	withdrawn     []string // the IDs of cancelled lines
+	sentWithdrawn string   // one of them that a tab sent afterwards
 }
 
 func must[T any](v T, err error) T {
@@ -256,6 +259,9 @@ func (w *world) send(t *tab) {
 		t.session.Check = w.checkAt(len(w.cluster.log))
 	}
 	if sent := w.call("attempt", w.boxes[t.box], t.session, w.now, t.passwords); !goja.IsNull(sent) {
+		if id := sent.ToObject(w.vm).Get("id").String(); slices.Contains(w.withdrawn, id) && export[attempt](w, sent).Call.Send.Body != "" {
+			w.sentWithdrawn = id
+		}
 		w.network = append(w.network, packet{from: t, sent: sent})
 	}
 }
@@ -344,7 +350,9 @@ func (w *world) fault(t *tab) {
 		w.now -= 3600_000
 	case dice >= 8 && w.giveUp:
 		if open := w.list(w.boxes[t.box], "lines"); len(open) > 0 {
-			w.tell(w.call("cancel", w.boxes[t.box], open[w.rand.IntN(min(2, len(open)))].Id))
+			id := open[w.rand.IntN(min(2, len(open)))].Id
+			w.withdrawn = append(w.withdrawn, id)
+			w.tell(w.call("cancel", w.boxes[t.box], id))
 		}
 	}
 }

@@ -211,6 +211,33 @@ func TestTextThatHasLeftIsNotCorrected(t *testing.T) {
 	ada.shows("new", "regretted")
 }
 
+// Deleted pending messages stay deleted after a reload, whether or not the browser had tried to send them.
+func TestWithdrawalSurvivesAReload(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	ada, _ := open(t, c.url).signUp("ada").roomAndThread()
+	ada.say("first")
+	ada.shows("first")
+	ada.outboxIsEmpty()
+	ada.is(`((send) => WebSocket.prototype.send = function (frame) {
+		if (/"(send|void)"/.test(frame)) window.wasLost = true;
+		else send.call(this, frame);
+	})(WebSocket.prototype.send), true`)
+	for _, text := range []string{"attempted", "queued", "kept"} {
+		ada.say(text)
+	}
+	ada.until("window.wasLost")
+	for _, text := range []string{"queued", "attempted"} {
+		ada.pressOn(text, "Delete")
+		ada.clickAmong("dialog button", "Delete")
+		ada.seesNo("dialog[open]")
+	}
+	ada.sees("#pending footer", "Deleting…")
+	ada.reloadAnew()
+	ada.outboxIsEmpty()
+	ada.shows("first", "kept")
+}
+
 // Up and the jump button lead to a failed text only where that is meant. A correction follows a text that is sent again,
 // and keeps no copy of it once it is deleted.
 func TestFailedTextIsFoundAndCorrected(t *testing.T) {

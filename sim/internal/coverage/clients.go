@@ -25,6 +25,8 @@ const (
 	TombstoneExpired plan.Mark = "answer asked for after its week"
 	IdleDeviceClosed plan.Mark = "idle device closed"
 	ToldOfRestore    plan.Mark = "client told that the cluster was restored"
+
+	ClientDiedWithdrawing plan.Mark = "client crashed with a withdrawal pending"
 )
 
 // The moments of a client.
@@ -50,7 +52,7 @@ const (
 var clientMarks = []plan.Mark{
 	RetriedElsewhere, RepeatedLate, RepeatAnswered, Doubled, StaleRead, StaleRefused,
 	FeedElsewhere, FeedSkipped, FeedRewound, ReadTwice, NameReused, NameSquatted,
-	Undeliverable, NumberVoided, PasswordChanged, Overclaimed, QuitEarly, DeviceLimitMet,
+	Undeliverable, NumberVoided, PasswordChanged, Overclaimed, QuitEarly, DeviceLimitMet, ClientDiedWithdrawing,
 	TombstoneExpired, IdleDeviceClosed, ToldOfRestore, OutboxWriting, OutboxUntold, CommandSent,
 	AnswerUnsaved, GivenUp, EventUnacked, FollowedRestore, NoticedRollback, RollbackWasPassed,
 	RollbackWasCompact,

@@ -159,6 +159,7 @@ func (c *Client) crash() {
 	if len(c.box.Lines) > 0 {
 		c.World.Mark(coverage.ClientDiedOwing, c.Name)
 	}
+	c.crashWithdrawals()
 	c.endFeed("crash")
 	c.up = false
 	c.World.tape.Tell(tape.Fact{Kind: tape.FactDied, On: tape.Client(c.Number)})
@@ -227,6 +228,9 @@ func (c *Client) take(in session.ClientInput) {
 	c.steps++
 	if out.Save != nil {
 		c.save(out.Save)
+	}
+	if c.saving == nil {
+		c.confirmWithdrawals()
 	}
 	for i := range out.Sends {
 		c.send(&out.Sends[i])
@@ -314,6 +318,7 @@ func (c *Client) stored(s session.Save) {
 
 // send puts an attempt on the stream to its server.
 func (c *Client) send(s *session.ClientSend) {
+	c.checkNotWithdrawn(s)
 	t := c.stream(s.Server)
 	in := replica.Call{Conn: t.id, ID: s.ID, Device: c.dev.id, Token: c.dev.token, DSeq: s.DSeq, Through: s.Through,
 		Pos: replica.Pos{Epoch: s.MinPos.Epoch, Index: raftIndex(s.MinPos.Index)}, Secret: s.Secret,

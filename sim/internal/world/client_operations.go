@@ -29,6 +29,8 @@ type pending struct {
 	after func(r *replica.Reply, code string)
 	told  raft.Index // reads: the latest entry of which anybody had heard when it was asked
 	burns bool       // it is a Void for the number of another
+
+	withdrawal withdrawal
 }
 
 // errand finds the command without an answer that has a number: in the outbox, where numbers are given.
@@ -160,6 +162,9 @@ func (c *Client) repeated(o *session.Outcome) {
 	if reply == nil {
 		c.World.fail("client", "c%d: an outcome for nothing asked: %s", c.Number, describe.Value(o))
 		return
+	}
+	if o.Withdrawn {
+		reply = decided(reply)
 	}
 	c.World.Checks.OutcomeHeard(c.dev.id, o.DSeq, reply)
 }
@@ -303,7 +308,7 @@ func (c *Client) Hurry(r *plan.Roll, op plan.Op) {
 				c.machine.Stopped() != "": // … or waits, with all that is left, for a login
 				c.Answered(reply, code)
 			case burn:
-				c.void(e)
+				c.withdraw(e)
 			default:
 				c.retry(e.dseq)
 			}

@@ -101,7 +101,9 @@ func (s *Session) ShowSent(sent chat.Send, r replica.Reply, files ...event.File)
 
 // Unanswered lists the user's commands that have no answer. Read marks and numbers that are given up are left out.
 func (s *Session) Unanswered() []client.PendingLine {
-	return slices.DeleteFunc(s.Link.Pending(), func(line client.PendingLine) bool { return line.Void || IsReadMark(line) })
+	return slices.DeleteFunc(s.Link.Pending(), func(line client.PendingLine) bool {
+		return line.Void || line.Withdrawn || IsReadMark(line)
+	})
 }
 
 // Stopped is why a wait for the cluster ended.

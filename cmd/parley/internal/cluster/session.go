@@ -86,7 +86,7 @@ func OpenLoggedIn(a *app.App, news func(client.Note)) (*Session, error) {
 		return nil, err
 	}
 	for _, line := range s.Link.Pending() {
-		if line.Secret && !line.Void {
+		if line.Secret && !line.Withdrawn {
 			s.Close()
 			return nil, &problem.Error{Exit: exit.Unknown, Class: "unknown",
 				Text: fmt.Sprintf("an earlier command (%s) is not settled, and waits for its password", render.Describe(line.Command)),
@@ -119,7 +119,7 @@ func (s *Session) late(cmd chat.Command, r *replica.Reply) {
 		s.Note("an earlier message was acknowledged: number %d in %s", r.Result.Seq, safe.Text(format.Address(render.NameIn(send.To, r))))
 		s.TellUnreached(render.NameIn(send.To, r), r.Result)
 		s.Warn("the message was sent, but its receipt is not kept", s.Profile.KeepReceipt(send, *r))
-	case r.Code != "" && i >= 0 && !s.earlier[i].Void:
+	case r.Code != "" && i >= 0 && !s.earlier[i].Void && !s.earlier[i].Withdrawn:
 		what := "an earlier command has no effect:"
 		p := problem.OfOutcome(client.Outcome{Reply: *r}, render.DetailsOf(s.earlier[i].Command))
 		if r.Code == string(session.Window) || r.Code == string(session.SeqReused) {
@@ -176,6 +176,10 @@ func (s *Session) Connect() error {
 	if aside != "" {
 		s.Note("the outbox was damaged: what could be read of it goes on, and the damaged file is kept as %s", aside)
 	}
+	if err := s.Profile.MigrateWithdrawals(box); err != nil {
+		box.Close()
+		return err
+	}
 	cfg := s.ClientConfig()
 	cfg.Device = s.Profile.Device.ID
 	cfg.Secret = s.Profile.Device.Secret
@@ -188,8 +192,11 @@ func (s *Session) Connect() error {
 		box.Close()
 		return err
 	}
-	s.Link = s.withWithdrawals(link)
+	s.Link = link
 	s.outbox = box
+	if !s.HoldOutbox {
+		s.reportLateWithdrawals()
+	}
 	return nil
 }
 

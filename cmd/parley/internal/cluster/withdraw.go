@@ -1,71 +1,61 @@
 package cluster
 
 import (
+	"errors"
 	"slices"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/core/session"
 	"parley/realnet/client"
 )
 
 // A pending message is withdrawn by a Void under its number. The cluster applies whichever of the two reaches it first, so
 // nobody is told of a withdrawal that has not happened.
 
-// withdrawingLink reports withdrawn messages as being voided, so that no command takes them up again.
-type withdrawingLink struct {
-	app.Link
-	withdrawn profile.Withdrawals
-}
-
-func (l withdrawingLink) Pending() []client.PendingLine {
-	lines := l.Link.Pending()
-	for i := range lines {
-		lines[i].Void = lines[i].Void || l.withdrawn.Has(lines[i])
+// reportLateWithdrawals tells the user if a message that an earlier process withdrew had already reached the cluster.
+func (s *Session) reportLateWithdrawals() {
+	for _, line := range s.Link.Pending() {
+		message, isMessage := line.Command.(chat.Send)
+		if !isMessage || !line.Withdrawn {
+			continue
+		}
+		s.Link.Start(client.Request{Void: line.DSeq, Done: func(o client.Outcome) {
+			if o.Reply.Code == string(session.SeqReused) && o.Reply.Decided().Code == "" {
+				s.Note("too late to withdraw: the message to %s has arrived", safe.Text(message.To))
+			}
+		}})
 	}
-	return lines
-}
-
-// withWithdrawals goes on with the withdrawals of earlier processes. The link must be new, so that it has sent nothing yet.
-func (s *Session) withWithdrawals(link app.Link) app.Link {
-	withdrawn := s.Profile.Withdrawals()
-	for _, line := range link.Pending() {
-		if withdrawn.Has(line) {
-			void(link, withdrawn, line, func() {
-				s.Note("too late to withdraw: the message to %s has arrived", safe.Text(line.Command.(chat.Send).To))
-			})
-		}
-	}
-	return withdrawingLink{link, withdrawn}
-}
-
-// void calls tooLate if the message was applied.
-func void(link app.Link, withdrawn profile.Withdrawals, line client.PendingLine, tooLate func()) {
-	link.Start(client.Request{Void: line.DSeq, Done: func(o client.Outcome) {
-		if o.Err != nil {
-			return
-		}
-		_ = withdrawn.Remove(line) // a mark that stays fits no other line
-		if o.Reply.Code != "" && o.Reply.Decided().Code == "" {
-			tooLate()
-		}
-	}})
 }
 
 // Withdraw voids a pending message, unless it has its answer. later is how many with the same recipient and text were
-// sent after it. Whoever has sent it gets the outcome: E_VOIDED, or its result. After an error, only this process knows the wish.
+// sent after it. Whoever has sent it gets the outcome: E_VOIDED, or its result. An error means that the withdrawal
+// could not be stored.
 func (s *Session) Withdraw(c chat.Send, later int) error {
 	same := slices.DeleteFunc(s.Link.Pending(), func(line client.PendingLine) bool {
 		other, isMessage := line.Command.(chat.Send)
-		return !isMessage || line.Void || other.To != c.To || other.Body != c.Body
+		return !isMessage || line.Withdrawn || other.To != c.To || other.Body != c.Body
 	})
 	if later >= len(same) {
 		return nil
 	}
-	line := same[len(same)-1-later]
-	withdrawn := s.Profile.Withdrawals()
-	err := withdrawn.Add(line)
-	void(s.Link, withdrawn, line, func() {})
-	return err
+	outcome := make(chan error, 1)
+	s.Link.Start(client.Request{Void: same[len(same)-1-later].DSeq, Done: func(o client.Outcome) { outcome <- o.Err }})
+	s.Link.Pending() // the client handles requests in order, so this returns after the outbox write
+	select {
+	case err := <-outcome:
+		if !errors.As(err, new(*client.NotAppliedError)) { // otherwise the message has just been settled
+			return err
+		}
+	default:
+	}
+	return nil
+}
+
+// WithdrawAll marks all of this session's pending commands as withdrawn, without waiting for the cluster.
+func (s *Session) WithdrawAll() error {
+	pending := s.Link.Pending()
+	return s.outbox.Withdraw(func(line client.PendingLine) bool {
+		return slices.ContainsFunc(pending, func(known client.PendingLine) bool { return known.DSeq == line.DSeq })
+	})
 }

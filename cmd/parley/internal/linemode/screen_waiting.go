@@ -22,7 +22,7 @@ func (s *Screen) withWaiting(state State) State {
 	var lines []string
 	for _, line := range s.stillWaiting() {
 		text := safe.Line(render.Describe(line.Command), mostRunes)
-		if line.Void {
+		if line.Withdrawn {
 			text = "withdraw: " + text
 		}
 		lines = append(lines, text)
@@ -43,8 +43,7 @@ func (s *Screen) withWaiting(state State) State {
 func (s *Screen) stillWaiting() []client.PendingLine {
 	s.earlier = slices.DeleteFunc(s.earlier, func(line client.PendingLine) bool {
 		_, isMessage := line.Command.(chat.Send)
-		isWithdrawal := isMessage && line.Void
-		return !isWithdrawal && (isMessage || line.Void || cluster.IsReadMark(line))
+		return !line.Withdrawn && (isMessage || line.Void || cluster.IsReadMark(line))
 	})
 	if len(s.earlier) > 0 {
 		pending := s.Session.Link.Pending()

@@ -40,7 +40,8 @@ func (m *shell) takeUpSends(outbox []client.PendingLine) {
 	for _, line := range outbox {
 		c, ok := line.Command.(chat.Send)
 		switch {
-		case ok && !line.Void:
+		case line.Withdrawn:
+		case ok:
 			l := m.dialogue.sent.takeUp(c)
 			m.post(l, client.Request{Retry: line.DSeq})
 		case line.Secret:
@@ -51,7 +52,7 @@ func (m *shell) takeUpSends(outbox []client.PendingLine) {
 
 // keepIfEnded keeps a message that a person has typed after the session's end. The outbox drops it, because it was refused.
 func (m *shell) keepIfEnded(d *profile.Device, l pendingSend, o client.Outcome) {
-	if none, ok := errors.AsType[*client.NotAppliedError](o.Err); ok && none.Code == "E_NO_SESSION" && m.hasPerson() {
+	if none, ok := errors.AsType[*client.NotAppliedError](o.Err); ok && none.Code == "E_NO_SESSION" && m.hasPerson() && !o.Withdrawn {
 		m.Warn("the message is not kept", m.Profile.KeepUnsent(d.UID, profile.NewUnsent(d, o.DSeq, l.command())))
 	}
 }

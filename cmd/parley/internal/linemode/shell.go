@@ -272,6 +272,9 @@ func (m *shell) flush() {
 		return
 	}
 	for line := range m.EachPending {
+		if line.Withdrawn {
+			continue
+		}
 		if !line.Secret && !cluster.IsReadMark(line) {
 			reply, err := m.Await(m.ctx, client.Request{Retry: line.DSeq}, problem.Details{}, nil)
 			m.step(workDone{err: m.ShowSettled(line, reply, err)})

@@ -33,7 +33,7 @@ import (
 //	tui.*     the drafts of parley tui, and the names of its conversations
 //	editor-*  a draft of parley tui while it is in an editor
 //	opened.*  the files that parley tui has opened in other programs
-//	withdrawn-*  marks of pending messages that were withdrawn
+//	withdrawn-*  withdrawals stored by version 0.6: see MigrateWithdrawals
 //	notify    how line mode tells of new messages
 type Profile struct {
 	dirs   Dirs

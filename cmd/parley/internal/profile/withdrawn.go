@@ -2,46 +2,41 @@ package profile
 
 import (
 	"crypto/sha256"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
+	"slices"
+	"strings"
 
 	"parley/core/chat"
 	"parley/realnet/client"
 )
 
-// Withdrawals marks the messages in a device's outbox that their author has withdrawn. Only the cluster can void a number,
-// and the outbox forgets that wish when its process ends. Each mark is an empty file, so processes need no lock.
-type Withdrawals struct {
-	dir    string
-	device Device
-}
-
-// Withdrawals returns those of the present device.
-func (p *Profile) Withdrawals() Withdrawals { return Withdrawals{p.Path(""), *p.Device} }
-
-func (w Withdrawals) path(line client.PendingLine) string {
-	sum := sha256.Sum256(fmt.Append(nil, w.device.Secret, line.DSeq, chat.EncodeCommand(line.Command)))
-	return fmt.Sprintf("%s/withdrawn-%x.of-%d", w.dir, sum[:8], w.device.UID)
-}
-
-// Has reports whether a line is marked.
-func (w Withdrawals) Has(line client.PendingLine) bool {
-	if _, isMessage := line.Command.(chat.Send); !isMessage {
-		return false
-	}
-	_, err := os.Stat(w.path(line))
-	return err == nil
-}
-
-// Add marks a line.
-func (w Withdrawals) Add(line client.PendingLine) error { return ReplaceFile(w.path(line), nil) }
-
-// Remove drops the mark of a line that has its answer.
-func (w Withdrawals) Remove(line client.PendingLine) error {
-	if err := os.Remove(w.path(line)); !errors.Is(err, fs.ErrNotExist) {
+// MigrateWithdrawals moves the withdrawals of version 0.6 into the outbox. That version stored each one as an empty
+// marker file. Call it before a client loads the outbox, because the client starts sending immediately.
+func (p *Profile) MigrateWithdrawals(box *client.OutboxFile) error {
+	entries, err := os.ReadDir(p.Path(""))
+	isMarker := func(e os.DirEntry) bool { return strings.HasPrefix(e.Name(), "withdrawn-") }
+	if err != nil || !slices.ContainsFunc(entries, isMarker) {
 		return err
+	}
+	var markers []string
+	err = box.Withdraw(func(line client.PendingLine) bool {
+		if _, isMessage := line.Command.(chat.Send); !isMessage {
+			return false
+		}
+		sum := sha256.Sum256(fmt.Append(nil, p.Device.Secret, line.DSeq, chat.EncodeCommand(line.Command)))
+		marker := p.Path(fmt.Sprintf("withdrawn-%x.of-%d", sum[:8], p.Device.UID))
+		if _, err := os.Stat(marker); err != nil {
+			return false
+		}
+		markers = append(markers, marker)
+		return true
+	})
+	if err != nil {
+		return err
+	}
+	for _, marker := range markers {
+		_ = os.Remove(marker) // a leftover marker matches no other message
 	}
 	return nil
 }

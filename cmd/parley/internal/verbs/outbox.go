@@ -98,6 +98,12 @@ func withOutbox(a *app.App, do func(*cluster.Session) error) error {
 func retryAll(ctx context.Context, s *cluster.Session, pw *passwords) error {
 	var failed error
 	for line := range s.EachPending {
+		if line.Withdrawn {
+			if closed, err := voidLine(ctx, s, line); closed || err != nil {
+				return errors.Join(failed, err)
+			}
+			continue
+		}
 		var passwords []string
 		if info := chat.InfoOf(line.Command); line.Secret && (info.ChecksPassword || info.SetsPassword) {
 			list, err := secretsFor(ctx, s, line, pw)
@@ -134,38 +140,46 @@ func voidAll(ctx context.Context, s *cluster.Session) error {
 	if err := eachUnsent(s, "dropped", s.Profile.DropUnsent); err != nil {
 		return err
 	}
+	if err := s.WithdrawAll(); err != nil {
+		return err
+	}
 	for line := range s.EachPending {
-		inTime, cancel := context.WithCancel(ctx)
-		timer := time.AfterFunc(s.Timeout, cancel)
-		reply, err := s.Link.Void(inTime, line.DSeq)
-		timer.Stop()
-		cancel()
-		switch {
-		case ctx.Err() != nil:
-			return s.Stopped(ctx)
-		case errors.Is(err, context.Canceled):
-			return &problem.Error{Exit: exit.Unknown, Class: "unknown", Text: fmt.Sprintf("no answer in time: %s is not given up yet", render.Describe(line.Command)),
-				Hint: "parley status shows all servers; then parley outbox void again"}
-		}
-		var none *client.NotAppliedError
-		var p *problem.Error
-		if errors.As(err, &none) && none.Code == "E_NO_SESSION" {
-			s.Note("this device is closed: its pending commands will never be applied")
-			s.ForgetClosed()
-			return nil
-		}
-		err = problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{})
-		switch {
-		case err == nil, errors.As(err, &p) && p.Code == "E_VOIDED":
-			s.ShowDone(render.PendingObject(line, "voided"), fmt.Sprintf("%4d  %s  never happened", line.DSeq, safe.Text(render.Describe(line.Command))))
-			err = nil
-		case errors.As(err, &p) && p.Code == "E_SEQ_REUSED":
-			reply = reply.Decided()
-			err = s.ShowSettled(line, reply, problem.OfOutcome(client.Outcome{Reply: reply}, render.DetailsOf(line.Command)))
-		}
-		if err != nil {
+		if closed, err := voidLine(ctx, s, line); closed || err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// voidLine voids one command and prints the outcome. closed means that the device was closed, and has been forgotten.
+func voidLine(ctx context.Context, s *cluster.Session, line client.PendingLine) (closed bool, err error) {
+	inTime, cancel := context.WithCancel(ctx)
+	timer := time.AfterFunc(s.Timeout, cancel)
+	reply, err := s.Link.Void(inTime, line.DSeq)
+	timer.Stop()
+	cancel()
+	switch {
+	case ctx.Err() != nil:
+		return false, s.Stopped(ctx)
+	case errors.Is(err, context.Canceled):
+		return false, &problem.Error{Exit: exit.Unknown, Class: "unknown", Text: fmt.Sprintf("no answer in time: %s is not given up yet", render.Describe(line.Command)),
+			Hint: "parley status shows all servers; then parley outbox void again"}
+	}
+	var none *client.NotAppliedError
+	var p *problem.Error
+	if errors.As(err, &none) && none.Code == "E_NO_SESSION" {
+		s.Note("this device is closed: its pending commands will never be applied")
+		s.ForgetClosed()
+		return true, nil
+	}
+	err = problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{})
+	switch {
+	case err == nil, errors.As(err, &p) && p.Code == "E_VOIDED":
+		s.ShowDone(render.PendingObject(line, "voided"), fmt.Sprintf("%4d  %s  never happened", line.DSeq, safe.Text(render.Describe(line.Command))))
+		err = nil
+	case errors.As(err, &p) && p.Code == "E_SEQ_REUSED":
+		reply = reply.Decided()
+		err = s.ShowSettled(line, reply, problem.OfOutcome(client.Outcome{Reply: reply}, render.DetailsOf(line.Command)))
+	}
+	return false, err
 }

@@ -1,0 +1,31 @@
+package session
+
+// A Void withdraws a command. Only the cluster can decide which of the two takes the number, and it may be unreachable
+// until after this process has exited. The withdrawal is therefore stored in the command's outbox line, and every
+// client that starts from that outbox sends the Void instead. The line keeps its command, so that the user can be told
+// what was applied if an earlier attempt won.
+
+// Withdrawn reports whether the command with this number was withdrawn. A shell must drop any attempts of that command
+// that are still in its send queue.
+func (c *Client) Withdrawn(dseq uint64) bool {
+	i := c.find(dseq)
+	return i >= 0 && c.numbers[i].Withdrawn
+}
+
+// markWithdrawn adds the withdrawal to the next Save. The Void does not wait for that Save, because the outbox already
+// contains the number.
+func (n *number) markWithdrawn() {
+	if !n.Withdrawn {
+		n.Withdrawn = true
+		n.withdrawalUnsaved = n.persist
+	}
+}
+
+// needsSecret reports whether the next attempt needs the command's secret. A Void needs none.
+func (l *Line) needsSecret() bool { return l.Secret && !l.Withdrawn }
+
+// retriable reports whether a Retry may wait for the number's outcome.
+func (n *number) retriable() bool {
+	isUnawaited := !n.settled && n.id == 0 && n.void == 0
+	return isUnawaited && !n.Void && (n.voidFrom == 0 || n.Withdrawn)
+}
