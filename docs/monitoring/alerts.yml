@@ -1,18 +1,23 @@
-# The rules expect the label job="parley". Several clusters in one Prometheus differ in the label namespace.
+# The scrape job can have any name. A target counts as a Parley server if its job is "parley", or if it has reported
+# parley_running within the last day. Clusters that share a Prometheus must have different job or namespace labels.
 groups:
   - name: parley
     rules:
-      # The first part finds a cluster whose targets fail, or have vanished within a day. The second finds a job without any target.
+      # The first part finds a cluster whose targets fail, or have vanished within a day. It matches running servers
+      # by instance, so renaming the job does not trigger it. The second part fires if no server is known at all.
       - alert: ParleyClusterDown
         expr: >-
-          (group by (job, namespace) (last_over_time(up{job="parley"}[1d])) unless on (job, namespace) parley_running == 1)
-          or on (job) absent(up{job="parley"})
+          (group by (job, namespace) (last_over_time(up{job="parley"}[1d]) or last_over_time(parley_running[1d]))
+          unless on (job, namespace) (last_over_time(parley_running[1d]) and on (namespace, instance) parley_running == 1))
+          or on () (absent(up{job="parley"}) and on () absent(parley_running))
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "No server of Parley serves, so nobody can chat. Start them, or read in their logs why they do not start."
       - alert: ParleyServerDown
-        expr: up{job="parley"} == 0 or parley_running == 0
+        expr: >-
+          (up == 0 and on (job, namespace, instance) (up{job="parley"} or last_over_time(parley_running[1d])))
+          or parley_running == 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -21,7 +26,8 @@ groups:
       - alert: ParleyServerMissing
         expr: >-
           max by (job, namespace, peer) (parley_peer_linked) == 0
-          unless on (job, namespace) (up{job="parley"} == 0 or parley_running == 0)
+          unless on (job, namespace) (parley_running == 0 or
+          (up == 0 and on (job, namespace, instance) (up{job="parley"} or last_over_time(parley_running[1d]))))
         for: 5m
         labels: {severity: warning}
         annotations:

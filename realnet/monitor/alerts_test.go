@@ -112,7 +112,7 @@ var alertCases = []struct {
 }
 
 // byServer gives each server series of its own, with the labels that a PodMonitor adds. Server 4 is another cluster.
-func (s series) byServer(each func(server rune, name, values string)) {
+func (s series) byServer(job string, each func(server rune, name, values string)) {
 	for key, values := range s {
 		servers, rest, _ := strings.Cut(key, " ")
 		metric, labels, _ := strings.Cut(rest, " ")
@@ -120,7 +120,7 @@ func (s series) byServer(each func(server rune, name, values string)) {
 			metric = "parley_" + metric
 		}
 		for _, n := range servers {
-			each(n, fmt.Sprintf(`%s{job="parley",namespace="%t",instance="%c",%s}`, metric, n == '4', n, labels), values)
+			each(n, fmt.Sprintf(`%s{job=%q,namespace="%t",instance="%c",%s}`, metric, job, n == '4', n, labels), values)
 		}
 	}
 }
@@ -135,20 +135,29 @@ func TestAlertRules(t *testing.T) {
 	}
 	var tested []string
 	for _, c := range alertCases {
-		input := series{}
-		healthy.byServer(func(server rune, name, values string) {
-			if strings.ContainsRune(c.gone, server) {
-				values, _, _ = strings.Cut(values, "x")
-				values += "x4 stale"
-			}
-			input[name] = values
-		})
-		c.series.byServer(func(_ rune, name, values string) { input[name] = values })
-		maps.DeleteFunc(input, func(_, values string) bool { return values == "" })
 		fire := strings.Fields(c.fire)
-		t.Run(c.name, func(t *testing.T) { runPromtool(t, promtool, rules, input, fire) })
+		for _, job := range []string{"parley", "parley-servers"} {
+			input := series{}
+			healthy.byServer(job, func(server rune, name, values string) {
+				if strings.ContainsRune(c.gone, server) {
+					values, _, _ = strings.Cut(values, "x")
+					values += "x4 stale"
+				}
+				input[name] = values
+			})
+			c.series.byServer(job, func(_ rune, name, values string) { input[name] = values })
+			maps.DeleteFunc(input, func(_, values string) bool { return values == "" })
+			t.Run(c.name+" in "+job, func(t *testing.T) { runPromtool(t, promtool, rules, input, fire) })
+		}
 		tested = append(tested, fire...)
 	}
+	t.Run("renamed job that also scrapes a failing application", func(t *testing.T) {
+		input := series{}
+		add := func(_ rune, name, values string) { input[name] = values }
+		series{"123 up": vanishes, "123 running": vanishes}.byServer("parley", add)
+		series{"123 up": "_x5 1x25", "123 running": "_x5 1x25", "1 backup_age_seconds": "60x30", "45 up": no}.byServer("pods", add)
+		runPromtool(t, promtool, rules, input, nil)
+	})
 	for _, m := range regexp.MustCompile(`alert: Parley(\w+)`).FindAllStringSubmatch(string(rules), -1) {
 		if !slices.Contains(tested, m[1]) && !slices.Contains(tested, m[1]+"!") {
 			t.Errorf("no case fires %s", m[1])
