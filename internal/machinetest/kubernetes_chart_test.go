@@ -55,7 +55,13 @@ func TestRenderedChart(t *testing.T) {
 	w.renders(render+"--set podMonitor.enabled=true,podMonitor.labels.release=watch", "kind: PodMonitor", "release: watch spec:")
 	w.renders(render+"--set service.annotations.a=page,service.headlessAnnotations.a=names,commonAnnotations.b=all,commonLabels.c=it",
 		"c: it annotations: a: page b: all spec: selector:", "a: names b: all spec: clusterIP:", "b: all helm.sh/hook:")
-	w.renders(render+"--set image=registry.example.com/parley-chat:0.5.0", "/readyz?voter", "!--hold-file", "!--can-stop")
+	const image = "--set extraArgs={--log=json},image=registry.example.com/parley-chat"
+	digest := "@sha256:" + strings.Repeat("0", 64)
+	for _, old := range []string{":0.5.0", ":0.5.0" + digest, digest + ",imageVersion=0.5"} {
+		w.renders(render+image+old, "/readyz?voter", "!--hold-file", "!--can-stop")
+	}
+	w.renders(render+image+digest, "/readyz?reachable", "--hold-file", "--can-stop")
+	w.renders("! "+render+"--set imageVersion=old", "imageVersion is old")
 }
 
 // The jobs ask about the pod that stops first. Only an upgrade insists.

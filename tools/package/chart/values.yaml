@@ -8,6 +8,8 @@ host: ""
 
 # Required: Parley's image in your registry, with its tag or digest. Use the version that this chart has.
 image: ""
+# The image's version. Set it to "0.5" for a 0.5 image whose tag does not say so, such as one pinned by digest.
+imageVersion: ""
 # Names of Secrets.
 imagePullSecrets: []
 

@@ -18,6 +18,8 @@
     {{- fail "set image to Parley's image in your registry, with its tag, such as registry.example.com/parley-chat:VERSION" }}
   {{- else if regexMatch `\s|://|[:/@]$|:[^/@]*:[^/]*$|(^|/)[^/:@]*[A-Z][^/]*$` $v.image }}
     {{- fail (printf "image is %q: write it as in registry.example.com/parley-chat:VERSION" $v.image) }}
+  {{- else if and $v.imageVersion (not (regexMatch `^v?\d+\.\d+([-.][-+.\w]+)?$` (toString $v.imageVersion))) }}
+    {{- fail (printf "imageVersion is %v: use a version number such as 0.5" $v.imageVersion) }}
   {{- end }}
 
   {{- $ca := $v.companyCA | default dict }}

@@ -1,8 +1,8 @@
 {{/* The keys of the values, by their section. */}}
 {{- define "parley.keys" -}}
-"": [enabled, host, image, imagePullSecrets, replicas, onePodPerNode, insist, foundingSecret, clientSecret, bucketSecret, outgoingProxy,
-  companyCA, storage, service, ingress, terminals, extraArgs, resources, nodeSelector, tolerations, podPatch, jobPatch, podMonitor,
-  commonLabels, commonAnnotations, fullnameOverride, global]
+"": [enabled, host, image, imageVersion, imagePullSecrets, replicas, onePodPerNode, insist, foundingSecret, clientSecret,
+  bucketSecret, outgoingProxy, companyCA, storage, service, ingress, terminals, extraArgs, resources, nodeSelector, tolerations,
+  podPatch, jobPatch, podMonitor, commonLabels, commonAnnotations, fullnameOverride, global]
 outgoingProxy: [url, except]
 companyCA: [configMap, secret, key]
 storage: [size, className]

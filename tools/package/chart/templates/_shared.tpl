@@ -9,7 +9,9 @@ Read such values as (.Values.section).key.
 
 {{/* Values that were written for 0.5 name its image, which lacks some of the flags that the chart gives. */}}
 {{- define "parley.isOldImage" -}}
-{{- if regexMatch `:v?0\.5([-._@][^/]*)?$` (toString .Values.image) }}true{{ end }}
+{{- $tagged := toString .Values.image }}
+{{- with .Values.imageVersion }}{{ $tagged = print ":" . }}{{ end }}
+{{- if regexMatch `:v?0\.5([-._@][^/]*)?$` $tagged }}true{{ end }}
 {{- end }}
 
 {{/* How the names of all objects begin. */}}
