@@ -123,6 +123,7 @@ type Server struct {
 	machine  *replica.Machine              // the loop's
 	settings atomic.Pointer[chat.Settings] // see noteSettings
 	texts    atomic.Pointer[textSettings]  // the same
+	exposure exposureState
 	boot     uint64
 	lives    *lives   // what others may have seen of the store …
 	witness  *witness // … and what was seen of theirs

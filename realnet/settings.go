@@ -18,6 +18,7 @@ func (s *Server) noteSettings() {
 	if s.machine.Settings() == (chat.Settings{}) {
 		return
 	}
+	s.logExposure()
 	s.hasPasskeys.Store(s.machine.Chat().HasPasskeys())
 	s.emojiVersion.follow(s.machine.Chat().Emoji().Version(), s.now())
 	if now := (textSettings{s.machine.Chat().Contact(), s.machine.Chat().TeamName(), s.machine.Chat().BackupRecipient()}); now != *s.texts.Load() {

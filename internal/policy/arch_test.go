@@ -108,6 +108,7 @@ var rooms = []room{
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
 	{name: "internal/markup", ours: "core/chat internal/accountname", tests: examples + " internal/mentiontest " + goja + " " + goCmp},
+	{name: "internal/exposure", ours: "core/chat"},
 	{name: "internal/passkeytest"},
 	{name: "internal/rolling", ours: "core/raft realnet/wire", tests: rapid},
 	{name: "internal/accountname", ours: "core/chat", modules: "golang.org/x/text", tests: goja},
@@ -164,7 +165,7 @@ var rooms = []room{
 	{name: "realnet", ours: "internal/adminsocket internal/disk internal/emojiname internal/host internal/latency internal/rolling " +
 		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
-		"realnet/search realnet/sqlite realnet/wire realnet/progress",
+		"realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests: inRealnet("testport webpush/pushtest") + "internal/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
@@ -273,7 +274,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
 		"core/chat core/replica realnet realnet/sqlite",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
-	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli") + "internal/adminsocket " +
+	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli") + "internal/adminsocket internal/exposure " +
 		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency internal/rolling realnet realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
@@ -295,7 +296,7 @@ var rooms = []room{
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
 	{name: "cmd/parleyd/internal/founder", ours: inParleyd("cli") + "internal/founding core/raft internal/durable realnet realnet/wire"},
-	{name: "cmd/parleyd/internal/serve", ours: "internal/host internal/latency internal/textfile " +
+	{name: "cmd/parleyd/internal/serve", ours: "internal/exposure internal/host internal/latency internal/textfile " +
 		inParleyd("cli status setup storage sample founder") +
 		"cmd/internal/shell core/chat core/raft core/replica realnet realnet/diary realnet/monitor realnet/progress " +
 		"realnet/sqlite realnet/web realnet/wire",

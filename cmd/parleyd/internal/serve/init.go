@@ -10,7 +10,9 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/exposure"
 	"parley/realnet"
+	"parley/realnet/web"
 )
 
 type initFlags struct {
@@ -93,7 +95,23 @@ func (f *initFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 		return err
 	}
 	f.policy.tellTeam(io.Err, f.serve.data)
+	f.warnOfExposure(io)
 	return nil
+}
+
+// warnOfExposure warns at a terminal if the new cluster will be open to anyone. With --serve, the server's log does that.
+func (f *initFlags) warnOfExposure(io cli.Stdio) {
+	home, err := realnet.LoadHome(f.serve.data)
+	if err != nil { // serve reports it
+		return
+	}
+	webURL := f.serve.web.cfg.URL
+	if domain := web.RequestedDomain(f.serve.data); domain != "" {
+		webURL = "https://" + domain
+	}
+	if warning := exposure.Warning(webURL, home.Settings); warning != "" {
+		fmt.Fprintf(cli.Remarks(io), "parleyd: warning: %s\nhint: for a private team, create the cluster with --team\n", warning)
+	}
 }
 
 // foundAlone makes a cluster of one server, which others join. With --serve it goes on where an earlier attempt has ended.

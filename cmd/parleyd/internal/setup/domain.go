@@ -267,7 +267,9 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 	})
 	tellCA(io.Out, f.command.Name, cmp.Or(directory, f.command.Directory, "the same CA as before"))
 	tellRecords(io.Out, f.command.Name, home.Servers())
-	status.AskWithKeys(ctx, status.AddressesOf(home), keys).PrintOldNames(io.Out, f.command.Name)
+	cluster := status.AskWithKeys(ctx, status.AddressesOf(home), keys)
+	cluster.PrintOldNames(io.Out, f.command.Name)
+	cluster.PrintExposure(cli.Remarks(io))
 	fmt.Fprintf(io.Out, "this shows how far it is: %s\n", cli.DirOf(data).Command("parleyd domain"))
 	return nil
 }

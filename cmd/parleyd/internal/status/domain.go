@@ -20,6 +20,8 @@ import (
 type siteView struct {
 	Domain       *domainView       `json:"domain,omitempty"`
 	Certificates []certificateView `json:"certificates,omitempty"`
+
+	OpenAccess string `json:"open_access,omitempty"` // not a health problem, because it may be intended
 }
 
 // domainView is the cluster's domain. What is wrong with it is also among the servers' warnings.
@@ -62,6 +64,7 @@ func (v *View) findDomain(replies map[uint64]*wire.StatusReply) {
 
 // addSite takes what one server says. What several say alike is listed once.
 func (v *siteView) addSite(server string, r *wire.StatusReply) {
+	v.OpenAccess = cmp.Or(v.OpenAccess, exposureOf(r))
 	for _, c := range r.GetCertificates() {
 		v.addCertificate(server, c)
 	}

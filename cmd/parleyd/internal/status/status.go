@@ -157,6 +157,9 @@ func (f *statusFlags) run(ctx context.Context, io cli.Stdio) error {
 			cluster.printPasskeys(io.Err)
 			cluster.printUpgradeNotes(io.Err, cli.Remarks(io))
 		}
+		if !f.json {
+			view.PrintExposure(cli.Remarks(io))
+		}
 		if !f.watch {
 			return view.verdict()
 		}
@@ -171,6 +174,7 @@ func (f *statusFlags) run(ctx context.Context, io cli.Stdio) error {
 // statusView is a view of the cluster, or of one server.
 type statusView interface {
 	print(w io.Writer, asJSON bool) error
+	PrintExposure(w io.Writer)
 	verdict() error
 }
 
