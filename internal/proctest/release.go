@@ -2,6 +2,7 @@ package proctest
 
 import (
 	"bytes"
+	"compress/gzip"
 	"crypto/sha256"
 	_ "embed"
 	"fmt"
@@ -58,6 +59,18 @@ func (r Release) Source(t testing.TB) string {
 		}
 		Untar(t, bytes.NewReader(output(t, root(t), "git", "archive", r.Commit)), dir)
 	})
+}
+
+// Data returns a temporary directory with a copy of the data that the release stored.
+func (r Release) Data(t testing.TB) string {
+	t.Helper()
+	packed, err := os.ReadFile(filepath.Join(root(t), "realnet/released/testdata", r.Commit, "data.tar.gz"))
+	check(t, err)
+	archive, err := gzip.NewReader(bytes.NewReader(packed))
+	check(t, err)
+	dir := t.TempDir()
+	Untar(t, archive, dir)
+	return dir
 }
 
 // NightlyUnlessNewest leaves the programs of older releases to the nightly tier, so that the checks of each change do

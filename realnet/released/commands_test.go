@@ -56,6 +56,12 @@ func TestReleasedScripts(t *testing.T) {
 				compareScript(t, r, continuityScript, varyingInTeams, settings...)
 			})
 		}
+		if r.Level >= chat.Everyday {
+			t.Run("everyday", func(t *testing.T) {
+				tier.NightlyCase(t, "everyday")
+				compareScript(t, r, everydayScript, slices.Concat(varyingInTeams, []string{"due"}), settings...)
+			})
+		}
 	})
 }
 

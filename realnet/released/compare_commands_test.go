@@ -73,6 +73,10 @@ var readings = []struct {
 	}},
 	{since: "0.6", stopped: []reading{
 		"parleyd backup list: --data n1", "parleyd backup cat: nothing --data n1 => 1", "parleyd recover clean: --data n1",
+		"wim outbox", "bob check: history-later.jsonl",
+	}, running: []reading{
+		"ugo later", "ugo history: ugo", "ugo history: #duty", "ugo mentions", "ugo emoji list",
+		"ugo usergroup list", "ugo usergroup show: oncall",
 	}},
 }
 

@@ -67,11 +67,19 @@ func lacksJSON(result proctest.Result) bool {
 
 // keep also checks the exit code, because two versions would agree on a mistyped reading.
 func (rd *reader) keep(r reading, asJSON bool, result proctest.Result) {
-	if !r.expects(result.Code) {
+	if !rd.expects(r, result.Code) {
 		rd.t.Errorf("%s: exit code %d\n%s%s", r, result.Code, result.Stdout, result.Stderr)
 	}
 	text := strings.ReplaceAll(result.Stdout, rd.dir, "DIR")
 	rd.outputs = append(rd.outputs, output{reading: r, asJSON: asJSON, code: result.Code, text: text, stderr: result.Stderr})
+}
+
+// expects also accounts for a warning in the archive, which makes parleyd status exit with 1.
+func (rd *reader) expects(r reading, code int) bool {
+	if rd.release.warning != "" && r.command() == "parleyd status" {
+		return code == 1
+	}
+	return r.expects(code)
 }
 
 func (r reading) expects(code int) bool {
@@ -123,7 +131,7 @@ func (rd *reader) run(r reading, flags ...string) (result proctest.Result) {
 				return true
 			}
 			rd.settle()
-			return rd.position == before && r.expects(result.Code) && !passingState.MatchString(result.Stdout)
+			return rd.position == before && rd.expects(r, result.Code) && !passingState.MatchString(result.Stdout)
 		})
 	case r.command() == "parley search":
 		word := string(r[strings.LastIndex(string(r), " ")+1:]) // one message has it
@@ -193,14 +201,14 @@ func (rd *reader) serveFlags(backups string) []string {
 }
 
 // backgroundWork is what parleyd status --json says while a server catches up, purges, or makes its first backup.
-var backgroundWork = regexp.MustCompile(`"(behind|lacking)":[1-9]|"scanning":true|"done":false|"age_ms":-1|"older":\["`)
+var backgroundWork = regexp.MustCompile(`"(behind|lacking|overdue_ms)":[1-9]|"scanning":true|"done":false|"age_ms":-1|"older":\["`)
 
 // settle waits until n1 leads and no server has work left.
 func (rd *reader) settle() {
 	var result proctest.Result
 	awaitResult(rd.t, "idle servers that n1 leads", &result, func() bool {
 		result = rd.runOnce("parleyd status: --data n1", "--json")
-		if result.Code != 0 || backgroundWork.MatchString(result.Stdout) {
+		if !rd.release.hasOnlyStoredWarning(result) || backgroundWork.MatchString(result.Stdout) {
 			return false
 		}
 		status := objectsOf(rd.t, result.Stdout)[0]

@@ -16,11 +16,16 @@ import (
 
 // peopleOf05 looks at the team of 0.4, as 0.5 has stored it, and at all that 0.5 has added.
 func peopleOf05(t *testing.T, s *servers, dir string, who func(home string) person) {
+	storedContinuity(t, s, dir, who, time.Date(2027, 1, 1, 16, 15, 0, 0, time.UTC))
+}
+
+// storedContinuity checks what releases have stored since 0.5.
+func storedContinuity(t *testing.T, s *servers, dir string, who func(home string) person, codesUsedUntil time.Time) {
 	ada := who("home-ada2")
 	bob := who("home-bob")
 	cleo := who("home-cleo")
 	storedUpkeep(t, s, dir, who)
-	storedCodes(t, dir, who, time.Date(2027, 1, 1, 16, 15, 0, 0, time.UTC))
+	storedCodes(t, dir, who, codesUsedUntil)
 	s.hasSettings(map[string]string{"unconfirmed-max": "20d"})
 	storedBot(t, s.page, dir, bob, ada)
 
@@ -162,7 +167,11 @@ func TestReleasedPlans(t *testing.T) {
 		dir := r.unpack(t)
 		r.promised(t, dataOpens)
 		plan := func(name string) string { return "--plan=" + filepath.Join(dir, "plans", name+".json") }
-		for _, name := range []string{"played", "seed", "load"} {
+		names := []string{"played", "seed", "load"}
+		if r.Level >= chat.Everyday {
+			names = append(names, "upgrade", "outages")
+		}
+		for _, name := range names {
 			contains(t, proctest.Output(t, today.command(t, "parleysim", "run", plan(name))), "nothing found")
 		}
 		log := filepath.Join(t.TempDir(), "log")

@@ -1,7 +1,7 @@
 package released
 
 import (
-	"compress/gzip"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -22,11 +22,7 @@ import (
 // of those people, a backup and a history.
 func (r release) unpack(t *testing.T) string {
 	t.Helper()
-	dir := t.TempDir()
-	archive, err := gzip.NewReader(strings.NewReader(textOf(t, "testdata", r.Commit, "data.tar.gz")))
-	check(t, err)
-	proctest.Untar(t, archive, dir)
-	return dir
+	return r.Data(t)
 }
 
 var turnsByPort sync.Map
@@ -98,8 +94,15 @@ func TestReleasedServersAndPeople(t *testing.T) {
 		s.startAll(today)
 		s.leader(today)
 		s.awaitEndOfDoubts(today)
-		if v := s.level(today, 3); v.Health != "ok" || s.accounts() != r.accounts {
-			t.Errorf("the servers are %s with %d accounts, want ok with %d", v.Health, s.accounts(), r.accounts)
+		health := "ok"
+		if r.warning != "" {
+			health = "degraded"
+			realnettest.Until(t, "the stored warning", func() bool {
+				return r.hasOnlyStoredWarning(proctest.Run(t, today.command(t, "parleyd", "status", "--json", "--data", s.dirs[0])))
+			})
+		}
+		if v := s.level(today, 3); v.Health != health || s.accounts() != r.accounts {
+			t.Errorf("the servers are %s with %d accounts, want %s with %d", v.Health, s.accounts(), health, r.accounts)
 		}
 		who := func(home string) person { return s.storedPerson(dir, home) }
 		r.people(t, s, dir, who)
@@ -118,6 +121,16 @@ func TestReleasedServersAndPeople(t *testing.T) {
 		s.level(today, 3)
 		sameObjects(t, bob.parley("history", "ada", "--limit", "100", "--json"), before+`{"body":"without n1"}`)
 	})
+}
+
+// hasOnlyStoredWarning reports whether parleyd status --json lists the problem stored in the archive, if any, and no other.
+func (r release) hasOnlyStoredWarning(result proctest.Result) bool {
+	if r.warning == "" {
+		return result.Code == 0
+	}
+	var status struct{ Problems []string }
+	err := json.Unmarshal([]byte(result.Stdout), &status)
+	return err == nil && len(status.Problems) == 1 && strings.Contains(status.Problems[0], r.warning)
 }
 
 // settles demands that the outbox has one send, which had no answer when its writer was killed, and settles it.

@@ -20,6 +20,8 @@ type release struct {
 	logs       []inputLog // of n1
 	people     func(t *testing.T, s *servers, dir string, who func(home string) person)
 
+	warning string // part of a problem that parleyd status reports for the stored servers
+
 	scheduledFiles int    // in the scheduled backup
 	exported       string // what an import of its export prints
 
@@ -65,8 +67,8 @@ func named(name string) (r release) {
 				"provider_token 4", "message_layout 5", "bot 1", "restored_room 3", "restored_member 3",
 				"bot_option 3", "bot_delivery 1", "provider_standing 5", "scheduled 8", "user_group 1", "mentioned 5"},
 			logs:   []inputLog{{5892, 10}, {22896, 87}},
-			people: peopleOf05, commandCount: 225, flagCount: 2335, programs: programsOf05,
-			scheduledFiles: 12, exported: `{"read":92,"imported":92}`}
+			people: peopleOf06, commandCount: 261, flagCount: 2784, programs: programsOf06, warning: "yan, zoe",
+			scheduledFiles: 12, exported: `{"read":92,"imported":92,"files":{"imported":6},"user_groups":1,"emoji":2}`}
 	default:
 		panic("release " + name + " needs a case here")
 	}

@@ -162,7 +162,11 @@ func (s *servers) awaitEndOfDoubts(version binaries) {
 
 // signInCall has v go to the provider as a person, and returns the call with which it then signs in.
 func (p *storedProvider) signInCall(v *visitor, name string) string {
-	p.Add(name, nil)
+	var claims oidctest.Claims
+	if name == "yan" { // his account was admitted by this domain
+		claims = oidctest.Claims{"email": "yan@example.net"}
+	}
+	p.Add(name, claims)
 	proof := openid.NewProof()
 	begin := fmt.Sprintf(`{"state":%q,"challenge":%[1]q}`, proof.Challenge())
 	address := objectsOf(v.t, v.request(200, "POST", v.page+"/api/provider", begin))[0]["address"].(string)

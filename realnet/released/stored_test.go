@@ -74,10 +74,17 @@ func TestReleasedBackupOpens(t *testing.T) {
 func TestReleasedHistory(t *testing.T) {
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		r.promised(t, dataOpens)
-		h, err := linearizability.Read(strings.NewReader(textOf(t, r.unpack(t), "history.jsonl")))
-		check(t, err)
-		if verdict := linearizability.Check(h, linearizability.Options{}).Verdict; verdict != linearizability.Pass {
-			t.Errorf("the verdict is %v, want a pass", verdict)
+		dir := r.unpack(t)
+		names := []string{"history.jsonl"}
+		if r.Level >= chat.Everyday {
+			names = append(names, "history-later.jsonl")
+		}
+		for _, name := range names {
+			h, err := linearizability.Read(strings.NewReader(textOf(t, dir, name)))
+			check(t, err)
+			if verdict := linearizability.Check(h, linearizability.Options{}).Verdict; verdict != linearizability.Pass {
+				t.Errorf("%s: the verdict is %v, want a pass", name, verdict)
+			}
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 )
 
@@ -29,7 +30,7 @@ func storedTeam(t *testing.T, s *servers, dir string, who func(home string) pers
 		words := strings.Fields(line)
 		who("home-"+words[1]).printsExpected(t, dir, words[0], words[2:]...)
 	}
-	sameObjects(t, today.operate(t, "status", "--json", "--data", s.dirs[0]),
+	sameObjects(t, proctest.Run(t, today.command(t, "parleyd", "status", "--json", "--data", s.dirs[0])).Stdout,
 		`{"members":[{"id":"n1","role":"voter"},{"id":"n2","role":"voter"},{"id":"n4","role":"voter"}]}`)
 
 	// Bob gets all five files. n4 was down for the last, and fetches it.

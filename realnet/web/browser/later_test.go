@@ -190,6 +190,33 @@ func TestSendLaterInThreadsView(t *testing.T) {
 	ada.seesNo(".scheduled")
 }
 
+// A message that was scheduled offline in a release's web app is scheduled once by today's, and is not sent early.
+func TestReleasedPendingScheduledText(t *testing.T) {
+	tier.Nightly(t, "promises")
+	eachRelease(t, chat.Everyday, func(t *testing.T, r proctest.Release) {
+		upgrade := install(t, r)
+		c := startCluster(t, 1)
+		serveAgain := c.serveAlone()
+		ada := open(t, c.url).signUp("ada")
+		room, _ := ada.roomAndThread()
+		room.sendLater("online", "in 2 days")
+		ada.hasScheduled("online")
+		ada.hasKept()
+		c.stop()
+		room.sendLater("offline", "in 3 days")
+		room.waitsWith("offline")
+		ada.is("await caches.delete('page'), true") // so that only today's code reads the outbox
+		ada.do(chromedp.Navigate("about:blank"))
+
+		upgrade()
+		serveAgain()
+		ada.do(chromedp.Navigate(c.url))
+		ada.hasScheduled("online,offline")
+		ada.makeDue("offline")
+		ada.shows("offline")
+	})
+}
+
 // A tab of 0.5 shares the outbox. It schedules what today's tab has left there, and sends nothing at once.
 // It cannot put in the files, so their message waits for today's page.
 func TestReleasedTabSharesScheduledLines(t *testing.T) {

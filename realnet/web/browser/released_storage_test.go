@@ -3,7 +3,6 @@
 package browser
 
 import (
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,16 +15,23 @@ import (
 
 	"github.com/chromedp/cdproto/network"
 
+	"parley/core/chat"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 )
 
-// What noa's browser has stored with the page of 0.5 opens with today's page and the servers of that release's archive.
+// What noa's browser has stored with a release's page opens with today's page and the servers of that release's archive.
 // She is signed in, her pending message reaches bob once, and her draft is there.
 func TestReleasedBrowserStorage(t *testing.T) {
 	tier.Nightly(t, "promises")
 	needBrowser(t)
-	dir := startStoredServers(t, proctest.Named("0.5"), "127.0.0.1:26160")
+	lockAddresses := map[string]string{"0.5": "127.0.0.1:26160", "0.6": "127.0.0.1:26180"}
+	eachRelease(t, chat.Continuity, func(t *testing.T, r proctest.Release) {
+		checkStoredBrowser(t, startStoredServers(t, r, lockAddresses[r.Name]))
+	})
+}
+
+func checkStoredBrowser(t *testing.T, dir string) {
 	noa := openWithStorage(t, filepath.Join(dir, "page-noa.json"))
 	hasAll := func() {
 		noa.sees("#account", "noa")
@@ -44,13 +50,7 @@ func TestReleasedBrowserStorage(t *testing.T) {
 // Their addresses cannot be chosen. So it first takes the address that the tests of realnet/released hold as a lock.
 func startStoredServers(t *testing.T, r proctest.Release, lockAddress string) (dir string) {
 	program(t, "parleyd") // so that no other test waits for the build
-	file, err := os.Open(filepath.Join("../../released/testdata", r.Commit, "data.tar.gz"))
-	check(t, err)
-	defer file.Close()
-	archive, err := gzip.NewReader(file)
-	check(t, err)
-	dir = t.TempDir()
-	proctest.Untar(t, archive, dir)
+	dir = r.Data(t)
 
 	lock, err := net.Listen("tcp", lockAddress)
 	for tick := time.Tick(100 * time.Millisecond); errors.Is(err, syscall.EADDRINUSE); <-tick {

@@ -20,7 +20,7 @@ func main() {
 	head := must(backup.PeekHead(open("backup.parley")))
 	file := open("backup.parley")
 	whole := must(backup.Read(file, file.Size()))
-	fmt.Println("backup:", head.Node, head.Index, head.Digest == whole.Head.Digest, whole.Level == chat.Continuity)
+	fmt.Println("backup:", head.Node, head.Index, head.Digest == whole.Head.Digest, whole.Level == chat.Everyday)
 
 	report := crosscheck.Check(must(linearizability.Read(open("history.jsonl"))), crosscheck.Options{Budget: crosscheck.DefaultBudget})
 	fmt.Println("Porcupine:", report.Verdict, len(report.Findings), report.Counts.Percent())

@@ -76,6 +76,21 @@ func main() {
 	do(ada, chat.DeleteRoom{Room: preview.Room, Name: "#ops"})
 	fmt.Println("erased:", preview.Messages, len(ask(ada, replica.ListErased{}).Erased.Rooms))
 	fmt.Println("slack:", slack.Content{Body: "<@U1> &amp; <https://example.com|this>"}.Text(slack.Names{User: strings.ToLower}, false))
+
+	schedule(ada)
+	do(ada, chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", People: "ada"})
+	fmt.Println("user group:", ask(ada, replica.ListUserGroups{}).UserGroups.List[0].Name)
+	fmt.Println("emoji:", chat.ValidEmojiName("shipit"), len(ask(ada, replica.ListEmoji{}).Emoji.List))
+	fmt.Println("origin:", must(ada.OriginID(ctx)) != "")
+}
+
+// schedule creates a scheduled message, edits it and sends it early.
+func schedule(ada *client.Client) {
+	do(ada, chat.Schedule{Kind: chat.ScheduledMessage, Due: time.Now().Add(time.Hour).UnixMilli(), To: "echo", Body: "draft"})
+	id := ask(ada, replica.ListScheduled{}).Scheduled.List[0].ID
+	do(ada, chat.ChangeScheduled{ID: id, Parts: chat.ScheduledText, Body: "final"})
+	do(ada, chat.ManageScheduled{ID: id, Op: chat.SendScheduledNow})
+	fmt.Println("scheduled:", ask(ada, replica.History{With: "echo", Limit: 1}).Thread.Messages[0].Text())
 }
 
 // askBot sends a file to a bot, which answers in a thread with a file. It returns the thread's root.
@@ -104,7 +119,7 @@ func askBot(ada *client.Client, invite trust.Invitation) uint64 {
 
 // react waits for its own reaction on a live feed.
 func react(ada *client.Client, root uint64) {
-	feed := must(ada.Watch(ctx, client.WatchFrom{Cursor: true, Level: chat.Continuity, Live: true}))
+	feed := must(ada.Watch(ctx, client.WatchFrom{Cursor: true, Level: chat.Everyday, Live: true}))
 	defer feed.Close()
 	do(ada, chat.React{In: ops, Seq: root, Emoji: emoji.Typed(":tada:")})
 	for {
@@ -154,7 +169,7 @@ func setBot(ada *client.Client) {
 func receive(ada, lea *client.Client) {
 	for _, text := range []string{"first", "second"} {
 		do(lea, chat.Send{To: "ada", Body: text})
-		feed := must(ada.Watch(ctx, client.WatchFrom{Cursor: true, Level: chat.Continuity}))
+		feed := must(ada.Watch(ctx, client.WatchFrom{Cursor: true, Level: chat.Everyday}))
 		p := must(feed.Next(ctx))
 		for p.Message == nil || p.Room != "" {
 			feed.AckIn(p.Pos.Epoch, p.Event.N)
