@@ -113,8 +113,12 @@ const maxPlayRequest = 1 << 20
 // newPlayHandler serves the page, and runs its worlds. It keeps no plan: each request brings its own.
 func newPlayHandler(page []byte, noCheckers []string, runner *challengeRunner) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		if r.Header.Get("Sec-Fetch-Site") == "cross-site" { // start.js then asks before it runs the plan in the URL
+			w.Write(bytes.Replace(page, []byte("<body>"), []byte("<body data-cross-site>"), 1))
+			return
+		}
 		w.Write(page)
 	})
 	mux.HandleFunc("GET /"+manifestName, func(w http.ResponseWriter, _ *http.Request) {
@@ -155,8 +159,8 @@ func answerPlay(w http.ResponseWriter, picture []byte, err error) {
 	w.Write(picture)
 }
 
-// onlyOwnPage keeps other sites from using the port through the visitor's browser: by a request, in a frame, under
-// a name of their own that resolves to 127.0.0.1, or by opening the page with a plan in its address.
+// onlyOwnPage keeps other sites from using the port through the visitor's browser: by a request, in a frame, or under
+// a name of their own that resolves to 127.0.0.1.
 func onlyOwnPage(next http.Handler) http.Handler {
 	next = http.NewCrossOriginProtection().Handler(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -164,8 +168,7 @@ func onlyOwnPage(next http.Handler) http.Handler {
 		if err != nil {
 			host = r.Host
 		}
-		isOpenedByOthers := r.URL.Path == "/" && r.Header.Get("Sec-Fetch-Site") == "cross-site"
-		if isOpenedByOthers || (host != "127.0.0.1" && host != "localhost") {
+		if host != "127.0.0.1" && host != "localhost" {
 			http.Error(w, "open the address that parleysim play has printed", http.StatusForbidden)
 			return
 		}

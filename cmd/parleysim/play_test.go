@@ -49,7 +49,7 @@ func TestPlayServesOnlyItsOwnPage(t *testing.T) {
 		{"POST", "run", "Origin", "https://other.test", small, 403, "cross-origin"},
 		{"POST", "run", "Host", "other.test:80", small, 403, "open the address"},
 		{"GET", "", "Host", "other.test", "", 403, "open the address"},
-		{"GET", "", "Sec-Fetch-Site", "cross-site", "", 403, "open the address"},
+		{"GET", "", "Sec-Fetch-Site", "cross-site", "", 200, "<body data-cross-site>"},
 		{"GET", "run", "Sec-Fetch-Site", "cross-site", "", 405, ""},
 		{"POST", "run", "Host", "localhost", `{"plan":"{\"voters\":9}"}`, 422, "9 voters, want 1 to 7"},
 		{"POST", "run", "Host", "localhost", strings.Repeat(" ", maxPlayRequest+1), 413, "too large"},

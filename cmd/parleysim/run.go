@@ -71,7 +71,7 @@ func (c *runCommand) run() error {
 	for _, line := range r.Story {
 		fmt.Fprintln(c.out, line)
 	}
-	if c.plan != "" && isWrittenByHand(&p) {
+	if c.plan != "" && isWrittenByHand(&p) && isTerminal(c.err) {
 		for _, line := range sim.LeftOut(&r) {
 			fmt.Fprintln(c.err, "left out:", line)
 		}

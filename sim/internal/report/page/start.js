@@ -1,7 +1,7 @@
 // The start of parleysim play. It opens the run that the address holds, or else the first plan.
 import { readAddress, writeAddress } from './address.js';
 import { offerChallenges } from './challenges.js';
-import { byId } from './elements.js';
+import { button, byId } from './elements.js';
 import { offerLessons, onRun, openPlan, setStatus } from './play.js';
 import { playManifest } from './transport.js';
 
@@ -10,6 +10,8 @@ const plans = JSON.parse(byId('data').textContent);
 let isRunInView = false;
 /** The first plan needs no address, and a refused address stays for whoever wants to mend it. */
 let keepsAddress = false;
+/** A link on another site must not make this computer compile or run anything without the user's consent. */
+let needsConsent = 'crossSite' in document.body.dataset;
 
 /** @returns {Promise<string>} why the address is refused, or '' */
 async function openAddress() {
@@ -23,7 +25,24 @@ async function openAddress() {
   }
 }
 
+function askForConsent() {
+  const consent = () => {
+    needsConsent = false;
+    byId('lead').textContent = '';
+    followAddress();
+  };
+  byId('head').textContent = 'Run the shared simulation?';
+  byId('lead').replaceChildren(
+    'You followed a link from another site. Its simulation runs on this computer and may compile Parley first. ',
+    button('', consent, 'Run simulation'),
+  );
+}
+
 async function followAddress() {
+  if (needsConsent && location.hash) {
+    askForConsent();
+    return;
+  }
   const refusal = await openAddress();
   if (!isRunInView) {
     keepsAddress = true;
