@@ -22,6 +22,8 @@ const (
 // lookup gives the addresses of a name.
 type lookup func(ctx context.Context, name string) ([]netip.Addr, error)
 
+type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
 func systemLookup(ctx context.Context, name string) (list []netip.Addr, err error) {
 	found, err := net.DefaultResolver.LookupIPAddr(ctx, name) // LookupNetIP drops zones
 	for _, a := range found {
@@ -32,19 +34,20 @@ func systemLookup(ctx context.Context, name string) (list []netip.Addr, err erro
 }
 
 // Dial connects to whichever address of a host answers first, through the network of ctx. A name is looked up each time, for as long
-// as the system's resolver and ctx allow: it asks its second name server only after some seconds.
+// as the system's resolver and ctx allow: it asks its second name server only after some seconds. If that resolver fails or
+// is slow, Dial tries the addresses that it returned last.
 func Dial(ctx context.Context, address string) (net.Conn, error) {
 	if n := host.From(ctx).Network; n != nil {
 		return dialAny(ctx, address, n.Lookup, func(ctx context.Context, network, address string) (net.Conn, error) {
 			return n.Dial(ctx, network, address, ackWithin)
 		})
 	}
-	conn, err := dialAny(ctx, address, systemLookup, (&net.Dialer{Timeout: ackWithin, Control: endWithoutAcks}).DialContext)
+	conn, err := systemNames.dial(ctx, address, systemLookup, (&net.Dialer{Timeout: ackWithin, Control: endWithoutAcks}).DialContext)
 	return Raw(conn), err
 }
 
 // dialAny differs from net.Dialer, which tries the addresses of one family one after the other, and gives each at least 2 s.
-func dialAny(ctx context.Context, address string, find lookup, dial func(ctx context.Context, network, address string) (net.Conn, error)) (net.Conn, error) {
+func dialAny(ctx context.Context, address string, find lookup, dial dialFunc) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || !hostport.IsName(host) {
 		return dial(ctx, "tcp", address)

@@ -1,0 +1,67 @@
+package socket
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+)
+
+// lookupWithin is how long a dial waits for DNS before it tries the last known addresses.
+const lookupWithin = time.Second
+
+// lastKnown stores the result of each name's last successful lookup, so that a running process can reconnect during a DNS outage.
+// Callers authenticate the server, as they must for any address from DNS. The names are those of a cluster's servers, so there are few.
+type lastKnown struct{ byName sync.Map }
+
+var systemNames lastKnown
+
+// dial is dialAny with a fallback to the last known addresses. If those fail too, the lookup decides the result.
+func (k *lastKnown) dial(ctx context.Context, address string, find lookup, dial dialFunc) (net.Conn, error) {
+	name, _, _ := net.SplitHostPort(address) // dialAny reports a malformed address
+	known, ok := k.byName.Load(name)
+	if !ok {
+		return dialAny(ctx, address, k.storing(find), dial)
+	}
+	result := startLookup(ctx, k.storing(find), name)
+	brief, stop := context.WithTimeout(ctx, lookupWithin)
+	defer stop()
+	if _, err := result(brief, name); err != nil {
+		stored := func(context.Context, string) ([]netip.Addr, error) { return known.([]netip.Addr), nil }
+		if conn, err := dialAny(ctx, address, stored, dial); err == nil {
+			return conn, nil
+		}
+	}
+	return dialAny(ctx, address, result, dial)
+}
+
+func (k *lastKnown) storing(find lookup) lookup {
+	return func(ctx context.Context, name string) ([]netip.Addr, error) {
+		ips, err := find(ctx, name)
+		if err == nil && len(ips) > 0 {
+			k.byName.Store(name, ips)
+		}
+		return ips, err
+	}
+}
+
+// startLookup returns a function that waits for the result. The lookup may outlive the dial, until the resolver's own timeout.
+// Otherwise a slow resolver could never correct a stored address that now belongs to another machine.
+func startLookup(ctx context.Context, find lookup, name string) lookup {
+	var ips []netip.Addr
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		ips, err = find(context.WithoutCancel(ctx), name)
+	}()
+	return func(ctx context.Context, _ string) ([]netip.Addr, error) {
+		select {
+		case <-done:
+			return ips, err
+		case <-ctx.Done():
+			return nil, &net.DNSError{Name: name, Err: ctx.Err().Error(), UnwrapErr: ctx.Err()}
+		}
+	}
+}
