@@ -15,11 +15,11 @@ import (
 
 // mayPass says whether the trouble that has ended a server can be over by the next start, although nobody has done anything.
 // The path to a disk comes back. A process that has waited for that disk ends, or an operator's command does, and lets go of
-// the store and the port.
+// the store and the port. Shared storage may be read-only while it fails over.
 func mayPass(err error) bool {
 	refused, isRefused := errors.AsType[*sqlite.Refused](err)
 	inUse := (isRefused && refused.Reason == sqlite.InUse) || errors.Is(err, syscall.EADDRINUSE)
-	return inUse || replica.EndingOf(err) == replica.TryAgain
+	return inUse || errors.Is(err, syscall.EROFS) || replica.EndingOf(err) == replica.TryAgain
 }
 
 // exitFor explains what has ended the server. With --supervised, a trouble that may pass gets the code after which it is started again.

@@ -12,7 +12,9 @@ import (
 // A failing disk and what is in use may pass. Damage, a removal and a wrong directory do not.
 func TestMayPass(t *testing.T) {
 	for err, want := range map[error]bool{
-		&realnet.FatalError{Doing: "save", Err: syscall.EIO}: true,
+		&realnet.FatalError{Doing: "save", Err: syscall.EIO}:   true,
+		&realnet.FatalError{Doing: "save", Err: syscall.EROFS}: true,
+		syscall.EROFS:                           true,
 		syscall.EADDRINUSE:                      true,
 		&sqlite.Refused{Reason: sqlite.InUse}:   true,
 		&sqlite.Refused{Reason: sqlite.Damaged}: false,
