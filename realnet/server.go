@@ -280,6 +280,7 @@ func (s *Server) recover() error {
 		cfg := s.cfg.Tuning
 		cfg.SoftSpace = cmp.Or(cfg.SoftSpace, s.space.soft)
 		cfg.UseReserve = true
+		cfg.GuardBallast = true
 		cfg.StallAfter = s.stallAfter()
 		tuneLog(&cfg)
 		s.recallContact(&cfg)
@@ -290,6 +291,7 @@ func (s *Server) recover() error {
 		cfg.Raft.Joined, cfg.Raft.Prefer, cfg.Raft.SlowSave = s.home.joined != nil, true, cmp.Or(cfg.Raft.SlowSave, time.Second)
 		cfg.Raft.EagerReads, cfg.Raft.GiveWay = true, true
 		cfg.TrackLost, cfg.CountQueued, cfg.ShortDelay = true, true, cmp.Or(cfg.ShortDelay, 100*time.Millisecond)
+		cfg.Raft.Adaptive = true
 		cfg.CompareRenewals = true
 		cfg.CheckResetLinks = true
 		cfg.TakeBursts = cfg.TakeBursts || !s.cfg.PaceLargeRooms && cfg.BroadcastBytes == 0

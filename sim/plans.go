@@ -61,6 +61,7 @@ func Canary(seed uint64) Plan {
 	p.Beyond = false
 	p.Older = nil
 	p.Failovers = false
+	p.Degraded = nil
 	p.Newest = false
 	p.Voters = 3
 	p.Knobs.DriftPpm = 0
@@ -87,6 +88,7 @@ func Short(seed uint64) Plan {
 	p.Clients = 2
 	p.Beyond = false
 	p.Failovers = false
+	p.Degraded = nil
 	p.Liveness = Liveness{}
 	p.Chaos = Span(1200 * time.Millisecond)
 	p.Knobs.Effects = min(p.Knobs.Effects, Span(20*time.Millisecond))

@@ -23,6 +23,7 @@ type election struct {
 	hinted  time.Duration // until then a refused pre-vote is asked again after one stagger
 
 	votes    uint16 // of the pre-vote or vote being held, by place among the members, who do not change meanwhile
+	polls    uint16 // pre-votes for the next term, while a candidate still accepts votes; 0: it has not asked
 	transfer bool   // the campaign is the old leader's wish
 	voteOwed bool   // hard.Vote is to be told to its candidate once saved
 	yielded  bool   // without room or unfit, it has let others stand first
@@ -43,9 +44,14 @@ func (m *Machine) turn(lost ID) time.Duration {
 
 // laterRound is plainly random: whatever order there was did not lead to a leader.
 func (m *Machine) laterRound() time.Duration {
-	// A vote is asked for and answered, and saved on both sides.
-	round := min(max(m.cfg.Base, 2*m.lately(&m.silence), 2*m.lately(&m.disk.pace)), mostPatience*m.cfg.Base)
+	round := m.shortestRound()
 	return round + m.random.below(round)
+}
+
+func (m *Machine) shortestRound() time.Duration {
+	// A vote is asked for and answered, and saved on both sides.
+	slowest := max(m.lately(&m.silence), m.lately(&m.disk.pace), m.lately(&m.delays.rounds))
+	return min(max(m.cfg.Base, 2*slowest), mostPatience*m.cfg.Base)
 }
 
 // sticky says that this server has a live leader. A leader hears itself.
@@ -96,6 +102,9 @@ func (m *Machine) enter(term Term) {
 	if term <= m.hard.Term || term >= limit {
 		broken("term %d after term %d", term, m.hard.Term)
 	}
+	m.backOff()
+	m.delays.reads.cancel() // an election is not the latency of a read
+	m.election.polls = 0
 	m.hard.Term, m.hard.Vote = term, 0
 	m.termLeader, m.leader = 0, 0
 	m.following = following{}
@@ -117,6 +126,10 @@ func (m *Machine) tickElection(out *Output) {
 		m.election.at = m.now + m.laterRound()
 		return
 	}
+	if m.isVoting() {
+		m.election.at = m.now + m.laterRound()
+		return
+	}
 	if (m.full || m.unfit) && !m.election.yielded && !m.alone() {
 		m.election.yielded = true
 		m.election.at = m.now + fullPatience*m.cfg.Base
@@ -132,6 +145,12 @@ func (m *Machine) preCampaign(out *Output) {
 		m.election.at = m.now + m.laterRound()
 		return
 	}
+	if m.cfg.Adaptive && m.role == Candidate { // the missing votes may be waiting for slow disks
+		m.election.polls = m.bit(m.cfg.ID)
+		m.election.at = m.now + m.laterRound()
+		m.askPreVotes(out)
+		return
+	}
 	m.role, m.leader = PreCandidate, 0
 	m.election.contact = false
 	m.election.votes = m.bit(m.cfg.ID)
@@ -140,6 +159,10 @@ func (m *Machine) preCampaign(out *Output) {
 		m.campaign(false)
 		return
 	}
+	m.askPreVotes(out)
+}
+
+func (m *Machine) askPreVotes(out *Output) {
 	last := m.log.last
 	m.sendAll(out, Message{Kind: PreVote, Term: m.hard.Term + 1, Index: last.Index, LogTerm: last.Term, Chain: last.Chain})
 }
@@ -169,6 +192,7 @@ func (m *Machine) askVotes(out *Output) {
 	last := m.log.last
 	m.sendAll(out, Message{Kind: Vote, Term: m.hard.Term, Index: last.Index, LogTerm: last.Term, Chain: last.Chain,
 		Transfer: m.election.transfer})
+	m.voteSent()
 }
 
 // count notes from's vote, however often it comes, and says whether it made a quorum.
@@ -201,9 +225,18 @@ func (m *Machine) preVoteAsked(msg *Message, out *Output) {
 		reply.Reject = true
 		reply.Term = m.disk.hard.Term // who lags must learn it; a term not saved is not ours to tell
 	}
+	if !reply.Reject && m.withholdsPreVote(msg.From) {
+		return
+	}
 	m.send(out, reply)
 	// Only once, because the other may be unable to win.
-	if m.cfg.GiveWay && !reply.Reject && m.role == PreCandidate && msg.From < m.cfg.ID && !m.election.gaveWay {
+	givesWay := m.cfg.GiveWay && !reply.Reject && msg.From < m.cfg.ID && !m.election.gaveWay
+	if givesWay && m.isPolling() {
+		m.election.polls = 0
+		m.election.gaveWay = true
+		m.election.at = m.now + m.laterRound()
+	}
+	if givesWay && m.role == PreCandidate {
 		m.role, m.election.gaveWay, m.election.hinted = Follower, true, 0
 		m.election.at = m.now + m.laterRound()
 	}
@@ -223,7 +256,16 @@ func (m *Machine) preVoteAnswered(msg *Message, out *Output) {
 	if m.role == PreCandidate && msg.Term == m.hard.Term+1 && m.count(msg.From) {
 		m.campaign(false)
 	}
+	if m.isPolling() && msg.Term == m.hard.Term+1 {
+		m.election.polls |= m.bit(msg.From)
+		if m.Members().Quorum(func(id ID) bool { return m.election.polls&m.bit(id) != 0 }) {
+			m.campaign(false)
+		}
+	}
 }
+
+// isPolling reports whether this candidate has asked for pre-votes for the next term.
+func (m *Machine) isPolling() bool { return m.role == Candidate && m.election.polls != 0 }
 
 // voteAsked decides on a vote. It is told once it is saved.
 func (m *Machine) voteAsked(msg *Message, out *Output) {
@@ -255,9 +297,11 @@ func (m *Machine) voteAsked(msg *Message, out *Output) {
 func (m *Machine) giveVote(out *Output) {
 	m.election.voteOwed = false
 	m.send(out, Message{Kind: VoteReply, To: m.hard.Vote, Term: m.hard.Term})
+	m.voteSent()
 }
 
 func (m *Machine) voteAnswered(msg *Message, out *Output) {
+	m.timeVote(msg)
 	if msg.Term > m.hard.Term {
 		m.follow(msg.Term, 0, out)
 		return

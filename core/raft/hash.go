@@ -97,6 +97,9 @@ func (m *Machine) Hash() uint64 {
 	if m.stalled {
 		h.text("stalled")
 	}
+	if m.cfg.Adaptive {
+		m.hashDelays(&h)
+	}
 	m.leading.hash(&h)
 	return uint64(h)
 }

@@ -18,6 +18,7 @@ func (m *Machine) Level() {
 	m.levelLeading()
 	m.silence, m.commits, m.disk.pace, m.leading.timing = pace{}, pace{}, pace{}, timing{}
 	m.preference = preference{}
+	m.delays = delays{}
 	m.now, m.random = Noon, newRandom(0, m.cfg.ID)
 }
 
@@ -73,6 +74,7 @@ func (m *Machine) levelLeading() {
 	}
 	for i := range l.peers {
 		p := &l.peers[i]
+		p.latency = stopwatch{}
 		due := p.askAt <= m.now
 		p.heard, p.sent, p.askAt = Noon, Noon, 0
 		if p.state == snapshot && !due {

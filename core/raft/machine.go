@@ -39,6 +39,7 @@ type Machine struct {
 
 	silence   pace // of the leader, or of a quorum of those who follow
 	commits   pace // of what this server saved as a leader
+	delays    delays
 	election  election
 	following following
 	leading   leading
@@ -166,6 +167,7 @@ func follows(prev Mark, e *Entry) error {
 // damage is reported as out.Fatal. Timers act on Tick only.
 func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	before := m.part()
+	granted := len(out.Reads)
 	m.now = max(m.now, now)
 	if m.fatal == "" {
 		m.take(in, out)
@@ -182,6 +184,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	if m.fatal != "" {
 		m.halt(out)
 	}
+	m.timeReads(out.Reads[granted:])
 	out.Role = m.part()
 	out.Changed = out.Changed || out.Role != before
 }
@@ -373,7 +376,8 @@ func (m *Machine) Status() Status {
 	s := Status{
 		ID: m.cfg.ID, Role: m.part(), Vote: m.hard.Vote, Commit: m.hard.Commit, Applied: m.applied,
 		Saved: m.disk.saved, Last: m.log.last, Compact: m.log.compact,
-		Transfer: m.Transferring(), Patience: max(m.patience(&m.silence), m.diskPatience()), Unfit: m.unfit, Fatal: m.fatal,
+		Transfer: m.Transferring(), Patience: max(m.patience(&m.silence), m.diskPatience(), m.patience(&m.delays.rounds)),
+		Unfit: m.unfit, Fatal: m.fatal,
 	}
 	if m.role != Leader {
 		s.Stands = m.election.at

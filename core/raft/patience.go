@@ -77,7 +77,7 @@ func (m *Machine) diskPatience() time.Duration {
 // hungAt is when the Save that is out counts as hung.
 func (m *Machine) hungAt() time.Duration {
 	if m.role == Leader {
-		return m.disk.since + max(m.diskPatience(), m.cfg.SlowSave)
+		return max(m.disk.since+max(m.diskPatience(), m.cfg.SlowSave), m.firstOutpacedAt())
 	}
 	return m.disk.since + m.diskPatience()
 }
@@ -85,9 +85,9 @@ func (m *Machine) hungAt() time.Duration {
 // quorumPatience is how long a leader goes on without hearing a quorum.
 func (m *Machine) quorumPatience() time.Duration {
 	if m.noSpare {
-		return mostPatience * m.cfg.Base
+		return max(mostPatience*m.cfg.Base, m.grownQuorumWait())
 	}
-	return m.patience(&m.silence)
+	return max(m.patience(&m.silence), m.grownQuorumWait())
 }
 
 // patience is how long to wait now.

@@ -43,6 +43,9 @@ type askedRead struct {
 const maxReads = 1 << 16
 
 func (m *Machine) read(id uint64) {
+	if m.cfg.Adaptive {
+		m.delays.reads.start(m.now, id)
+	}
 	if m.role == Leader {
 		m.joinNext(read{id: id})
 		return
@@ -50,6 +53,9 @@ func (m *Machine) read(id uint64) {
 	a, wait := &m.asking, m.cfg.Base
 	if m.cfg.EagerReads {
 		a.again, wait = min(a.again, m.now+m.readGap()), mostPatience*m.cfg.Base
+	}
+	if m.cfg.Adaptive {
+		wait = longestReadWait * m.cfg.Base
 	}
 	a.reads = append(a.reads, askedRead{id: id, until: m.now + wait})
 }

@@ -55,6 +55,8 @@ type peer struct {
 	commit Index         // told
 	round  uint64        // sent
 	echo   uint64        // the highest round that came back
+
+	latency stopwatch // from sending entries to their acknowledgement
 }
 
 // lead makes a candidate the leader of its term.
@@ -119,6 +121,7 @@ func (m *Machine) propose(data [][]byte) Placed {
 // tickLeader does what a leader does by the clock.
 func (m *Machine) tickLeader(out *Output) {
 	if m.now >= m.quorumHeard()+m.quorumPatience() {
+		m.timeQuorum()
 		m.follow(m.hard.Term, 0, out) // check-quorum (Raft dissertation §6.2)
 		return
 	}
@@ -196,6 +199,7 @@ func (m *Machine) pick(p *peer) []Entry {
 // sendAppend sends entries that follow p.next-1. To a peer in snapshot it names the oldest entry it
 // knows: if the peer has got that far, it will say so.
 func (m *Machine) sendAppend(p *peer, entries []Entry, out *Output) {
+	m.timeAppend(p, entries)
 	prev, ok := m.log.mark(p.next - 1)
 	if !ok {
 		prev = m.log.compact
@@ -218,6 +222,8 @@ func (m *Machine) appendAnswered(msg *Message, out *Output) {
 	if p == nil {
 		return
 	}
+	m.timeAck(p, msg)
+	m.timeQuorum()
 	m.noteSilence(m.now - m.quorumHeard())
 	p.heard = m.now
 	p.echo = max(p.echo, msg.Round)
@@ -288,6 +294,7 @@ func (m *Machine) peerLost(id ID) {
 	if p == nil {
 		return
 	}
+	p.latency.cancel()
 	if p.state == stream {
 		p.state, p.next, p.asked, p.probed = probe, p.match+1, true, p.match
 	}

@@ -56,3 +56,7 @@ func (m *Machine) roomy() bool {
 // Starved says that this server has no room for what its leader has committed: what is known here
 // grows old.
 func (m *Machine) Starved() bool { return m.following.starved }
+
+// mayBeFull reports whether p is full, or has yet to tell this leader. Full servers would otherwise pass the leadership around
+// for as long as a round trip takes longer than a heartbeat.
+func (m *Machine) mayBeFull(p *peer) bool { return p.full || (m.cfg.Adaptive && p.match == 0) }

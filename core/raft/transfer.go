@@ -30,7 +30,7 @@ func (m *Machine) transfer(to ID, out *Output) {
 		return
 	}
 	m.heirs |= m.bit(to)
-	m.leading.transfer = transfer{to: to, until: m.now + m.cfg.Base}
+	m.leading.transfer = transfer{to: to, until: m.now + m.transferWait(to)}
 }
 
 // heir is the lowest live voter among these that has all that is committed, or failing that the lowest live one. Who was
@@ -38,7 +38,7 @@ func (m *Machine) transfer(to ID, out *Output) {
 func (m *Machine) heir(among []ID) ID {
 	first := ID(0)
 	for _, id := range m.succession(0) {
-		if p := m.peer(id); !m.alive(p) || p.full && m.full || !slices.Contains(among, id) {
+		if p := m.peer(id); !m.alive(p) || m.full && m.mayBeFull(p) || !slices.Contains(among, id) {
 			continue
 		}
 		if m.heirs&m.bit(id) == 0 {
@@ -82,7 +82,7 @@ func (m *Machine) advanceTransfer(out *Output) {
 	if t.to == 0 || t.sent || m.peer(t.to).match != m.log.last.Index {
 		return
 	}
-	t.sent, t.until = true, m.now+m.cfg.Base // two that stand would take each other's votes
+	t.sent, t.until = true, m.now+m.transferWait(t.to) // two that stand would take each other's votes
 	m.send(out, Message{Kind: TimeoutNow, To: t.to, Term: m.hard.Term})
 	m.announce(t.to, out)
 }
@@ -117,7 +117,7 @@ func (m *Machine) tickTransfer(out *Output) {
 	}
 	if !l.gray {
 		l.gray = true
-		if m.transfer(0, out); l.transfer.to != 0 {
+		if m.transfer(m.fasterHeir(), out); l.transfer.to != 0 {
 			return
 		}
 	}

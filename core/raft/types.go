@@ -92,6 +92,8 @@ type Config struct {
 	EagerReads bool
 	// GiveWay has a server end its pre-vote for that of a lower voter. If messages take longer than Stagger, the two would split the vote.
 	GiveWay bool
+	// Adaptive lets timeouts grow with slow disks and links: see adaptive.go. Input logs before format 9 are replayed without it.
+	Adaptive bool
 }
 
 // Input is one thing that happens to a Machine; the set is closed.

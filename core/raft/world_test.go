@@ -28,8 +28,11 @@ type world struct {
 	stall         uint64        // fsyncs in 1000 that take very long
 	cut           map[[2]ID]bool
 	prefer        bool
-	calm          bool // the second phase: no more accidents
-	snapshotRound bool // give SnapshotReceived a Term
+	adaptive      uint16        // a bit for each id that runs with Config.Adaptive
+	production    bool          // all run with the other switches of production
+	distance      time.Duration // added to the delay of each message
+	calm          bool          // the second phase: no more accidents
+	snapshotRound bool          // give SnapshotReceived a Term
 
 	ghost     []Mark              // committed, ghost[i] is index i; written once
 	ghostTerm []Term              // in which it was committed
@@ -60,7 +63,8 @@ type node struct {
 	tickAt  time.Duration
 	quick   bool // its disk needs a twentieth of the others' time
 	saves   int
-	worn    bool // its disk takes very long
+	worn    bool          // its disk takes very long
+	sync    time.Duration // added to each save
 	store   store
 	applied Index
 	saving  *Save
@@ -214,6 +218,13 @@ func (w *world) start(n *node) {
 	n.offset = time.Duration(w.roll(uint64(time.Second)))
 	cfg := Config{ID: n.id, Voters: w.voters, Seed: w.seed ^ mix(uint64(n.id)<<32|n.life), Chain: testChain}
 	cfg.Stagger, cfg.Joined, cfg.Prefer = w.stagger, !slices.Contains(w.voters, n.id), w.prefer
+	cfg.Adaptive = w.adaptive>>n.id&1 != 0
+	if w.production {
+		cfg.Prefer = true
+		cfg.EagerReads = true
+		cfg.GiveWay = true
+		cfg.SlowSave = time.Second
+	}
 	if w.seed%3 != 0 {
 		cfg.MaxAppendBytes, cfg.MaxInflight, cfg.MaxUncommitted = 300, 1000, 4000
 	}
@@ -302,7 +313,7 @@ func (w *world) act(n *node) {
 		if w.chance(w.stall) {
 			latency += time.Duration(w.roll(uint64(time.Second)))
 		}
-		w.at(latency, event{node: n, life: n.life, save: save.Seq})
+		w.at(latency+n.sync, event{node: n, life: n.life, save: save.Seq})
 	}
 	for _, id := range out.Snapshots {
 		w.carry(n, w.nodes[id-1])
@@ -347,7 +358,7 @@ func (w *world) send(n *node, msg Message) {
 		msg := msg
 		to := w.nodes[msg.To-1]
 		from := n
-		w.at(late, event{do: func() {
+		w.at(late+w.distance, event{do: func() {
 			if !w.cut[[2]ID{from.id, to.id}] {
 				w.deliver(to, Received{&msg})
 			}

@@ -90,7 +90,8 @@ func (a *alone) open() {
 	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: a.voters, Seed: rec.Boot, Chain: raft.Chain{1}}, Epoch: 1 + a.restores,
 		SoftSpace: a.soft, KeepLog: a.keep, AnswerBytes: a.answers, Share: a.share,
 		BroadcastBytes: a.broadcast, CheckResetLinks: true, UseReserve: a.useReserve, TakeBursts: a.takeBursts, CompareRenewals: a.compares,
-		StallAfter: a.stallAfter}
+		GuardBallast: true,
+		StallAfter:   a.stallAfter}
 	if a.m, err = replica.New(cfg, rec, a.now); err != nil {
 		a.t.Fatal(err)
 	}

@@ -78,6 +78,9 @@ type Config struct {
 
 	// Fork is the last entry that the cluster has from the one that it was restored from; 0: it was not restored. The same on all.
 	Fork uint64
+
+	// GuardBallast keeps the record of a bot's rejected call from using ballast. Input logs before format 9 are replayed without it.
+	GuardBallast bool
 }
 
 func (c Config) withDefaults() Config {

@@ -55,6 +55,7 @@ type transfer struct {
 	movedAt time.Duration // … that more has arrived
 	resend  time.Duration
 	turn    time.Duration // the next piece leaves no sooner
+	flow    flow
 }
 
 // elsewhere is a snapshot that another replica brings to a peer, by that peer's own word; or one that it has just got.
@@ -119,7 +120,10 @@ func (m *Machine) moveSnapshots(now time.Duration, out *Output) {
 		case now >= t.heardAt+giveUpAfter || now >= t.movedAt+InstallLimit(t.snap.Size):
 			m.giveUpSnapshot(now, t.peer, out)
 			i--
+		case now >= t.resend && m.needsProbe(t):
+			m.sendProbe(now, t, out)
 		case now >= t.resend:
+			t.flow.restart()
 			t.sent = t.acked
 			m.sendChunks(now, t, out)
 		case m.takesMore(t) && now >= t.turn:
@@ -270,14 +274,14 @@ func (m *Machine) sendChunks(now time.Duration, t *transfer, out *Output) {
 	case m.takesMore(t) && now >= t.turn:
 		t.loading = true
 		m.courier.spoolOf(t.spool).loads++
-		length := min(uint64(m.cfg.Chunk), size-t.sent)
+		length := min(m.chunkSize(t), size-t.sent)
 		out.Loads = append(out.Loads, Load{Spool: t.spool, Peer: t.peer, Offset: t.sent, Size: int(length)})
 	}
 }
 
 // takesMore says that there is another piece, and that the peer has taken enough of those before.
 func (m *Machine) takesMore(t *transfer) bool {
-	return !t.loading && t.sent < t.snap.Size && t.sent < t.acked+chunksAhead*uint64(m.cfg.Chunk)
+	return !t.loading && t.sent < t.snap.Size && t.sent < t.acked+chunksAhead*m.chunkSize(t)
 }
 
 // pause is how long the piece after one of n bytes waits: not at all in a cluster at rest, nor when the log has become
@@ -313,6 +317,7 @@ func (m *Machine) loaded(now time.Duration, in Loaded, out *Output) {
 	case in.Load.Offset == t.sent: // else it begins again from where the peer is
 		m.sendChunk(t, t.sent, in.Data, out)
 		t.sent += uint64(len(in.Data))
+		t.flow.noteSent(now, t.sent)
 		t.turn = now + m.pause(now, len(in.Data))
 	}
 	m.sendChunks(now, t, out)
@@ -340,11 +345,13 @@ func (m *Machine) chunkAck(now time.Duration, from raft.ID, a *ChunkAck, out *Ou
 		return
 	}
 	t.heardAt = now
+	t.noteAck(now, a.Next)
 	// It has less than it had if it lost some in a power cut; or this word is an old one, and a new one follows.
 	if a.Next > t.acked && a.Next <= t.snap.Size || a.Next < t.acked && now >= t.movedAt+resendAfter {
 		back := a.Next < t.acked
 		t.acked, t.movedAt = a.Next, now
 		if t.sent = max(t.sent, t.acked); back {
+			t.flow.restart()
 			t.sent = t.acked
 		}
 		m.sendChunks(now, t, out)

@@ -53,13 +53,14 @@
 //   - save.go, overlay.go: writing.
 //   - store_read.go: the only way to read rows while the state moves on.
 //   - space.go, space_reserve.go, stall.go, stop.go, ending.go: a disk that fills up, stalls or fails.
+//   - overtime.go: longer waits for requests in a slow cluster.
 //
 // # Snapshots
 //
 // A snapshot moves in pieces from one store to another. No machine ever holds it.
 //
 //   - snapshot.go, held.go: its bytes.
-//   - courier.go, arriving.go: sending and receiving.
+//   - courier.go, courier_flow.go, arriving.go: sending and receiving.
 //
 // # Damage and rollbacks
 //

@@ -57,6 +57,7 @@ type Machine struct {
 
 	operations      []operation
 	operatorEntries []raft.Index // where this leader has put commands of operators; some may be applied by now
+	operatorSeq     uint64       // the number of the last of those commands
 	changes         changes
 
 	// Other files use these parts only through the entry points that doc.go lists.

@@ -27,10 +27,11 @@ func (q Operate) answer(m *Machine, a asking)        { m.operate(a.call, q.Comma
 
 // operation is a command of an operator that waits for its entry.
 type operation struct {
-	caller  key
-	command chat.ByOperator
-	sendAt  time.Duration
-	until   time.Duration
+	caller   key
+	command  chat.ByOperator
+	sendAt   time.Duration
+	until    time.Duration
+	overtime overtime
 }
 
 const (
@@ -60,7 +61,7 @@ func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
 	case m.reserveIsSpent() && !chat.InfoOf(cmd).Background:
 		m.refuseFor(c, NoSpace, spaceAfter, out)
 	default:
-		m.operations = append(m.operations, operation{key{c.Conn, c.ID}, numbered, m.now, m.now + operateWithin})
+		m.operations = append(m.operations, operation{key{c.Conn, c.ID}, numbered, m.now, m.now + m.forwardWait(), overtime{}})
 	}
 }
 
@@ -68,6 +69,10 @@ func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
 func (m *Machine) forwardOperations(now time.Duration, out *Output) {
 	if len(m.operations) == 0 {
 		return
+	}
+	for i := range m.operations {
+		o := &m.operations[i]
+		o.until = o.overtime.deadline(m, o.until)
 	}
 	m.operations = slices.DeleteFunc(m.operations, func(o operation) bool {
 		over := now >= o.until || m.isOutOfService() || o.command.Seq <= m.chat.OperatorSeq()
@@ -95,13 +100,17 @@ func (m *Machine) isOutOfService() bool { return m.resigning || m.unfit() || m.c
 // proposeOperation is the leader's part. What it cannot take now is sent again.
 func (m *Machine) proposeOperation(now time.Duration, cmd chat.ByOperator, out *Output) {
 	m.operatorEntries = slices.DeleteFunc(m.operatorEntries, func(i raft.Index) bool { return i <= m.applied })
-	if len(m.operatorEntries) >= maxOperatorEntries {
+	if len(m.operatorEntries) >= maxOperatorEntries || m.isProposed(cmd.Seq) {
 		return
 	}
 	if m.leads() && m.ready && !m.isOutOfService() && chat.LevelOf(cmd) <= m.chat.Level() {
 		m.askForBallast(cmd.Command, out)
+		last := m.raft.Status().Last.Index
 		m.proposeOwn(now, cmd, out)
 		m.operatorEntries = append(m.operatorEntries, m.raft.Status().Last.Index)
+		if m.raft.Status().Last.Index > last {
+			m.operatorSeq = cmd.Seq
+		}
 	}
 }
 

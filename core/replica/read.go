@@ -101,7 +101,7 @@ func (m *Machine) retryReads(now time.Duration, out *Output) {
 	}
 	m.askRaft(now, out)
 	ready := func(p *pendingRead) bool { return p.granted && m.applied >= p.index }
-	due := func(p pendingRead) bool { return ready(&p) || now >= p.until }
+	due := func(p pendingRead) bool { return ready(&p) || now >= m.readUntil(&p) }
 	if !slices.ContainsFunc(m.reads.pending, due) { // as in most steps
 		return
 	}
@@ -113,7 +113,7 @@ func (m *Machine) retryReads(now time.Duration, out *Output) {
 		switch {
 		case ready(p):
 			m.serve(now, p, out)
-		case now >= p.until:
+		case now >= m.readUntil(p):
 			m.giveUp(p, out)
 		default:
 			keep = append(keep, *p)
@@ -177,7 +177,7 @@ func (m *Machine) readDeadline() time.Duration {
 		if p.granted {
 			continue
 		}
-		d = min(d, p.until)
+		d = min(d, m.readUntil(p))
 		if m.role.Leader != 0 {
 			d = min(d, p.askAt)
 		}

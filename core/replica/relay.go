@@ -27,10 +27,11 @@ type relays struct {
 }
 
 type relayWaiter struct {
-	Relay  // without the messages that are applied
-	call   *Call
-	sendAt time.Duration
-	until  time.Duration
+	Relay    // without the messages that are applied
+	call     *Call
+	sendAt   time.Duration
+	until    time.Duration
+	overtime overtime
 }
 
 type proposedRelay struct {
@@ -98,13 +99,17 @@ func (rs *relays) takesRelay(m *Machine, a asking) bool {
 }
 
 func (rs *relays) add(m *Machine, c *Call, r Relay) {
-	rs.waiting = append(rs.waiting, relayWaiter{r, new(*c), m.now, m.now + operateWithin})
+	rs.waiting = append(rs.waiting, relayWaiter{r, new(*c), m.now, m.now + m.forwardWait(), overtime{}})
 }
 
 // tend gives up those that cannot be answered here, and sends those that are due to the leader.
 func (rs *relays) tend(m *Machine, out *Output) {
 	if len(rs.waiting) == 0 {
 		return
+	}
+	for i := range rs.waiting {
+		w := &rs.waiting[i]
+		w.until = w.overtime.deadline(m, w.until)
 	}
 	rs.waiting = slices.DeleteFunc(rs.waiting, func(w relayWaiter) bool {
 		over := m.now >= w.until || m.isOutOfService() || w.becameRepeat(m)

@@ -230,3 +230,39 @@ func TestAnotherSnapshotIsNotMadeAtOnce(t *testing.T) {
 	s.want("a little more room", room(5<<20), "")
 	s.want("much more room", room(10<<20), "export 8")
 }
+
+// On a slow link the sender probes instead of retransmitting. It retransmits only if the probe arrives and the data does not.
+func TestSnapshotIsRetransmittedOnlyAfterALoss(t *testing.T) {
+	s := newSender(t)
+	s.m.cfg.Raft.Adaptive = true
+	s.want("a peer needs one", func(*Output) { s.m.courier.want([]raft.ID{2}) }, "export 1")
+	s.exported(1, "load 0+100")
+	s.loaded(0, 100, "send 0+100 to 2, load 100+100")
+	for range 2 {
+		s.after(resendAfter, "send 0+0 to 2")
+	}
+	s.acked(ChunkAck{Next: 0}, "") // the receiver is still writing the chunk
+	s.acked(ChunkAck{Next: 100}, "")
+	s.loaded(100, 100, "send 100+100 to 2, load 200+100")
+	s.after(resendAfter, "send 100+0 to 2")
+	s.acked(ChunkAck{Next: 100}, "") // the late response to an earlier probe
+	s.after(resendAfter, "send 100+0 to 2")
+	s.acked(ChunkAck{Next: 100}, "")
+	s.after(resendAfter, "")
+	s.loaded(200, 100, "load 100+100")
+}
+
+// Chunks grow to their full size on a distant link, and shrink when they queue up.
+func TestChunkSizeFollowsQueueingDelay(t *testing.T) {
+	m := &Machine{cfg: Config{Raft: raft.Config{Adaptive: true}}.withDefaults()}
+	var tr transfer
+	for i, step := range []struct{ latencyMs, wantKiB uint64 }{
+		{1000, 32}, {1000, 64}, {1100, 128}, {1000, 256}, {1000, 256}, {1500, 256}, {3000, 128}, {3000, 64}, {1000, 128},
+	} {
+		tr.flow.noteSent(0, 1)
+		tr.noteAck(time.Duration(step.latencyMs)*time.Millisecond, 1)
+		if got := m.chunkSize(&tr) >> 10; got != step.wantKiB {
+			t.Errorf("step %d: chunks of %d KiB, want %d", i, got, step.wantKiB)
+		}
+	}
+}

@@ -31,6 +31,9 @@ func (m *Machine) askForBallast(cmd chat.Command, out *Output) {
 	if !m.needsReserve() || r.ballast == 0 || r.asked {
 		return
 	}
+	if _, isBotError := cmd.(chat.NoteRefusal); isBotError && m.cfg.GuardBallast {
+		return // the server sends it as an operator, but any bot can cause it
+	}
 	if r.free+r.released < m.cfg.HardSpace && r.hasBallastFor(chat.InfoOf(cmd)) {
 		r.asked = true
 		out.Notes = append(out.Notes, Note{Kind: BallastWanted})

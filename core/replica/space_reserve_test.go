@@ -62,3 +62,20 @@ func TestMembersLeaveBallastForTheOperator(t *testing.T) {
 		t.Error("an operator's command gets no ballast")
 	}
 }
+
+// The server records a bot's rejected call with an operator's command. That command gets no ballast, unlike a real operator's.
+func TestRejectedBotsGetNoBallast(t *testing.T) {
+	a, people := inTeam(t, "ada")
+	a.useReserve = true
+	a.site.Crash()
+	a.open()
+	a.want(a.do(people[0], chat.Void{}), session.Applied, "")
+	a.step(replica.Disk{Ballast: 64 << 20})
+	for i, cmd := range []chat.Command{chat.NoteRefusal{}, chat.SetRetention{}} {
+		a.step(replica.Calls{List: []replica.Call{{ID: 1<<40 + uint64(i), Query: replica.Operate{Command: cmd}}}})
+		a.wait(time.Second)
+		if asked := slices.Contains(a.notes, replica.Note{Kind: replica.BallastWanted}); asked != (i == 1) {
+			t.Errorf("%T asks for ballast: %t", cmd, asked)
+		}
+	}
+}

@@ -34,6 +34,7 @@ func (c Catalog) Generate(seed uint64, profile Profile) Plan {
 	p.Failovers = profile != Lite || d.Roll(planPurpose, HashText("failovers")).Ppm(250_000)
 	p.Spares, p.Prefer = drawSpares(d.Roll(planPurpose, HashText("spares"))), true
 	p.Newest = len(p.Older) == 0 && d.Roll(planPurpose, HashText("newest")).Ppm(700_000)
+	p.Degraded = drawDegraded(d.Roll(planPurpose, HashText("degraded")))
 	p.Knobs.drawSwitches(d)
 	c.drawFaults(&p, 0, size.faults)
 	if slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == RotExport || f.Kind == RotInstall }) {
@@ -67,6 +68,7 @@ func (k *Knobs) drawSwitches(d Dice) {
 	on := func(name string, ppm uint32) bool { return production || draw(name, ppm) }
 	k.CutWithRows, k.Distant = on("cut with rows", 500_000), on("distant", 500_000)
 	k.TrackLost, k.CountQueued = on("track lost", 500_000), on("count queued", 500_000)
+	k.Adaptive = on("adaptive", 500_000)
 	if on("busy", 250_000) {
 		k.BusyDelay, k.SlowSave = 4*k.Effects, Span(time.Second)
 	}

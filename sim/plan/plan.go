@@ -46,6 +46,8 @@ type Plan struct {
 
 	Failovers bool `json:"failovers,omitempty"` // at its end the world times some failovers: Stats.Failovers
 
+	Degraded *Degraded `json:"degraded,omitempty"` // nil: the run ends without that scenario
+
 	Spares int  `json:"spares,omitempty"` // machines that may join; their ids follow those of the voters
 	Prefer bool `json:"prefer,omitempty"` // the winner of an election hands over to a lower voter, as in production
 	Newest bool `json:"newest,omitempty"` // the cluster is founded with the newest feature level, as in production
@@ -107,6 +109,8 @@ type Knobs struct {
 	SlowSave  Span `json:"slow_save,omitempty"`  // a leader hands over for its disk after so long at the earliest
 
 	Distant bool `json:"distant,omitempty"` // servers have raft.Config.EagerReads and GiveWay, as in production
+
+	Adaptive bool `json:"adaptive,omitempty"` // as in raft.Config, except on servers of an older release
 
 	BroadcastBytes int `json:"broadcast_bytes,omitempty"` // as in replica.Config. It is so low that a room of three counts as large
 

@@ -37,6 +37,9 @@ func (c Catalog) Check(p *Plan) error {
 	if err := p.Network.check(); err != nil {
 		return err
 	}
+	if err := p.Degraded.check(); err != nil {
+		return err
+	}
 	for _, l := range p.Phases() {
 		if err := p.checkLiveness(&l); err != nil {
 			return fmt.Errorf("liveness: %w", err)

@@ -34,9 +34,20 @@ func (k *Checks) hanging(s *view.Server) {
 	k.Looked(ofHungDisk)
 	k.hung[s.ID] = cmp.Or(k.hung[s.ID], w.Now())
 	open := w.Now() - max(k.hung[s.ID], s.SaveAt, s.WokeAt)
-	k.Counts.HungHeat = max(k.Counts.HungHeat, int(100*open/timing.HungDiskLimit))
-	if open > timing.HungDiskLimit {
+	limit := k.hungLimit(s)
+	k.Counts.HungHeat = max(k.Counts.HungHeat, int(100*open/limit))
+	if open > limit {
 		k.fail(ofHungDisk, "n%d still leads term %d, though its disk has hung for %v: its log goes up to entry %d, on the disk up to %d",
 			s.ID, s.Leads(), open.Round(time.Millisecond), st.Raft.Last.Index, saved)
 	}
+}
+
+// hungLimit is how long a leader may wait for its disk. With adaptive timeouts it waits three times as long as its followers take,
+// and each of two transfers waits four times as long. While no voter has saved more than the leader, all disks may just be slow.
+func (k *Checks) hungLimit(s *view.Server) time.Duration {
+	limit := timing.HungDiskLimit + (3+2*4)*k.slowestAck(s)
+	if s.Adaptive && !k.isOvertaken(s) {
+		limit += timing.LongestSaveWait
+	}
+	return limit
 }

@@ -31,6 +31,8 @@ type leaderFacts struct {
 	giveUpAt time.Duration                       // the transfer is over with the first tick from then on
 	ordered  bool                                // its successor was told to stand
 
+	latency ackLatency
+
 	// Raft's clock moves only with its own inputs, so it may judge who answers as of the last one.
 	raftAt   time.Duration
 	patience time.Duration // then
@@ -64,11 +66,15 @@ func (k *Checks) hears(step view.Step) {
 		l.first = k.facts[s.ID].last + 1
 		l.wonAt = k.w.LocalTime(s)
 		l.tried = 0
+		l.latency = ackLatency{first: l.first}
 		clear(l.answers[:])
 		clear(l.wished[:])
 		if l.wonAt-l.heardAt >= justFailed*timing.ElectionBase || k.order.votes[ballot{l.leader, t}] == s.ID {
 			l.leader = 0 // it has not just failed, or is back
 		}
+	}
+	if s.Leads() != 0 {
+		l.latency.appended(st.Last.Index, k.w.LocalTime(s))
 	}
 	if down, ok := in.(replica.PeerDown); ok {
 		l.answers[down.Peer].probing = true
@@ -99,6 +105,9 @@ func (k *Checks) hears(step view.Step) {
 		a := &l.answers[m.From]
 		a.at = now
 		a.full = m.Full
+		if !m.Reject && m.Index > a.saved {
+			l.latency.acknowledged(a.saved+1, now)
+		}
 		if !m.Reject {
 			a.saved = max(a.saved, m.Index)
 			a.probing = false
@@ -198,13 +207,13 @@ func (k *Checks) givesUp(s *view.Server, in replica.Input, mayBeNew bool) {
 		k.fail(ofLiveness, "endless transfer: n%d takes no writes while it waits for n%d, and had to give that up %v ago", s.ID, l.transfer, now-l.giveUpAt)
 	}
 	if mayBeNew {
-		l.giveUpAt = now + timing.ElectionBase
+		l.giveUpAt = now + k.transferWait(s)
 		l.ordered = false
 	}
 	if !l.ordered && slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
 		return p.Raft != nil && p.Raft.Kind == raft.TimeoutNow && p.To == l.transfer
 	}) {
-		l.giveUpAt = now + timing.ElectionBase
+		l.giveUpAt = now + k.transferWait(s)
 		l.ordered = !mayBeNew // else it may be an order of the transfer before
 	}
 }

@@ -18,6 +18,13 @@ const (
 	StopLimit      = 5 * time.Second        // a server that resigns ends by then
 )
 
+// The limits of adaptive timeouts (core/raft/adaptive.go), by the slowest clock.
+const (
+	LongestQuorumWait = 32 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
+	LongestSaveWait   = 75 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
+	SlowPeriodMemory  = time.Minute
+)
+
 // PreferWithin is how long the winner of an election may still hand over to a lower voter, by the slowest clock.
 const PreferWithin = 2 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
 

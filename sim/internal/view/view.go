@@ -72,6 +72,7 @@ type Server struct {
 
 	Stalled     int           // stalls of its disk that are on
 	StallAfter  time.Duration // as in its replica.Config
+	Adaptive    bool          // raft.Config.Adaptive of this life
 	SaveAt      time.Duration // when its last save began
 	WokeAt      time.Duration // when its last pause ended
 	Troubled    time.Duration // until when it was slow, or changed its role

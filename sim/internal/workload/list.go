@@ -22,6 +22,7 @@ func Features() []world.Feature {
 		world.StallsUnderLoad(),
 		world.DeposedLeaders(),
 		world.TimedFailovers(),
+		world.DegradedMajorities(),
 		world.TimedDamage(),
 		world.Aging(),
 		world.Restores(),

@@ -73,6 +73,7 @@ func plainReplicas(k *plan.Knobs) plan.Knobs {
 	plain.Sizes = k.Sizes
 	plain.TrackLost = k.TrackLost
 	plain.CountQueued = k.CountQueued
+	plain.Adaptive = k.Adaptive
 	return plain
 }
 

@@ -50,6 +50,7 @@ func (w *World) limits() limits {
 	if w.Plan.Prefer {
 		l.leader += 2*timing.PreferWithin + round
 	}
+	l.leader += w.grownWaits()
 	// An heir has one timeout to become level. Then it wins within a round, or it is another one's turn.
 	l.handOver = time.Duration(len(w.core()))*base + tired + round
 	clients := w.Plan.Network.PeerDelays()
@@ -58,6 +59,21 @@ func (w *World) limits() limits {
 	}
 	l.answer = time.Duration(len(w.Servers)-len(w.core())+1)*(timing.HoldCalls+timing.ClientSilence+2*w.farthest(clients)) + l.catchUp
 	return l
+}
+
+// grownWaits is how much longer adaptive timeouts may keep a leader outside the core in office: its quorum check may have grown
+// during the chaos, and it tolerates a worn disk while it remembers that its followers were slow too.
+func (w *World) grownWaits() (d time.Duration) {
+	for _, s := range w.Servers {
+		switch {
+		case !s.Adaptive || !s.Up || !w.exiles.holds(s.ID):
+		case w.exiles.how[s.ID] == plan.WornDisk:
+			d = max(d, timing.SlowPeriodMemory)
+		default:
+			d = max(d, timing.LongestQuorumWait)
+		}
+	}
+	return d
 }
 
 // patience is the longest of the core, by the slowest clock.

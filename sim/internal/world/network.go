@@ -82,7 +82,7 @@ func (w *World) transmit(l *link, p *packet) {
 // stream sends a packet behind those before it. What would be lost is sent again by the transport: all
 // that follows waits for it.
 func (w *World) stream(l *link, p *packet) {
-	d := w.delay(l, &p.roll) + w.extra(p.id, plan.Slow)
+	d := w.delay(l, &p.roll) + w.extra(p.id, plan.Slow) + w.conditions.linkDelay(w.now, p)
 	if !w.healed && !w.Plan.Still && p.roll.Ppm(w.Plan.Network.LossPpm+l.weather.loss) {
 		d += p.roll.Between(20*time.Millisecond, 250*time.Millisecond)
 		w.Mark(coverage.StreamStalled, w.server(l.to).Name)

@@ -101,6 +101,7 @@ func (s *Server) start() {
 	r := w.dice.Roll(clockPurpose, uint64(s.ID)<<16|uint64(s.Life))
 	s.clock = clock{start: r.Between(time.Second, time.Hour), since: w.now, ppm: int64(r.UpTo(2*w.Plan.Knobs.DriftPpm+1) - w.Plan.Knobs.DriftPpm)}
 	cfg := w.config(s)
+	s.Adaptive = cfg.Raft.Adaptive
 	cfg.StaleFor = s.staleFor()
 	cfg.CutOff = s.recallContact()
 	machine, err := replica.New(cfg, rec, s.clock.local(w.now))
@@ -173,7 +174,9 @@ func (w *World) config(s *Server) replica.Config {
 		cfg.Raft.SlowSave = time.Duration(w.Plan.Knobs.SlowSave)
 		cfg.Raft.EagerReads = w.Plan.Knobs.Distant
 		cfg.Raft.GiveWay = w.Plan.Knobs.Distant
+		cfg.Raft.Adaptive = w.Plan.Knobs.Adaptive && (s.levelsBehind() == 0 || w.degradation != nil)
 		cfg.UseReserve = true
+		cfg.GuardBallast = true
 		cfg.CheckResetLinks = true
 		cfg.CompareRenewals = true
 		cfg.BroadcastBytes = w.Plan.Knobs.BroadcastBytes
@@ -435,6 +438,7 @@ func (s *Server) perform() {
 	s.answerTransfers(out)
 	s.notifications(out)
 	s.toClients(out)
+	w.degradation.noteReplies(out.Replies)
 }
 
 func (s *Server) shellDelay() time.Duration {

@@ -38,6 +38,7 @@ func (s *Server) save(save *replica.Save) {
 	if w.exiles.how[s.ID] == plan.WornDisk { // slow enough for a leader to hand over
 		d += time.Duration(w.Plan.Knobs.SlowSave)
 	}
+	d += w.conditions.syncDelay(s.ID, r)
 	s.saving = w.nameSave(s, save)
 	d = w.saveTime(s, d)
 	if d > time.Duration(w.Plan.Knobs.SaveMax) {

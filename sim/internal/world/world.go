@@ -117,6 +117,9 @@ type World struct {
 	failure  *result.Failure
 	acting   *Server // its machine takes a step
 
+	degradation *degradation // the scenario of Plan.Degraded, while it runs
+	conditions  *conditions  // its slow disks and links, while they apply
+
 	longestWait time.Duration // see Config
 
 	own   []watching // checks of the caller's

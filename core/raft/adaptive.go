@@ -1,0 +1,217 @@
+package raft
+
+import "time"
+
+// Timeouts for disks and links that stay slow (Config.Adaptive). They affect liveness only.
+//
+// patience.go decides when a follower suspects its leader, and therefore how fast failover is. That timeout stays short, because
+// a false suspicion usually ends at the pre-vote. The timeouts in this file abort work when they expire, so they grow:
+//
+//   - An election does not time out on a disk. A server neither campaigns nor grants a pre-vote while it saves its vote, and a
+//     candidate accepts late votes until a quorum agrees to a new term. Each failed election doubles the next round.
+//   - A leader waits longer for its quorum after a slow election, a long silence or an expired quorum check.
+//   - A leader hands over for a slow disk only to a voter that saves much faster.
+//   - A transfer waits as long as the successor needs to save and respond.
+
+// In election timeouts:
+const (
+	longestCampaign   = 40
+	longestQuorumWait = 32
+	longestReadWait   = 64
+	longestSaveWait   = 75 // a leader's, if no other voter has saved the entries either
+)
+
+// peakMemory is how long a slow period affects timeouts after it has ended.
+const peakMemory = 50 * time.Second
+
+// peak is the longest recent duration of something. It decays linearly to zero within peakMemory.
+type peak struct{ took, at time.Duration }
+
+func (p peak) value(now time.Duration) time.Duration {
+	return p.took / (peakMemory / time.Second) * (max(0, peakMemory-(now-p.at)) / time.Second)
+}
+
+func (p *peak) note(now, took time.Duration) {
+	if took > p.value(now) {
+		*p = peak{took, now}
+	}
+}
+
+// stopwatch measures the latency of one request at a time.
+type stopwatch struct {
+	peak
+	request uint64 // an index or the id of a read; 0: stopped
+	since   time.Duration
+}
+
+func (s *stopwatch) start(now time.Duration, request uint64) {
+	if s.request == 0 {
+		s.request = request
+		s.since = now
+	}
+}
+
+func (s *stopwatch) finish(now time.Duration) {
+	s.note(now, now-s.since)
+	s.cancel()
+}
+
+func (s *stopwatch) cancel() { *s = stopwatch{peak: s.peak} }
+
+func (s *stopwatch) hash(h *hasher) {
+	h.add(s.request)
+	h.times(s.took, s.at, s.since)
+}
+
+// delays are a server's measurements. They stay zero without Config.Adaptive.
+type delays struct {
+	votedAt  time.Duration // when this server last sent its vote, or asked for votes
+	roundEnd time.Duration // the earliest time at which it gives up that election
+	rounds   pace          // of election rounds that failed, and of responses to vote requests
+	quorum   peak          // of waits for a quorum, including those that expired
+	reads    stopwatch
+}
+
+// voteSent starts the election round, which excludes the time that saving the vote took.
+func (m *Machine) voteSent() {
+	if !m.awaitsWinner() {
+		return
+	}
+	round := m.shortestRound()
+	if m.role == Candidate { // the voters have yet to save, and their disks may be as slow as this one
+		round = max(round, min(2*m.lately(&m.disk.pace), longestCampaign*m.cfg.Base))
+	}
+	m.delays.votedAt = m.now
+	m.delays.roundEnd = m.now + round
+	m.election.at = m.delays.roundEnd + m.random.below(m.shortestRound())
+}
+
+// awaitsWinner reports whether this server has voted in an election whose result it does not know.
+func (m *Machine) awaitsWinner() bool { return m.cfg.Adaptive && m.hard.Vote != 0 && m.termLeader == 0 }
+
+// isVoting reports whether it is too early to give up the election in which this server has voted.
+func (m *Machine) isVoting() bool {
+	return m.awaitsWinner() && (!m.voteSaved() || m.now < m.delays.roundEnd)
+}
+
+// withholdsPreVote reports whether a server that asks for a pre-vote must ask again later. When elections keep failing, the last
+// candidate waits until its voters have had their turn: without Config.Adaptive it may always time out before their votes arrive.
+func (m *Machine) withholdsPreVote(from ID) bool {
+	keepsFailing := m.awaitsWinner() && from == m.hard.Vote && m.lately(&m.delays.rounds) >= m.cfg.Base
+	return m.isVoting() || (keepsFailing && m.now < m.delays.roundEnd+2*m.shortestRound())
+}
+
+// backOff doubles the election round if the term that is ending had no winner.
+func (m *Machine) backOff() {
+	if m.awaitsWinner() {
+		m.note(&m.delays.rounds, m.shortestRound())
+		m.election.gaveWay = false
+	}
+}
+
+// timeVote measures a response to this candidate. It is all that a new leader knows about the round-trip time.
+func (m *Machine) timeVote(msg *Message) {
+	if m.cfg.Adaptive && m.role == Candidate && msg.Term == m.hard.Term && m.election.votes != 0 {
+		took := min(m.now-m.delays.votedAt, mostPatience*m.cfg.Base)
+		m.note(&m.delays.rounds, took)
+		m.delays.quorum.note(m.now, took)
+	}
+}
+
+// timeQuorum measures a leader's wait for its quorum. A wait that outlasts the timeout counts as the timeout.
+func (m *Machine) timeQuorum() {
+	if m.cfg.Adaptive {
+		m.delays.quorum.note(m.now, min(m.now-m.quorumHeard(), m.quorumPatience()))
+	}
+}
+
+// grownQuorumWait is the lower bound of quorumPatience.
+func (m *Machine) grownQuorumWait() time.Duration {
+	return min(3*m.delays.quorum.value(m.now), longestQuorumWait*m.cfg.Base)
+}
+
+// timeAppend starts to measure how long p takes to save and acknowledge entries.
+func (m *Machine) timeAppend(p *peer, entries []Entry) {
+	if m.cfg.Adaptive && len(entries) > 0 {
+		p.latency.start(m.now, uint64(entries[0].Index))
+	}
+}
+
+// timeAck ends that measurement. A slow peer still responds to heartbeats, so a long silence means that it was unreachable.
+func (m *Machine) timeAck(p *peer, msg *Message) {
+	switch {
+	case p.latency.request == 0:
+	case msg.Reject || msg.Full || m.now-p.heard >= max(mostPatience*m.cfg.Base, m.grownQuorumWait()):
+		p.latency.cancel()
+	case uint64(msg.Index) >= p.latency.request:
+		p.latency.finish(m.now)
+	}
+}
+
+// transferWait is how long a successor has to catch up, and then again to start its campaign.
+func (m *Machine) transferWait(to ID) time.Duration {
+	return min(max(m.cfg.Base, 2*m.peer(to).latency.value(m.now)), longestSaveWait*m.cfg.Base)
+}
+
+// outpacedAt is when the leader's pending Save has taken so long that p would be the better leader.
+func (m *Machine) outpacedAt(p *peer) time.Duration {
+	if p.match <= m.disk.saved || !m.Members().Votes(p.id) {
+		return never
+	}
+	return m.disk.since + 3*p.latency.value(m.now)
+}
+
+// firstOutpacedAt is the earliest time at which a leader's pending Save may count as hung.
+func (m *Machine) firstOutpacedAt() time.Duration {
+	if !m.cfg.Adaptive {
+		return m.disk.since
+	}
+	at := m.disk.since + longestSaveWait*m.cfg.Base
+	for i := range m.leading.peers {
+		at = min(at, m.outpacedAt(&m.leading.peers[i]))
+	}
+	return at
+}
+
+// fasterHeir chooses a successor among the voters that have outpaced this leader. It returns 0 if there is none.
+func (m *Machine) fasterHeir() ID {
+	if !m.cfg.Adaptive {
+		return 0
+	}
+	var faster []ID
+	for i := range m.leading.peers {
+		if p := &m.leading.peers[i]; m.now >= m.outpacedAt(p) {
+			faster = append(faster, p.id)
+		}
+	}
+	return m.heir(faster)
+}
+
+// timeReads ends the measurement of a read that is among grants.
+func (m *Machine) timeReads(grants []Grant) {
+	s := &m.delays.reads
+	for _, g := range grants {
+		switch {
+		case s.request == 0 || g.ID != s.request:
+		case g.OK:
+			s.finish(m.now)
+		default:
+			s.cancel()
+		}
+	}
+}
+
+// ReadWait is how long a caller should wait for a read index, judging by recent reads. It is 0 without Config.Adaptive.
+func (m *Machine) ReadWait() time.Duration {
+	return min(3*m.delays.reads.value(m.now), longestReadWait*m.cfg.Base)
+}
+
+func (m *Machine) hashDelays(h *hasher) {
+	d := &m.delays
+	h.add(uint64(m.election.polls))
+	h.times(d.votedAt, d.roundEnd, d.rounds.longest, d.rounds.before, d.rounds.since, d.quorum.took, d.quorum.at)
+	d.reads.hash(h)
+	for i := range m.leading.peers {
+		m.leading.peers[i].latency.hash(h)
+	}
+}

@@ -1,0 +1,105 @@
+package replica
+
+import "time"
+
+// Flow control for snapshots, with raft.Config.Adaptive.
+//
+// A missing acknowledgement does not mean that a chunk is lost: on a slow link it is still queued, and a second copy would only
+// delay the rest. The sender therefore probes with an empty chunk, which receivers of all versions acknowledge. Streams keep their
+// order, so the probe arrives after the data. Data is retransmitted only if that acknowledgement shows no progress, and none follows.
+//
+// Chunks start small and grow while they do not queue up, so that a snapshot delays heartbeats on the same link only briefly.
+
+// flow is the sender's knowledge of one transfer's link.
+type flow struct {
+	state     flowState
+	doublings int // of the chunk size, from 0 to chunkDoublings
+	probes    int // sent and not acknowledged
+	oldProbes int // those of them that were sent before the last progress, and say nothing about later chunks
+
+	timedEnd uint64        // the end of the chunk whose latency is being measured; 0: none
+	timedAt  time.Duration // when that chunk was sent
+	fastest  time.Duration // the lowest latency so far, which approximates that of an empty queue
+}
+
+type flowState uint8
+
+const (
+	flowing       flowState = iota
+	probing                 // no progress for resendAfter
+	probeAnswered           // the data before the probe is lost, unless the receiver is still writing it
+)
+
+const (
+	chunkDoublings = 4 // from the first chunk's size to Config.Chunk
+	smallestChunk  = 256
+
+	probeRoundTrips = 8 // after that many, an unacknowledged probe counts as lost
+
+	shortQueue = 250 * time.Millisecond // chunks grow below this queueing delay
+	longQueue  = time.Second            // and shrink above this one
+)
+
+// chunkSize is the current size of a transfer's chunks.
+func (m *Machine) chunkSize(t *transfer) uint64 {
+	if !m.cfg.Raft.Adaptive {
+		return uint64(m.cfg.Chunk)
+	}
+	return uint64(max(m.cfg.Chunk>>(chunkDoublings-t.flow.doublings), min(m.cfg.Chunk, smallestChunk)))
+}
+
+// needsProbe reports whether unacknowledged data may still be on its way.
+func (m *Machine) needsProbe(t *transfer) bool {
+	return m.cfg.Raft.Adaptive && t.sent > t.acked && t.flow.state != probeAnswered
+}
+
+func (m *Machine) sendProbe(now time.Duration, t *transfer, out *Output) {
+	t.flow.state = probing
+	t.flow.probes++
+	t.resend = now + resendAfter
+	m.sendChunk(t, t.acked, nil, out)
+}
+
+// noteAck updates the flow for an acknowledgement of next bytes, before the transfer counts them.
+func (t *transfer) noteAck(now time.Duration, next uint64) {
+	f := &t.flow
+	if next > t.acked {
+		f.state = flowing
+		f.oldProbes = f.probes
+		if f.timedEnd != 0 && next >= f.timedEnd {
+			f.resize(now - f.timedAt)
+			f.timedEnd = 0
+		}
+		return
+	}
+	isOld := f.oldProbes > 0 && now < t.movedAt+min(probeRoundTrips*f.fastest, giveUpAfter)
+	f.probes = max(0, f.probes-1)
+	f.oldProbes = max(0, f.oldProbes-1)
+	if f.state == probing && !isOld {
+		f.state = probeAnswered
+		t.resend = now + resendAfter
+	}
+}
+
+// noteSent measures the chunk that ends at end, unless an earlier chunk is being measured.
+func (f *flow) noteSent(now time.Duration, end uint64) {
+	if f.timedEnd == 0 {
+		f.timedEnd = end
+		f.timedAt = now
+	}
+}
+
+// restart prepares for a retransmission.
+func (f *flow) restart() { *f = flow{doublings: f.doublings, fastest: f.fastest} }
+
+func (f *flow) resize(latency time.Duration) {
+	if f.fastest == 0 || latency < f.fastest {
+		f.fastest = latency
+	}
+	switch queued := latency - f.fastest; {
+	case queued < shortQueue:
+		f.doublings = min(f.doublings+1, chunkDoublings)
+	case queued > longQueue:
+		f.doublings = max(f.doublings-1, 0)
+	}
+}

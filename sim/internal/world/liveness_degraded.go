@@ -1,0 +1,324 @@
+package world
+
+import (
+	"math/bits"
+	"slices"
+	"strconv"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/plan"
+)
+
+// Liveness of a majority that stays slow (plan.Degraded). The other liveness phases heal the majority first. This scenario requires
+// progress during the fault, and derives its limits from the injected delays instead of the servers' timeouts.
+
+const (
+	degradedWrites   plan.Mark = "writes acknowledged by a degraded majority"
+	degradedSnapshot plan.Mark = "snapshot installed over a thin link"
+	degradedRecovery plan.Mark = "fast failover after a slow period"
+)
+
+const (
+	// An election takes a pre-vote, the candidate's save, the votes and a commit.
+	exchangesPerElection = 4
+	// spareElections allows for split votes and handovers.
+	spareElections = 4
+	// healthyFailover is the longest pause that the loss of a leader may cause on healthy hardware.
+	healthyFailover = 500 * time.Millisecond
+
+	steadyWrites    = 4       // in a row show that the cluster has adapted
+	scaledSnapshot  = 3 << 20 // bytes
+	productionChunk = 256 << 10
+)
+
+// DegradedMajorities is the feature of disks and links that stay slow on all servers.
+func DegradedMajorities() Feature {
+	return Feature{
+		Name:  "degraded majorities",
+		Marks: []plan.Mark{degradedWrites, degradedSnapshot, degradedRecovery},
+		Epilogue: &Epilogue{
+			Due: func(w *World) bool { return w.Plan.Degraded != nil },
+			Run: (*World).degrade,
+		},
+	}
+}
+
+// degradation is the scenario while it runs.
+type degradation struct {
+	conditions
+	w       *World
+	r       *plan.Roll
+	awaited uint64         // the id of the pending write
+	reply   *replica.Reply // to that write
+}
+
+func (w *World) degrade() {
+	if !w.canFailOver() || !w.calm() {
+		return
+	}
+	d := &degradation{conditions: conditions{Degraded: *w.Plan.Degraded, snapshotScale: 1}, w: w, r: w.Roll("degraded", 0)}
+	saved := w.Plan
+	w.degradation = d
+	defer func() { w.Plan = saved }() // also if an invariant panics
+	d.configure()
+	d.run()
+	w.Plan = saved
+	w.degradation = nil
+	if w.failure == nil {
+		w.restartAll() // later scenarios expect the plan's settings
+		w.calm()
+	}
+}
+
+func (d *degradation) run() {
+	w := d.w
+	w.restartAll()
+	if !w.calm() {
+		return
+	}
+	w.run(w.now + healthyFailover) // the winner may still hand over to a lower voter
+	var lagging *Server
+	if d.Incident == plan.NeedsSnapshot && w.calm() {
+		lagging = d.leaveBehind()
+	}
+	d.begin()
+	if d.FromStart || d.Incident == "" || lagging != nil || d.r.UpTo(2) == 0 { // otherwise the incident coincides with the onset
+		d.requireSteadyWrites()
+	}
+	if d.Incident != "" && w.failure == nil {
+		d.strike(lagging)
+		d.requireSteadyWrites()
+	}
+	if w.failure == nil {
+		d.end()
+	}
+}
+
+// configure selects production's settings for the next start of each server.
+func (d *degradation) configure() {
+	p := &d.w.Plan
+	p.Still = false
+	p.Network = plan.PlainNetwork()
+	p.Network.Streams = true
+	p.Knobs = plainReplicas(&p.Knobs)
+	p.Knobs.Adaptive = true
+	p.Knobs.Distant = true
+	p.Knobs.TrackLost = true
+	p.Knobs.Effects = plan.Span(500 * time.Millisecond)
+	p.Knobs.SlowSave = plan.Span(time.Second)
+	p.Knobs.StallAfter = plan.Span(replica.SaveLimit)
+	p.Knobs.PurgeAfter = 0
+	if d.Incident != plan.NeedsSnapshot {
+		return
+	}
+	p.Knobs.KeepEntries = 32
+	if held, err := d.w.leader().Disk.Snapshot(); err == nil {
+		d.snapshotScale = min(max(1, scaledSnapshot/len(held.Data)), 64)
+		p.Knobs.SnapshotChunk = productionChunk / d.snapshotScale
+	}
+}
+
+// leaveBehind stops a follower, and writes until the other servers have compacted the entries that it needs.
+func (d *degradation) leaveBehind() *Server {
+	w := d.w
+	lagging := d.follower()
+	last := lagging.Status.Raft.Last.Index
+	lagging.crash()
+	isKept := func() bool {
+		return slices.ContainsFunc(w.members(), func(s *Server) bool { return s.Up && s.Status.Raft.Compact.Index <= last })
+	}
+	w.load(w.leader(), isKept)
+	w.runUntil(time.Minute, func() bool { return !isKept() })
+	return lagging
+}
+
+func (d *degradation) begin() {
+	w := d.w
+	w.announce("all servers stay degraded: syncs %v, round trip %v, %d bytes/s, loss %d ppm", d.Syncs, d.RoundTrip, d.Rate, d.LossPpm)
+	w.conditions = &d.conditions
+	if d.FromStart {
+		running := slices.DeleteFunc(slices.Clone(w.Servers), func(s *Server) bool { return !s.Up })
+		w.shutDown()
+		for _, s := range running {
+			s.start()
+		}
+	}
+}
+
+// follower draws a running voter that does not lead.
+func (d *degradation) follower() *Server {
+	lead := d.w.leader()
+	others := slices.DeleteFunc(slices.Clone(d.w.voting(d.w.Servers)), func(s *Server) bool { return s == lead || !s.Up })
+	return others[d.r.UpTo(len(others))]
+}
+
+func (d *degradation) strike(lagging *Server) {
+	w := d.w
+	if !w.runUntil(d.timeToAdapt(), func() bool { return w.leader() != nil }) {
+		w.fail("liveness", "degraded: no leader for %v", d.timeToAdapt())
+		return
+	}
+	lead := w.leader()
+	w.announce("%s while n%d leads", d.Incident, lead.ID)
+	switch d.Incident {
+	case plan.LeaderDies:
+		lead.crash()
+	case plan.FollowerDies:
+		d.follower().crash()
+	case plan.LinkBreaks:
+		other := d.follower()
+		directions := d.r.UpTo(3)
+		w.exiles.cut[lead.ID][other.ID] = directions != 0
+		w.exiles.cut[other.ID][lead.ID] = directions != 1
+	case plan.NeedsSnapshot:
+		d.requireCatchUp(lagging)
+	}
+}
+
+// mostElections is how many terms the cluster may use to adapt to new conditions or to an incident: one for each doubling that a
+// healthy timeout needs to cover an exchange, and some to spare.
+func (d *degradation) mostElections() raft.Term {
+	return spareElections + raft.Term(bits.Len64(uint64(2*d.exchange()/healthyFailover)))
+}
+
+func (d *degradation) timeToAdapt() time.Duration {
+	return time.Duration(d.mostElections()) * (healthyFailover + exchangesPerElection*d.exchange())
+}
+
+// timeToWrite allows for a read index and a commit, each forwarded by a follower.
+func (d *degradation) timeToWrite() time.Duration { return 2 * (d.roundTrip() + d.exchange()) }
+
+func (d *degradation) highestTerm() (term raft.Term) {
+	for _, s := range d.w.members() {
+		term = max(term, s.Status.Raft.Role.Term)
+	}
+	return term
+}
+
+// requireSteadyWrites requires a series of writes that all succeed in time and in one term. Failed writes and elections
+// are allowed only while the cluster adapts.
+func (d *degradation) requireSteadyWrites() {
+	w := d.w
+	began := w.now
+	firstTerm := d.highestTerm()
+	for streak := 0; streak < steadyWrites && w.failure == nil; {
+		w.Checks.Looked("liveness")
+		term := d.highestTerm()
+		attemptAt := w.now
+		problem := d.write()
+		w.run(w.now + d.r.Between(healedFar, healthyFailover))
+		if d.highestTerm() != term {
+			problem = "another election began"
+		}
+		streak++
+		if problem != "" {
+			streak = 0
+		}
+		switch elections := d.highestTerm() - firstTerm; {
+		case elections > d.mostElections():
+			w.fail("liveness", "degraded elections: %d in %v, with a connected majority whose exchanges take up to %v",
+				elections, w.now-began, d.exchange())
+		case problem != "" && attemptAt > began+d.timeToAdapt():
+			w.fail("liveness", "degraded writes: still failing after %v, with a connected majority whose exchanges take up to %v: %s",
+				w.now-began, d.exchange(), problem)
+		}
+	}
+	w.MarkIf(w.failure == nil, degradedWrites, "")
+}
+
+// write sends an operator's command to a server that is linked with the leader. It returns the problem, if there is one.
+func (d *degradation) write() string {
+	w := d.w
+	lead := w.leader()
+	if lead == nil {
+		return "there is no leader"
+	}
+	s := d.follower()
+	if d.r.UpTo(3) == 0 || !w.open(s.ID, lead.ID) || !w.open(lead.ID, s.ID) {
+		s = lead
+	}
+	r := d.ask(s)
+	if r != nil && r.Class == session.NotApplied { // shells retry this, and the server's timeout must have grown by then
+		w.run(w.now + 2*d.roundTrip())
+		r = d.ask(s)
+	}
+	switch {
+	case r == nil:
+		return string(s.Name) + " did not respond in time"
+	case r.Class == session.NotApplied || r.Class == session.Unknown:
+		return string(s.Name) + " responded with " + r.Code
+	}
+	return ""
+}
+
+// ask sets a setting to its current value. It returns nil if the response is late.
+func (d *degradation) ask(s *Server) *replica.Reply {
+	d.awaited = d.w.calls + 1
+	d.reply = nil
+	set := chat.Set{Name: "max-queue", Value: strconv.Itoa(d.w.Checks.Ledger.Chat.Settings().MaxQueue)}
+	s.ask(replica.Call{Query: replica.Operate{Command: set}})
+	d.w.runUntil(d.timeToWrite(), func() bool { return d.reply != nil })
+	return d.reply
+}
+
+// noteReplies looks for the response to the pending write. d may be nil.
+func (d *degradation) noteReplies(replies []replica.Reply) {
+	for i := range replies {
+		if r := &replies[i]; d != nil && r.Conn == farAhead && r.ID == d.awaited {
+			d.reply = new(*r)
+		}
+	}
+}
+
+// requireCatchUp starts a server that needs a snapshot. No stream breaks, so the snapshot must cross the link about once.
+func (d *degradation) requireCatchUp(s *Server) {
+	w := d.w
+	began := w.now
+	goal := raft.Index(len(w.Checks.Log))
+	isWasteful := func() bool { return d.snapshotSent > 2*d.snapshotSize }
+	isLate := func() bool {
+		const leastWindow = 64 << 10 // bytes per round trip: TCP without window scaling
+		transfer := d.timeToSend(d.snapshotSize) + time.Duration(d.snapshotSize/leastWindow)*d.roundTrip()
+		return w.now > began+d.timeToAdapt()+transfer
+	}
+	s.start()
+	w.runUntil(time.Hour, func() bool { return s.Status.Applied >= goal || isWasteful() || isLate() })
+	if s.Status.Applied < goal {
+		w.fail("liveness", "degraded catch-up: n%d is still behind after %v; %d bytes were sent for a snapshot of %d, at %d bytes/s",
+			s.ID, w.now-began, d.snapshotSent, d.snapshotSize, d.Rate)
+	}
+	w.MarkIf(d.snapshotSent > 0, degradedSnapshot, s.Name)
+}
+
+// end restores healthy conditions. With Recovery it then cuts the leader off, which must step down and be replaced quickly.
+func (d *degradation) end() {
+	w := d.w
+	w.announce("disks and links are healthy again")
+	w.conditions = nil
+	w.pardon()
+	for _, s := range w.members() {
+		s.start()
+	}
+	if d.Recovery {
+		w.run(w.now + time.Minute)
+	}
+	if !w.calm() || !d.Recovery {
+		return
+	}
+	old := w.leader()
+	w.announce("n%d is cut off", old.ID)
+	for _, s := range w.Servers {
+		w.exiles.cut[s.ID][old.ID] = true
+		w.exiles.cut[old.ID][s.ID] = true
+	}
+	if !w.runUntil(2*healthyFailover, func() bool { return w.succeeded(old) && old.Leads() == 0 }) { // allows for one split vote
+		w.fail("liveness", "slow failover: a minute after a slow period, replacing n%d takes more than %v", old.ID, 2*healthyFailover)
+	}
+	w.Mark(degradedRecovery, old.Name)
+	w.pardon()
+	w.calm()
+}

@@ -1,0 +1,85 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/sim/plan"
+)
+
+// conditions are the links and disks of plan.Degraded, while they apply.
+type conditions struct {
+	plan.Degraded
+
+	// A simulated snapshot is small, so each of its bytes counts as this many on a link, and its chunks are smaller in proportion.
+	snapshotScale int
+	snapshotSent  int // scaled bytes, including retransmissions
+	snapshotSize  int // scaled bytes of the largest snapshot sent
+
+	busyUntil [plan.MaxMachines + 1][plan.MaxMachines + 1]time.Duration // from, to: when the link's queue is empty
+}
+
+const (
+	minRetransmit = 200 * time.Millisecond // Linux's TCP adds at least this to the round trip
+	mostLosses    = 2                      // of one packet
+)
+
+// jittered draws a duration from the top fifth of d.
+func jittered(r *plan.Roll, d plan.Span) time.Duration {
+	return r.Between(time.Duration(d)*4/5, time.Duration(d))
+}
+
+// syncDelay is the extra time that a save takes. c may be nil.
+func (c *conditions) syncDelay(id raft.ID, r *plan.Roll) time.Duration {
+	if c == nil || len(c.Syncs) == 0 {
+		return 0
+	}
+	return jittered(r, c.Syncs[int(id-1)%len(c.Syncs)])
+}
+
+// linkDelay queues a packet, and returns the extra time that it takes. c may be nil.
+func (c *conditions) linkDelay(now time.Duration, p *packet) time.Duration {
+	if c == nil {
+		return 0
+	}
+	size := wireSize(p.msg)
+	if chunk := p.msg.Chunk; chunk != nil {
+		size += len(chunk.Data) * (c.snapshotScale - 1)
+		c.snapshotSent += len(chunk.Data) * c.snapshotScale
+		c.snapshotSize = max(c.snapshotSize, int(chunk.Size)*c.snapshotScale)
+	}
+	busy := &c.busyUntil[p.msg.From][p.msg.To]
+	*busy = max(*busy, now) + c.timeToSend(size)
+	d := *busy - now + jittered(&p.roll, c.RoundTrip/2)
+	for lost := 0; lost < mostLosses && p.roll.Ppm(c.LossPpm); lost++ {
+		d += c.retransmit()
+	}
+	return d
+}
+
+func (c *conditions) retransmit() time.Duration { return time.Duration(c.RoundTrip) + minRetransmit }
+
+func (c *conditions) timeToSend(bytes int) time.Duration {
+	if c.Rate == 0 {
+		return 0
+	}
+	return time.Duration(bytes) * time.Second / time.Duration(c.Rate)
+}
+
+// roundTrip is the time for a request and its response. On a lossy link, each waits for one retransmission.
+func (c *conditions) roundTrip() time.Duration {
+	d := time.Duration(c.RoundTrip) + 2*healedFar
+	if c.LossPpm > 0 {
+		d += 2 * c.retransmit()
+	}
+	return d
+}
+
+// exchange is a round trip in which the slowest server saves something, behind a save that it has just started.
+func (c *conditions) exchange() time.Duration {
+	if len(c.Syncs) == 0 {
+		return c.roundTrip()
+	}
+	return c.roundTrip() + 2*time.Duration(slices.Max(c.Syncs))
+}

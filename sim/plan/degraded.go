@@ -1,0 +1,93 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Degraded describes lasting conditions that affect all servers at the end of a run. The cluster must keep a stable leader and
+// commit while they last. The scenario needs at least three undamaged voters.
+type Degraded struct {
+	Syncs     []Span `json:"syncs,omitempty"`      // the fsync latency of n1, n2 and so on; the list repeats for further servers
+	RoundTrip Span   `json:"round_trip,omitempty"` // between any two servers
+	Rate      int    `json:"rate,omitempty"`       // bytes per second on each link, behind an unbounded queue; 0: unlimited
+	LossPpm   uint32 `json:"loss_ppm,omitempty"`   // a lost packet holds up its stream until it is retransmitted
+
+	FromStart bool     `json:"from_start,omitempty"` // the servers start under these conditions; otherwise they begin suddenly
+	Incident  Incident `json:"incident,omitempty"`
+	Recovery  bool     `json:"recovery,omitempty"` // failover must be fast again a minute after the conditions end
+}
+
+// Incident is an additional fault in a degraded cluster.
+type Incident string
+
+// The incidents.
+const (
+	LeaderDies    Incident = "leader-dies"
+	FollowerDies  Incident = "follower-dies"
+	LinkBreaks    Incident = "link-breaks"    // between the leader and a follower, in one or both directions
+	NeedsSnapshot Incident = "needs-snapshot" // a follower returns after the log was compacted
+)
+
+func incidents() []Incident {
+	return []Incident{"", LeaderDies, FollowerDies, LinkBreaks, NeedsSnapshot}
+}
+
+// The operating envelope.
+const (
+	slowestSync      = 5 * time.Second
+	longestRoundTrip = time.Second
+	lowestRate       = 125_000
+	highestLossPpm   = 100_000
+)
+
+// drawDegraded gives one plan in five a combination of conditions. A quarter of the values lie at the edge of the envelope.
+func drawDegraded(r *Roll) *Degraded {
+	if r.UpTo(5) != 0 {
+		return nil
+	}
+	upTo := func(most time.Duration) Span {
+		if r.UpTo(4) == 0 {
+			return Span(most)
+		}
+		return Span(r.Between(most/20, most>>r.UpTo(3)).Round(time.Millisecond))
+	}
+	d := &Degraded{FromStart: r.UpTo(3) == 0, Recovery: r.UpTo(4) == 0, Incident: incidents()[r.UpTo(len(incidents()))]}
+	switch r.UpTo(4) {
+	case 0:
+		d.Syncs = []Span{upTo(slowestSync)}
+	case 1:
+		d.Syncs = []Span{upTo(slowestSync), upTo(slowestSync), upTo(slowestSync)}
+	case 2:
+		d.Syncs = make([]Span, 3)
+		d.Syncs[r.UpTo(3)] = upTo(slowestSync)
+	}
+	if d.Syncs == nil || r.UpTo(3) == 0 {
+		d.RoundTrip = upTo(longestRoundTrip)
+	}
+	if d.Incident == NeedsSnapshot || r.UpTo(4) == 0 {
+		d.Rate = lowestRate << r.UpTo(3)
+	}
+	if r.UpTo(4) == 0 {
+		d.LossPpm = highestLossPpm >> r.UpTo(4)
+	}
+	return d
+}
+
+func (d *Degraded) check() error {
+	switch {
+	case d == nil:
+	case slices.ContainsFunc(d.Syncs, func(s Span) bool { return s < 0 || s > Span(slowestSync) }):
+		return fmt.Errorf("degraded: syncs are %v, want 0 to %v each", d.Syncs, slowestSync)
+	case d.RoundTrip < 0 || d.RoundTrip > Span(longestRoundTrip):
+		return fmt.Errorf("degraded: round_trip is %v, want 0 to %v", d.RoundTrip, longestRoundTrip)
+	case d.Rate != 0 && d.Rate < lowestRate:
+		return fmt.Errorf("degraded: rate is %d, want at least %d", d.Rate, lowestRate)
+	case d.LossPpm > highestLossPpm:
+		return fmt.Errorf("degraded: loss_ppm is %d, want at most %d", d.LossPpm, highestLossPpm)
+	case !slices.Contains(incidents(), d.Incident):
+		return fmt.Errorf("degraded: unknown incident %q, want one of %q", d.Incident, incidents()[1:])
+	}
+	return nil
+}
