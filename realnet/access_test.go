@@ -120,6 +120,8 @@ var everyCall = map[string]struct {
 
 	"offboard":        {command: chat.Offboard{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
 	"take_hook":       {command: chat.TakeHook{ID: 1}},
+	"set_hook_option": {command: chat.SetHookOption{ID: 1}},
+	"hold_scheduled":  {command: chat.HoldScheduled{}},
 	"list_belongings": {query: replica.ListBelongings{Name: "root"}, admin: true},
 
 	"create_hook":    {command: chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: "alerts", Hash: chat.InviteHash{3}}},

@@ -233,6 +233,8 @@ func wantDecided(t *testing.T) {
 		case chat.EndDevices:
 			own.Name = member.Name
 			cmd = own
+		case chat.HoldScheduled:
+			cmd = chat.HoldScheduled{}
 		case chat.ChangeUserGroup: // or is only for administrators
 			own.Op = chat.AddToUserGroup
 			cmd = own
@@ -325,6 +327,9 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 			c.Date -= 2 // the sample numbers its fields in turn
 			older = append(older, c)
 			c.Claims.OldSession = false
+			older = append(older, c)
+		case chat.Raise:
+			c.NoLegacy = 0
 			older = append(older, c)
 		case chat.Offboard:
 			c.Refuse = ""

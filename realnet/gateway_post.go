@@ -59,6 +59,14 @@ func (g *Gateway) Disarm(ctx context.Context, q replica.Post, literals []int) (s
 	return chat.Disarm(q.Body, literals, r.maxBody, r.mentions), nil
 }
 
+// OptionsOf returns the settings of the webhook or bot that owns a token. They are zero for an unknown token.
+func (g *Gateway) OptionsOf(ctx context.Context, token chat.InviteHash) (chat.BotOptions, error) {
+	return readChat(ctx, g.server, func(s *chat.State) chat.BotOptions {
+		owner, _ := s.Posted(token, chat.PostKey{})
+		return g.server.machine.BotOptions(owner.UID)
+	})
+}
+
 // postUntilDecided gives the last reply.
 func (s *Server) postUntilDecided(ctx context.Context, call replica.Call) replica.Reply {
 	for {

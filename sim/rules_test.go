@@ -129,6 +129,7 @@ var wantedRefusals = map[string][]chat.Code{
 	"CreateHook":    {chat.NoSuchRoom, chat.NotAllowed, chat.BadName, chat.BadToken},
 	"Offboard":      {chat.NoSuchUser, chat.Yourself, chat.BadHandover},
 	"TakeHook":      {chat.NoSuchHook},
+	"SetHookOption": {chat.NoSuchHook, chat.BadSetting},
 	"RevokeHook":    {chat.NoSuchHook},
 	"CreateBot":     {chat.NotAdmin, chat.NameTaken},
 	"SetBotToken":   {chat.NoSuchUser, chat.NotBot, chat.BadToken},
@@ -149,6 +150,7 @@ var wantedRefusals = map[string][]chat.Code{
 	"Schedule": {chat.BadSchedule, chat.BadTime, chat.TooManyScheduled, chat.NoSuchUser, chat.NoSuchRoom, chat.NoSuchMessage, chat.Empty,
 		chat.TooLarge},
 	"ChangeScheduled": {chat.Gone, chat.BadSchedule, chat.BadTime},
+	"HoldScheduled":   {chat.NotAdmin, chat.NoSuchUser},
 	"ManageScheduled": {chat.Gone, chat.BadSchedule, chat.NoSuchRoom},
 	"Fire":            {chat.Suspended, chat.NoSuchUser, chat.NoSuchRoom, chat.Blocked, chat.NotAllowed},
 

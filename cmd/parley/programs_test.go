@@ -93,6 +93,9 @@ func TestHookCommands(t *testing.T) {
 	p.keepsNo("ada", token)
 
 	p.prints("ada", 0, "hook list ops", `^\d+ +alerts +#ops +by ada +since \S+ +never used\n\d+ +webhook `)
+	p.prints("ada", exit.Usage, "hook set ops alerts legacy-api on", "the only webhook setting")
+	p.prints("ada", 0, "hook set ops alerts legacy-mentions on", "^alerts: legacy-mentions is on")
+	p.prints("ada", 0, "hook list ops --json", `"name":"alerts".*"legacy_mentions":true`)
 	p.prints("ada", exit.Usage, "hook revoke ops", "fits 2 webhooks")
 	p.prints("ada", exit.NoSuch, "hook revoke ops other", "no such webhook")
 	p.prints("ada", 0, "hook revoke ops ALERTS", "^The webhook alerts of #ops is revoked")

@@ -78,7 +78,7 @@ func TestMarkThreadUnread(t *testing.T) {
 		w.must(dev("eve"), inThread(General, 1))
 	}
 	w.at.Level = Continuity
-	w.internal(Raise{Continuity})
+	w.internal(Raise{Level: Continuity})
 	for _, step := range []struct{ seq, mark uint64 }{{99, 5}, {3, 3}, {4, 3}, {0, 1}} {
 		equal(t, "mark", w.must(dev("bob"), MarkThread{In: general, Root: 1, Seq: step.seq, Back: true}).Seq, step.mark)
 	}

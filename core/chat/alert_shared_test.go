@@ -11,7 +11,7 @@ func TestAlertsOfOneMessageShareARow(t *testing.T) {
 		w := withFiles(t)
 		general := Where{Name: General}
 		w.at.Level = level
-		w.internal(Raise{level})
+		w.internal(Raise{Level: level})
 		w.internal(SetPushKey{Key: testPushKey, Epoch: 1})
 		for _, name := range []string{"p0", "p1", "p2"} {
 			w.must(dev(name), Signup{Name: name})

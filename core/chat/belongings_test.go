@@ -21,7 +21,7 @@ var botHash = InviteHash{2}
 func withLeaver(t *testing.T, level uint8) *leaver {
 	w := &leaver{world: withFiles(t)}
 	w.at.Level = level
-	w.internal(Raise{level})
+	w.internal(Raise{Level: level})
 	w.internal(SetPushKey{Key: testPushKey, Epoch: 1})
 	w.must(dev("old"), Signup{Name: "lea"})
 	w.lea = w.login(dev("lea"), "lea").UID

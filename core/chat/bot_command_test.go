@@ -34,7 +34,7 @@ func TestCarriedCommandIsRecorded(t *testing.T) {
 func TestLayoutIsErased(t *testing.T) {
 	for _, eraseAuthor := range []bool{false, true} {
 		g := newGenerator(t, seeded(1), true)
-		g.internal(Raise{Continuity})
+		g.internal(Raise{Level: Continuity})
 		g.at.Level = Continuity
 		bot := g.operated(CreateBot{"digest", botHash}, OK).UID
 		room := g.carry(ChangeRoom{Op: CreateRoom, Room: Where{Name: "#fire"}}, 1, OK).Conversation

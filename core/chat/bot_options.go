@@ -19,6 +19,10 @@ type BotOptions struct {
 	// Setting these needs level Everyday too.
 	Events       EventSet `json:"events,omitempty"`        // that sockets bring
 	RetryForever bool     `json:"retry_forever,omitempty"` // sockets give up no envelope
+
+	// These two restore the behaviour of release 0.5. Setting them needs level Safeguards.
+	LegacyMentions bool `json:"legacy_mentions,omitempty"` // parse and link_names do not turn mentions off
+	LegacyRetries  bool `json:"legacy_retries,omitempty"`  // envelopes are only given up to make room for new ones
 }
 
 // BotOption names a field of BotOptions.
@@ -32,6 +36,8 @@ const (
 	BotLegacyAPI
 	BotEvents
 	BotRetryForever
+	BotLegacyMentions
+	BotLegacyRetries
 )
 
 // Max returns the highest value of an option, or 0 if there is no such option.
@@ -41,7 +47,7 @@ func (o BotOption) Max() uint64 {
 		return 3600
 	case BotBacklog:
 		return 30 * daySec
-	case BotEditEvents, BotLegacyAPI, BotRetryForever:
+	case BotEditEvents, BotLegacyAPI, BotRetryForever, BotLegacyMentions, BotLegacyRetries:
 		return 1
 	case BotEvents:
 		return uint64(allEvents)
@@ -51,8 +57,11 @@ func (o BotOption) Max() uint64 {
 
 // level returns the feature level that has brought an option.
 func (o BotOption) level() uint8 {
-	if BotLegacyAPI <= o && o <= BotRetryForever {
+	switch o {
+	case BotLegacyAPI, BotEvents, BotRetryForever:
 		return Everyday
+	case BotLegacyMentions, BotLegacyRetries:
+		return Safeguards
 	}
 	return Continuity
 }
@@ -129,6 +138,10 @@ func (c SetBotOption) Words() (name, value string) {
 		return "events", EventSet(c.Value).String()
 	case BotRetryForever:
 		return "retry-forever", onOrOff(c.Value)
+	case BotLegacyMentions:
+		return "legacy-mentions", onOrOff(c.Value)
+	case BotLegacyRetries:
+		return "legacy-retries", onOrOff(c.Value)
 	}
 	return "edit-events", onOrOff(c.Value)
 }
@@ -147,10 +160,13 @@ func secondsOr(seconds uint64, ifZero string) string {
 	return fmt.Sprint(seconds, "s")
 }
 
-// BotOptions returns the settings of a bot. They are zero for any other account.
+// BotOptions returns the settings of a bot or webhook. They are zero for any other account.
 func (s *State) BotOptions(bot UID) BotOptions {
 	o := s.botRecord(bot).options
-	o.LegacyAPI = s.botOptions.hasLegacyAPI(s, bot)
+	legacy := s.botOptions.legacy(s, bot)
+	o.LegacyAPI = legacy&LegacyAPI != 0
+	o.LegacyMentions = legacy&LegacyMentions != 0
+	o.LegacyRetries = legacy&LegacyRetries != 0
 	o.Events = EventSet(s.botOptions.value(bot, BotEvents))
 	o.RetryForever = s.botOptions.value(bot, BotRetryForever) != 0
 	return o

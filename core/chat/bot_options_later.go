@@ -19,43 +19,23 @@ func (l *laterBotOptions) value(bot UID, option BotOption) uint64 {
 
 // change applies a command whose value is in range. An older entry may name the option, which its level did not know.
 func (l *laterBotOptions) change(s *State, x execution, bot *account, c SetBotOption) {
-	v := botOptionValue{bot.uid, c.Option, c.Value}
-	switch {
-	case x.at.Level < c.Option.level():
+	if x.at.Level < c.Option.level() {
 		x.out.Result = Result{Code: BadSetting}
-	case c.Value == l.value(bot.uid, c.Option):
-	case c.Value == 0:
-		l.rows.remove(s, v.key())
+	} else if l.store(s, botOptionValue{bot.uid, c.Option, c.Value}) {
 		x.out.Name = bot.name
+	}
+}
+
+func (l *laterBotOptions) store(s *State, v botOptionValue) (changed bool) {
+	switch v.value {
+	case l.value(v.bot, v.option):
+		return false
+	case 0:
+		l.rows.remove(s, v.key())
 	default:
 		l.rows.put(s, v)
-		x.out.Name = bot.name
 	}
-}
-
-// hasLegacyAPI says whether BotLegacyAPI is on. Below level Everyday, it is on for the bots that are known to be older
-// than level Continuity.
-//
-// No row says when Continuity came into force. Once it has, only a token without a holder tells a bot's age: each token
-// has got one since level Upkeep.
-func (l *laterBotOptions) hasLegacyAPI(s *State, bot UID) bool {
-	if s.level >= Everyday {
-		return l.value(bot, BotLegacyAPI) != 0
-	}
-	p := s.program(bot)
-	if p == nil || p.account.ended != 0 { // the label of a webhook never lives
-		return false
-	}
-	return s.level < Continuity || (p.hasToken() && p.maker == 0)
-}
-
-// storeLegacyAPI comes just before level Everyday, so that no bot's behaviour changes with it.
-func (l *laterBotOptions) storeLegacyAPI(s *State) {
-	for _, p := range s.programs.all {
-		if l.hasLegacyAPI(s, p.account.uid) {
-			l.rows.put(s, botOptionValue{p.account.uid, BotLegacyAPI, 1})
-		}
-	}
+	return true
 }
 
 var botOptionTable = &row.Table{
@@ -63,8 +43,14 @@ var botOptionTable = &row.Table{
 }
 
 var botOptionState = func() *table {
-	t := rowSetTable(botOptionTable, func(s *State) *rowSet[botOptionValue] { return &s.botOptions.rows }, readBotOption)
-	t.salvage = salvagedAt(Everyday, t.loadRow)
+	rows := func(s *State) *rowSet[botOptionValue] { return &s.botOptions.rows }
+	t := unownedRowSetTable(botOptionTable, Everyday, rows, readBotOption) // a webhook's account never lives
+	t.forget = func(s *State, d deletion) { rows(s).removeAll(s, d.account) }
+	t.salvage = func(m *mender, stored []row.Row) {
+		for i, r := range stored {
+			salvagedAt(BotOption(r.Values[1].Int).level(), t.loadRow)(m, stored[i:i+1])
+		}
+	}
 	return t
 }()
 
@@ -78,5 +64,11 @@ func readBotOption(s *State, values []row.Value) (botOptionValue, bool) {
 	v := botOptionValue{UID(values[0].Int), BotOption(values[1].Int), uint64(values[2].Int)}
 	isLater := int64(v.option) == values[1].Int && v.option.level() > Continuity
 	inRange := v.value > 0 && v.value <= v.option.Max()
-	return v, s.IsProgram(v.bot) && isLater && inRange
+	p := s.program(v.bot)
+	return v, p != nil && p.hasOption(v.option) && isLater && inRange
+}
+
+// hasOption reports whether an option applies to the program.
+func (p *program) hasOption(o BotOption) bool {
+	return p.account.isLiving() || (p.isHook() && o == BotLegacyMentions)
 }

@@ -12,7 +12,7 @@ var roboHash = InviteHash{7}
 func withRobo(t *testing.T) *world {
 	w := withFiles(t)
 	w.at.Level = Continuity
-	w.internal(Raise{Continuity})
+	w.internal(Raise{Level: Continuity})
 	w.operated(CreateBot{"robo", roboHash}, OK)
 	return w
 }
@@ -48,7 +48,7 @@ func TestBotRecordEndsWithItsBot(t *testing.T) {
 
 	w.operated(SetBotToken{Name: "robo"}, OK)
 	shown := w.reload().Accounts("robo", 1)[0]
-	equal(t, "shown", [2]any{shown.Options, shown.LastRefusal}, [2]any{BotOptions{EditEvents: true}, refusal})
+	equal(t, "shown", [2]any{shown.Options, shown.LastRefusal}, [2]any{BotOptions{EditEvents: true, LegacyMentions: true, LegacyRetries: true}, refusal})
 	w.operated(DeleteUser{Name: "robo", UID: shown.UID}, OK)
 	equal(t, "records", len(w.reload().bots), 0)
 }
@@ -67,7 +67,7 @@ func TestOlderBotsHaveLegacyAPI(t *testing.T) {
 		w := administeredAt(t, Teams)
 		raise := func(level uint8) {
 			w.at.Level = level
-			w.internal(Raise{level})
+			w.internal(Raise{Level: level})
 		}
 		raise(c.made)
 		bot := w.operated(CreateBot{"robo", roboHash}, OK).UID
@@ -87,7 +87,7 @@ func TestNewTokenEndsLegacyAPIAtLevel9(t *testing.T) {
 	w := administeredAt(t, Teams)
 	bot := w.operated(CreateBot{"robo", roboHash}, OK).UID
 	w.at.Level = Continuity
-	w.internal(Raise{Continuity})
+	w.internal(Raise{Level: Continuity})
 	equal(t, "with its first token", w.s.BotOptions(bot).LegacyAPI, true)
 	w.operated(SetBotToken{"robo", InviteHash{8}}, OK)
 	equal(t, "with a new token", w.s.BotOptions(bot).LegacyAPI, false)
@@ -99,7 +99,7 @@ func TestSetLegacyAPI(t *testing.T) {
 	w.operated(SetRole{Name: "ada", Admin: true}, OK)
 	w.refused(dev("ada"), SetBotOption{"robo", BotLegacyAPI, 1}, BadSetting)
 	w.at.Level = Everyday
-	w.internal(Raise{Everyday})
+	w.internal(Raise{Level: Everyday})
 	w.operated(SetBotOption{"robo", BotEditEvents, 1}, OK)
 	w.operated(SetBotOption{"robo", BotLegacyAPI, 2}, BadSetting)
 	w.operated(SetBotOption{"ada", BotLegacyAPI, 1}, NotBot)

@@ -24,7 +24,7 @@ var commands = []Command{
 	Send{}, Void{}, Block{}, Unblock{},
 	ChangeRoom{}, Edit{}, Unsend{}, MarkRead{},
 	CreateInvite{}, SetRole{}, Suspend{}, Resume{}, ResetPassword{}, Set{}, SetPassword{}, DeleteUser{},
-	CleanRooms{}, LeaveRooms{}, RevokeInvite{}, Offboard{}, TakeHook{},
+	CleanRooms{}, LeaveRooms{}, RevokeInvite{}, Offboard{}, TakeHook{}, SetHookOption{},
 	Warn{},
 	ChangeUserGroup{},
 	React{}, Pin{}, Follow{}, MarkThread{}, SetProfile{}, ConfigureRoom{}, SetRoomOption{}, SetChoice{},
@@ -41,7 +41,7 @@ var commands = []Command{
 	CreateHook{}, RevokeHook{}, CreateBot{}, SetBotToken{}, Post{}, SetBotOption{}, NoteRefusal{}, NoteDelivery{},
 	RecordImport{}, ImportAccount{}, BeginImport{}, ImportMessage{}, FinishImport{}, RecordExport{},
 	UpdateImport{}, NoteImport{}, AdjustImport{}, RematchImport{}, FinishRestore{},
-	Schedule{}, ChangeScheduled{}, ManageScheduled{}, Fire{}, TellWriter{},
+	Schedule{}, ChangeScheduled{}, ManageScheduled{}, HoldScheduled{}, Fire{}, TellWriter{},
 	Heard{}, Expire{}, CloseIdle{}, Raise{}, ByOperator{},
 }
 

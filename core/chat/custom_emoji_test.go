@@ -11,7 +11,7 @@ import (
 func withEmoji(t failer) *world {
 	w := withFiles(t)
 	w.at.Level = Everyday
-	w.internal(Raise{Everyday})
+	w.internal(Raise{Level: Everyday})
 	w.signup("gus")
 	w.operated(SetRole{Name: "cy", Admin: true}, OK)
 	w.operated(SetRole{Name: "gus", Guest: true}, OK)

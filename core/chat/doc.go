@@ -92,7 +92,7 @@
 // Programs: bots, webhooks and their posts. They may use accounts, rooms and messages.
 //
 //	program.go bot.go hook.go post.go post_layout.go bot_command.go
-//	bot_options.go bot_options_later.go bot_events.go bot_refusal.go bot_delivery.go post_key.go
+//	bot_options.go bot_options_later.go bot_legacy.go bot_events.go bot_refusal.go bot_delivery.go post_key.go
 //
 // Imports: accounts and conversations from another chat. They may use accounts, programs, rooms, messages, activities, files
 // and erasure.
@@ -102,7 +102,7 @@
 //
 // Later: scheduled messages, reminders and the ends of statuses. They may use accounts, rooms, messages, files and programs.
 //
-//	scheduled.go scheduled_fire.go scheduled_due.go scheduled_rows.go repeat.go
+//	scheduled.go scheduled_fire.go scheduled_due.go scheduled_hold.go scheduled_rows.go repeat.go
 //
 // Domain and restore: the cluster's name and certificates. Only the confirmation of a restore may use other parts: buckets,
 // notifications, the provider and what is scheduled.

@@ -309,7 +309,7 @@ func TestFeedsOfARoomAreNotTrimmedTogether(t *testing.T) {
 	for level, want := range map[uint8]int{Teams: 1, Upkeep: 3} {
 		w := withFiles(t)
 		w.at.Level = level
-		w.internal(Raise{level})
+		w.internal(Raise{Level: level})
 		names, trimmedAt := []string{"p0", "p1", "p2"}, map[string]int{}
 		for _, name := range names {
 			w.must(dev(name), Signup{Name: name})

@@ -45,7 +45,7 @@ func newGenerator(t *testing.T, draw func(int) int, erases bool) *generator {
 	g.edited = map[uint64]lastEdit{}
 	g.raiseToRooms()
 	g.steps(draw(3) * 20)
-	g.internal(Raise{NewestLevel})
+	g.internal(Raise{Level: NewestLevel})
 	g.at.Level = NewestLevel
 	g.raised = g.at.Index
 	g.internal(SetPushKey{Key: testPushKey, Epoch: 1})

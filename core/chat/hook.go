@@ -196,6 +196,52 @@ func (c TakeHook) audit(out *Outcome) string {
 	return "took over the webhook " + out.Name
 }
 
+// SetHookOption changes a webhook's setting. Only BotLegacyMentions applies to webhooks. The caller must own the room or
+// be an administrator, and must not be a guest.
+type SetHookOption struct {
+	ID     UID
+	Option BotOption
+	Value  uint64
+}
+
+func (SetHookOption) info() Info {
+	return Info{Kind: 146, Name: "sethookoption", Level: Safeguards, From: FromAccounts, Rate: Writing}
+}
+
+func (c SetHookOption) appendTo(b []byte) []byte {
+	return appendNumber(append(appendNumber(b, uint64(c.ID)), byte(c.Option)), c.Value)
+}
+
+func (SetHookOption) decode(r *reader) Command {
+	return SetHookOption{UID(r.number()), BotOption(r.byte()), r.number()}
+}
+
+func (c SetHookOption) apply(s *State, x execution) {
+	switch p := s.managedHook(x.caller(), c.ID); {
+	case p == nil:
+		x.out.Result.Code = NoSuchHook
+	case x.caller().isGuest():
+		x.out.Result.Code = NotAllowed
+	case !p.hasOption(c.Option) || c.Value > c.Option.Max():
+		x.out.Result.Code = BadSetting
+	default:
+		x.out.Result = Result{UID: c.ID, Conversation: p.room}
+		changed := s.botOptions.store(s, botOptionValue{c.ID, c.Option, c.Value})
+		if r := s.roomByID(p.room); changed && !r.ownedBy(x.caller()) {
+			x.out.Name = p.account.name + " of " + r.name
+		}
+	}
+}
+
+// audit only records a change that the caller made as an administrator.
+func (c SetHookOption) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	name, value := SetBotOption{Option: c.Option, Value: c.Value}.Words()
+	return fmt.Sprintf("changed the webhook %s: %s is %s", out.Name, name, value)
+}
+
 func (s *State) endHooks(ends func(*program) bool) {
 	for _, p := range s.programs.all {
 		if p.isHook() && ends(p) {
@@ -217,12 +263,17 @@ type Hook struct {
 	// Its posts are refused while one of these is set.
 	MakerSuspended bool
 	RoomArchived   bool
+
+	LegacyMentions bool // see BotOptions. Only replica.ListHooks sets it, because it can depend on the server
 }
 
 func (s *State) describeHook(p *program) Hook {
 	r := s.roomByID(p.room)
 	maker := s.byUID(p.maker)
-	return Hook{p.account.uid, p.account.name, p.room, r.name, maker.shownName(), p.date, p.lastDate, maker.suspended, r.archived}
+	return Hook{
+		ID: p.account.uid, Name: p.account.name, Room: p.room, RoomName: r.name, Maker: maker.shownName(),
+		Date: p.date, LastDate: p.lastDate, MakerSuspended: maker.suspended, RoomArchived: r.archived,
+	}
 }
 
 // Hooks lists those of a room, the oldest first, for an owner or an administrator. With the zero Where it lists all, for an administrator.

@@ -157,7 +157,7 @@ func TestInvitesEndWithThePassword(t *testing.T) {
 
 func administeredAt(t failer, level uint8) *world {
 	w := administered(t)
-	w.internal(Raise{level})
+	w.internal(Raise{Level: level})
 	w.at.Level = level
 	return w
 }

@@ -11,8 +11,8 @@ import (
 // by the rules of that level for ever: so an old log gives the same rows in every later version. docs/operating/upgrades.md says
 // what that means for whoever runs a cluster, CONTRIBUTING.md how to add a level.
 //
-// A level is closed once a release knows it, and release 0.5 knows all up to Continuity. So a new command, field, table, setting,
-// event or rule needs a level above Continuity: see TestReleasedLevelsAreClosed in realnet/released.
+// A level is closed once a release knows it, and release 0.6 knows all up to Everyday. So a new command, field, table, setting,
+// event or rule needs a level above Everyday: see TestReleasedLevelsAreClosed in realnet/released.
 const (
 	// FirstLevel is known to every program there is.
 	FirstLevel uint8 = 1
@@ -37,9 +37,11 @@ const (
 	Continuity uint8 = 9
 	// Everyday: what a team and its bots rely on from day to day. docs/operating/upgrades.md has the list.
 	Everyday uint8 = 10
+	// Safeguards: older bots and webhooks keep their behaviour, and scheduled items can be held for review.
+	Safeguards uint8 = 11
 
 	// NewestLevel is the highest level that this program knows.
-	NewestLevel = Everyday
+	NewestLevel = Safeguards
 )
 
 // LevelOf is the level that a command needs: see Info.Level.
@@ -51,19 +53,35 @@ func LevelOf(cmd Command) uint8 {
 }
 
 // Raise is the leader's: from the next entry on this level is in force. It never falls.
-type Raise struct{ Level uint8 }
+type Raise struct {
+	Level uint8
+	// NoLegacy lists the legacy settings that existing bots and webhooks do not keep. It needs level Safeguards, and
+	// only affects a cluster below level Everyday.
+	NoLegacy LegacySet
+}
 
 // The level of a Raise is the new one, so that a program which does not know it stops here, and not somewhere behind.
 func (c Raise) info() Info {
-	return Info{Kind: 67, Name: "raise", Level: c.Level, From: FromLeader, Rate: Unlimited}
+	level := c.Level
+	if c.NoLegacy != 0 {
+		level = max(level, Safeguards)
+	}
+	return Info{Kind: 67, Name: "raise", Level: level, From: FromLeader, Rate: Unlimited}
 }
 
-func (c Raise) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.Level)) }
+func (c Raise) appendTo(b []byte) []byte {
+	return appendLater(appendNumber(b, uint64(c.Level)), byte(c.NoLegacy))
+}
 
-func (Raise) decode(r *reader) Command { return Raise{Level: r.level()} }
+func (Raise) decode(r *reader) Command {
+	return Raise{Level: r.level(), NoLegacy: LegacySet(r.later(byte(allLegacy)))}
+}
 
 func (c Raise) apply(s *State, x execution) {
 	before := s.level
+	if before < Everyday && c.Level >= Everyday {
+		s.botOptions.storeLegacy(s, c)
+	}
 	s.raise(x.at, c.Level)
 	if before < Continuity { // for those who were demoted until now
 		s.dismissFromWarningRooms(x)
@@ -79,9 +97,6 @@ func (s *State) raise(at Stamp, level uint8) {
 	}
 	if level >= Teams && s.level < Teams && s.anyEdited() { // what was replaced or taken back is still in the servers' files
 		s.beginWalk(at)
-	}
-	if level >= Everyday && s.level < Everyday {
-		s.botOptions.storeLegacyAPI(s)
 	}
 	if level > s.Level() {
 		s.level = level

@@ -196,7 +196,7 @@ func TestMentionsReaderFallsBackOnTheText(t *testing.T) {
 	w := withLeaver(t, Continuity)
 	seq := w.send("bob", General, "@cy").Seq
 	equal(t, "rows below the level", len(w.store.rows(mentionedTable)), 0)
-	w.internal(Raise{Everyday})
+	w.internal(Raise{Level: Everyday})
 	w.at.Level = Everyday
 	w.must(dev("bob"), Edit{Where{Name: General}, seq, "@cy!"})
 	equal(t, "after an edit", w.told(), "cy")

@@ -4,7 +4,8 @@ import "strings"
 
 // Offboard is a person's departure, in one entry. It suspends the account, and takes the role of an administrator from it. So its
 // devices, invites and reset links end. Its rooms and hooks go to somebody else, and the bots' tokens that it got are revoked.
-// It leaves its user groups.
+// It leaves its user groups. From level Safeguards on, the scheduled messages of those bots are held for review, and
+// Result.Discarded counts them.
 //
 // It adds nobody to a room and makes no token, so it opens no private room. It writes no notice. A repeat changes nothing, and one
 // with another To hands over what is left. State.Belongings shows what it is about.
@@ -89,6 +90,9 @@ func (c Offboard) apply(s *State, x execution) {
 		case !p.isHook() && !c.KeepTokens:
 			s.replaceToken(x, p, InviteHash{})
 		}
+	}
+	if x.at.Level >= Safeguards && !c.KeepTokens {
+		x.out.Result.Discarded = s.Schedules().holdBotItems(a, x.out)
 	}
 	s.dismissFromWarningRooms(x)
 	s.userGroups.dismiss(s, x.at, a, x.out)

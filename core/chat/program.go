@@ -115,6 +115,7 @@ func (s *State) endProgram(a *account) {
 	if p := s.program(a.uid); p != nil {
 		s.setToken(p, InviteHash{})
 		s.forgetPosts(p, len(p.posts))
+		s.botOptions.rows.removeAll(s, a)
 	}
 }
 

@@ -77,12 +77,12 @@ func TestExpiryIsNoDeparture(t *testing.T) {
 func TestLogoutSparesOtherSessions(t *testing.T) {
 	for _, level := range []uint8{Upkeep, Continuity} {
 		w := newWorld(t, multi)
-		w.internal(Raise{level})
+		w.internal(Raise{Level: level})
 		w.at.Level = level
 		w.operated(SetProvider{acme}, OK)
 		w.signIn("phone", inSession("ada", "phone", 1), OK)
 		w.signIn("laptop", inSession("ada", "laptop", 2), OK)
-		w.internal(Raise{Continuity})
+		w.internal(Raise{Level: Continuity})
 		w.at.Level = Continuity
 		w.at.Time += 2 * dayNs
 		w.operated(EndProviderSession{w.s.provider.Version, "", "laptop", 3}, OK)

@@ -120,7 +120,7 @@ func TestWarningRoomEndsWithTheRole(t *testing.T) {
 			if level == Upkeep {
 				equal(t, "by the old rule", reads("lea", room), true)
 				w.at.Level = Continuity
-				w.internal(Raise{Continuity})
+				w.internal(Raise{Level: Continuity})
 			}
 			equal(t, "others read", reads("lea", room) || reads("lea", archived) || reads("bob", room), false)
 			equal(t, "cy reads", reads("cy", room) && reads("cy", archived), true)

@@ -31,7 +31,7 @@ type ScheduledState uint8
 const (
 	Pending  ScheduledState = iota + 1
 	Failed                  // it was refused when it was due
-	Held                    // it was due in a restored cluster, and the old one may have sent it
+	Held                    // it was due in a restored cluster, and the old one may have sent it; or see ReviewLabel
 	Reminded                // it is the writer's own reminder, and is not marked as done
 	SentLate                // it has gone, and stays only until its writer is told
 )

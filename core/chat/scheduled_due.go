@@ -84,7 +84,7 @@ func (l Schedules) SendOf(uid UID, id ScheduledID) Command {
 // ScheduledTotals counts the items of all accounts.
 type ScheduledTotals struct {
 	Waiting      int // that have a time
-	Failed, Held int
+	Failed, Held int // Held only counts items that are held after a restore
 
 	all int
 }
@@ -96,5 +96,5 @@ func (t *ScheduledTotals) count(it *item, sign int) {
 	t.all += sign
 	t.Waiting += sign * int(bit(it.Due != 0))
 	t.Failed += sign * int(bit(it.State == Failed))
-	t.Held += sign * int(bit(it.State == Held))
+	t.Held += sign * int(bit(it.State == Held && it.Label != ReviewLabel))
 }

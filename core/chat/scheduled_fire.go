@@ -347,6 +347,9 @@ func (l Schedules) describe(it *item) string {
 	case SentLate:
 		return text + "was sent late."
 	case Held:
+		if it.Label == ReviewLabel {
+			return text + "is held for review, because someone else may have had access to your account."
+		}
 		return text + "is held: the servers were restored from a backup, so it may have been sent or cancelled already."
 	}
 	text += fmt.Sprintf("was not sent: %s (%s).", causeInWords(it.Cause), strings.TrimSpace(string(it.Cause)+" "+it.Label))

@@ -117,6 +117,9 @@ func (m *Machine) devices(asker *chat.DeviceID, name string) (*DeviceList, chat.
 // Accounts is ListAccounts for an operator, as of the last step.
 func (m *Machine) Accounts(from string) *AccountList {
 	list := m.chat.Accounts(from, maxListing+1)
+	for i := range list {
+		list[i].Options = m.BotOptions(list[i].UID)
+	}
 	if len(list) > maxListing {
 		return &AccountList{list[:maxListing], list[maxListing].Name}
 	}

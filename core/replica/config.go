@@ -81,6 +81,10 @@ type Config struct {
 
 	// GuardBallast keeps the record of a bot's rejected call from using ballast. Input logs before format 9 are replayed without it.
 	GuardBallast bool
+
+	// NoLegacy turns legacy settings off for all bots and webhooks while the cluster is below level chat.Everyday. The
+	// upgrade to chat.Safeguards stores the leader's choice, so all servers should have the same value.
+	NoLegacy chat.LegacySet
 }
 
 func (c Config) withDefaults() Config {

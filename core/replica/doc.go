@@ -71,7 +71,7 @@
 // # Members and versions
 //
 //   - members.go, change.go: changes of members.
-//   - levels.go: feature levels.
+//   - levels.go, bot_legacy.go: feature levels, and the legacy settings that depend on them.
 //   - drain.go, resign.go: moving readers away and handing over, before a stop.
 //   - lost.go, admission.go: which members are lost, and how fast their clients come to the others.
 //

@@ -25,6 +25,9 @@ func (q ListHooks) answer(m *Machine, a asking) {
 		m.rejectQuery(a.call, code, a.out)
 		return
 	}
+	for i := range list {
+		list[i].LegacyMentions = m.BotOptions(list[i].ID).LegacyMentions
+	}
 	m.answerList(a, Reply{Hooks: &HookList{list[:min(len(list), maxListedHooks)]}})
 }
 

@@ -269,7 +269,7 @@ func (m *Machine) raise(now time.Duration, out *Output) {
 	m.levels.askAt = now + raiseEvery
 	if m.leads() {
 		m.askForBallast(chat.Raise{}, out)
-		m.proposeOwn(now, chat.Raise{Level: level}, out)
+		m.proposeOwn(now, m.raiseTo(level), out)
 		return
 	}
 	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Presence: &Presence{Level: level}})

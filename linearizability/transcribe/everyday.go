@@ -14,6 +14,8 @@ func everyday(cmd chat.Command) lin.Event {
 		return schedule(c)
 	case chat.ChangeScheduled:
 		return changeScheduled(c)
+	case chat.HoldScheduled:
+		return other("hold-scheduled")
 	case chat.ManageScheduled:
 		kinds := map[chat.ScheduledOp]string{chat.SendScheduledNow: lin.RoomSendNow, chat.PutOffReminder: lin.RoomPutOff,
 			chat.ReminderDone: lin.RoomDone}

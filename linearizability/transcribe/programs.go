@@ -71,6 +71,8 @@ func program(cmd chat.Command) lin.Event {
 		return other("rematch-import")
 	case chat.SetBotOption:
 		return other("set-bot-option")
+	case chat.SetHookOption:
+		return other("set-hook-option")
 	case chat.NoteRefusal:
 		return other("note-refusal")
 	case chat.NoteDelivery:

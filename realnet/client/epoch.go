@@ -43,6 +43,7 @@ func boundToHistory(cmd chat.Command) bool {
 		return c.Room.ID != 0
 	case chat.Edit, chat.Unsend, chat.RemoveMessage, chat.ReportMessage, chat.DismissReport,
 		chat.DeleteRoom, chat.ManageRoom, chat.SetRetention, chat.DeleteUser, chat.EraseUser, chat.RevokeHook, chat.TakeHook, chat.Offboard,
+		chat.SetHookOption,
 		chat.RemoveFactor, chat.ChangeScheduled, chat.ManageScheduled:
 		return true
 	}

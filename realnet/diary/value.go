@@ -66,7 +66,8 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.CleanRooms]():           {2, 2, 2, 2, 2},
 	reflect.TypeFor[chat.Post]():                 {6, 6, 6, 6, 6, 8},
 	reflect.TypeFor[replica.Post]():              {5, 5, 5, 5, 5, 6},
-	reflect.TypeFor[chat.Hook]():                 {7, 7, 7, 7, 7},
+	reflect.TypeFor[chat.Hook]():                 {7, 7, 7, 7, 7, 9, 9, 9},
+	reflect.TypeFor[chat.Raise]():                {1, 1, 1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[chat.Person]():               {10, 10, 10, 10, 10},
 	reflect.TypeFor[chat.Account]():              {12, 12, 12, 12, 12, 19, 23},
 	reflect.TypeFor[chat.RoomMember]():           {3, 3, 3, 3, 3},
@@ -90,7 +91,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.ClockQuery]():        {1, 1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[replica.ZoneOffset]():        {2, 2, 2, 2, 2, 2, 2},
 	reflect.TypeFor[chat.Sizes]():                {29, 29, 29, 29, 29, 29, 29},
-	reflect.TypeFor[chat.BotOptions]():           {3, 3, 3, 3, 3, 3, 3},
+	reflect.TypeFor[chat.BotOptions]():           {3, 3, 3, 3, 3, 3, 3, 6},
 	reflect.TypeFor[chat.Result]():               {15, 15, 15, 15, 15, 15, 15},
 }
 

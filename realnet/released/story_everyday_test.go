@@ -56,6 +56,13 @@ var everydayChapter = chapter{"everyday", "0.6", storyOpening + `
 	bob emoji remove: party => 77
 	ada emoji remove: party
 	ada emoji remove: party => 67
+
+	since 0.7
+	ada send: bob --at 2h --zone UTC suspicious
+	! keep LATER ` + storyItem + `
+	bob later hold: ada => 77
+	ada later hold
+	ada later resume: $LATER
 `}
 
 // storyItem finds the id of what was just scheduled.

@@ -43,6 +43,10 @@ var webhooksChapter = chapter{"webhooks", "0.3", storyOpeningWithBot + `
 	bob mentions
 	ada hook list: ops
 
+	since 0.7
+	bob hook set: ops alerts legacy-mentions on => 77
+	ada hook set: ops alerts legacy-mentions on
+
 	since 0.4
 	bob hook take: ops alerts => 77
 	ada room role: ops bob owner

@@ -85,6 +85,19 @@ func TestAPIFindsARestoredRoom(t *testing.T) {
 	newAPIBot(t, room.c, "other").fails("channel_not_found", "conversations.info", "channel", id)
 }
 
+// With legacy-mentions, parse=none does not turn a bot's mentions off.
+func TestAPILegacyMentions(t *testing.T) {
+	room, b := botInOps(t, 1)
+	for value, isDisarmed := range []bool{true, false} {
+		operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotLegacyMentions, Value: uint64(value)})
+		b.ok("chat.postMessage", "channel", "ops", "text", "@channel look", "parse", "none")
+		text := b.ok("conversations.history", "channel", "ops", "limit", "1").get("messages.0.text")
+		if (text == "＠channel look") != isDisarmed {
+			t.Errorf("with legacy-mentions %d, the room reads %q", value, text)
+		}
+	}
+}
+
 // With legacy-api, a history begins with the newest message even if it has only oldest, and an update keeps no part.
 func TestAPILegacySetting(t *testing.T) {
 	room, b := botInOps(t, 1)

@@ -850,6 +850,8 @@ func appendAccountJSON(b []byte, m *wire.Account) []byte {
 	if v := m.GetGivenUp(); v != nil {
 		b = append(appendGivenUpJSON(append(b, `"givenUp":`...), v), ',')
 	}
+	b = append(strconv.AppendBool(append(b, `"legacyMentions":`...), m.GetLegacyMentions()), ',')
+	b = append(strconv.AppendBool(append(b, `"legacyRetries":`...), m.GetLegacyRetries()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -981,6 +983,7 @@ func appendHookJSON(b []byte, m *wire.Hook) []byte {
 	b = append(strconv.AppendInt(append(b, `"lastDate":`...), m.GetLastDate(), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"makerSuspended":`...), m.GetMakerSuspended()), ',')
 	b = append(strconv.AppendBool(append(b, `"roomArchived":`...), m.GetRoomArchived()), ',')
+	b = append(strconv.AppendBool(append(b, `"legacyMentions":`...), m.GetLegacyMentions()), ',')
 	return closeJSON(b, '}')
 }
 

@@ -131,6 +131,7 @@ declare namespace Sent {
     createBot: CreateBot;
     setBotToken: SetBotToken;
     setBotOption: SetBotOption;
+    setHookOption: SetHookOption;
     offboard: Offboard;
     takeHook: TakeHook;
     listBelongings: ListBelongings;
@@ -138,6 +139,7 @@ declare namespace Sent {
     changeScheduled: ChangeScheduled;
     manageScheduled: ManageScheduled;
     listScheduled: ListScheduled;
+    holdScheduled: HoldScheduled;
     changeUserGroup: ChangeUserGroup;
     listUserGroups: ListUserGroups;
   };
@@ -656,6 +658,12 @@ declare namespace Sent {
     value?: number | `${bigint}`;
   };
 
+  type SetHookOption = {
+    id?: number | `${bigint}`;
+    option?: number;
+    value?: number | `${bigint}`;
+  };
+
   type Offboard = {
     name?: string;
     uid?: number | `${bigint}`;
@@ -728,6 +736,10 @@ declare namespace Sent {
   type ListScheduled = {
     after?: number | `${bigint}`;
     limit?: number;
+  };
+
+  type HoldScheduled = {
+    name?: string;
   };
 
   type ChangeUserGroup = {
@@ -1208,6 +1220,8 @@ declare namespace Received {
     events: number;
     retryForever: boolean;
     givenUp?: GivenUp;
+    legacyMentions: boolean;
+    legacyRetries: boolean;
   };
 
   type BotRefusal = {
@@ -1400,6 +1414,7 @@ declare namespace Received {
     lastDate: number;
     makerSuspended: boolean;
     roomArchived: boolean;
+    legacyMentions: boolean;
   };
 
   type Belongings = {

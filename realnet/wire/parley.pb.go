@@ -2804,16 +2804,18 @@ type Account struct {
 	PasskeyHost  string                 `protobuf:"bytes,172,opt,name=passkey_host,json=passkeyHost,proto3" json:"passkey_host,omitempty"`     // the name at which the newest one works
 	OutsideRules bool                   `protobuf:"varint,140,opt,name=outside_rules,json=outsideRules,proto3" json:"outside_rules,omitempty"` // it is linked, and no allowed domain or group has admitted it
 	// These are for bots.
-	RepeatSec     uint64      `protobuf:"varint,880,opt,name=repeat_sec,json=repeatSec,proto3" json:"repeat_sec,omitempty"`
-	BacklogSec    uint64      `protobuf:"varint,881,opt,name=backlog_sec,json=backlogSec,proto3" json:"backlog_sec,omitempty"`
-	EditEvents    bool        `protobuf:"varint,882,opt,name=edit_events,json=editEvents,proto3" json:"edit_events,omitempty"`
-	LastRefusal   *BotRefusal `protobuf:"bytes,883,opt,name=last_refusal,json=lastRefusal,proto3" json:"last_refusal,omitempty"`
-	LegacyApi     bool        `protobuf:"varint,884,opt,name=legacy_api,json=legacyApi,proto3" json:"legacy_api,omitempty"`
-	Events        uint32      `protobuf:"varint,885,opt,name=events,proto3" json:"events,omitempty"` // a chat.EventSet
-	RetryForever  bool        `protobuf:"varint,886,opt,name=retry_forever,json=retryForever,proto3" json:"retry_forever,omitempty"`
-	GivenUp       *GivenUp    `protobuf:"bytes,887,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	RepeatSec      uint64      `protobuf:"varint,880,opt,name=repeat_sec,json=repeatSec,proto3" json:"repeat_sec,omitempty"`
+	BacklogSec     uint64      `protobuf:"varint,881,opt,name=backlog_sec,json=backlogSec,proto3" json:"backlog_sec,omitempty"`
+	EditEvents     bool        `protobuf:"varint,882,opt,name=edit_events,json=editEvents,proto3" json:"edit_events,omitempty"`
+	LastRefusal    *BotRefusal `protobuf:"bytes,883,opt,name=last_refusal,json=lastRefusal,proto3" json:"last_refusal,omitempty"`
+	LegacyApi      bool        `protobuf:"varint,884,opt,name=legacy_api,json=legacyApi,proto3" json:"legacy_api,omitempty"`
+	Events         uint32      `protobuf:"varint,885,opt,name=events,proto3" json:"events,omitempty"` // a chat.EventSet
+	RetryForever   bool        `protobuf:"varint,886,opt,name=retry_forever,json=retryForever,proto3" json:"retry_forever,omitempty"`
+	GivenUp        *GivenUp    `protobuf:"bytes,887,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`
+	LegacyMentions bool        `protobuf:"varint,970,opt,name=legacy_mentions,json=legacyMentions,proto3" json:"legacy_mentions,omitempty"`
+	LegacyRetries  bool        `protobuf:"varint,971,opt,name=legacy_retries,json=legacyRetries,proto3" json:"legacy_retries,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Account) Reset() {
@@ -3047,6 +3049,20 @@ func (x *Account) GetGivenUp() *GivenUp {
 		return x.GivenUp
 	}
 	return nil
+}
+
+func (x *Account) GetLegacyMentions() bool {
+	if x != nil {
+		return x.LegacyMentions
+	}
+	return false
+}
+
+func (x *Account) GetLegacyRetries() bool {
+	if x != nil {
+		return x.LegacyRetries
+	}
+	return false
 }
 
 // Missing asks for entries that are damaged, from this one on.
@@ -4341,6 +4357,7 @@ type Call struct {
 	//	*Call_CreateBot
 	//	*Call_SetBotToken
 	//	*Call_SetBotOption
+	//	*Call_SetHookOption
 	//	*Call_Offboard
 	//	*Call_TakeHook
 	//	*Call_ListBelongings
@@ -4348,6 +4365,7 @@ type Call struct {
 	//	*Call_ChangeScheduled
 	//	*Call_ManageScheduled
 	//	*Call_ListScheduled
+	//	*Call_HoldScheduled
 	//	*Call_ChangeUserGroup
 	//	*Call_ListUserGroups
 	What          isCall_What `protobuf_oneof:"what"`
@@ -5291,6 +5309,15 @@ func (x *Call) GetSetBotOption() *SetBotOption {
 	return nil
 }
 
+func (x *Call) GetSetHookOption() *SetHookOption {
+	if x != nil {
+		if x, ok := x.What.(*Call_SetHookOption); ok {
+			return x.SetHookOption
+		}
+	}
+	return nil
+}
+
 func (x *Call) GetOffboard() *Offboard {
 	if x != nil {
 		if x, ok := x.What.(*Call_Offboard); ok {
@@ -5349,6 +5376,15 @@ func (x *Call) GetListScheduled() *ListScheduled {
 	if x != nil {
 		if x, ok := x.What.(*Call_ListScheduled); ok {
 			return x.ListScheduled
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetHoldScheduled() *HoldScheduled {
+	if x != nil {
+		if x, ok := x.What.(*Call_HoldScheduled); ok {
+			return x.HoldScheduled
 		}
 	}
 	return nil
@@ -5732,6 +5768,10 @@ type Call_SetBotOption struct {
 	SetBotOption *SetBotOption `protobuf:"bytes,880,opt,name=set_bot_option,json=setBotOption,proto3,oneof"`
 }
 
+type Call_SetHookOption struct {
+	SetHookOption *SetHookOption `protobuf:"bytes,970,opt,name=set_hook_option,json=setHookOption,proto3,oneof"`
+}
+
 type Call_Offboard struct {
 	Offboard *Offboard `protobuf:"bytes,300,opt,name=offboard,proto3,oneof"`
 }
@@ -5758,6 +5798,10 @@ type Call_ManageScheduled struct {
 
 type Call_ListScheduled struct {
 	ListScheduled *ListScheduled `protobuf:"bytes,913,opt,name=list_scheduled,json=listScheduled,proto3,oneof"`
+}
+
+type Call_HoldScheduled struct {
+	HoldScheduled *HoldScheduled `protobuf:"bytes,971,opt,name=hold_scheduled,json=holdScheduled,proto3,oneof"`
 }
 
 type Call_ChangeUserGroup struct {
@@ -5946,6 +5990,8 @@ func (*Call_SetBotToken) isCall_What() {}
 
 func (*Call_SetBotOption) isCall_What() {}
 
+func (*Call_SetHookOption) isCall_What() {}
+
 func (*Call_Offboard) isCall_What() {}
 
 func (*Call_TakeHook) isCall_What() {}
@@ -5959,6 +6005,8 @@ func (*Call_ChangeScheduled) isCall_What() {}
 func (*Call_ManageScheduled) isCall_What() {}
 
 func (*Call_ListScheduled) isCall_What() {}
+
+func (*Call_HoldScheduled) isCall_What() {}
 
 func (*Call_ChangeUserGroup) isCall_What() {}
 
@@ -13640,6 +13688,7 @@ type StatusReply struct {
 	Scheduled        *ScheduledStatus       `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
 	Erasure          *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
 	Posts            *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
+	NoLegacy         string                 `protobuf:"bytes,970,opt,name=no_legacy,json=noLegacy,proto3" json:"no_legacy,omitempty"`                         // the value of its --no-legacy flag
 	NewestLevel      uint32                 `protobuf:"varint,104,opt,name=newest_level,json=newestLevel,proto3" json:"newest_level,omitempty"`               // the newest feature level that it knows; 0: one below 9, or details are hidden
 	PaceLargeRooms   bool                   `protobuf:"varint,105,opt,name=pace_large_rooms,json=paceLargeRooms,proto3" json:"pace_large_rooms,omitempty"`    // it was started with that flag
 	Connections      uint64                 `protobuf:"varint,106,opt,name=connections,proto3" json:"connections,omitempty"`                                  // of clients and browsers
@@ -14091,6 +14140,13 @@ func (x *StatusReply) GetPosts() *PostCounts {
 		return x.Posts
 	}
 	return nil
+}
+
+func (x *StatusReply) GetNoLegacy() string {
+	if x != nil {
+		return x.NoLegacy
+	}
+	return ""
 }
 
 func (x *StatusReply) GetNewestLevel() uint32 {
@@ -15492,6 +15548,51 @@ func (x *ManageScheduled) GetDue() int64 {
 	return 0
 }
 
+// HoldScheduled holds an account's scheduled messages and reminders for review. It needs feature level 11.
+type HoldScheduled struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // empty: the caller's own account
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HoldScheduled) Reset() {
+	*x = HoldScheduled{}
+	mi := &file_parley_proto_msgTypes[164]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HoldScheduled) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HoldScheduled) ProtoMessage() {}
+
+func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[164]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HoldScheduled.ProtoReflect.Descriptor instead.
+func (*HoldScheduled) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{164}
+}
+
+func (x *HoldScheduled) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
 type ListScheduled struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	After         uint64                 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
@@ -15502,7 +15603,7 @@ type ListScheduled struct {
 
 func (x *ListScheduled) Reset() {
 	*x = ListScheduled{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15514,7 +15615,7 @@ func (x *ListScheduled) String() string {
 func (*ListScheduled) ProtoMessage() {}
 
 func (x *ListScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15527,7 +15628,7 @@ func (x *ListScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScheduled.ProtoReflect.Descriptor instead.
 func (*ListScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *ListScheduled) GetAfter() uint64 {
@@ -15554,7 +15655,7 @@ type ScheduledList struct {
 
 func (x *ScheduledList) Reset() {
 	*x = ScheduledList{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15566,7 +15667,7 @@ func (x *ScheduledList) String() string {
 func (*ScheduledList) ProtoMessage() {}
 
 func (x *ScheduledList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15579,7 +15680,7 @@ func (x *ScheduledList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledList.ProtoReflect.Descriptor instead.
 func (*ScheduledList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ScheduledList) GetList() []*Scheduled {
@@ -15623,7 +15724,7 @@ type Scheduled struct {
 
 func (x *Scheduled) Reset() {
 	*x = Scheduled{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15635,7 +15736,7 @@ func (x *Scheduled) String() string {
 func (*Scheduled) ProtoMessage() {}
 
 func (x *Scheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15648,7 +15749,7 @@ func (x *Scheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scheduled.ProtoReflect.Descriptor instead.
 func (*Scheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *Scheduled) GetId() uint64 {
@@ -15798,7 +15899,7 @@ type ScheduledStatus struct {
 
 func (x *ScheduledStatus) Reset() {
 	*x = ScheduledStatus{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15810,7 +15911,7 @@ func (x *ScheduledStatus) String() string {
 func (*ScheduledStatus) ProtoMessage() {}
 
 func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15823,7 +15924,7 @@ func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledStatus.ProtoReflect.Descriptor instead.
 func (*ScheduledStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *ScheduledStatus) GetWaiting() int64 {
@@ -15873,7 +15974,7 @@ type ClockMessage struct {
 
 func (x *ClockMessage) Reset() {
 	*x = ClockMessage{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15885,7 +15986,7 @@ func (x *ClockMessage) String() string {
 func (*ClockMessage) ProtoMessage() {}
 
 func (x *ClockMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15898,7 +15999,7 @@ func (x *ClockMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockMessage.ProtoReflect.Descriptor instead.
 func (*ClockMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ClockMessage) GetRound() uint64 {
@@ -15933,7 +16034,7 @@ type AddEmoji struct {
 
 func (x *AddEmoji) Reset() {
 	*x = AddEmoji{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15945,7 +16046,7 @@ func (x *AddEmoji) String() string {
 func (*AddEmoji) ProtoMessage() {}
 
 func (x *AddEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15958,7 +16059,7 @@ func (x *AddEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddEmoji.ProtoReflect.Descriptor instead.
 func (*AddEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *AddEmoji) GetName() string {
@@ -15984,7 +16085,7 @@ type RemoveEmoji struct {
 
 func (x *RemoveEmoji) Reset() {
 	*x = RemoveEmoji{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15996,7 +16097,7 @@ func (x *RemoveEmoji) String() string {
 func (*RemoveEmoji) ProtoMessage() {}
 
 func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16009,7 +16110,7 @@ func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmoji.ProtoReflect.Descriptor instead.
 func (*RemoveEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *RemoveEmoji) GetName() string {
@@ -16030,7 +16131,7 @@ type ListEmoji struct {
 
 func (x *ListEmoji) Reset() {
 	*x = ListEmoji{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16042,7 +16143,7 @@ func (x *ListEmoji) String() string {
 func (*ListEmoji) ProtoMessage() {}
 
 func (x *ListEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16055,7 +16156,7 @@ func (x *ListEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEmoji.ProtoReflect.Descriptor instead.
 func (*ListEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *ListEmoji) GetAfter() string {
@@ -16090,7 +16191,7 @@ type EmojiList struct {
 
 func (x *EmojiList) Reset() {
 	*x = EmojiList{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16102,7 +16203,7 @@ func (x *EmojiList) String() string {
 func (*EmojiList) ProtoMessage() {}
 
 func (x *EmojiList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16115,7 +16216,7 @@ func (x *EmojiList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmojiList.ProtoReflect.Descriptor instead.
 func (*EmojiList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *EmojiList) GetList() []*CustomEmoji {
@@ -16151,7 +16252,7 @@ type CustomEmoji struct {
 
 func (x *CustomEmoji) Reset() {
 	*x = CustomEmoji{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16163,7 +16264,7 @@ func (x *CustomEmoji) String() string {
 func (*CustomEmoji) ProtoMessage() {}
 
 func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16176,7 +16277,7 @@ func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CustomEmoji.ProtoReflect.Descriptor instead.
 func (*CustomEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *CustomEmoji) GetName() string {
@@ -16216,7 +16317,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16228,7 +16329,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16241,7 +16342,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -16260,7 +16361,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16272,7 +16373,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16285,7 +16386,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -16309,7 +16410,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16321,7 +16422,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16334,7 +16435,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -16390,7 +16491,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16402,7 +16503,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16415,7 +16516,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -16450,7 +16551,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16462,7 +16563,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16475,7 +16576,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -16504,7 +16605,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16516,7 +16617,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16529,7 +16630,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -16572,7 +16673,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16584,7 +16685,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16597,7 +16698,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -16631,7 +16732,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16643,7 +16744,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16656,7 +16757,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -16682,7 +16783,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16694,7 +16795,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16707,7 +16808,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -16735,7 +16836,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16747,7 +16848,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16760,7 +16861,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -16836,7 +16937,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16848,7 +16949,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16861,7 +16962,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -16909,7 +17010,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16921,7 +17022,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16934,7 +17035,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -17095,7 +17196,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17107,7 +17208,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17120,7 +17221,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -17148,7 +17249,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17160,7 +17261,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17173,7 +17274,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -17206,7 +17307,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17218,7 +17319,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17231,7 +17332,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -17250,7 +17351,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17262,7 +17363,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17275,7 +17376,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -17296,7 +17397,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17308,7 +17409,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17321,7 +17422,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -17355,7 +17456,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17367,7 +17468,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17380,7 +17481,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -17406,7 +17507,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17418,7 +17519,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17431,7 +17532,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -17449,7 +17550,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17461,7 +17562,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17474,7 +17575,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 type OutsideReply struct {
@@ -17494,7 +17595,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17506,7 +17607,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17519,7 +17620,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -17601,7 +17702,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17613,7 +17714,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17626,7 +17727,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -17695,7 +17796,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17707,7 +17808,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17720,7 +17821,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -17803,7 +17904,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17815,7 +17916,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17828,7 +17929,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -17902,7 +18003,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17914,7 +18015,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17927,7 +18028,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -17989,7 +18090,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18001,7 +18102,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18014,7 +18115,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -18041,7 +18142,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18053,7 +18154,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18066,7 +18167,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -18092,7 +18193,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18104,7 +18205,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18117,7 +18218,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -18134,7 +18235,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18146,7 +18247,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18159,7 +18260,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -18205,7 +18306,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18217,7 +18318,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18230,7 +18331,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 type ShowNotify struct {
@@ -18241,7 +18342,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18253,7 +18354,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18266,7 +18367,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -18278,7 +18379,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18290,7 +18391,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18303,7 +18404,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 type NotifyState struct {
@@ -18321,7 +18422,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18333,7 +18434,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18346,7 +18447,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -18408,7 +18509,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18420,7 +18521,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18433,7 +18534,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -18462,7 +18563,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18474,7 +18575,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18487,7 +18588,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -18534,7 +18635,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18546,7 +18647,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18559,7 +18660,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -18621,7 +18722,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18633,7 +18734,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18646,7 +18747,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -18674,7 +18775,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18686,7 +18787,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18699,7 +18800,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -18733,7 +18834,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18745,7 +18846,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18758,7 +18859,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -18785,7 +18886,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18797,7 +18898,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18810,7 +18911,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -18837,7 +18938,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18849,7 +18950,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18862,7 +18963,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 type EraseUser struct {
@@ -18875,7 +18976,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18887,7 +18988,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18900,7 +19001,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *EraseUser) GetName() string {
@@ -18928,7 +19029,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18940,7 +19041,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18953,7 +19054,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -18986,7 +19087,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18998,7 +19099,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19011,7 +19112,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -19034,7 +19135,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19046,7 +19147,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19059,7 +19160,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -19107,7 +19208,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19119,7 +19220,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19132,7 +19233,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -19163,7 +19264,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19175,7 +19276,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19188,7 +19289,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -19252,7 +19353,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19264,7 +19365,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19277,7 +19378,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -19366,7 +19467,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19378,7 +19479,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19391,7 +19492,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -19412,7 +19513,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19424,7 +19525,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19437,7 +19538,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -19474,7 +19575,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19486,7 +19587,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19499,7 +19600,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -19547,7 +19648,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19559,7 +19660,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19572,7 +19673,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -19599,7 +19700,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19611,7 +19712,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19624,7 +19725,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -19654,7 +19755,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19666,7 +19767,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19679,7 +19780,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -19739,7 +19840,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19751,7 +19852,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19764,7 +19865,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -19863,7 +19964,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19875,7 +19976,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19888,7 +19989,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -19921,7 +20022,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19933,7 +20034,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19946,7 +20047,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -19965,7 +20066,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19977,7 +20078,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19990,7 +20091,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{231}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -20009,7 +20110,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20021,7 +20122,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20034,7 +20135,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{232}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -20055,13 +20156,14 @@ type Hook struct {
 	LastDate       int64                  `protobuf:"varint,7,opt,name=last_date,json=lastDate,proto3" json:"last_date,omitempty"`                     // of its last message; 0: it was never used
 	MakerSuspended bool                   `protobuf:"varint,100,opt,name=maker_suspended,json=makerSuspended,proto3" json:"maker_suspended,omitempty"` // its posts are refused while one of these two is set
 	RoomArchived   bool                   `protobuf:"varint,101,opt,name=room_archived,json=roomArchived,proto3" json:"room_archived,omitempty"`
+	LegacyMentions bool                   `protobuf:"varint,970,opt,name=legacy_mentions,json=legacyMentions,proto3" json:"legacy_mentions,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20073,7 +20175,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20086,7 +20188,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{233}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -20152,6 +20254,74 @@ func (x *Hook) GetRoomArchived() bool {
 	return false
 }
 
+func (x *Hook) GetLegacyMentions() bool {
+	if x != nil {
+		return x.LegacyMentions
+	}
+	return false
+}
+
+// SetHookOption needs feature level 11.
+type SetHookOption struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Option        uint32                 `protobuf:"varint,2,opt,name=option,proto3" json:"option,omitempty"` // a chat.BotOption
+	Value         uint64                 `protobuf:"varint,3,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetHookOption) Reset() {
+	*x = SetHookOption{}
+	mi := &file_parley_proto_msgTypes[235]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetHookOption) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetHookOption) ProtoMessage() {}
+
+func (x *SetHookOption) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[235]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetHookOption.ProtoReflect.Descriptor instead.
+func (*SetHookOption) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{235}
+}
+
+func (x *SetHookOption) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *SetHookOption) GetOption() uint32 {
+	if x != nil {
+		return x.Option
+	}
+	return 0
+}
+
+func (x *SetHookOption) GetValue() uint64 {
+	if x != nil {
+		return x.Value
+	}
+	return 0
+}
+
 // TakeHook makes the caller the maker of a webhook.
 type TakeHook struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -20163,7 +20333,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20175,7 +20345,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20188,7 +20358,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{234}
+	return file_parley_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -20221,7 +20391,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20233,7 +20403,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20246,7 +20416,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{235}
+	return file_parley_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *Offboard) GetName() string {
@@ -20308,7 +20478,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20320,7 +20490,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20333,7 +20503,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{236}
+	return file_parley_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -20378,7 +20548,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20390,7 +20560,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20403,7 +20573,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{237}
+	return file_parley_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -20550,7 +20720,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20562,7 +20732,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20575,7 +20745,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{238}
+	return file_parley_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *CreateBot) GetName() string {
@@ -20602,7 +20772,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20614,7 +20784,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20627,7 +20797,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{239}
+	return file_parley_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -20655,7 +20825,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20667,7 +20837,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20680,7 +20850,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{240}
+	return file_parley_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -20716,7 +20886,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20728,7 +20898,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20741,7 +20911,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{241}
+	return file_parley_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -20786,7 +20956,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20798,7 +20968,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20811,7 +20981,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{242}
+	return file_parley_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -20860,7 +21030,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20872,7 +21042,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20885,7 +21055,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{243}
+	return file_parley_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -20910,7 +21080,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20922,7 +21092,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20935,7 +21105,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{244}
+	return file_parley_proto_rawDescGZIP(), []int{246}
 }
 
 type ImportSiteReply struct {
@@ -20947,7 +21117,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20959,7 +21129,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20972,7 +21142,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{245}
+	return file_parley_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -20992,7 +21162,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21004,7 +21174,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21017,7 +21187,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{246}
+	return file_parley_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -21043,7 +21213,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21055,7 +21225,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21068,7 +21238,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{247}
+	return file_parley_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -21087,7 +21257,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21099,7 +21269,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21112,7 +21282,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{248}
+	return file_parley_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -21135,7 +21305,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21147,7 +21317,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21160,7 +21330,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{249}
+	return file_parley_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -21321,7 +21491,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xec\x06\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xbe\a\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -21356,7 +21526,9 @@ const file_parley_proto_rawDesc = "" +
 	"legacy_api\x18\xf4\x06 \x01(\bR\tlegacyApi\x12\x17\n" +
 	"\x06events\x18\xf5\x06 \x01(\rR\x06events\x12$\n" +
 	"\rretry_forever\x18\xf6\x06 \x01(\bR\fretryForever\x12.\n" +
-	"\bgiven_up\x18\xf7\x06 \x01(\v2\x12.parley.v1.GivenUpR\agivenUp\"\x1d\n" +
+	"\bgiven_up\x18\xf7\x06 \x01(\v2\x12.parley.v1.GivenUpR\agivenUp\x12(\n" +
+	"\x0flegacy_mentions\x18\xca\a \x01(\bR\x0elegacyMentions\x12&\n" +
+	"\x0elegacy_retries\x18\xcb\a \x01(\bR\rlegacyRetries\"\x1d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\"K\n" +
 	"\aEntries\x12\x12\n" +
@@ -21443,7 +21615,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xfe.\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\x870\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -21570,14 +21742,16 @@ const file_parley_proto_rawDesc = "" +
 	"\n" +
 	"create_bot\x18\xa5\x02 \x01(\v2\x14.parley.v1.CreateBotH\x00R\tcreateBot\x12=\n" +
 	"\rset_bot_token\x18\xa6\x02 \x01(\v2\x16.parley.v1.SetBotTokenH\x00R\vsetBotToken\x12@\n" +
-	"\x0eset_bot_option\x18\xf0\x06 \x01(\v2\x17.parley.v1.SetBotOptionH\x00R\fsetBotOption\x122\n" +
+	"\x0eset_bot_option\x18\xf0\x06 \x01(\v2\x17.parley.v1.SetBotOptionH\x00R\fsetBotOption\x12C\n" +
+	"\x0fset_hook_option\x18\xca\a \x01(\v2\x18.parley.v1.SetHookOptionH\x00R\rsetHookOption\x122\n" +
 	"\boffboard\x18\xac\x02 \x01(\v2\x13.parley.v1.OffboardH\x00R\boffboard\x123\n" +
 	"\ttake_hook\x18\xad\x02 \x01(\v2\x13.parley.v1.TakeHookH\x00R\btakeHook\x12E\n" +
 	"\x0flist_belongings\x18\xae\x02 \x01(\v2\x19.parley.v1.ListBelongingsH\x00R\x0elistBelongings\x122\n" +
 	"\bschedule\x18\x8e\a \x01(\v2\x13.parley.v1.ScheduleH\x00R\bschedule\x12H\n" +
 	"\x10change_scheduled\x18\x8f\a \x01(\v2\x1a.parley.v1.ChangeScheduledH\x00R\x0fchangeScheduled\x12H\n" +
 	"\x10manage_scheduled\x18\x90\a \x01(\v2\x1a.parley.v1.ManageScheduledH\x00R\x0fmanageScheduled\x12B\n" +
-	"\x0elist_scheduled\x18\x91\a \x01(\v2\x18.parley.v1.ListScheduledH\x00R\rlistScheduled\x12I\n" +
+	"\x0elist_scheduled\x18\x91\a \x01(\v2\x18.parley.v1.ListScheduledH\x00R\rlistScheduled\x12B\n" +
+	"\x0ehold_scheduled\x18\xcb\a \x01(\v2\x18.parley.v1.HoldScheduledH\x00R\rholdScheduled\x12I\n" +
 	"\x11change_user_group\x18\xa2\a \x01(\v2\x1a.parley.v1.ChangeUserGroupH\x00R\x0fchangeUserGroup\x12F\n" +
 	"\x10list_user_groups\x18\xa3\a \x01(\v2\x19.parley.v1.ListUserGroupsH\x00R\x0elistUserGroupsB\x06\n" +
 	"\x04what\"b\n" +
@@ -22203,7 +22377,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"B\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x1b\n" +
-	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xac\x11\n" +
+	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xca\x11\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -22268,7 +22442,8 @@ const file_parley_proto_rawDesc = "" +
 	"\bweb_push\x18\xfa\x01 \x01(\v2\x18.parley.v1.WebPushStatusR\awebPush\x129\n" +
 	"\tscheduled\x18\x8e\a \x01(\v2\x1a.parley.v1.ScheduledStatusR\tscheduled\x123\n" +
 	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\x12,\n" +
-	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\x12!\n" +
+	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\x12\x1c\n" +
+	"\tno_legacy\x18\xca\a \x01(\tR\bnoLegacy\x12!\n" +
 	"\fnewest_level\x18h \x01(\rR\vnewestLevel\x12(\n" +
 	"\x10pace_large_rooms\x18i \x01(\bR\x0epaceLargeRooms\x12 \n" +
 	"\vconnections\x18j \x01(\x04R\vconnections\x12\x1d\n" +
@@ -22386,7 +22561,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x0fManageScheduled\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x02op\x18\x02 \x01(\x0e2\x16.parley.v1.ScheduledOpR\x02op\x12\x10\n" +
-	"\x03due\x18\x03 \x01(\x03R\x03due\";\n" +
+	"\x03due\x18\x03 \x01(\x03R\x03due\"#\n" +
+	"\rHoldScheduled\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\";\n" +
 	"\rListScheduled\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"M\n" +
@@ -22741,7 +22918,7 @@ const file_parley_proto_rawDesc = "" +
 	"\tListHooks\x12$\n" +
 	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"1\n" +
 	"\bHookList\x12%\n" +
-	"\x05hooks\x18\x01 \x03(\v2\x0f.parley.v1.HookR\x05hooks\"\xf0\x01\n" +
+	"\x05hooks\x18\x01 \x03(\v2\x0f.parley.v1.HookR\x05hooks\"\x9a\x02\n" +
 	"\x04Hook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -22751,7 +22928,12 @@ const file_parley_proto_rawDesc = "" +
 	"\x04date\x18\x06 \x01(\x03R\x04date\x12\x1b\n" +
 	"\tlast_date\x18\a \x01(\x03R\blastDate\x12'\n" +
 	"\x0fmaker_suspended\x18d \x01(\bR\x0emakerSuspended\x12#\n" +
-	"\rroom_archived\x18e \x01(\bR\froomArchived\".\n" +
+	"\rroom_archived\x18e \x01(\bR\froomArchived\x12(\n" +
+	"\x0flegacy_mentions\x18\xca\a \x01(\bR\x0elegacyMentions\"M\n" +
+	"\rSetHookOption\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
+	"\x06option\x18\x02 \x01(\rR\x06option\x12\x14\n" +
+	"\x05value\x18\x03 \x01(\x04R\x05value\".\n" +
 	"\bTakeHook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xbb\x01\n" +
@@ -23023,7 +23205,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 18)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 250)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 252)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -23207,92 +23389,94 @@ var file_parley_proto_goTypes = []any{
 	(*Schedule)(nil),             // 179: parley.v1.Schedule
 	(*ChangeScheduled)(nil),      // 180: parley.v1.ChangeScheduled
 	(*ManageScheduled)(nil),      // 181: parley.v1.ManageScheduled
-	(*ListScheduled)(nil),        // 182: parley.v1.ListScheduled
-	(*ScheduledList)(nil),        // 183: parley.v1.ScheduledList
-	(*Scheduled)(nil),            // 184: parley.v1.Scheduled
-	(*ScheduledStatus)(nil),      // 185: parley.v1.ScheduledStatus
-	(*ClockMessage)(nil),         // 186: parley.v1.ClockMessage
-	(*AddEmoji)(nil),             // 187: parley.v1.AddEmoji
-	(*RemoveEmoji)(nil),          // 188: parley.v1.RemoveEmoji
-	(*ListEmoji)(nil),            // 189: parley.v1.ListEmoji
-	(*EmojiList)(nil),            // 190: parley.v1.EmojiList
-	(*CustomEmoji)(nil),          // 191: parley.v1.CustomEmoji
-	(*DropFile)(nil),             // 192: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 193: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 194: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 195: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 196: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 197: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 198: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 199: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 200: parley.v1.FilePart
-	(*FileReport)(nil),           // 201: parley.v1.FileReport
-	(*FileCount)(nil),            // 202: parley.v1.FileCount
-	(*FileStatus)(nil),           // 203: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 204: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 205: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 206: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 207: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 208: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 209: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 210: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 211: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 212: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 213: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 214: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 215: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 216: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 217: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 218: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 219: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 220: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 221: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 222: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 223: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 224: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 225: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 226: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 227: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 228: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 229: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 230: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 231: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 232: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 233: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 234: parley.v1.SetRetention
-	(*ListErased)(nil),           // 235: parley.v1.ListErased
-	(*ErasedList)(nil),           // 236: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 237: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 238: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 239: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 240: parley.v1.ListReports
-	(*ReportList)(nil),           // 241: parley.v1.ReportList
-	(*Report)(nil),               // 242: parley.v1.Report
-	(*ListActions)(nil),          // 243: parley.v1.ListActions
-	(*ActionList)(nil),           // 244: parley.v1.ActionList
-	(*Action)(nil),               // 245: parley.v1.Action
-	(*ErasureStatus)(nil),        // 246: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 247: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 248: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 249: parley.v1.ListHooks
-	(*HookList)(nil),             // 250: parley.v1.HookList
-	(*Hook)(nil),                 // 251: parley.v1.Hook
-	(*TakeHook)(nil),             // 252: parley.v1.TakeHook
-	(*Offboard)(nil),             // 253: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 254: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 255: parley.v1.Belongings
-	(*CreateBot)(nil),            // 256: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 257: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 258: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 259: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 260: parley.v1.GivenUp
-	(*Relay)(nil),                // 261: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 262: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 263: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 264: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 265: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 266: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 267: parley.v1.PostCounts
+	(*HoldScheduled)(nil),        // 182: parley.v1.HoldScheduled
+	(*ListScheduled)(nil),        // 183: parley.v1.ListScheduled
+	(*ScheduledList)(nil),        // 184: parley.v1.ScheduledList
+	(*Scheduled)(nil),            // 185: parley.v1.Scheduled
+	(*ScheduledStatus)(nil),      // 186: parley.v1.ScheduledStatus
+	(*ClockMessage)(nil),         // 187: parley.v1.ClockMessage
+	(*AddEmoji)(nil),             // 188: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),          // 189: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),            // 190: parley.v1.ListEmoji
+	(*EmojiList)(nil),            // 191: parley.v1.EmojiList
+	(*CustomEmoji)(nil),          // 192: parley.v1.CustomEmoji
+	(*DropFile)(nil),             // 193: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 194: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 195: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 196: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 197: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 198: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 199: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 200: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 201: parley.v1.FilePart
+	(*FileReport)(nil),           // 202: parley.v1.FileReport
+	(*FileCount)(nil),            // 203: parley.v1.FileCount
+	(*FileStatus)(nil),           // 204: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 205: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 206: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 207: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 208: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 209: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 210: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 211: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 212: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 213: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 214: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 215: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 216: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 217: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 218: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 219: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 220: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 221: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 222: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 223: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 224: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 225: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 226: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 227: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 228: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 229: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 230: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 231: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 232: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 233: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 234: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 235: parley.v1.SetRetention
+	(*ListErased)(nil),           // 236: parley.v1.ListErased
+	(*ErasedList)(nil),           // 237: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 238: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 239: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 240: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 241: parley.v1.ListReports
+	(*ReportList)(nil),           // 242: parley.v1.ReportList
+	(*Report)(nil),               // 243: parley.v1.Report
+	(*ListActions)(nil),          // 244: parley.v1.ListActions
+	(*ActionList)(nil),           // 245: parley.v1.ActionList
+	(*Action)(nil),               // 246: parley.v1.Action
+	(*ErasureStatus)(nil),        // 247: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 248: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 249: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 250: parley.v1.ListHooks
+	(*HookList)(nil),             // 251: parley.v1.HookList
+	(*Hook)(nil),                 // 252: parley.v1.Hook
+	(*SetHookOption)(nil),        // 253: parley.v1.SetHookOption
+	(*TakeHook)(nil),             // 254: parley.v1.TakeHook
+	(*Offboard)(nil),             // 255: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 256: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 257: parley.v1.Belongings
+	(*CreateBot)(nil),            // 258: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 259: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 260: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 261: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 262: parley.v1.GivenUp
+	(*Relay)(nil),                // 263: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 264: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 265: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 266: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 267: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 268: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 269: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
 	22,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -23320,13 +23504,13 @@ var file_parley_proto_depIdxs = []int32{
 	27,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	28,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
 	139, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	201, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	261, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	186, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	202, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	263, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	187, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
 	36,  // 28: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	39,  // 29: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	259, // 30: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	260, // 31: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	261, // 30: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	262, // 31: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
 	43,  // 32: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 33: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
 	48,  // 34: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
@@ -23401,261 +23585,263 @@ var file_parley_proto_depIdxs = []int32{
 	129, // 103: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
 	130, // 104: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
 	131, // 105: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	192, // 106: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	193, // 107: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	187, // 108: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
-	188, // 109: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
-	189, // 110: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
-	217, // 111: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	218, // 112: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	219, // 113: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	220, // 114: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	221, // 115: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	222, // 116: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	223, // 117: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	228, // 118: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	229, // 119: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	230, // 120: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	231, // 121: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	233, // 122: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	234, // 123: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	235, // 124: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	238, // 125: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	240, // 126: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	243, // 127: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	232, // 128: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	247, // 129: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	248, // 130: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	249, // 131: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	256, // 132: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	257, // 133: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	258, // 134: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	253, // 135: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	252, // 136: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	254, // 137: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	179, // 138: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
-	180, // 139: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
-	181, // 140: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
-	182, // 141: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
-	124, // 142: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
-	125, // 143: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	69,  // 144: parley.v1.FactorList.list:type_name -> parley.v1.Factor
-	2,   // 145: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	83,  // 146: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	156, // 147: parley.v1.Hit.message:type_name -> parley.v1.Message
-	97,  // 148: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	100, // 149: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	106, // 150: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 151: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	107, // 152: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	107, // 153: parley.v1.Edit.in:type_name -> parley.v1.Where
-	107, // 154: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	107, // 155: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	107, // 156: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	107, // 157: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	115, // 158: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	116, // 159: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	107, // 160: parley.v1.React.in:type_name -> parley.v1.Where
-	107, // 161: parley.v1.Pin.in:type_name -> parley.v1.Where
-	107, // 162: parley.v1.Follow.in:type_name -> parley.v1.Where
-	107, // 163: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 164: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	107, // 165: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	6,   // 166: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
-	127, // 167: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
-	128, // 168: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
-	128, // 169: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
-	107, // 170: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 171: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	133, // 172: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	7,   // 173: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	107, // 174: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	137, // 175: parley.v1.People.list:type_name -> parley.v1.Person
-	107, // 176: parley.v1.Typing.in:type_name -> parley.v1.Where
-	141, // 177: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	140, // 178: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	49,  // 179: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	147, // 180: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	158, // 181: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	159, // 182: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	151, // 183: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	160, // 184: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	54,  // 185: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	149, // 186: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	150, // 187: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	148, // 188: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	8,   // 189: parley.v1.Reply.class:type_name -> parley.v1.Class
-	152, // 190: parley.v1.Reply.result:type_name -> parley.v1.Result
-	153, // 191: parley.v1.Reply.page:type_name -> parley.v1.Page
-	154, // 192: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	155, // 193: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	82,  // 194: parley.v1.Reply.found:type_name -> parley.v1.Found
-	117, // 195: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	96,  // 196: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	99,  // 197: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	38,  // 198: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	105, // 199: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	35,  // 200: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	132, // 201: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	68,  // 202: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	136, // 203: parley.v1.Reply.people:type_name -> parley.v1.People
-	224, // 204: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	236, // 205: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	239, // 206: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	241, // 207: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	244, // 208: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	250, // 209: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	255, // 210: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	183, // 211: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
-	126, // 212: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	190, // 213: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	156, // 214: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 215: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	140, // 216: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	177, // 217: parley.v1.Message.files:type_name -> parley.v1.File
-	9,   // 218: parley.v1.Message.mention:type_name -> parley.v1.Mention
-	10,  // 219: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	157, // 220: parley.v1.Push.event:type_name -> parley.v1.Event
-	156, // 221: parley.v1.Push.message:type_name -> parley.v1.Message
-	115, // 222: parley.v1.Push.read:type_name -> parley.v1.Summary
-	142, // 223: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	139, // 224: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	11,  // 225: parley.v1.Closing.why:type_name -> parley.v1.Why
-	12,  // 226: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	170, // 227: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	150, // 228: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	171, // 229: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	169, // 230: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	163, // 231: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	168, // 232: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	203, // 233: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	226, // 234: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	185, // 235: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	246, // 236: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	267, // 237: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	167, // 238: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	164, // 239: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	176, // 240: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	46,  // 241: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	13,  // 242: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	178, // 243: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 244: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	107, // 245: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	178, // 246: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	15,  // 247: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	184, // 248: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	13,  // 249: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	14,  // 250: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	178, // 251: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 252: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	177, // 253: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	107, // 254: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	191, // 255: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	177, // 256: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	194, // 257: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	151, // 258: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	177, // 259: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	151, // 260: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	177, // 261: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	202, // 262: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	202, // 263: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	202, // 264: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	202, // 265: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	202, // 266: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	202, // 267: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	202, // 268: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	205, // 269: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	177, // 270: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	215, // 271: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	215, // 272: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	216, // 273: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	107, // 274: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	16,  // 275: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	216, // 276: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	225, // 277: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	16,  // 278: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	227, // 279: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	107, // 280: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	107, // 281: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	107, // 282: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	237, // 283: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	17,  // 284: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	202, // 285: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	242, // 286: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	83,  // 287: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	245, // 288: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	107, // 289: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	107, // 290: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	251, // 291: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	106, // 292: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	251, // 293: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	97,  // 294: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	100, // 295: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	20,  // 296: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	25,  // 297: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	199, // 298: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	18,  // 299: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	52,  // 300: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	161, // 301: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	195, // 302: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	197, // 303: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	172, // 304: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	34,  // 305: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	37,  // 306: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	95,  // 307: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	98,  // 308: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	254, // 309: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	104, // 310: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	173, // 311: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	33,  // 312: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	27,  // 313: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	206, // 314: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	207, // 315: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	209, // 316: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	211, // 317: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	165, // 318: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	213, // 319: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	238, // 320: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	262, // 321: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	266, // 322: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	264, // 323: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	195, // 324: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	197, // 325: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	20,  // 326: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	26,  // 327: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	200, // 328: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	19,  // 329: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	146, // 330: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	162, // 331: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	196, // 332: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	198, // 333: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	175, // 334: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	35,  // 335: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	38,  // 336: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	96,  // 337: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	151, // 338: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	151, // 339: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	105, // 340: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	174, // 341: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	151, // 342: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	24,  // 343: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	204, // 344: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	208, // 345: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	210, // 346: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	212, // 347: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	166, // 348: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	214, // 349: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	151, // 350: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	263, // 351: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	151, // 352: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	265, // 353: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	196, // 354: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	198, // 355: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	326, // [326:356] is the sub-list for method output_type
-	296, // [296:326] is the sub-list for method input_type
-	296, // [296:296] is the sub-list for extension type_name
-	296, // [296:296] is the sub-list for extension extendee
-	0,   // [0:296] is the sub-list for field type_name
+	193, // 106: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	194, // 107: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	188, // 108: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	189, // 109: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	190, // 110: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	218, // 111: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	219, // 112: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	220, // 113: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	221, // 114: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	222, // 115: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	223, // 116: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	224, // 117: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	229, // 118: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	230, // 119: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	231, // 120: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	232, // 121: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	234, // 122: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	235, // 123: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	236, // 124: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	239, // 125: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	241, // 126: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	244, // 127: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	233, // 128: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	248, // 129: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	249, // 130: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	250, // 131: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	258, // 132: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	259, // 133: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	260, // 134: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	253, // 135: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	255, // 136: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	254, // 137: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	256, // 138: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	179, // 139: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	180, // 140: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	181, // 141: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	183, // 142: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	182, // 143: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
+	124, // 144: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
+	125, // 145: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
+	69,  // 146: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 147: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	83,  // 148: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	156, // 149: parley.v1.Hit.message:type_name -> parley.v1.Message
+	97,  // 150: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	100, // 151: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	106, // 152: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 153: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	107, // 154: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	107, // 155: parley.v1.Edit.in:type_name -> parley.v1.Where
+	107, // 156: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	107, // 157: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	107, // 158: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	107, // 159: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	115, // 160: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	116, // 161: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	107, // 162: parley.v1.React.in:type_name -> parley.v1.Where
+	107, // 163: parley.v1.Pin.in:type_name -> parley.v1.Where
+	107, // 164: parley.v1.Follow.in:type_name -> parley.v1.Where
+	107, // 165: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 166: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	107, // 167: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	6,   // 168: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
+	127, // 169: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
+	128, // 170: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
+	128, // 171: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
+	107, // 172: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 173: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	133, // 174: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	7,   // 175: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	107, // 176: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	137, // 177: parley.v1.People.list:type_name -> parley.v1.Person
+	107, // 178: parley.v1.Typing.in:type_name -> parley.v1.Where
+	141, // 179: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	140, // 180: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	49,  // 181: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	147, // 182: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	158, // 183: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	159, // 184: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	151, // 185: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	160, // 186: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	54,  // 187: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	149, // 188: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	150, // 189: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	148, // 190: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	8,   // 191: parley.v1.Reply.class:type_name -> parley.v1.Class
+	152, // 192: parley.v1.Reply.result:type_name -> parley.v1.Result
+	153, // 193: parley.v1.Reply.page:type_name -> parley.v1.Page
+	154, // 194: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	155, // 195: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	82,  // 196: parley.v1.Reply.found:type_name -> parley.v1.Found
+	117, // 197: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	96,  // 198: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	99,  // 199: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	38,  // 200: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	105, // 201: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	35,  // 202: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	132, // 203: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	68,  // 204: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	136, // 205: parley.v1.Reply.people:type_name -> parley.v1.People
+	225, // 206: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	237, // 207: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	240, // 208: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	242, // 209: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	245, // 210: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	251, // 211: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	257, // 212: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	184, // 213: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	126, // 214: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	191, // 215: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	156, // 216: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 217: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	140, // 218: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	177, // 219: parley.v1.Message.files:type_name -> parley.v1.File
+	9,   // 220: parley.v1.Message.mention:type_name -> parley.v1.Mention
+	10,  // 221: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	157, // 222: parley.v1.Push.event:type_name -> parley.v1.Event
+	156, // 223: parley.v1.Push.message:type_name -> parley.v1.Message
+	115, // 224: parley.v1.Push.read:type_name -> parley.v1.Summary
+	142, // 225: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	139, // 226: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	11,  // 227: parley.v1.Closing.why:type_name -> parley.v1.Why
+	12,  // 228: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	170, // 229: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	150, // 230: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	171, // 231: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	169, // 232: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	163, // 233: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	168, // 234: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	204, // 235: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	227, // 236: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	186, // 237: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	247, // 238: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	269, // 239: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	167, // 240: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	164, // 241: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	176, // 242: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	46,  // 243: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	13,  // 244: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	178, // 245: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 246: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	107, // 247: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	178, // 248: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	15,  // 249: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	185, // 250: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	13,  // 251: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	14,  // 252: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	178, // 253: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 254: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	177, // 255: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	107, // 256: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	192, // 257: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	177, // 258: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	195, // 259: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	151, // 260: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	177, // 261: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	151, // 262: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	177, // 263: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	203, // 264: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	203, // 265: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	203, // 266: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	203, // 267: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	203, // 268: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	203, // 269: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	203, // 270: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	206, // 271: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	177, // 272: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	216, // 273: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	216, // 274: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	217, // 275: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	107, // 276: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	16,  // 277: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	217, // 278: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	226, // 279: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	16,  // 280: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	228, // 281: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	107, // 282: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	107, // 283: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	107, // 284: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	238, // 285: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	17,  // 286: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	203, // 287: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	243, // 288: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	83,  // 289: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	246, // 290: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	107, // 291: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	107, // 292: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	252, // 293: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	106, // 294: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	252, // 295: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	97,  // 296: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	100, // 297: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	20,  // 298: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	25,  // 299: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	200, // 300: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	18,  // 301: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	52,  // 302: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	161, // 303: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	196, // 304: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	198, // 305: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	172, // 306: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	34,  // 307: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	37,  // 308: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	95,  // 309: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	98,  // 310: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	256, // 311: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	104, // 312: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	173, // 313: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	33,  // 314: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	27,  // 315: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	207, // 316: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	208, // 317: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	210, // 318: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	212, // 319: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	165, // 320: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	214, // 321: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	239, // 322: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	264, // 323: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	268, // 324: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	266, // 325: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	196, // 326: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	198, // 327: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	20,  // 328: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	26,  // 329: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	201, // 330: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	19,  // 331: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	146, // 332: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	162, // 333: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	197, // 334: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	199, // 335: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	175, // 336: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	35,  // 337: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	38,  // 338: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	96,  // 339: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	151, // 340: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	151, // 341: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	105, // 342: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	174, // 343: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	151, // 344: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	24,  // 345: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	205, // 346: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	209, // 347: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	211, // 348: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	213, // 349: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	166, // 350: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	215, // 351: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	151, // 352: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	265, // 353: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	151, // 354: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	267, // 355: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	197, // 356: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	199, // 357: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	328, // [328:358] is the sub-list for method output_type
+	298, // [298:328] is the sub-list for method input_type
+	298, // [298:298] is the sub-list for extension type_name
+	298, // [298:298] is the sub-list for extension extendee
+	0,   // [0:298] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -23771,6 +23957,7 @@ func file_parley_proto_init() {
 		(*Call_CreateBot)(nil),
 		(*Call_SetBotToken)(nil),
 		(*Call_SetBotOption)(nil),
+		(*Call_SetHookOption)(nil),
 		(*Call_Offboard)(nil),
 		(*Call_TakeHook)(nil),
 		(*Call_ListBelongings)(nil),
@@ -23778,6 +23965,7 @@ func file_parley_proto_init() {
 		(*Call_ChangeScheduled)(nil),
 		(*Call_ManageScheduled)(nil),
 		(*Call_ListScheduled)(nil),
+		(*Call_HoldScheduled)(nil),
 		(*Call_ChangeUserGroup)(nil),
 		(*Call_ListUserGroups)(nil),
 	}
@@ -23787,7 +23975,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      18,
-			NumMessages:   250,
+			NumMessages:   252,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

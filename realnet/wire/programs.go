@@ -32,6 +32,17 @@ var programRows = []*callRow{
 		noTexts[chat.RevokeHook],
 	),
 	call(
+		func(c chat.SetHookOption) *Call_SetHookOption {
+			return &Call_SetHookOption{&SetHookOption{Id: uint64(c.ID), Option: uint32(c.Option), Value: c.Value}}
+		},
+		func(w *Call) (chat.SetHookOption, error) {
+			c := w.GetSetHookOption()
+			option := chat.BotOption(enumByte(c.GetOption()))
+			return chat.SetHookOption{ID: chat.UID(c.GetId()), Option: option, Value: c.GetValue()}, nil
+		},
+		noTexts[chat.SetHookOption],
+	),
+	call(
 		func(q replica.ListHooks) *Call_ListHooks {
 			return &Call_ListHooks{&ListHooks{Room: encodeWhere(q.Room)}}
 		},
@@ -106,7 +117,7 @@ func encodeHooks(l *replica.HookList) *HookList {
 	for _, h := range l.Hooks {
 		w.Hooks = append(w.Hooks, &Hook{
 			Id: uint64(h.ID), Name: h.Name, Room: uint64(h.Room), RoomName: h.RoomName, Maker: h.Maker, Date: h.Date, LastDate: h.LastDate,
-			MakerSuspended: h.MakerSuspended, RoomArchived: h.RoomArchived,
+			MakerSuspended: h.MakerSuspended, RoomArchived: h.RoomArchived, LegacyMentions: h.LegacyMentions,
 		})
 	}
 	return w
@@ -117,6 +128,7 @@ func decodeHooks(w *HookList) (*replica.HookList, error) {
 		h := chat.Hook{
 			ID: chat.UID(m.GetId()), Name: m.GetName(), Room: chat.ConversationID(m.GetRoom()), RoomName: m.GetRoomName(), Maker: m.GetMaker(),
 			Date: m.GetDate(), LastDate: m.GetLastDate(), MakerSuspended: m.GetMakerSuspended(), RoomArchived: m.GetRoomArchived(),
+			LegacyMentions: m.GetLegacyMentions(),
 		}
 		return h, texts("names of a webhook", []string{h.Name, h.RoomName, h.Maker})
 	})

@@ -59,6 +59,15 @@ var scheduledRows = []*callRow{
 		noTexts[chat.ManageScheduled],
 	),
 	call(
+		func(c chat.HoldScheduled) *Call_HoldScheduled {
+			return &Call_HoldScheduled{&HoldScheduled{Name: c.Name}}
+		},
+		func(w *Call) (chat.HoldScheduled, error) {
+			return chat.HoldScheduled{Name: w.GetHoldScheduled().GetName()}, nil
+		},
+		func(c chat.HoldScheduled) error { return text("name", c.Name) },
+	),
+	call(
 		func(q replica.ListScheduled) *Call_ListScheduled {
 			return &Call_ListScheduled{&ListScheduled{After: uint64(q.After), Limit: encodeLimit(q.Limit)}}
 		},

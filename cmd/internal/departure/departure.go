@@ -24,7 +24,8 @@ confirmation, and then makes all these changes atomically:
             are already a member. Administrators manage the remaining rooms.
             No one is added to a room.
   webhooks  Webhooks are transferred to the --to user and keep their URLs.
-  bots      Bot tokens that were issued to NAME are revoked.
+  bots      Bot tokens that were issued to NAME are revoked. From feature level
+            11, those bots' scheduled messages are held for review.
 
 The command also lists other people's active invites, which NAME could use to
 rejoin. Pass --end-invites to revoke them afterwards. With SSO, use

@@ -26,9 +26,16 @@ const BotSettingsHelp = `Change a setting for a bot that uses the Web API. This 
                           message.mpim, app_mention. Default: all.
   retry-forever on|off    Retry an envelope until it is acknowledged, instead of
                           only 3 times. Default: off.
+  legacy-mentions on|off  Behave like Parley 0.5: @name mentions a user even
+                          with parse=none or link_names=false. Default for new
+                          bots: off.
+  legacy-retries on|off   Keep retrying unacknowledged envelopes, like Parley
+                          0.5, unless more than 512 pile up. Default for new
+                          bots: off.
 
-legacy-api, events and retry-forever require feature level 10. Write TIME as
-90s, 2m, 1h or 7d. See docs/programming/bots.md.`
+legacy-api, events and retry-forever require feature level 10, and the other
+legacy settings require level 11. Below level 10, use parleyd serve --no-legacy.
+Write TIME as 90s, 2m, 1h or 7d. See docs/programming/bots.md.`
 
 // ParseBotSetting reads the arguments of bot set.
 func ParseBotSetting(bot, setting, value string) (chat.SetBotOption, error) {
@@ -55,8 +62,8 @@ func ParseBotSetting(bot, setting, value string) (chat.SetBotOption, error) {
 		}
 		return c, nil
 	}
-	return chat.SetBotOption{},
-		fmt.Errorf("a bot has the settings repeat-window, backlog, edit-events, legacy-api, events and retry-forever, not %.40q", setting)
+	return chat.SetBotOption{}, fmt.Errorf("a bot has the settings repeat-window, backlog, edit-events, legacy-api, "+
+		"legacy-mentions, legacy-retries, events and retry-forever, not %.40q", setting)
 }
 
 // wholeSeconds reads a time such as 90s or 7d. It returns 0 for anything else.
@@ -97,6 +104,12 @@ func BotDetails(a chat.Account) (lines []string) {
 	add(chat.BotEvents, uint64(a.Options.Events))
 	if a.Options.RetryForever {
 		add(chat.BotRetryForever, 1)
+	}
+	if a.Options.LegacyMentions {
+		add(chat.BotLegacyMentions, 1)
+	}
+	if a.Options.LegacyRetries {
+		add(chat.BotLegacyRetries, 1)
 	}
 	if changed != nil {
 		lines = append(lines, "  settings: "+strings.Join(changed, ", "))

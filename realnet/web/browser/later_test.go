@@ -419,3 +419,25 @@ func backUpBeforeDue(c *cluster, p *tab) (restore func()) {
 		}
 	}
 }
+
+// A password change can hold what is scheduled, and its writer then resumes it.
+func TestHoldScheduledWithNewPassword(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	ada := open(t, c.url).signUp("ada")
+	ada.write("textarea", "our bank account has changed")
+	ada.click("Schedule for later")
+	ada.submit("when", "tomorrow 9:00")
+	ada.sees(".scheduled", "1 message scheduled")
+	ada.clicks("Settings", "Change password")
+	ada.clickAmong("dialog label", "Hold scheduled messages")
+	ada.look("hold-password")
+	ada.submit("password", password, "newPassword", "new")
+	ada.sees("#toast", "1 scheduled item held for review")
+	ada.clickAmong("#later", "Later")
+	ada.sees(".trouble", "Held for review")
+	ada.look("hold-later")
+	ada.pressAtItem("bank account", "Resume")
+	ada.until(scheduledItems + "[0].due > Date.now()")
+	ada.seesNo(".trouble")
+}

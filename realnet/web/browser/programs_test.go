@@ -73,6 +73,12 @@ func TestWebhooks(t *testing.T) {
 		t.Errorf("the URL is %s", url)
 	}
 	bob.sees(".hooks", "never used")
+	bob.look("hook-list")
+	bob.click("Settings of alerts")
+	bob.clickAmong("dialog label", "parse=none")
+	bob.clicks("Save", "Settings of alerts")
+	bob.until("all('[name=mentions]')[0].checked")
+	bob.click("Save")
 	bob.clicks("New webhook", "Create webhook")
 	second := bob.shownSecret()
 	bob.until("texts('.hooks b').join() === 'alerts,webhook'")
@@ -145,6 +151,8 @@ func TestBotRefusalAndSettings(t *testing.T) {
 	ada.clickAmong("dialog label", "As in Parley 0.4")
 	ada.clickAmong("dialog label", "Mentions of the bot")
 	ada.clickAmong("dialog label", "without end")
+	ada.clickAmong("dialog label", "keep retrying")
+	ada.look("bot-settings")
 	ada.submit("repeat", "600")
 	ada.until("!document.querySelector('dialog[open]')")
 	for _, text := range []string{"one", "one", "two"} {
@@ -159,5 +167,23 @@ func TestBotRefusalAndSettings(t *testing.T) {
 	ada.clickAmong("button.row", "deploy bot")
 	ada.clicks("Bot settings")
 	ada.until("document.querySelector('dialog[open] [name=legacy]')?.checked")
-	ada.until("[...document.querySelectorAll('dialog [type=checkbox]:not(:checked)')].map((c) => c.name).join() === 'edits,app_mention'")
+	ada.until("[...document.querySelectorAll('dialog [type=checkbox]:not(:checked)')].map((c) => c.name).join() === $[0]",
+		"edits,mentions,app_mention")
+}
+
+// Replacing a bot's token offers to hold its scheduled messages, and still shows the new token.
+func TestNewTokenOffersHold(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	ada.clicks("Administration", "Create a bot")
+	ada.submit("name", "deploy")
+	ada.shownSecret()
+	ada.clickAmong("button.row", "deploy bot")
+	ada.clicks("New token")
+	ada.clickAmong("dialog label", "Hold sched")
+	ada.look("hold-token")
+	ada.clicks("Create token")
+	ada.until("document.querySelector('#toast').textContent === 'Nothing was scheduled.'") // behind the dialog
+	ada.shownSecret()
 }

@@ -31,12 +31,33 @@ func (m *Model) setBotOption(c chat.SetBotOption) chat.Result {
 		o.Events = chat.EventSet(c.Value)
 	case c.Option == chat.BotRetryForever && c.Value <= 1 && m.at.Level >= chat.Everyday:
 		o.RetryForever = c.Value == 1
+	case c.Option == chat.BotLegacyMentions && c.Value <= 1 && m.at.Level >= chat.Safeguards:
+		o.LegacyMentions = c.Value == 1
+	case c.Option == chat.BotLegacyRetries && c.Value <= 1 && m.at.Level >= chat.Safeguards:
+		o.LegacyRetries = c.Value == 1
 	default:
 		return refusal(chat.BadSetting)
 	}
 	m.want.action = when(o != a.program.options.now(), "changed the bot "+a.Name)
 	a.program.options.set(m.at.Index, o)
 	return chat.Result{UID: a.UID}
+}
+
+func (m *Model) setHookOption(by *Account, c chat.SetHookOption) chat.Result {
+	p := first(m.Hooks(Now), func(p *Program) bool { return p.Account.UID == c.ID })
+	switch {
+	case p == nil || (!by.Admin() && !p.Room.ownedBy(by, Now)):
+		return refusal(chat.NoSuchHook)
+	case by.Guest():
+		return refusal(chat.NotAllowed)
+	case c.Option != chat.BotLegacyMentions || c.Value > 1:
+		return refusal(chat.BadSetting)
+	}
+	o := p.options.now()
+	o.LegacyMentions = c.Value == 1
+	m.want.action = when(o != p.options.now() && !p.Room.ownedBy(by, Now), "changed the webhook "+p.Account.Name)
+	p.options.set(m.at.Index, o)
+	return chat.Result{UID: c.ID, Conversation: p.Room.ID}
 }
 
 func (m *Model) noteRefusal(c chat.NoteRefusal) chat.Result {
@@ -60,24 +81,31 @@ func (m *Model) showBot(shown *chat.Account, p *Program, pos uint64) {
 	}
 }
 
-// botOptions has legacy-api follow a bot's age, until it can be set.
+// botOptions derives the legacy settings from a program's age and the servers' configuration, until they can be set.
 func (m *Model) botOptions(p *Program, pos uint64) chat.BotOptions {
 	o := p.options.at(pos)
-	switch level := m.level.at(pos); {
-	case level < chat.Continuity:
-		o.LegacyAPI = true
-	case level == chat.Continuity:
-		o.LegacyAPI = p.hasToken(pos) && p.maker.at(pos) == nil
+	if m.level.at(pos) < chat.Everyday {
+		o.LegacyAPI = m.predatesLevel9(p, pos) && m.NoLegacy&chat.LegacyAPI == 0
+		o.LegacyMentions = m.NoLegacy&chat.LegacyMentions == 0
+		o.LegacyRetries = m.NoLegacy&chat.LegacyRetries == 0
 	}
 	return o
 }
 
-// keepLegacyAPI comes just before level Everyday.
-func (m *Model) keepLegacyAPI() {
+func (m *Model) predatesLevel9(p *Program, pos uint64) bool {
+	return m.level.at(pos) < chat.Continuity || (p.hasToken(pos) && p.maker.at(pos) == nil)
+}
+
+// keepLegacy runs before an upgrade from below level Everyday. An upgrade to that level follows the rule of release 0.6.
+// An upgrade to a higher level changes nothing for any program.
+func (m *Model) keepLegacy(level uint8) {
 	for _, p := range m.programs {
-		if p.Account.has(m.at.Index) {
-			p.options.set(m.at.Index, m.botOptions(p, Now))
+		o := m.botOptions(p, Now)
+		if level == chat.Everyday {
+			o = p.options.now()
+			o.LegacyAPI = m.predatesLevel9(p, Now)
 		}
+		p.options.set(m.at.Index, o)
 	}
 }
 

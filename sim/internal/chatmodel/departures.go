@@ -97,7 +97,13 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 	m.dismissFromWarningRooms()
 	m.leaveUserGroups(a)
 	m.want.action = "offboarded " + c.Name
-	return chat.Result{UID: a.UID}
+	r := chat.Result{UID: a.UID}
+	for _, p := range when(m.at.Level >= chat.Safeguards && !c.KeepTokens, m.programs) {
+		if p.Maker() == a && p.Account != a {
+			r.Discarded += m.holdItems(p.Account, coverage.LeaversItemHeld)
+		}
+	}
+	return r
 }
 
 func (m *Model) takeHook(by *Account, c chat.TakeHook) chat.Result {

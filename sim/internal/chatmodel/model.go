@@ -23,6 +23,8 @@ const Now = 1<<64 - 1
 
 // Model is the chat at every position of one log.
 type Model struct {
+	NoLegacy chat.LegacySet // what all servers are configured with
+
 	observer Observer
 
 	level    past[uint8]
@@ -129,8 +131,8 @@ type entry struct {
 	mentioned *mentionedText // whom its text mentions; nil: readers are not told
 	unreached []string       // the members of that text's user groups of whom its writer is told
 
-	delivers     *Item    // the scheduled item that it sends, or tries to
-	itemsChanged *Account // whose scheduled items it has changed
+	delivers     *Item      // the scheduled item that it sends, or tries to
+	itemsChanged []*Account // whose scheduled items it has changed
 }
 
 // counter names the unread count of an account in a conversation.
@@ -318,7 +320,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.ConfirmRestore:
 		m.confirmRestore(c)
 		m.confirmItems(c.Epoch)
-	case chat.Schedule, chat.ChangeScheduled, chat.ManageScheduled, chat.Fire, chat.TellWriter:
+	case chat.Schedule, chat.ChangeScheduled, chat.ManageScheduled, chat.HoldScheduled, chat.Fire, chat.TellWriter:
 		return m.laterCommand(e, by, c, got)
 	case chat.SetNotify, chat.SetNotifyLevel, chat.AskPushKey, chat.SetPushKey, chat.Subscribe, chat.Unsubscribe, chat.Notified:
 		return m.notifyCommand(d, c)
@@ -375,6 +377,8 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.createHook(by, c)
 	case chat.RevokeHook:
 		return m.revokeHook(by, c)
+	case chat.SetHookOption:
+		return m.setHookOption(by, c)
 	case chat.TakeHook:
 		return m.takeHook(by, c)
 	case chat.Offboard:
@@ -447,7 +451,7 @@ func (m *Model) raise(level uint8) {
 		m.beginRooms()
 	}
 	if m.Level() < chat.Everyday && level >= chat.Everyday {
-		m.keepLegacyAPI()
+		m.keepLegacy(level)
 	}
 	m.level.set(m.at.Index, max(level, m.Level()))
 }

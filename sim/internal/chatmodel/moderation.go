@@ -168,7 +168,7 @@ func (m *Model) recorded(cmd chat.Command) (must, may bool) {
 		chat.CreateHook, chat.RevokeHook, chat.CreateBot, chat.SetBotToken, chat.RecordImport, chat.RecordExport, chat.ImportAccount,
 		chat.SignIn, chat.CreateRescue, chat.ResetFactors, chat.SetProvider, chat.MoveProvider, chat.LinkProvider, chat.Unlink,
 		chat.AddEmoji, chat.RemoveEmoji,
-		chat.AdjustImport, chat.RematchImport, chat.SetBotOption, chat.ChangeUserGroup:
+		chat.AdjustImport, chat.RematchImport, chat.SetBotOption, chat.SetHookOption, chat.HoldScheduled, chat.ChangeUserGroup:
 		return m.want.action != "", m.want.action != ""
 	case chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.SetPassword, chat.CreateInvite, chat.RevokeInvite, chat.CreateReset,
 		chat.UseReset, chat.Set, chat.SetBucket, chat.ConfirmRestore, chat.LoseFiles, chat.SetDomain, chat.RenewCertificates, chat.AgeImports:

@@ -208,7 +208,9 @@ func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) answer {
 	list := &replica.HookList{}
 	for _, p := range filter(m.Hooks(pos), func(p *Program) bool { return v == nil || p.Room == v }) {
 		m.observer.Met(coverage.HookListed)
-		list.Hooks = append(list.Hooks, p.hook(pos))
+		hook := p.hook(pos)
+		hook.LegacyMentions = m.botOptions(p, pos).LegacyMentions
+		list.Hooks = append(list.Hooks, hook)
 	}
 	return answer{hooks: list}
 }

@@ -98,13 +98,19 @@ func (t Terms) isOver() bool { return t.State == chat.Reminded && t.Due == 0 }
 
 func (m *Model) setTerms(it *Item, t Terms) {
 	it.terms.set(m.at.Index, t)
-	m.want.itemsChanged = it.Writer
+	m.noteItemsChanged(it.Writer)
+}
+
+func (m *Model) noteItemsChanged(a *Account) {
+	if !slices.Contains(m.want.itemsChanged, a) {
+		m.want.itemsChanged = append(m.want.itemsChanged, a)
+	}
 }
 
 // endItem also removes the files that no message has got.
 func (m *Model) endItem(it *Item) {
 	it.until = m.at.Index
-	m.want.itemsChanged = it.Writer
+	m.noteItemsChanged(it.Writer)
 	m.removeFiles(func(f *File) bool { return f.item == it && f.Message == nil })
 }
 
@@ -113,7 +119,7 @@ func (m *Model) endItemsOf(a *Account) {
 	for _, it := range m.itemsOf(a, Now) {
 		m.observer.Met(coverage.ItemErased)
 		it.until = m.at.Index
-		m.want.itemsChanged = a
+		m.noteItemsChanged(a)
 	}
 }
 
@@ -139,6 +145,8 @@ func (m *Model) laterCommand(e *Entry, by *Account, cmd chat.Command, got *chat.
 		return m.changeItem(e, by, c)
 	case chat.ManageScheduled:
 		return m.manageItem(e, by, c, got)
+	case chat.HoldScheduled:
+		return m.holdScheduled(by, c)
 	case chat.Fire:
 		return m.fire(e, c, got)
 	case chat.TellWriter:

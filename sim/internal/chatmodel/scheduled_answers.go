@@ -68,11 +68,14 @@ func (m *Model) scheduledDifference(got, want *replica.ScheduledList) *differenc
 // CompareItems says whether the last entry has changed the items of an account. If so, it demands that a state has the same.
 // A list shows a wrong item only if somebody asks in time.
 func (m *Model) CompareItems(s *chat.State) bool {
-	const page = 500
-	a := m.want.itemsChanged
-	if a == nil {
-		return false
+	for _, a := range m.want.itemsChanged {
+		m.compareItemsOf(a, s)
 	}
+	return len(m.want.itemsChanged) > 0
+}
+
+func (m *Model) compareItemsOf(a *Account, s *chat.State) {
+	const page = 500
 	got, _ := s.ScheduledOf(a.UID, 0, page)
 	want := m.listScheduled(a, replica.ListScheduled{Limit: page}, Now).List
 	if diff := listsDifferBy(sameItem, got, want, fields); diff != nil {
@@ -83,14 +86,13 @@ func (m *Model) CompareItems(s *chat.State) bool {
 	if s.LastErasure() != m.at.Index && slices.ContainsFunc(m.erasedItemTexts(), func(t ErasedText) bool { return t.Gone == m.at.Index }) {
 		m.broken(ofErasure, "an entry drops a scheduled text, and asks for no purge", "entry", m.entryText(m.at.Index))
 	}
-	return true
 }
 
 // toldItemChanges demands that a feed hears of each entry of the present step that changes its account's items.
 func (s *Server) toldItemChanges(f *subscription) {
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
 		tells := func(p *replica.Push) bool { return p.NotifyChanged && uint64(p.Pos.Index) == pos }
-		if e := s.model.entry(pos); e != nil && e.itemsChanged == f.device.Account && !s.pushes(f, tells) {
+		if e := s.model.entry(pos); e != nil && slices.Contains(e.itemsChanged, f.device.Account) && !s.pushes(f, tells) {
 			s.wrongFeed(f, "does not tell a device that its account's scheduled items have changed", pos, "nothing", "a push")
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"parley/core/chat"
 	"parley/sim/internal/coverage"
+	"parley/sim/plan"
 )
 
 // What happens to a scheduled item when it is due: it is sent, fails or is held, and its writer is told. The model takes the date
@@ -20,6 +21,7 @@ const (
 	wasLate    news = "was sent late"
 	wasNotSent news = "was not sent"
 	isHeld     news = "is held"
+	isInReview news = "is held for review"
 )
 
 // linesInNotice is how many items a notice names.
@@ -96,6 +98,33 @@ func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
 		m.failed(it, after, r)
 	}
 	return r
+}
+
+func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
+	a, code := m.devicesOf(c.Name, by, Now)
+	if code != chat.OK {
+		return refusal(code)
+	}
+	held := m.holdItems(a, coverage.ItemHeldForReview)
+	m.want.action = when(held > 0 && a != by, "held the scheduled messages of "+a.Name)
+	return chat.Result{UID: a.UID, Discarded: held}
+}
+
+// holdItems stops every item that would still send a message for an account.
+func (m *Model) holdItems(a *Account, why plan.Mark) (held uint64) {
+	for _, it := range m.itemsOf(a, Now) {
+		if before := it.At(Now); before.Due != 0 && it.Kind != chat.StatusEnd {
+			m.observer.Met(why)
+			t := before.pendingAt(0)
+			t.State = chat.Held
+			t.label = "review"
+			t.lastDue = before.Due
+			m.setTerms(it, t)
+			it.report(isInReview)
+			held++
+		}
+	}
+	return held
 }
 
 // refuseLeaver refuses to send in the name of an account that may not act any more.

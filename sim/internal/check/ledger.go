@@ -57,7 +57,9 @@ type Decision struct {
 func newLedger(k *Checks) Ledger {
 	settings := k.w.Plan().Settings()
 	sizes := k.w.Plan().Knobs.Sizes
-	return Ledger{Chat: chat.NewSized(settings, sizes), Model: chatmodel.New(settings, sizes, modelObserver{k}),
+	model := chatmodel.New(settings, sizes, modelObserver{k})
+	model.NoLegacy = NoLegacy(k.w.Plan())
+	return Ledger{Chat: chat.NewSized(settings, sizes), Model: model,
 		Devices:  map[session.DeviceID]*Device{},
 		Settings: map[string]string{}, passwords: map[chat.UID][]Password{}}
 }

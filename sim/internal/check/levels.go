@@ -47,6 +47,9 @@ func OldReleaseLevel(p *plan.Plan) uint8 {
 	return 0
 }
 
+// NoLegacy is replica.Config.NoLegacy for a plan's servers. Consecutive seeds cycle through all combinations.
+func NoLegacy(p *plan.Plan) chat.LegacySet { return chat.LegacySet(p.Seed % 8) }
+
 // watchOldRelease returns the hook that makes the marks of an upgrade from an old release.
 func (k *Checks) watchOldRelease() func(Applied) {
 	old := OldReleaseLevel(k.w.Plan())

@@ -18,6 +18,8 @@ const (
 	ItemFailed          plan.Mark = "scheduled item refused when due"
 	ItemOfLeaver        plan.Mark = "scheduled item of a writer who is suspended or removed"
 	ItemHeld            plan.Mark = "scheduled item held after a restore"
+	ItemHeldForReview   plan.Mark = "scheduled item held for review"
+	LeaversItemHeld     plan.Mark = "scheduled item of a bot held by an offboarding"
 	InheritedItemSent   plan.Mark = "scheduled item of a backup sent after the restore is confirmed"
 	ItemErased          plan.Mark = "scheduled item ends with its account"
 	ItemListed          plan.Mark = "scheduled item listed"
@@ -34,4 +36,5 @@ var laterMarks = []plan.Mark{
 	ItemScheduled, ItemScheduledByBot, ItemChanged, ItemCancelled, ItemGone, ItemOvertaken, ItemSent, ItemSentNow, ItemSentToThread,
 	ItemSentWithFiles, ItemSentLate, ItemFailed, ItemOfLeaver, ItemHeld, InheritedItemSent, ItemErased, ItemListed, WriterTold,
 	OwnReminderSent, ReminderRepeated, ReminderPutOff, ReminderDone, ReminderHidesTarget, StatusEnded,
+	ItemHeldForReview, LeaversItemHeld,
 }

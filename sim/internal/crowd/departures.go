@@ -21,6 +21,11 @@ func (c *crowd) depart(string) {
 		chat.SetBotToken{Name: "robo", Hash: c.newToken()})
 	c.operate(chat.SetRole{Name: other, Admin: !c.oneIn(4)})
 	c.login("robo", true)
+	if botToken := c.model.TokenOf(c.account("robo")); c.model.Level() >= chat.Everyday {
+		parting := chat.Schedule{Kind: chat.ScheduledMessage, Due: c.cluster.Date() + 300*dayMs, To: other, Body: c.text()}
+		c.order(Order{Query: replica.Post{Hash: botToken, Key: chat.PostKey{byte(c.next()), 0, 3}, Command: parting}})
+		c.commit()
+	}
 	c.ask(c.somebody(), replica.ListBelongings{Name: name, To: other}, replica.ListBelongings{Name: c.whom()})
 	c.do(name, chat.Offboard{Name: pick(c, name, c.whom()), UID: a.UID})
 	if c.oneIn(3) {

@@ -124,6 +124,10 @@ func (c *crowd) scheduleAnything(name string) {
 	if c.oneIn(4) {
 		c.do(name, chat.SetProfile{Parts: pick(c, chat.ProfileStatus, chat.ProfileTitle), Status: "back"})
 	}
+	if c.model.Level() >= chat.Safeguards && c.oneIn(3) {
+		c.do(c.somebody(), chat.HoldScheduled{Name: pick(c, "", name)})
+		c.administer(name, chat.HoldScheduled{Name: pick(c, name, name, "nobody")})
+	}
 	c.awaitItems()
 	c.revisit(name)
 	c.ask(name, replica.ListPeople{})

@@ -46,6 +46,7 @@ func (c *crowd) useHook(name string) {
 	c.commit()
 	c.postTwice(token)
 	c.readByToken(name, token)
+	c.configureHook(name, token)
 	c.ask(pick(c, name, c.somebody()), replica.ListHooks{Room: in}, replica.ListHooks{})
 	switch hook, maker := c.model.Holder(token, chatmodel.Now), c.account(name); {
 	case hook == nil || maker == nil:
@@ -61,6 +62,18 @@ func (c *crowd) useHook(name string) {
 		c.operate(pick[chat.Command](c, chat.Resume{Name: name}, chat.DeleteUser{Name: name, UID: maker.UID, Date: int64(c.next())}))
 	}
 	c.postTwice(token)
+}
+
+func (c *crowd) configureHook(maker string, token chat.InviteHash) {
+	hook := c.model.Holder(token, chatmodel.Now)
+	if hook == nil || c.model.Level() < chat.Safeguards {
+		return
+	}
+	for _, name := range []string{maker, c.somebody()} {
+		option := pick(c, chat.BotLegacyMentions, chat.BotLegacyMentions, chat.BotLegacyRetries)
+		c.do(name, chat.SetHookOption{ID: hook.Account.UID, Option: option, Value: pick[uint64](c, 0, 1, 1, 2)})
+	}
+	c.commit()
 }
 
 // useBot makes a bot, which posts and does what people do. Then its token changes.
@@ -97,7 +110,7 @@ func (c *crowd) configureBot(name, bot string) {
 	}
 	token := c.model.TokenOf(c.account(bot))
 	c.operate(chat.SetBotOption{Name: bot, Option: chat.BotRepeatWindow, Value: uint64(c.upTo(3))})
-	c.administer(name, chat.SetBotOption{Name: pick(c, bot, bot, c.somebody(), "nobody"), Option: chat.BotOption(1 + c.upTo(7)),
+	c.administer(name, chat.SetBotOption{Name: pick(c, bot, bot, c.somebody(), "nobody"), Option: chat.BotOption(1 + c.upTo(9)),
 		Value: pick[uint64](c, 0, 1, 3601)})
 	c.operate(chat.NoteRefusal{Hash: pick(c, token, c.recentToken(), chat.InviteHash{}),
 		Refusal: chat.BotRefusal{Error: pick(c, "", "no_text", "is_archived"), Method: "m", Date: int64(c.next())}})
@@ -123,16 +136,16 @@ func (c *crowd) noteDeliveries(name, bot string) {
 	}
 }
 
-// upgradeWithBots puts the newest level in force. If there are programs, it sometimes stops at level Continuity, because
-// the way there decides which bots have legacy-api.
+// upgradeWithBots puts the newest level in force. If there are programs, it sometimes stops at an older level, because
+// the way there decides which legacy settings they keep.
 func (c *crowd) upgradeWithBots() {
 	if len(c.model.Tokens()) == 0 {
 		c.require(chat.NewestLevel)
 		return
 	}
-	for _, level := range []uint8{pick(c, chat.Upkeep, chat.Continuity), chat.NewestLevel} {
+	for _, level := range []uint8{pick(c, chat.Upkeep, chat.Continuity, chat.Everyday), chat.NewestLevel} {
 		c.require(level)
-		c.ask(c.administrator(), replica.ListAccounts{})
+		c.ask(c.administrator(), replica.ListAccounts{}, replica.ListHooks{})
 		c.commit()
 	}
 }

@@ -32,7 +32,8 @@ func constantNames(t reflect.Type) []string {
 			chat.AdjustTopic: "topic", chat.AdjustRecordRestore: "record restore"}
 	case reflect.TypeFor[chat.BotOption]():
 		return []string{chat.BotRepeatWindow: "repeat window", chat.BotBacklog: "backlog", chat.BotEditEvents: "edit events",
-			chat.BotLegacyAPI: "legacy API", chat.BotEvents: "events", chat.BotRetryForever: "retry forever"}
+			chat.BotLegacyAPI: "legacy API", chat.BotEvents: "events", chat.BotRetryForever: "retry forever",
+			chat.BotLegacyMentions: "legacy mentions", chat.BotLegacyRetries: "legacy retries"}
 	case reflect.TypeFor[chat.UserGroupOp]():
 		return []string{chat.CreateUserGroup: "create", chat.RenameUserGroup: "rename", chat.DescribeUserGroup: "describe",
 			chat.DeleteUserGroup: "delete", chat.SetUserGroupManagers: "set managers", chat.AddToUserGroup: "add",

@@ -37,6 +37,8 @@ func depart(c *world.Client, r *plan.Roll, op plan.Op) {
 	cmd := chat.Offboard{Name: a.Name, UID: a.UID, To: pick(r, world.AccountName(op.To), world.AccountName(c.Account), ""),
 		EndHooks: r.UpTo(4) == 0, ArchiveRooms: r.UpTo(4) == 0, KeepTokens: !m.KnowsHolders() || r.UpTo(4) == 0} // the judge knows no levels
 	switch kind := r.UpTo(4); {
+	case kind == 0 && m.Level() >= chat.Safeguards && r.UpTo(3) == 0:
+		c.Send(chat.SetHookOption{ID: p.Account.UID, Option: chat.BotLegacyMentions, Value: uint64(r.UpTo(2))})
 	case kind == 0:
 		c.Send(chat.TakeHook{ID: p.Account.UID, Hash: pick(r, drawToken(c, r), chat.InviteHash{})})
 	case kind == 1:

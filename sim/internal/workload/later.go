@@ -187,9 +187,11 @@ func drawRevision(c *world.Client, r *plan.Roll, it *chatmodel.Item, text string
 	return change
 }
 
+// longestWaitMs limits how long a client waits for an item's due time.
+const longestWaitMs = 700
+
 // revisit often waits until the item is due, so that the command and the leader's entry meet.
 func revisit(c *world.Client, r *plan.Roll, op plan.Op) {
-	const longestWaitMs = 700
 	it := someItem(c, r, account(c))
 	if it == nil {
 		pick(r, schedule, remind)(c, r, op)
@@ -219,6 +221,8 @@ func loseRight(c *world.Client, r *plan.Roll, op plan.Op) {
 		w.AskServer(r, chat.Set{Name: pick(r, "max-scheduled", "cluster-scheduled"), Value: pick(r, "6", "1000", "1000")})
 	case kind == 1:
 		suspendBriefly(c, r, it.Writer)
+	case kind > 9 && model(c).Level() >= chat.Safeguards:
+		holdItems(c, r, it)
 	case kind == 2 && w.Plan.HasErasure():
 		w.AskServer(r, chat.EraseUser{Name: it.Writer.Name, UID: it.Writer.UID})
 	case kind == 3 && it.Partner != nil:
@@ -237,6 +241,16 @@ func loseRight(c *world.Client, r *plan.Roll, op plan.Op) {
 		c.Send(chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: it.Room.ID}})
 	default:
 		c.Send(chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{ID: it.Room.ID}})
+	}
+}
+
+// holdItems has an operator or the client hold the items of a writer. The client races with an item that is due soon.
+func holdItems(c *world.Client, r *plan.Roll, it *chatmodel.Item) {
+	cmd := chat.HoldScheduled{Name: it.Writer.Name}
+	if due := it.At(chatmodel.Now).Due; due < c.World.Date()+longestWaitMs {
+		c.SendAt(due-int64(r.LogUpTo(100)), cmd)
+	} else {
+		c.World.AskServer(r, cmd)
 	}
 }
 

@@ -161,7 +161,7 @@ func (w *World) config(s *Server) replica.Config {
 			Seed:   w.dice.Draw(lifePurpose, uint64(s.ID), uint64(s.Life)),
 			Joined: s.Joined != nil, Prefer: w.Plan.Prefer && !s.Older,
 		},
-		Self: s.Self, Moved: s.Moved && s.Joined == nil,
+		Self: s.Self, Moved: s.Moved && s.Joined == nil, NoLegacy: check.NoLegacy(&w.Plan),
 		Epoch: w.epoch, Fork: w.fork(), KeepEntries: w.Plan.Knobs.KeepEntries, EffectDelay: time.Duration(w.Plan.Knobs.Effects),
 		Chunk: w.Plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
 		DigestEvery: w.Plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(), CutWithRows: w.Plan.Knobs.CutWithRows && !s.Older,

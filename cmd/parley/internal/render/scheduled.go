@@ -69,6 +69,9 @@ func (s Scheduled) IsOver() bool { return s.State == chat.Reminded && s.Due == 0
 // IsStuck reports whether it was not sent at its time, and waits for its writer.
 func (s Scheduled) IsStuck() bool { return s.State == chat.Failed || s.State == chat.Held }
 
+// IsInReview reports whether it was held after access to the account was revoked.
+func (s Scheduled) IsInReview() bool { return s.State == chat.Held && s.Label == chat.ReviewLabel }
+
 // When says when it is due, or else when it was.
 func (s Scheduled) When() string {
 	t := when.Time{At: time.UnixMilli(cmp.Or(s.Due, s.LastDue)).In(s.Zone)}
@@ -101,6 +104,8 @@ func (s Scheduled) What(me string) string {
 // Why says why it was not sent. It is empty unless it is stuck.
 func (s Scheduled) Why() string {
 	switch {
+	case s.IsInReview():
+		return "someone else may have had access to the account, so resume or cancel it"
 	case s.State == chat.Held:
 		return "the cluster was restored from a backup, so it may have been sent or cancelled before"
 	case s.State != chat.Failed:

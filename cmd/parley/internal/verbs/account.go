@@ -242,22 +242,26 @@ func countWaiting(ctx context.Context, s *cluster.Session, me chat.Identity) (n 
 func passwdCommand(a *app.App) *cobra.Command {
 	pw := &passwords{app: a}
 	var closeOthers bool
+	var hold holdOption
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
 		Long: `Change your password. With --password-stdin or --password-file, provide two
-lines: the current password, then the new password.`,
+lines: the current password, then the new password.
+
+If your password was stolen, pass --hold-scheduled, which also signs out your
+other devices.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := cluster.OpenLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}
 			defer s.Close()
-			return changePassword(cmd.Context(), s, pw, closeOthers)
+			return hold.finish(cmd.Context(), s, "", changePassword(cmd.Context(), s, pw, closeOthers || hold.on))
 		},
 	}
 	pw.flags(cmd.Flags())
 	cmd.Flags().BoolVar(&closeOthers, "close-others", false, "sign out your other devices")
-	return cmd
+	return hold.addTo(cmd)
 }
 
 func changePassword(ctx context.Context, s *cluster.Session, pw *passwords, closeOthers bool) error {

@@ -2,7 +2,6 @@ package verbs
 
 import (
 	"context"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -31,10 +30,10 @@ parley outbox retry succeeds.`)},
 	{use: "bot list", short: "List bots, their token holders and their latest errors", command: listBotsCommand},
 	{use: "bot set NAME SETTING VALUE", short: "Change a bot's setting, such as repeat-window", arguments: []argument{argPerson},
 		command: setBotCommand},
-	{use: "bot token NAME", short: "Replace a bot's token and print the new token", arguments: []argument{argPerson}, command: botCommand(replaceToken,
+	{use: "bot token NAME", short: "Replace a bot's token and print the new token", arguments: []argument{argPerson}, command: tokenCommand(replaceToken,
 		`Replace a bot's token and print the new token. The old token stops working, and
 the bot is signed out everywhere.`)},
-	{use: "bot revoke NAME", short: "Revoke a bot's token and sign the bot out everywhere", arguments: []argument{argPerson}, command: botCommand(revokeToken,
+	{use: "bot revoke NAME", short: "Revoke a bot's token and sign the bot out everywhere", arguments: []argument{argPerson}, command: tokenCommand(revokeToken,
 		`Revoke a bot's token and sign the bot out everywhere. Its account, rooms and
 messages are kept. To issue a new token, run parley bot token NAME.`)},
 }
@@ -58,6 +57,15 @@ func botCommand(job func(name string) cluster.Job, long string) func(*app.App) *
 				return runSingle(cmd.Context(), a, aboutUser(list[0], job))
 			},
 		}
+	}
+}
+
+// tokenCommand is botCommand for a job that revokes the current token.
+func tokenCommand(revoke func(name string) cluster.Job, long string) func(*app.App) *cobra.Command {
+	return func(a *app.App) *cobra.Command {
+		var hold holdOption
+		job := func(name string) cluster.Job { return hold.after(name, revoke(name)) }
+		return hold.addTo(botCommand(job, long)(a))
 	}
 }
 
@@ -95,12 +103,15 @@ func setBot(bot, setting, value string) (cluster.Job, error) {
 }
 
 func typedBot(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	jobs := map[string]func(string) cluster.Job{"create": createBot, "token": replaceToken, "revoke": revokeToken}
-	switch words := strings.Fields(c.Rest); {
+	jobs := map[string]func(string) cluster.Job{"token": replaceToken, "revoke": revokeToken}
+	switch words, hold := cutHold(c.Rest); {
+	case len(words) == 2 && jobs[words[0]] != nil:
+		return d.Run(hold.after(words[1], aboutUser(words[1], jobs[words[0]])))
+	case hold.on: // no other action takes the flag
 	case len(words) == 0, len(words) == 1 && words[0] == "list":
 		return d.Run(listBots)
-	case len(words) == 2 && jobs[words[0]] != nil:
-		return d.Run(aboutUser(words[1], jobs[words[0]]))
+	case len(words) == 2 && words[0] == "create":
+		return d.Run(aboutUser(words[1], createBot))
 	case len(words) == 4 && words[0] == "set":
 		job, err := setBot(words[1], words[2], words[3])
 		if err != nil {

@@ -45,7 +45,8 @@ func listDevicesCommand(a *app.App) *cobra.Command {
 }
 
 func endDeviceCommand(a *app.App) *cobra.Command {
-	return &cobra.Command{
+	var hold holdOption
+	return hold.addTo(&cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
 		Long: `Sign out one of your other devices immediately. Pass an ID from
 parley device list, or "others" for every device except this one.
@@ -53,9 +54,9 @@ parley device list, or "others" for every device except this one.
 Anyone who knows your password can sign in again. To change it, run
 parley passwd.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
-			return runSingle(cmd.Context(), a, endDevices("", list[0]))
+			return runSingle(cmd.Context(), a, hold.after("", endDevices("", list[0])))
 		},
-	}
+	})
 }
 
 func userDevicesCommand(a *app.App) *cobra.Command {
@@ -68,13 +69,16 @@ func userDevicesCommand(a *app.App) *cobra.Command {
 }
 
 func userLogoutCommand(a *app.App) *cobra.Command {
-	return &cobra.Command{
+	var hold holdOption
+	return hold.addTo(&cobra.Command{
 		Args: args(cobra.RangeArgs(1, 2)),
 		Long: `Sign NAME out on all devices, or on one device if you pass an ID from
 parley user devices NAME. The password does not change. If NAME is your own
 account, this device stays signed in.`,
-		RunE: func(cmd *cobra.Command, list []string) error { return runSingle(cmd.Context(), a, logOutUser(list)) },
-	}
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return runSingle(cmd.Context(), a, hold.after(list[0], logOutUser(list)))
+		},
+	})
 }
 
 func typedDevices(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
@@ -88,15 +92,15 @@ func typedDevices(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 }
 
 func typedEndDevice(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	if words := strings.Fields(c.Rest); len(words) == 1 {
-		return d.Run(endDevices("", words[0]))
+	if words, hold := cutHold(c.Rest); len(words) == 1 {
+		return d.Run(hold.after("", endDevices("", words[0])))
 	}
 	return d.Invalid(c.Line, `it is \end ID or \end others; \devices shows the ids`)
 }
 
 func typedLogOutUser(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	if words := strings.Fields(c.Rest); len(words) == 1 || len(words) == 2 {
-		return d.Run(logOutUser(words))
+	if words, hold := cutHold(c.Rest); len(words) == 1 || len(words) == 2 {
+		return d.Run(hold.after(words[0], logOutUser(words)))
 	}
 	return d.Invalid(c.Line, `it is \kick NAME, or \kick NAME ID for one device; \devices NAME shows the ids`)
 }

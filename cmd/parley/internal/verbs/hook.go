@@ -31,10 +31,12 @@ import (
 // hookVerbs are the rows of the table for incoming webhooks.
 var hookVerbs = []verb{
 	{use: "hook", short: "Manage a room's incoming webhooks (owner)", group: groupMessages, command: parentCommand,
-		line: `\hook WHAT [NAME]`, help: "manage webhooks: create, list, take or revoke", section: linemode.InRoom,
-		words: []string{"create", "list", "take", "revoke"}, typed: typedHook},
+		line: `\hook WHAT [NAME]`, help: "manage webhooks: create, list, set, take or revoke", section: linemode.InRoom,
+		words: []string{"create", "list", "set", "take", "revoke"}, typed: typedHook},
 	{use: "hook create ROOM [NAME]", short: "Create a webhook and print its URL", arguments: []argument{argRoom}, command: createHookCommand},
 	{use: "hook list [ROOM]", short: "List a room's webhooks, or all webhooks (admin)", arguments: []argument{argRoom}, command: listHooksCommand},
+	{use: "hook set ROOM ID|NAME SETTING VALUE", short: "Change a webhook's setting", arguments: []argument{argRoom},
+		command: setHookCommand},
 	{use: "hook take ROOM [ID|NAME]", short: "Take ownership of a webhook, optionally replacing its URL", arguments: []argument{argRoom}, command: takeHookCommand},
 	{use: "hook revoke ROOM [ID|NAME]", short: "Revoke a webhook and keep its messages", arguments: []argument{argRoom}, command: revokeHookCommand},
 }
@@ -45,7 +47,7 @@ const defaultHookName = "webhook"
 type hookJSON struct {
 	V      int      `json:"v"`
 	T      string   `json:"t"`     // hook
-	State  string   `json:"state"` // active, stopped, created, taken, revoked; pending: nobody knows yet whether its URL works
+	State  string   `json:"state"` // active, stopped, created, set, taken, revoked; pending: nobody knows yet whether its URL works
 	ID     chat.UID `json:"id,omitempty"`
 	Name   string   `json:"name"`
 	Conv   string   `json:"conv"`
@@ -55,10 +57,13 @@ type hookJSON struct {
 	URL    string   `json:"url,omitempty"`
 	Pos    uint64   `json:"pos,omitempty"`
 	Why    string   `json:"why,omitempty"` // it is stopped
+
+	LegacyMentions bool `json:"legacy_mentions,omitempty"`
 }
 
 func hookObject(h chat.Hook, state string) hookJSON {
 	j := hookJSON{V: 1, T: "hook", State: state, ID: h.ID, Name: h.Name, Conv: h.RoomName, By: h.Maker, At: render.TimeJSON(h.Date)}
+	j.LegacyMentions = h.LegacyMentions
 	if h.LastDate != 0 {
 		j.UsedAt = render.TimeJSON(h.LastDate)
 	}
@@ -80,14 +85,16 @@ func (job hookJob) with(words []string) (cluster.Job, error) {
 func (job hookJob) command(a *app.App, least, most int) *cobra.Command {
 	return &cobra.Command{
 		Args: cobra.MatchAll(args(cobra.RangeArgs(least, most)), noneEmpty),
-		RunE: func(cmd *cobra.Command, list []string) error {
-			do, err := job.with(list)
-			if err != nil {
-				return err
-			}
-			return runSingle(cmd.Context(), a, do)
-		},
+		RunE: func(cmd *cobra.Command, list []string) error { return job.run(cmd.Context(), a, list) },
 	}
+}
+
+func (job hookJob) run(ctx context.Context, a *app.App, words []string) error {
+	do, err := job.with(words)
+	if err != nil {
+		return err
+	}
+	return runSingle(ctx, a, do)
 }
 
 func createHookCommand(a *app.App) *cobra.Command {
@@ -128,6 +135,21 @@ replace a URL in a private room, you must be a member of that room.`
 	return cmd
 }
 
+func setHookCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: cobra.MatchAll(args(cobra.ExactArgs(4)), noneEmpty),
+		Long: `Change a webhook's setting. You must own the room or be an administrator. This
+requires feature level 11.
+
+  legacy-mentions on|off  Behave like Parley 0.5: @name mentions a user even
+                          with parse=none or link_names=false. Default for new
+                          webhooks: off.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return setHook(list[2], list[3]).run(cmd.Context(), a, list[:2])
+		},
+	}
+}
+
 // typedHook takes the room from any place in the line, or else from the prompt.
 func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words := strings.Fields(c.Rest)
@@ -141,10 +163,15 @@ func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		words = []string{"list"}
 	}
 	job := map[string]hookJob{"create": createHook, "list": listHooks, "take": takeHook(newURL), "revoke": revokeHook}[words[0]]
+	if len(words) == 4 && words[0] == "set" {
+		job = setHook(words[2], words[3])
+		words = words[:2]
+	}
 	hasExtraWords := len(words) > 2 || (len(words) == 2 && words[0] == "list")
 	hasStrayFlag := newURL && words[0] != "take"
 	if job == nil || !chat.IsRoom(room) || hasExtraWords || hasStrayFlag {
-		return d.Invalid(c.Line, `it is \hook create #ROOM [NAME], \hook list #ROOM, \hook take #ROOM [ID|NAME] [--new-url] or \hook revoke #ROOM [ID|NAME]`)
+		return d.Invalid(c.Line, `it is \hook create #ROOM [NAME], \hook list #ROOM, \hook set #ROOM ID|NAME SETTING VALUE, `+
+			`\hook take #ROOM [ID|NAME] [--new-url] or \hook revoke #ROOM [ID|NAME]`)
 	}
 	do, err := job.with(append([]string{room}, words[1:]...))
 	if err != nil {
@@ -268,6 +295,9 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 			if listed.Why != "" {
 				listed.State = "stopped"
 			}
+			if listed.LegacyMentions && s.Painter().People {
+				line += "\n  settings: legacy-mentions on"
+			}
 			r.Add(listed, line)
 		}
 		if slices.ContainsFunc(hooks, func(h chat.Hook) bool { return h.MakerSuspended }) {
@@ -328,6 +358,27 @@ func takeHook(newURL bool) hookJob {
 				return showURL(taken, err)
 			}
 			return cluster.Decided(reply, taken, safe.Text(fmt.Sprintf("The webhook %s of %s is yours, with the same URL.", h.Name, h.RoomName))), err
+		}
+	}
+}
+
+func setHook(setting, value string) hookJob {
+	return func(room chat.Where, which string) cluster.Job {
+		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+			parsed, err := overview.ParseBotSetting(which, setting, value)
+			if err != nil || parsed.Option != chat.BotLegacyMentions {
+				return r, problem.Usage("the only webhook setting is legacy-mentions, which is on or off")
+			}
+			h, err := askHook(ctx, s, room, which)
+			if err != nil {
+				return r, err
+			}
+			cmd := chat.SetHookOption{ID: h.ID, Option: parsed.Option, Value: parsed.Value}
+			reply, err := s.Decide(ctx, cmd, problem.Details{Room: room.Name})
+			changed := hookObject(h, "set")
+			changed.LegacyMentions = cmd.Value != 0
+			changed.Pos = uint64(reply.Pos.Index)
+			return cluster.Decided(reply, changed, safe.Text(overview.BotSettingIs(parsed))), err
 		}
 	}
 }

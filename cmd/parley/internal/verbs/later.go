@@ -37,7 +37,8 @@ var laterVerbs = append([]verb{
 	{line: `\status-until TIME`, help: "clear your status at TIME; add text to set it too", section: linemode.ForLater, typed: typedStatusUntil},
 	{use: "later", short: "Manage scheduled messages and reminders", group: groupMessages, command: laterCommand,
 		line: `\later [ACTION ID]`, help: "list, edit, move, send, cancel, put-off or done", section: linemode.ForLater,
-		words: []string{"edit", "move", "send", "cancel", "put-off", "done"}, typed: typedLater, multiline: true},
+		words: []string{"edit", "move", "send", "cancel", "put-off", "done", "hold", "resume"},
+		typed: typedLater, multiline: true},
 }, laterRows()...)
 
 // laterAction is a word behind later that takes an ID, and at most a time. later_edit.go has edit.
@@ -56,6 +57,7 @@ var laterActions = []laterAction{
 	{"cancel", "", "Cancel a scheduled item so that it is never sent", []string{"delete", "remove"}, cancelScheduled},
 	{"put-off", " [TIME]", "Snooze a reminder until TIME, or for an hour", []string{"snooze"}, putOff},
 	{"done", "", "Mark a reminder as done; a recurring reminder continues", nil, markDone},
+	{"resume", "", "Release an item that is held for review, keeping its time", nil, resumeScheduled},
 }
 
 func laterRows() []verb {
@@ -64,7 +66,8 @@ func laterRows() []verb {
 	for _, action := range laterActions {
 		rows = append(rows, verb{use: "later " + action.word + " ID" + action.takes, short: action.short, arguments: id, command: action.command})
 	}
-	return rows
+	return append(rows, verb{use: "later hold [NAME]", short: "Hold all scheduled items for review",
+		arguments: []argument{argPerson}, command: laterHoldCommand})
 }
 
 func laterCommand(a *app.App) *cobra.Command {
@@ -83,7 +86,7 @@ these states:
   scheduled   not due yet
   reminded    the reminder was delivered; snooze it or mark it as done
   failed      could not be sent for the reason shown; text and files are kept
-  held        became due after a backup was restored; you decide whether to send
+  held        needs your review, after parley later hold or a restore
 
 Use "last" as the ID to select the most recently delivered reminder.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listScheduled(at)) },
@@ -137,6 +140,8 @@ func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Run(listScheduled(typedTime{}))
 	case word == "edit":
 		return typedLaterEdit(d, c, id, rest)
+	case word == "hold" && strings.TrimSpace(rest) == "":
+		return d.Run(holdNamed(strings.Fields(id)))
 	case i < 0:
 		return d.Invalid(c.Line, `it is \later alone, or with edit, move, send, cancel, put-off or done, and an ID`)
 	case id == "" || !laterActions[i].fits(strings.TrimSpace(rest) != ""):

@@ -149,6 +149,9 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 		}
 		r := cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID), State: "offboarded"}, safe.Text(cmd.Name)+" is offboarded.")
 		notes := append(f.ofBots.Notes(cmd.Name, ownCommand), dismissFromWarningRoom(ctx, s, cmd.Name)...)
+		if held := reply.Result.Discarded; held > 0 && s.Painter().People {
+			notes = append(notes, departure.HeldNote(held))
+		}
 		r.Notes = safeLines(append(departure.ToDo(before, tryBelongings(ctx, s, cmd.Name), cmd, ownCommand), notes...))
 		return r, nil
 	}

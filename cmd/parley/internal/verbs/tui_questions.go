@@ -101,7 +101,8 @@ func verbsThatAsk(list linemode.Verbs) linemode.Verbs {
 
 // questionBefore is nil for a command that needs none.
 func questionBefore(call linemode.Call, open string) cluster.Planner {
-	c := typedCall{room: open, words: strings.Fields(call.Rest)}
+	words, _ := cutHold(call.Rest)
+	c := typedCall{room: open, words: words}
 	// Room verbs also take a room without its #, before their other words.
 	arguments, isRoomVerb := map[string]int{"remove": 1, "role": 2, "archive": 0, "leave": 0, "share": 0}[call.Verb]
 	if isRoomVerb && len(c.words) > arguments {

@@ -59,6 +59,7 @@ func resumeCommand(a *app.App) *cobra.Command {
 
 func resetPasswordCommand(a *app.App) *cobra.Command {
 	pw := &passwords{app: a}
+	var hold holdOption
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
 		Long: `Set a new password for NAME, sign them out everywhere and revoke their invites.
@@ -69,11 +70,13 @@ password.
 To let the user choose a password that only they know, use
 parley user reset NAME.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
-			return withUser(a, list[0], func(s *cluster.Session, name string) error { return resetPassword(cmd.Context(), s, name, pw) })
+			return withUser(a, list[0], func(s *cluster.Session, name string) error {
+				return hold.finish(cmd.Context(), s, name, resetPassword(cmd.Context(), s, name, pw))
+			})
 		},
 	}
 	pw.flags(cmd.Flags())
-	return cmd
+	return hold.addTo(cmd)
 }
 
 func resetPassword(ctx context.Context, s *cluster.Session, name string, pw *passwords) error {

@@ -13,6 +13,7 @@ import (
 
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/realnet"
 	"parley/realnet/trust"
@@ -38,7 +39,7 @@ require feature level 7 (see parleyd upgrade).`,
 	}
 	cli.DataFlag(bot.PersistentFlags(), &f.data, cli.RunningServer)
 	cli.JSONFlag(bot.PersistentFlags(), &f.json)
-	add := func(use, exampleArgs, short string, run func(ctx context.Context, name string) error) {
+	add := func(use, exampleArgs, short string, run func(ctx context.Context, name string) error) *cobra.Command {
 		cmd := &cobra.Command{Use: use + " --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != strings.Count(use, " ") || f.data == "" {
 				return cli.Usage("it is parleyd bot %s", cmd.Use)
@@ -47,6 +48,7 @@ require feature level 7 (see parleyd upgrade).`,
 		}}
 		cmd.Example = example("bot", cmd, exampleArgs)
 		bot.AddCommand(cmd)
+		return cmd
 	}
 	add("create NAME", "deploybot", "Create a bot and print its token", f.create)
 	add("list", "", "List bots and their most recent errors", f.list)
@@ -56,8 +58,10 @@ require feature level 7 (see parleyd upgrade).`,
 		Example: "  parleyd bot set deploybot repeat-window 2m",
 		RunE:    f.set,
 	})
-	add("token NAME", "deploybot", "Create a new token for a bot and revoke the old one", f.token)
-	add("revoke NAME", "deploybot", "Revoke a bot's token and sign the bot out everywhere", f.revoke)
+	token := add("token NAME", "deploybot", "Create a new token for a bot and revoke the old one", f.token)
+	revoke := add("revoke NAME", "deploybot", "Revoke a bot's token and sign the bot out everywhere", f.revoke)
+	addHoldFlag(token, io, &f.data)
+	addHoldFlag(revoke, io, &f.data)
 	return bot
 }
 
@@ -83,7 +87,13 @@ func (f *botFlags) set(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return cli.Usage("%w", err)
 	}
-	return f.change(cmd.Context(), set, set.Name, "", overview.BotSettingIs(set))
+	err = f.change(cmd.Context(), set, set.Name, "", overview.BotSettingIs(set))
+	if legacy, isLegacy := strings.CutPrefix(args[1], "legacy-"); err != nil && isLegacy && set.Value == 0 {
+		if level := status.AskOwn(cmd.Context(), f.data).GetLevel(); level != 0 && level < uint32(chat.Everyday) {
+			return cli.Fail(cli.ExitNo, err, "to turn it off for all bots now, restart every server with --no-legacy "+legacy)
+		}
+	}
+	return err
 }
 
 // change has a command decided. It prints the bot's new token, or without one the line done.

@@ -51,7 +51,8 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
 		return err
 	}
-	if did, err := cli.OperateFor(ctx, f.data, cmd); did.Code == chat.BadHandover {
+	did, err := cli.OperateFor(ctx, f.data, cmd)
+	if did.Code == chat.BadHandover {
 		return badHandover(cmd.To)
 	} else if err != nil {
 		return err
@@ -60,6 +61,9 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	err = f.printDeparture(listed, cmd.Name+" is offboarded")
 	f.tell(append(departure.ToDo(before, after, cmd, f.command), notes...))
 	f.tell(f.warningRoomNotes(ctx, before))
+	if did.Discarded > 0 {
+		fmt.Fprintln(cli.Remarks(f.io), "parleyd:", departure.HeldNote(did.Discarded))
+	}
 	if f.leaving.EndInvites {
 		return cmp.Or(f.endInvites(ctx, back.Invites), err)
 	}

@@ -35,6 +35,9 @@ The exit code is 1 if another server runs an older version than the server in DI
 DIR is itself out of date, the command prints a warning and exits with 0, so scripts should check
 the level in the output.
 
+An upgrade from level 9 or lower stores the current legacy settings of each bot and webhook. All
+running servers must have the same --no-legacy flag (see parleyd serve).
+
 An upgrade cannot be undone. Versions that don't support the new level can no longer participate in
 the cluster or open its data.
 
@@ -57,6 +60,10 @@ func upgrade(ctx context.Context, io cli.Stdio, data string, ask bool) error {
 		return cli.ExplainDataError(data, err)
 	}
 	before := status.AskCluster(ctx, data, home)
+	if conflict := before.LegacyConflict(); conflict != "" {
+		return cli.Fail(cli.ExitNo, errors.New(conflict),
+			"the upgrade stores this choice for each bot and webhook, so first restart all servers with the same value")
+	}
 	if missed := before.MissedByUpgrade(realnet.NodeName(home.ID)); missed != "" && adminsocket.IsOpen(ctx, data) {
 		if err := confirmUpgradeWithout(ctx, io, missed, ask); err != nil {
 			return err

@@ -89,10 +89,13 @@ require level 7 (see parleyd upgrade).`,
 	cli.JSONFlag(reset.Flags(), &f.json)
 	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.life}, "expires",
 		"how long the link is valid, such as 2h; up to 7d, or 30d for an unclaimed imported account")
-	add("passwd NAME", "ada", "Set a password from a prompt or standard input and sign the user out everywhere", f.passwd)
+	passwd := add("passwd NAME", "ada", "Set a password from a prompt or standard input and sign the user out everywhere", f.passwd)
 	factors := add("reset-factors NAME", "ada", "Reset a user's 2FA and sign them out everywhere", f.resetFactors)
 	factors.Long = overview.ResetFactorsHelp
 	factors.Flags().StringVar(&f.record, "record", "", recordUsage)
+	for _, cmd := range []*cobra.Command{passwd, logout, factors} {
+		addHoldFlag(cmd, io, &f.data)
+	}
 	role := add("role NAME admin|member|guest", "ada admin", "Make a user an administrator, a member or a guest", f.role)
 	role.Flags().StringVar(&f.record, "record", "", recordUsage)
 	add("suspend NAME", "eve", "Sign a user out everywhere and block new sign-ins", func(ctx context.Context, args []string) error {

@@ -33,6 +33,7 @@ type serveFlags struct {
 	public                          map[string]string // see cli.PublicAddresses
 	insecure, attached, noSearch    bool
 	recordPauses, paceLargeRooms    bool
+	noLegacy                        legacyFlag
 	supervised                      bool
 	ballast, answers, buffers       cli.Size
 	fileCache                       cli.Size
@@ -58,6 +59,7 @@ var flagGroups = []cli.FlagGroup{
 	{Topic: "Storage", Names: "ballast file-cache file-grace purge-after no-search stale-for"},
 	{Topic: "Authentication", Names: "client-secret-file min-password guesses login-within calls-before-login"},
 	{Topic: "Resource Limit", Names: "max-connections max-per-address requests feeds answers buffers share pace-large-rooms"},
+	{Topic: "Compatibility", Names: "no-legacy"},
 	{Topic: "Monitoring and Debugging", Names: "log metrics warn-after profiles record-pauses diary"},
 }
 
@@ -128,6 +130,8 @@ only to the current run.`,
 		"`percent` of server time that one account can use while others are active (100 for no limit)")
 	fl.BoolVar(&f.paceLargeRooms, "pace-large-rooms", false,
 		"rate-limit each account's messages to large rooms; bursts may be rejected")
+	fl.Var(&f.noLegacy, "no-legacy", "below feature level 10, turn off these legacy settings for all bots and webhooks: "+
+		"a comma-separated `LIST` of api, mentions and retries (see parleyd bot set)")
 	fl.IntVar(&f.feeds, "feeds", 1024, "maximum open feeds per account; the server-wide limit is 64 times this value")
 	fl.IntVar(&f.guesses, "guesses", 10,
 		"failed password attempts allowed per address and user name before throttling starts")
@@ -301,6 +305,7 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	cfg.Web, cfg.RecordPauses = f.memory.warning(f.web.domain.Noting(f.web.serve)), f.recordPauses
 	cfg.TracePauses = !on.SharesProcess
 	cfg.NoSearch, cfg.PaceLargeRooms = f.noSearch, f.paceLargeRooms
+	cfg.Tuning.NoLegacy = f.noLegacy.LegacySet
 	cfg.Tuning.StaleFor, cfg.Tuning.PurgeAfter = f.staleFor, f.purgeAfter
 	cfg.Tuning.FileCache = max(int64(f.fileCache), 1) // 0 would be the default
 	cfg.Tuning.FileGrace, cfg.OpenBucket = f.fileGrace, storage.BucketOpener(f.data)

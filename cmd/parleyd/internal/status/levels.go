@@ -59,6 +59,21 @@ func (v *View) MissedByUpgrade(self string) string {
 	return v.names(func(m *MemberView) bool { return m.isDown() && m.ID != self })
 }
 
+// LegacyConflict describes servers whose --no-legacy flags differ while that flag has an effect. Otherwise it is empty.
+func (v *View) LegacyConflict() string {
+	var values, described []string
+	for _, m := range v.Members {
+		if m.tellsDetails() && m.newestLevel >= uint32(chat.Safeguards) {
+			values = append(values, m.NoLegacy)
+			described = append(described, m.ID+": "+cmp.Or(m.NoLegacy, "not set"))
+		}
+	}
+	if v.Level >= uint32(chat.Everyday) || len(slices.Compact(values)) < 2 {
+		return ""
+	}
+	return "--no-legacy differs between servers (" + strings.Join(described, "; ") + ")"
+}
+
 // upgradeAdvice names the next step of an upgrade. It is empty if none is left.
 func (v *View) upgradeAdvice() string {
 	newest := v.newestLevel()
@@ -106,6 +121,9 @@ func (v *View) printUpgradeNotes(warnings, remarks io.Writer) {
 		fmt.Fprintln(warnings, advice)
 	default:
 		fmt.Fprintln(remarks, advice)
+	}
+	if conflict := v.LegacyConflict(); conflict != "" {
+		fmt.Fprintln(warnings, "warning:", conflict)
 	}
 	with := v.names(func(m *MemberView) bool { return m.PaceLargeRooms })
 	without := v.names(func(m *MemberView) bool { return !m.PaceLargeRooms && m.newestLevel >= uint32(chat.Continuity) })

@@ -93,3 +93,21 @@ func TestStatusOfLockedOutServer(t *testing.T) {
 		t.Errorf("in a pipe:\n%s%s", out, notes)
 	}
 }
+
+// Servers that know --no-legacy must agree on it below level Everyday.
+func TestLegacyConflict(t *testing.T) {
+	for _, c := range []struct {
+		level         uint8
+		servers, want string
+	}{
+		{chat.Upkeep, "nnd", "--no-legacy differs between servers (n1: api; n2: not set)"},
+		{chat.Upkeep, "noh", ""},
+		{chat.Everyday, "nnn", ""},
+	} {
+		replies := mixedReplies(c.level, c.servers)
+		replies[1].NoLegacy = "api"
+		if got := judge(replies).LegacyConflict(); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}

@@ -113,7 +113,8 @@ type MemberView struct {
 	ClockAheadMs  int64 `json:"clock_ahead_ms,omitempty"` // of this machine's, beyond what the round trip explains
 	DetailsHidden bool  `json:"details_hidden,omitempty"` // version, feeds, accounts, sessions and free_bytes are not told
 
-	PaceLargeRooms bool `json:"pace_large_rooms,omitempty"`
+	PaceLargeRooms bool   `json:"pace_large_rooms,omitempty"`
+	NoLegacy       string `json:"no_legacy,omitempty"`
 
 	StalledMs int64 `json:"stalled_ms,omitempty"` // how long its disk has not answered; meanwhile it does not serve
 	SlowDisk  bool  `json:"slow_disk,omitempty"`  // its syncs take over a second. Not among the problems: it still serves
@@ -226,6 +227,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d.separateCopies()
 	d.newestLevel = r.GetNewestLevel()
 	d.PaceLargeRooms = r.GetPaceLargeRooms()
+	d.NoLegacy = r.GetNoLegacy()
 	d.Term = r.GetTerm()
 	d.Applied = r.GetApplied()
 	d.Durable = r.GetDurable()

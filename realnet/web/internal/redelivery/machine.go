@@ -55,10 +55,11 @@ type Input interface{ isInput() }
 type (
 	// Stored is what the cluster has now. It is the first input, and the answer to each Output.Note, even a failed one.
 	Stored struct {
-		Delivery     chat.BotDelivery
-		Cursor       uint64 // of the sockets' device
-		TakesNotes   bool   // the feature level allows them
-		RetryForever bool   // the bot's setting
+		Delivery      chat.BotDelivery
+		Cursor        uint64 // of the sockets' device
+		TakesNotes    bool   // the feature level allows them
+		RetryForever  bool   // the bot's setting
+		LegacyRetries bool   // the bot's setting: see legacy.go
 	}
 	// Offer is an envelope that is ready for sending: the next of the feed, or one that is due.
 	Offer struct {
@@ -74,20 +75,23 @@ type (
 	Ack struct{ ID string }
 	// Pong says that the bot has answered the ping of a time. So it has received all that was sent before.
 	Pong struct{ Pinged time.Duration }
+	// Inherited hands over the Detached envelopes of an earlier socket. It must follow the first Passed.
+	Inherited struct{ Envelopes []chat.Envelope }
 	// Tick is for the Deadline.
 	Tick struct{}
 	// Close says that the socket ends. It asks at once for a note, if one spares the bot a repeat.
 	Close struct{}
 )
 
-func (Stored) isInput() {}
-func (Offer) isInput()  {}
-func (Gone) isInput()   {}
-func (Passed) isInput() {}
-func (Ack) isInput()    {}
-func (Pong) isInput()   {}
-func (Tick) isInput()   {}
-func (Close) isInput()  {}
+func (Stored) isInput()    {}
+func (Offer) isInput()     {}
+func (Gone) isInput()      {}
+func (Passed) isInput()    {}
+func (Ack) isInput()       {}
+func (Pong) isInput()      {}
+func (Inherited) isInput() {}
+func (Tick) isInput()      {}
+func (Close) isInput()     {}
 
 // Verdict is the answer to an Offer.
 type Verdict uint8
@@ -147,6 +151,8 @@ type envelope struct {
 	toBot bool
 	due   bool          // it is to be sent
 	since time.Duration // when its wait began, unless it is due
+
+	detached bool // the cursor may pass it without a note
 }
 
 type sending struct {
@@ -181,6 +187,8 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		m.unread = slices.DeleteFunc(m.unread, func(s sending) bool { return s.at <= in.Pinged })
 		m.shed(in.Pinged)
 		m.expire(in.Pinged)
+	case Inherited:
+		m.inherit(in.Envelopes)
 	case Tick:
 		if now >= m.Deadline() {
 			m.writeNote(now, out)
@@ -193,6 +201,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	}
 	switch in.(type) {
 	case Stored, Gone, Ack, Pong: // the other inputs come too often to compare the lists, and end no envelope
+		m.detachSkipped()
 		m.compareWithStored()
 	}
 	m.moveCursor(out)
@@ -278,7 +287,7 @@ func (m *Machine) offer(now time.Duration, in Offer, out *Output) {
 		m.through = in.Envelope.Place
 		m.open = append(m.open, envelope{Envelope: in.Envelope})
 	}
-	m.open[i] = envelope{Envelope: m.open[i].Envelope, id: in.ID, toBot: in.ToBot, since: now}
+	m.open[i] = envelope{Envelope: m.open[i].Envelope, id: in.ID, toBot: in.ToBot, since: now, detached: m.open[i].detached}
 	m.unread = append(m.unread, sending{in.ID, now})
 	out.Verdict = Send
 	out.Attempt = m.open[i].Timeouts
@@ -316,9 +325,11 @@ func (e envelope) hasWaited(wait, pinged time.Duration) bool { return !e.due && 
 
 // expire repeats or gives up the envelopes whose wait had ended before a ping.
 func (m *Machine) expire(pinged time.Duration) {
-	m.giveUp(len(m.open), func(e envelope) bool {
-		return e.hasWaited(AckWithin, pinged) && e.Timeouts >= Repeats && !m.stored.RetryForever
-	})
+	if !m.stored.LegacyRetries {
+		m.giveUp(len(m.open), func(e envelope) bool {
+			return e.hasWaited(AckWithin, pinged) && e.Timeouts >= Repeats && !m.stored.RetryForever
+		})
+	}
 	for i := range m.open {
 		if e := &m.open[i]; e.hasWaited(AckWithin, pinged) {
 			e.Timeouts++
@@ -352,7 +363,7 @@ func (m *Machine) shed(pinged time.Duration) {
 	m.giveUp(len(m.open)-keptOpen, func(e envelope) bool { return !e.toBot && mayGo(e) })
 	m.giveUp(m.count(func(e envelope) bool { return e.toBot })-keptOpen, mayGo)
 	if !m.stored.TakesNotes {
-		m.giveUp(len(m.open), func(e envelope) bool { return e.Place.After+heldEvents <= m.passed && mayGo(e) })
+		m.releaseCursor(func(e envelope) bool { return e.Place.After+heldEvents <= m.passed && mayGo(e) })
 	}
 }
 
@@ -385,7 +396,11 @@ func (m *Machine) giveUp(most int, matches func(envelope) bool) {
 // safeCursor returns the last event before the first envelope that only this socket knows to be open or given up.
 func (m *Machine) safeCursor() uint64 {
 	cursor := m.passed
-	if i := sort.Search(len(m.open), func(i int) bool { return m.isUnnoted(m.open[i].Place) }); i < len(m.open) {
+	i := sort.Search(len(m.open), func(i int) bool { return m.isUnnoted(m.open[i].Place) })
+	for i < len(m.open) && m.open[i].detached {
+		i++
+	}
+	if i < len(m.open) {
 		cursor = min(cursor, m.open[i].Place.After)
 	}
 	if i := sort.Search(len(m.givenUp), func(i int) bool { return m.isUnnoted(m.givenUp[i].Place) }); i < len(m.givenUp) {

@@ -90,8 +90,12 @@ func (w *world) say(messages int, mention bool) {
 	w.pump()
 }
 
-// open replaces the socket. What the last one has not stored is lost, as when its server dies.
+// open replaces the socket. What the last one has not stored is lost, except for detached envelopes.
 func (w *world) open() {
+	var detached []chat.Envelope
+	if w.m != nil {
+		detached = w.m.Detached()
+	}
 	w.m = &Machine{}
 	w.socket++
 	w.writing = nil
@@ -101,6 +105,7 @@ func (w *world) open() {
 	})
 	w.step(w.stored)
 	w.step(Passed{w.stored.Cursor})
+	w.step(Inherited{detached})
 	w.pump()
 	for _, f := range w.fates[:w.next] {
 		if !f.acked && !f.givenUp && !f.wasDone && f.socket != w.socket {
@@ -141,7 +146,7 @@ func (w *world) offer(f *fate) Verdict {
 		w.t.Fatalf("%v is done, and comes again", f.Place)
 	case isRepeat && (w.now-f.sentAt < time.Minute || out.Attempt != f.attempt+1):
 		w.t.Fatalf("%v comes as attempt %d, %v after attempt %d", f.Place, out.Attempt, w.now-f.sentAt, f.attempt)
-	case out.Attempt > 3 && !w.stored.RetryForever:
+	case out.Attempt > 3 && w.limitsRetries():
 		w.t.Fatalf("%v comes as attempt %d", f.Place, out.Attempt)
 	default:
 		wasDone := f.wasDone || f.acked || f.givenUp
@@ -149,6 +154,8 @@ func (w *world) offer(f *fate) Verdict {
 	}
 	return out.Verdict
 }
+
+func (w *world) limitsRetries() bool { return !w.stored.RetryForever && !w.stored.LegacyRetries }
 
 func (w *world) waiting() []*fate {
 	return slices.DeleteFunc(slices.Clone(w.fates), func(f *fate) bool { return f.socket != w.socket || f.acked || f.givenUp })
@@ -175,8 +182,8 @@ func (w *world) answerPing(pinged time.Duration) {
 			continue
 		}
 		f.givenUp = true
-		isSpent := f.attempt >= 3 && pinged-f.sentAt >= time.Minute
-		isInTheWay := len(waiting) > 512 || (!w.stored.TakesNotes && w.events-f.Place.After >= 64)
+		isSpent := w.limitsRetries() && f.attempt >= 3 && pinged-f.sentAt >= time.Minute
+		isInTheWay := len(waiting) > 512 || (w.limitsRetries() && !w.stored.TakesNotes && w.events-f.Place.After >= 64)
 		if w.stored.RetryForever || f.sentAt >= pinged || (!isSpent && !isInTheWay) {
 			w.t.Fatalf("%v is given up %v after attempt %d", f.Place, pinged-f.sentAt, f.attempt)
 		}
@@ -292,22 +299,23 @@ func (w *world) act(t *rapid.T) {
 // is done and stored. The others come again a minute apart, and are given up after three repeats.
 func TestAnyBotGetsEachEnvelopeOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		mode := rapid.IntRange(0, 4).Draw(t, "mode")
-		w := newWorld(t, Stored{TakesNotes: mode != 3, RetryForever: mode == 4})
+		mode := rapid.IntRange(0, 6).Draw(t, "mode")
+		w := newWorld(t, Stored{TakesNotes: mode != 3 && mode != 5, RetryForever: mode == 4, LegacyRetries: mode >= 5})
 		for range rapid.IntRange(20, 80).Draw(t, "actions") {
 			w.act(t)
 		}
 		w.connected(5 * time.Minute)
 		w.pass(3 * time.Second)
 		for _, f := range w.waiting() {
-			if !w.stored.RetryForever || w.now-f.sentAt > 70*time.Second {
+			if w.limitsRetries() || w.now-f.sentAt > 70*time.Second {
 				t.Fatalf("%v still waits, since %v", f.Place, w.now-f.sentAt)
 			}
 		}
 		hasDone := slices.ContainsFunc(w.stored.Delivery.Open, func(e chat.Envelope) bool {
 			return !slices.Contains(w.waiting(), w.fateAt(e.Place))
 		})
-		if w.stored.Cursor != w.events || hasDone {
+		cursorMayWait := !w.stored.TakesNotes && len(w.waiting()) > 0
+		if (w.stored.Cursor != w.events && !cursorMayWait) || hasDone {
 			t.Fatalf("the cluster has %+v after %d events", w.stored, w.events)
 		}
 	})

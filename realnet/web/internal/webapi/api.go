@@ -73,6 +73,7 @@ type API struct {
 	// converting has room for one large payload, so that this work takes one processor, and the memory of one request.
 	converting chan struct{}
 	dates      dateCache
+	detached   detachedEnvelopes
 }
 
 // New returns the API of a running server.
@@ -117,8 +118,8 @@ type apiCall struct {
 	botName string
 	level   uint8
 	maxBody int
-	maxPage int  // the setting page-messages
-	legacy  bool // the bot has the setting legacy-api
+	maxPage int // the setting page-messages
+	options chat.BotOptions
 	current bool // this server has applied all that was acknowledged before the request
 }
 
@@ -265,8 +266,8 @@ func (c *apiCall) lookAt(current bool, read func(botView)) error {
 		c.current = c.current || current
 		c.level = m.Chat().Level()
 		c.maxPage = m.Settings().PageMessages
-		c.legacy = m.Chat().BotOptions(bot).LegacyAPI
-		read(botView{m.Chat(), m.Sessions(), c.API, bot})
+		c.options = m.BotOptions(bot)
+		read(botView{m.Chat(), m.Sessions(), c.API, bot, c.options})
 	})
 	return errorOfReply(replica.Reply{Code: code})
 }

@@ -186,7 +186,7 @@ func (c *apiCall) writableChannel(text string) (apiChannel, error) {
 // storedMessage answers for a message that this server has applied, and so needs no majority.
 func (c *apiCall) storedMessage(stored chat.Result) (object, error) {
 	in, _, shown, err := c.showStored(stored.Conversation, stored.Seq)
-	shown.Text = c.args.asSent(shown.Text)
+	shown.Text = c.asSent(shown.Text)
 	return object{"channel": c.channelID(in), "ts": shown.TS, "message": shown}, err
 }
 

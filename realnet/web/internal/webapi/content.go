@@ -30,8 +30,12 @@ func turnsMentionsOff(linkNames, parse string) bool {
 	return isOff && !isOn
 }
 
-func postOf(content slack.Content, linkNames, parse string, names slack.Names) slack.Post {
-	if turnsMentionsOff(linkNames, parse) {
+func (c *apiCall) hasMentionsOff() bool {
+	return !c.options.LegacyMentions && turnsMentionsOff(c.args["link_names"], c.args["parse"])
+}
+
+func postOf(content slack.Content, mentionsOff bool, names slack.Names) slack.Post {
+	if mentionsOff {
 		return content.VerbatimPost(names)
 	}
 	return content.Post(names)
@@ -42,13 +46,13 @@ var someMention = regexp.MustCompile(`[@＠][A-Za-z0-9][A-Za-z0-9._-]*`)
 
 // asSent undoes chat.Disarm in the answer to a call that has turned mentions off. Later readers get ＠: they may
 // pass the text on without these arguments.
-func (args apiArguments) asSent(stored string) string {
-	if !turnsMentionsOff(args["link_names"], args["parse"]) || !strings.Contains(stored, "＠") {
+func (c *apiCall) asSent(stored string) string {
+	if !c.hasMentionsOff() || !strings.Contains(stored, "＠") {
 		return stored
 	}
 	wasSent := map[string]bool{}
 	for argument := range strings.FieldsSeq(ofContent) {
-		for _, mention := range someMention.FindAllString(args[argument], namesAtOnce) {
+		for _, mention := range someMention.FindAllString(c.args[argument], namesAtOnce) {
 			wasSent[mention] = true
 		}
 	}
@@ -62,11 +66,16 @@ func (args apiArguments) asSent(stored string) string {
 
 // convertContent converts what the arguments of a message say into Parley's text. The call's own say who is mentioned.
 func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error) {
+	if turnsMentionsOff(c.args["link_names"], c.args["parse"]) {
+		if err := c.catchUp(); err != nil { // legacy-mentions may just have changed
+			return text, err
+		}
+	}
 	ids := newSlackIDs()
 	size := len(args["text"]) + len(args["blocks"]) + len(args["attachments"]) + len(args["markdown_text"])
 	convert := func() error {
 		content, err := args.content()
-		text = postOf(content, c.args["link_names"], c.args["parse"], ids.names())
+		text = postOf(content, c.hasMentionsOff(), ids.names())
 		return err
 	}
 	err = c.inTurn(c.converting, size, convert)
@@ -165,7 +174,7 @@ var errOvertaken = busy("other calls keep changing this message")
 func (c *apiCall) keepUnnamedParts(m chat.Message, parts textParts) (textParts, error) {
 	_, namesText := c.args["text"]
 	namesOwn := namesText || parts.own != ""
-	if c.legacy || namesOwn == c.args.hasList("attachments") {
+	if c.options.LegacyAPI || namesOwn == c.args.hasList("attachments") {
 		return parts, nil
 	}
 	r, err := c.ask(replica.FindAttachments{Conversation: m.Conversation, Seq: m.Seq, Written: max(m.Index, m.Edited)})

@@ -61,7 +61,7 @@ func (c *apiCall) events(m chat.Message, edit uint64, opened opening) ([]apiEven
 	var options chat.BotOptions
 	var in apiChannel
 	err := c.look(func(v botView) {
-		options = v.state.BotOptions(v.bot)
+		options = v.options
 		in = v.findForEvent(m.Conversation)
 	})
 	namesBot := chat.Mentions(m.Body, c.botName) || m.MentionedAs != "" // as in Slack, @channel is no app_mention

@@ -191,7 +191,7 @@ func (c *apiCall) history() (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.forward = s.from != s.start() && s.to == s.end() && !c.legacy
+	s.forward = s.from != s.start() && s.to == s.end() && !c.options.LegacyAPI
 	if s.cursor != 0 {
 		s.forward = strings.HasPrefix(s.after, forwardMark)
 		if err := s.pass(s.cursor); err != nil {

@@ -34,8 +34,14 @@ type payload struct {
 	Parse     slack.String `json:"parse"`
 }
 
-// readPayload gives the text of a request, and the conversation that it names, if any. Only a bot's post goes there.
-func readPayload(contentType string, body []byte, names slack.Names) (to string, text slack.Post, err error) {
+// hookMessage is a converted payload.
+type hookMessage struct {
+	to          string // the conversation that it names, if any. Only a bot's post goes there
+	text        slack.Post
+	mentionsOff bool
+}
+
+func readPayload(contentType string, body []byte, names slack.Names, sender chat.BotOptions) (hookMessage, error) {
 	p, ok := decodeJSON(toUTF8(contentType, body))
 	if !ok { // the charset may be wrong, too
 		p, ok = decodeJSON(body)
@@ -44,7 +50,7 @@ func readPayload(contentType string, body []byte, names slack.Names) (to string,
 		p, ok = decodeForm(contentType, body)
 	}
 	if !ok {
-		return "", text, errInvalidPayload
+		return hookMessage{}, errInvalidPayload
 	}
 	channel := string(p.Channel)
 	if names.Channel != nil && names.Channel(channel) != "" {
@@ -52,7 +58,8 @@ func readPayload(contentType string, body []byte, names slack.Names) (to string,
 	} else if names.User != nil && names.User(channel) != "" {
 		channel = "@" + names.User(channel)
 	}
-	return conversationOf(channel), postOf(p.Content, string(p.LinkNames), string(p.Parse), names), nil
+	mentionsOff := !sender.LegacyMentions && turnsMentionsOff(string(p.LinkNames), string(p.Parse))
+	return hookMessage{conversationOf(channel), postOf(p.Content, mentionsOff, names), mentionsOff}, nil
 }
 
 // toUTF8 reads the charset that a content type declares. Without one, what is not UTF-8 is taken for Windows-1252, as PowerShell 5 sends it.

@@ -80,13 +80,13 @@ func TestPayloadsOfSenders(t *testing.T) {
 	imported := newSlackIDs()
 	imported.known = map[string]string{"U1": "ada", "C1": "#ops"}
 	for _, p := range payloads {
-		to, read, err := readPayload(p.contentType, []byte(p.body), imported.names())
-		text := chat.Disarm(read.Text, read.Literals, MaxPayload, func(string) bool { return true })
+		m, err := readPayload(p.contentType, []byte(p.body), imported.names(), chat.BotOptions{})
+		text := chat.Disarm(m.text.Text, m.text.Literals, MaxPayload, func(string) bool { return true })
 		if err != nil {
 			text = "invalid"
 		}
-		if to != p.to || text != p.text {
-			t.Errorf("%s: %q to %q, want %q to %q", p.sender, text, to, p.text, p.to)
+		if m.to != p.to || text != p.text {
+			t.Errorf("%s: %q to %q, want %q to %q", p.sender, text, m.to, p.text, p.to)
 		}
 	}
 }
@@ -97,15 +97,17 @@ func FuzzHookPayload(f *testing.F) {
 		f.Add(p.contentType, []byte(p.body))
 	}
 	f.Fuzz(func(t *testing.T, contentType string, body []byte) {
-		to, read, err := readPayload(contentType, body, slack.Names{})
-		text := read.Text
+		m, err := readPayload(contentType, body, slack.Names{}, chat.BotOptions{})
+		to := m.to
+		text := m.text.Text
 		isAcceptable := utf8.ValidString(to) && utf8.ValidString(text) && !strings.Contains(to+text, "\x00")
 		if !isAcceptable || (err != nil && to+text != "") {
 			t.Errorf("%q to %q: %v", text, to, err)
 		}
 		if len(body) > 0 && body[0] == '{' {
-			if _, marked, _ := readPayload(contentType, append([]byte("\ufeff"), body...), slack.Names{}); marked.Text != text {
-				t.Errorf("%q, but %q after a byte-order mark", text, marked.Text)
+			marked, _ := readPayload(contentType, append([]byte("\ufeff"), body...), slack.Names{}, chat.BotOptions{})
+			if marked.text.Text != text {
+				t.Errorf("%q, but %q after a byte-order mark", text, marked.text.Text)
 			}
 		}
 	})

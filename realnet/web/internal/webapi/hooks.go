@@ -127,16 +127,24 @@ func (a *API) post(r *http.Request, body []byte) hookAnswer {
 		}
 	}
 	ids := newSlackIDs()
-	to, text, err := a.convert(ctx, r.Header.Get("Content-Type"), body, ids.names())
-	if err == nil && !ids.isEmpty() {
+	var sender chat.BotOptions
+	read := func() (hookMessage, error) {
+		return readPayload(r.Header.Get("Content-Type"), body, ids.names(), sender)
+	}
+	m, err := a.convert(ctx, len(body), read)
+	dependsOnSender := m.mentionsOff && len(m.text.Literals) > 0
+	if err == nil && (dependsOnSender || !ids.isEmpty()) {
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
 			return checked
 		}
-		if err := a.lookUpForHook(ctx, &ids); err != nil {
+		sender, err = a.cfg.Gateway.OptionsOf(ctx, trust.TokenHash(token))
+		if err != nil || a.lookUpForHook(ctx, &ids) != nil {
 			return tryAgain("the server reaches no majority", 0)
 		}
-		to, text, err = a.convert(ctx, r.Header.Get("Content-Type"), body, ids.names())
+		m, err = a.convert(ctx, len(body), read)
 	}
+	to := m.to
+	text := m.text
 	switch {
 	case errors.Is(err, errInvalidPayload):
 		return invalidPayload
@@ -191,16 +199,16 @@ func (a *API) warningFor(text slack.Post, body string, ids slackIDs) string {
 	return strings.Join(words, ",")
 }
 
-func (a *API) convert(ctx context.Context, contentType string, body []byte, names slack.Names) (to string, text slack.Post, err error) {
-	if len(body) > LargePayload {
+func (a *API) convert(ctx context.Context, size int, read func() (hookMessage, error)) (hookMessage, error) {
+	if size > LargePayload {
 		select {
 		case a.converting <- struct{}{}:
 			defer func() { <-a.converting }()
 		case <-ctx.Done():
-			return "", text, ctx.Err()
+			return hookMessage{}, ctx.Err()
 		}
 	}
-	return readPayload(contentType, body, names)
+	return read()
 }
 
 func undecided(r replica.Reply) hookAnswer {

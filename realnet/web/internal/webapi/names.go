@@ -59,6 +59,7 @@ type botView struct {
 	sessions *session.Table
 	api      *API
 	bot      chat.UID
+	options  chat.BotOptions
 }
 
 // numbers reads ids: the cluster's own, and imported ones. Accounts and conversations never share a number. An unknown id has 0.

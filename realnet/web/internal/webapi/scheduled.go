@@ -162,6 +162,9 @@ func (c *apiCall) showScheduled(list []listedMessage) ([]object, error) {
 			shown[i]["error"] = wordFor(m.Cause)
 		case chat.Held:
 			shown[i]["error"] = "held_after_restore"
+			if m.Label == chat.ReviewLabel {
+				shown[i]["error"] = "held_for_review"
+			}
 		}
 	}
 	return shown, err

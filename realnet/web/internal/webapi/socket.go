@@ -87,6 +87,7 @@ type botSocket struct {
 	hash    chat.InviteHash
 	device  session.DeviceID
 	secret  [wire.SecretLen]byte // of the device
+	bot     chat.UID
 	botID   string
 	began   time.Time // the machine's time 0
 
@@ -151,11 +152,13 @@ func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
 	s.writeLastNote() // before the program hears of the end, and connects again
 	s.disconnect(context.Cause(ctx))
 	s.running.Wait()
+	a.detached.put(s.bot, inspect(s, (*redelivery.Machine).Detached))
 	s.writeLastNote()
 }
 
 func (s *botSocket) identify(c *apiCall) error {
 	err := c.catchUp()
+	s.bot = c.bot
 	s.botID = c.userID(c.bot)
 	return err
 }

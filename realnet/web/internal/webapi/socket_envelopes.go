@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"parley/core/chat"
@@ -27,6 +28,29 @@ const (
 type heldMark struct {
 	event uint64
 	chat.Mark
+}
+
+// detachedEnvelopes keeps the detached envelopes of a bot's closed sockets until another socket inherits them.
+type detachedEnvelopes struct {
+	mu    sync.Mutex
+	byBot map[chat.UID][]chat.Envelope
+}
+
+func (d *detachedEnvelopes) put(bot chat.UID, list []chat.Envelope) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.byBot == nil {
+		d.byBot = map[chat.UID][]chat.Envelope{}
+	}
+	d.byBot[bot] = append(d.byBot[bot], list...)
+}
+
+func (d *detachedEnvelopes) take(bot chat.UID) []chat.Envelope {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	list := d.byBot[bot]
+	delete(d.byBot, bot)
+	return list
 }
 
 // signal wakes one goroutine. Signals that come while that is busy count as one.
@@ -189,6 +213,9 @@ func (s *botSocket) repeat() error {
 
 // sendDue reads the messages again, so an open envelope holds no text, and brings none that is erased since.
 func (s *botSocket) sendDue() (err error) {
+	if list := s.api.detached.take(s.bot); len(list) > 0 {
+		s.step(redelivery.Inherited{Envelopes: list})
+	}
 	var page []chat.Message
 	for _, e := range inspect(s, (*redelivery.Machine).Due) {
 		isWanted := func(m chat.Message) bool { return m.Conversation == e.Conversation && m.Seq == e.Place.Seq }
@@ -245,7 +272,8 @@ func (s *botSocket) readStored(ctx context.Context) error {
 		attachment, _ := v.state.Attach(chat.DeviceID(s.device)) // zero if the device has ended, and then the feed ends too
 		stored = redelivery.Stored{
 			Delivery: v.state.BotDelivery(v.bot), Cursor: attachment.Cursor,
-			TakesNotes: v.state.Level() >= chat.Everyday, RetryForever: v.state.BotOptions(v.bot).RetryForever,
+			TakesNotes:   v.state.Level() >= chat.Everyday,
+			RetryForever: v.options.RetryForever, LegacyRetries: v.options.LegacyRetries,
 		}
 	})
 	if err == nil {

@@ -199,6 +199,8 @@ export const hasLevel9 = () => state.hello.levelInForce >= 9;
 
 export const hasLevel10 = () => state.hello.levelInForce >= 10;
 
+export const hasLevel11 = () => state.hello.levelInForce >= 11;
+
 // hasBroadcasts says whether @channel, @here and quoted replies mention anybody.
 // It is not enough that the server knows their level.
 export const hasBroadcasts = () => state.hello.levelInForce >= 7;

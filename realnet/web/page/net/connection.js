@@ -79,7 +79,7 @@ const OLDER = /** @type {Received.Reply} */ ({
 });
 // The newest feature level whose events the page knows.
 // A page that is open during an upgrade gets later ones as messages.
-export const LEVEL = 10;
+export const LEVEL = 11;
 // The page acts on these events. It skips and acknowledges all others, also those of later versions.
 /** @type {Received.EventKind[]} */
 const EVENTS = [

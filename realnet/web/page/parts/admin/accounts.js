@@ -1,7 +1,20 @@
 // All accounts, and what an administrator can do to one.
 
 /** @import { Section } from './admin.js' */
-import { $, button, checkbox, confirm, dialog, el, form, formDialog, load, thisDialog, toast } from '../../lib/dom.js';
+import {
+  $,
+  button,
+  checkbox,
+  confirm,
+  dialog,
+  el,
+  form,
+  formDialog,
+  inputOf,
+  load,
+  thisDialog,
+  toast,
+} from '../../lib/dom.js';
 import { count, size } from '../../lib/numbers.js';
 import { hasErasure, hasLevel8, knowsLevel7, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -200,23 +213,28 @@ async function change(name, uid, command, passwords) {
 async function confirmRestriction(name, kind, label, text, action) {
   dialog(`${label}?`, el('p.hint', 'Asking the server…'));
   const isShown = thisDialog();
-  const { dismissFromWarnings, renderConsequences, tryBelongings, waysBack } = await directory();
+  const { dismissFromWarnings, holdField, holdScheduled, renderConsequences, tryBelongings, waysBack } =
+    await directory();
   const b = await tryBelongings(name);
   const back = b && kind === 'suspend' ? await waysBack(name) : undefined;
   if (!isShown()) return;
   const choice = checkbox('Revoke the tokens of these bots', 'revoke');
+  const hold = el('div', { hidden: true }, holdField());
+  choice.onchange = (event) => (hold.hidden = !inputOf(event).checked);
   confirm(`${label}?`, text, label, async () => {
     await action();
     await back?.close();
     if (kind === 'demote') await dismissFromWarnings(name);
     if (!choice.querySelector('input')?.checked) return;
-    for (const bot of (await askNow({ listBelongings: { name } })).belongings.bots)
+    for (const bot of (await askNow({ listBelongings: { name } })).belongings.bots) {
       await runNow({ setBotToken: { name: bot } });
+      if (hold.querySelector('input')?.checked) await holdScheduled(bot);
+    }
   });
   const consequences = renderConsequences(b, kind);
   $('dialog')
     .querySelector('.buttons')
-    ?.before(consequences || '', b?.bots.length ? choice : '', back?.node ?? '');
+    ?.before(consequences || '', ...(b?.bots.length ? [choice, hold] : []), back?.node ?? '');
 }
 
 /**
@@ -309,17 +327,15 @@ async function createLink(name, uid, isInvite = false) {
 
 /** @param {string} name @param {number} uid */
 function offerReset(name, uid) {
-  const setPassword = () =>
-    formDialog(
-      `New password for ${name}`,
-      newPasswordField(
-        'newPassword',
-        'All their devices are signed out, and the invites and reset links that they made end.',
-      ),
-      'Set password',
-      (passwords) =>
-        change(name, uid, { resetPassword: { name } }, passwords).then(() => toast(`${name} has a new password.`)),
-    );
+  const setPassword = async () => {
+    const { holdField, holdScheduled } = await directory();
+    const hint = 'All their devices are signed out, and the invites and reset links that they made end.';
+    const fields = [newPasswordField('newPassword', hint), holdField()];
+    formDialog(`New password for ${name}`, fields, 'Set password', async ({ hold, ...passwords }) => {
+      await change(name, uid, { resetPassword: { name } }, passwords);
+      toast(`${name} has a new password.${hold ? ` ${await holdScheduled(name)}` : ''}`);
+    });
+  };
   const text =
     `You get a link with which ${name} chooses a new password, so nobody else learns it. Their other devices are then signed out, and their invites end. ` +
     `The link works once, for ${RESET_HOURS} hours, and replaces an earlier one.`;

@@ -34,6 +34,7 @@ import { renderConsequences, tryBelongings } from './belongings.js';
 import { editProfile } from './card.js';
 import { endedInvites } from './consequences.js';
 import { showDevices } from './devices.js';
+import { holdField, holdScheduled } from './hold.js';
 import { byShownName } from './list.js';
 
 const ended = new Promise((resolve) => on('ended', resolve));
@@ -167,11 +168,12 @@ async function changePassword() {
     proof.field,
     newPasswordField('newPassword'),
     checkbox('Sign out my other devices', 'others'),
+    holdField('Holding also signs out your other devices.'),
     endedInvites(state.me.name),
   ];
-  formDialog('Change password', fields, 'Change password', async ({ others, ...passwords }) => {
-    await proof.run({ passwd: { closeOthers: Boolean(others) } }, passwords);
-    toast('Your password is changed.');
+  formDialog('Change password', fields, 'Change password', async ({ others, hold, ...passwords }) => {
+    await proof.run({ passwd: { closeOthers: Boolean(others || hold) } }, passwords);
+    toast(`Your password is changed.${hold ? ` ${await holdScheduled(state.me.name)}` : ''}`);
   });
 }
 

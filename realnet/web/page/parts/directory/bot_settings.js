@@ -1,11 +1,16 @@
-// The dialog for a bot's settings.
+// The settings dialogs for bots and webhooks.
 
-import { button, checkbox, el, field, formDialog, toast } from '../../lib/dom.js';
-import { hasLevel10, hasLevel9 } from '../../lib/state.js';
-import { runNow } from '../../net/sender.js';
+import { button, checkbox, el, field, formDialog, thisDialog, toast } from '../../lib/dom.js';
+import { hasLevel10, hasLevel11, hasLevel9 } from '../../lib/state.js';
+import { aboutMessage, runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
 
 const [REPEAT_WINDOW, BACKLOG, EDIT_EVENTS, LEGACY_API, EVENTS, RETRY_FOREVER] = [1, 2, 3, 4, 5, 6]; // chat.BotOption
+const [LEGACY_MENTIONS, LEGACY_RETRIES] = [7, 8];
+
+/** @param {boolean} checked */
+const mentionsField = (checked) =>
+  checkbox('As in Parley 0.5: @name mentions people even with parse=none or link_names=false', 'mentions', { checked });
 
 /** Slack's names with their meanings, in the order of the bits of a chat.EventSet. */
 const EVENT_NAMES = [
@@ -38,7 +43,9 @@ function chosenEvents(values) {
 export const offerBotSettings = (bot) => hasLevel9() && button('Bot settings', () => showSettings(bot));
 
 /** @param {Received.Account} bot */
-function showSettings({ name, uid, repeatSec, backlogSec, editEvents, legacyApi, events, retryForever }) {
+function showSettings(bot) {
+  const { name, uid, repeatSec, backlogSec, editEvents, events, retryForever } = bot;
+  const { legacyApi, legacyMentions, legacyRetries } = bot;
   /** @param {number} value @param {number} max */
   const seconds = (value, max) => ({
     type: 'number',
@@ -47,7 +54,7 @@ function showSettings({ name, uid, repeatSec, backlogSec, editEvents, legacyApi,
     required: false,
     value: `${value || ''}`,
   });
-  /** @type {HTMLElement[]} */
+  /** @type {import('../../lib/dom.js').Child[]} */
   const fields = [
     field(
       'Repeat window, in seconds',
@@ -64,11 +71,16 @@ function showSettings({ name, uid, repeatSec, backlogSec, editEvents, legacyApi,
     checkbox('Tell it of edited and deleted messages', 'edits', { checked: editEvents }),
   ];
   const hasAllOptions = hasLevel10();
+  const hasLegacyOptions = hasLevel11();
   if (hasAllOptions) {
     const label = 'As in Parley 0.4: a history begins with the newest message, and an update replaces the whole text';
     fields.push(
       checkbox('Repeat an unanswered event without end', 'forever', { checked: retryForever }),
       checkbox(label, 'legacy', { checked: legacyApi }),
+      hasLegacyOptions && [
+        mentionsField(legacyMentions),
+        checkbox('As in Parley 0.5: keep retrying unanswered events, up to 512', 'retries', { checked: legacyRetries }),
+      ],
       eventChoices(events),
     );
   }
@@ -81,8 +93,27 @@ function showSettings({ name, uid, repeatSec, backlogSec, editEvents, legacyApi,
       [LEGACY_API, Number(legacyApi), Number(hasAllOptions ? 'legacy' in values : legacyApi)],
       [EVENTS, events, hasAllOptions ? chosenEvents(values) : events],
       [RETRY_FOREVER, Number(retryForever), Number(hasAllOptions ? 'forever' in values : retryForever)],
+      [LEGACY_MENTIONS, Number(legacyMentions), Number(hasLegacyOptions ? 'mentions' in values : legacyMentions)],
+      [LEGACY_RETRIES, Number(legacyRetries), Number(hasLegacyOptions ? 'retries' in values : legacyRetries)],
     ])
       if (value !== was) await runNow({ setBotOption: { name, option, value } });
     toast(`The settings of ${name} are saved.`);
   });
+}
+
+/**
+ * @param {Received.Hook} hook
+ * @param {{index: number}} listed the response that contained the webhook
+ * @param {() => unknown} [showAgain] reloads the list
+ */
+export function offerHookSettings({ id, name, legacyMentions }, listed, showAgain) {
+  const show = () =>
+    formDialog(`Settings of ${name}`, mentionsField(legacyMentions), 'Save', async (values) => {
+      const isShown = thisDialog();
+      const change = { id, option: LEGACY_MENTIONS, value: Number('mentions' in values) };
+      await runNow({ setHookOption: change }, null, aboutMessage(listed));
+      toast(`The settings of ${name} are saved.`);
+      if (isShown()) await showAgain?.();
+    });
+  return hasLevel11() && Object.assign(button('Settings', show), { id: `set-${id}`, ariaLabel: `Settings of ${name}` });
 }

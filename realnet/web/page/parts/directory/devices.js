@@ -1,12 +1,13 @@
 // The devices on which an account is signed in. Everybody ends their own, and administrators those of all.
 
-import { button, confirm, dialog, el, load, thisDialog } from '../../lib/dom.js';
+import { button, dialog, el, load, thisDialog } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
 import { dateAndTime } from '../../chat/text.js';
+import { confirmRevocation } from './hold.js';
 
 const HOUR_MS = 3600000; // a server knows the time of the last use no better
 
@@ -31,14 +32,18 @@ export async function listDevices(name, uid, showAgain) {
   const { devices } = (await askNow({ listDevices: whose })).devices;
   /** @param {import('../../lib/dom.js').Child} what @param {Sent.EndDevices} which */
   const end = (what, which) => () =>
-    confirm(
-      'Sign out?',
-      ['This signs out ', what, '. Whoever can sign in to the account can come back.'],
-      'Sign out',
-      async () => {
+    confirmRevocation(
+      {
+        name,
+        title: 'Sign out?',
+        text: ['This signs out ', what, '. Whoever can sign in to the account can come back.'],
+        label: 'Sign out',
+      },
+      async (holdIfChosen) => {
         const isShown = thisDialog();
         if (!isOwn) await checkSame(name, uid);
         await runNow({ endDevices: { ...whose, ...which } });
+        await holdIfChosen();
         if (isShown()) showAgain();
       },
     );

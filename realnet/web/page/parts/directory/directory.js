@@ -7,6 +7,7 @@ export { chooseRecipients, showDirectory } from './choosing.js';
 export { cleanRooms } from './cleanup.js';
 export { addressField, dismissFromWarnings, renderMembership, waysBack } from './departure.js';
 export { listDevices, showDevices } from './devices.js';
+export { holdField, holdScheduled } from './hold.js';
 export { createBot, renderHook, renderTokenActions } from './programs.js';
 export { offerBotSettings } from './bot_settings.js';
 export { renderErasure } from './room_settings.js';

@@ -24,6 +24,8 @@ import { aboutMessage, runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
 import { askAbout, headingOf, runLevel7, titleOf } from '../../chat/people.js';
 import { dateAndTime, when } from '../../chat/text.js';
+import { offerHookSettings } from './bot_settings.js';
+import { confirmRevocation } from './hold.js';
 
 /** @typedef {{id: number, name: string, archived: boolean}} Room */
 
@@ -174,6 +176,7 @@ export function renderHook(hook, listed, showAgain) {
       ),
       stopped && el('small.stopped', ` Stopped: ${stopped}`),
     ),
+    offerHookSettings(hook, listed, showAgain),
     hasLevel8() &&
       Object.assign(
         button(take, () => takeHook(hook, listed, showAgain ?? closeDialog)),
@@ -293,13 +296,23 @@ export function renderTokenActions({ name, uid, hasToken }) {
     `${hasToken ? 'Its present token stops working, and its devices are signed out.' : 'With it, a program can sign in as this bot.'} ` +
     'Whoever has the new token can read the bot’s private rooms and direct conversations, with their history.';
   const renew = () =>
-    confirm(`Give ${name} a new token?`, effect, 'Create token', () => giveToken(name, set), '.primary');
+    confirmRevocation(
+      { name, title: `Give ${name} a new token?`, text: effect, label: 'Create token', style: '.primary' },
+      (holdIfChosen) => giveToken(name, (hash) => set(hash).then(holdIfChosen)),
+    );
   const revoke = () =>
-    confirm(
-      `Revoke the token of ${name}?`,
-      'The bot is signed out, and cannot sign in or post until it gets a new token. Its messages stay.',
-      'Revoke',
-      () => set().then(() => toast(`The token of ${name} is revoked.`)),
+    confirmRevocation(
+      {
+        name,
+        title: `Revoke the token of ${name}?`,
+        text: 'The bot is signed out, and cannot sign in or post until it gets a new token. Its messages stay.',
+        label: 'Revoke',
+      },
+      async (holdIfChosen) => {
+        await set();
+        toast(`The token of ${name} is revoked.`);
+        await holdIfChosen();
+      },
     );
   return [button('New token', renew), hasToken && button('Revoke token', revoke)];
 }

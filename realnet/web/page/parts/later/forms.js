@@ -283,3 +283,7 @@ export async function statusEndField() {
     },
   };
 }
+
+/** resume releases a held item at the time for which it was scheduled. @param {Item} item */
+export const resume = ({ id, lastDue, repeat }) =>
+  runOn([id], { changeScheduled: { id, parts: TIME_PART, due: lastDue, repeat: repeat ?? undefined } });

@@ -19,7 +19,7 @@ import { headingOf, titleOf } from '../../chat/people.js';
 import { linkToMessage, linkToThread } from '../../chat/places.js';
 import { renderOrigin } from '../../chat/row.js';
 import { renderText, timeOf } from '../../chat/text.js';
-import { agree, change, newReminder, putOff } from './forms.js';
+import { agree, change, newReminder, putOff, resume } from './forms.js';
 import {
   allItems,
   hasItems,
@@ -99,8 +99,14 @@ function renderTarget(item) {
   ];
 }
 
+/** isInReview follows chat.ReviewLabel. @param {Item} item */
+const isInReview = (item) => item.state === 'SCHEDULED_STATE_HELD' && item.label === 'review';
+
 /** troubleOf says what has not gone as planned. @param {Item} item */
-function troubleOf({ state: outcome, cause, label, due, lastDue, repeat }) {
+function troubleOf(item) {
+  const { state: outcome, cause, label, due, lastDue, repeat } = item;
+  if (isInReview(item))
+    return `Held for review: someone else may have had access to your account. It was scheduled for ${dueText(lastDue)}.`;
   if (outcome === 'SCHEDULED_STATE_SENT_LATE') return `It was due on ${dueText(lastDue)}, and was sent late.`;
   const lead = `Not sent on ${dueText(lastDue)}.`;
   if (outcome === 'SCHEDULED_STATE_HELD')
@@ -129,6 +135,7 @@ function renderActions(item) {
       control(item, 'Done', () => manage(item, 'DONE')),
       control(item, 'Snooze', () => putOff(item)),
     ],
+    isInReview(item) && item.lastDue > Date.now() && control(item, 'Resume', () => resume(item)),
     !isOver && control(item, 'Change', () => change(item, conversationOf(item))),
     maySend && control(item, 'Send now', () => agree(item, 'SEND_NOW', 'Send now', `It goes to ${audience} at once.`)),
     isStuck(item) && item.due > 0 && control(item, 'Skip this time', () => manage(item, 'DONE')),

@@ -1,0 +1,132 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/when"
+	"parley/core/chat"
+)
+
+// Holding scheduled items for review, and resuming them. An empty name means one's own account.
+
+type heldJSON struct {
+	V    int    `json:"v"`
+	T    string `json:"t"` // hold
+	Name string `json:"name"`
+	Held uint64 `json:"held"`
+}
+
+func laterHoldCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.RangeArgs(0, 1)),
+		Long: `Hold all your scheduled messages and reminders, so that none is sent until you
+resume, move or send it. Administrators can pass another user or a bot as NAME.
+
+Use this if someone else had access to the account. Revoke that access first, or
+pass --hold-scheduled to the command that does. This requires feature level 11.`,
+		RunE: func(cmd *cobra.Command, list []string) error { return runSingle(cmd.Context(), a, holdNamed(list)) },
+	}
+}
+
+func holdNamed(words []string) cluster.Job {
+	if len(words) == 0 {
+		return holdScheduled("")
+	}
+	return aboutUser(words[0], holdScheduled)
+}
+
+func holdScheduled(name string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		reply, err := s.Decide(ctx, chat.HoldScheduled{Name: name}, problem.Details{Name: name})
+		held := heldJSON{1, "hold", cmp.Or(name, s.Profile.Device.Account), reply.Result.Discarded}
+		return cluster.Decided(reply, held, overview.Held(held.Name, held.Held)), err
+	}
+}
+
+// holdOption is the --hold-scheduled flag of a command that revokes access.
+type holdOption struct {
+	on    bool
+	typed bool // in line mode or parley tui
+}
+
+func (h *holdOption) addTo(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().BoolVar(&h.on, overview.HoldFlag, false, overview.HoldUsage)
+	return cmd
+}
+
+// cutHold removes the flag from a typed line and returns the other words.
+func cutHold(line string) ([]string, holdOption) {
+	words, on := cutFlag(strings.Fields(line), "--"+overview.HoldFlag)
+	return words, holdOption{on: on, typed: true}
+}
+
+// after extends a job that revokes access to an account.
+func (h holdOption) after(name string, revoke cluster.Job) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		r, err := revoke(ctx, s)
+		if err != nil && !(h.on && isUnsettled(err)) {
+			return r, err
+		}
+		if err != nil {
+			r = cluster.JobResult{Failed: err}
+		}
+		notes, err := h.follow(ctx, s, strings.TrimPrefix(name, "@"), r.Failed)
+		r.Notes = append(r.Notes, notes...)
+		r.Failed = err
+		return r, nil
+	}
+}
+
+// finish is after for a command that prints its own result.
+func (h holdOption) finish(ctx context.Context, s *cluster.Session, name string, revoked error) error {
+	notes, err := h.follow(ctx, s, name, revoked)
+	noteAll(s, notes)
+	return err
+}
+
+// follow holds the items, or offers to, after a revocation that has returned the error revoked.
+func (h holdOption) follow(ctx context.Context, s *cluster.Session, name string, revoked error) (notes []string, _ error) {
+	command := strings.TrimSpace("parley later hold " + name)
+	if h.typed {
+		command = strings.Replace(command, "parley ", `\`, 1)
+	}
+	switch {
+	case h.on && isUnsettled(revoked):
+		return []string{"nothing is held yet. Once this change is confirmed, run: " + command}, revoked
+	case revoked != nil:
+		return nil, revoked
+	case !h.on:
+		return s.OfferHold(ctx, name, command), nil
+	}
+	r, err := holdScheduled(name)(ctx, s)
+	if err != nil {
+		return []string{"access is revoked, but scheduled messages may still be sent. To retry the hold: " + command}, err
+	}
+	return []string{r.Lines[0].Text}, nil
+}
+
+func resumeScheduled(_ context.Context, _ *cluster.Session, item *render.Scheduled, _ typedTime) (chat.Command, string, error) {
+	if !item.IsInReview() {
+		return nil, "", &problem.Error{Exit: exit.Data, Text: "that item is not held for review",
+			Hint: "parley later shows its state"}
+	}
+	due := time.UnixMilli(item.LastDue)
+	if due.Before(time.Now()) {
+		return nil, "", badTime("its scheduled time has passed",
+			fmt.Sprintf("choose a new time with parley later move %d TIME", item.ID))
+	}
+	setDue(item, when.Time{At: due})
+	return chat.ChangeScheduled{ID: item.ID, Parts: chat.ScheduledTime, Due: item.Due, Repeat: item.Repeat}, item.StateWord(), nil
+}

@@ -1,0 +1,55 @@
+package chat
+
+import (
+	"fmt"
+	"testing"
+)
+
+// An upgrade stores the legacy settings for existing integrations, except for those that the operator has turned off.
+// A cluster at level Everyday keeps its behaviour, and so do integrations that are created later.
+func TestUpgradeStoresLegacySettings(t *testing.T) {
+	for _, c := range []struct {
+		from           uint8
+		off, bot, hook LegacySet
+	}{
+		{Upkeep, 0, allLegacy, LegacyMentions},
+		{Upkeep, LegacyAPI, LegacyMentions | LegacyRetries, LegacyMentions},
+		{Continuity, 0, LegacyMentions | LegacyRetries, LegacyMentions},
+		{Continuity, LegacyMentions, LegacyRetries, 0},
+		{Everyday, 0, 0, 0},
+	} {
+		w := withLeaver(t, c.from)
+		w.at.Level = Safeguards
+		w.internal(Raise{Safeguards, c.off})
+		newer := w.operated(CreateBot{"newer", InviteHash{9}}, OK).UID
+		w.internal(Raise{Level: Safeguards}) // a retry by another leader
+		s := w.reload()
+		got := [3]LegacySet{s.botOptions.legacy(s, w.uid("digest")), s.botOptions.legacy(s, w.hook), s.botOptions.legacy(s, newer)}
+		equal(t, fmt.Sprintf("from level %d without %q", c.from, c.off), got, [3]LegacySet{c.bot, c.hook, 0})
+	}
+}
+
+// Owners and administrators change a webhook's setting, which is deleted with the webhook.
+func TestSetHookOption(t *testing.T) {
+	w := withLeaver(t, Safeguards)
+	w.refused(dev("bob"), SetHookOption{w.hook, BotLegacyMentions, 1}, NoSuchHook)
+	w.refused(dev("lea"), SetHookOption{w.uid("digest"), BotLegacyMentions, 1}, NoSuchHook)
+	w.refused(dev("lea"), SetHookOption{w.hook, BotLegacyRetries, 1}, BadSetting)
+	w.refused(dev("lea"), SetHookOption{w.hook, BotLegacyMentions, 2}, BadSetting)
+	w.must(dev("cy"), SetHookOption{w.hook, BotLegacyMentions, 1})
+	w.must(dev("lea"), TakeHook{w.hook, InviteHash{9}})
+	equal(t, "with a new URL", w.reload().BotOptions(w.hook), BotOptions{LegacyMentions: true})
+	w.must(dev("lea"), RevokeHook{w.hook})
+	equal(t, "rows", len(w.reload().botOptions.rows), 0)
+}
+
+func TestParseLegacySet(t *testing.T) {
+	for set := range allLegacy + 1 {
+		if got, err := ParseLegacySet(set.String()); got != set || err != nil {
+			t.Errorf("%q is read as %q: %v", set, got, err)
+		}
+	}
+	if _, err := ParseLegacySet("api,mention"); err == nil {
+		t.Error("a misspelt name is accepted")
+	}
+}

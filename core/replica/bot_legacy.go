@@ -1,0 +1,22 @@
+package replica
+
+import "parley/core/chat"
+
+// BotOptions returns the settings that this server applies to a bot or webhook: see Config.NoLegacy.
+func (m *Machine) BotOptions(program chat.UID) chat.BotOptions {
+	o := m.chat.BotOptions(program)
+	if m.chat.Level() < chat.Everyday {
+		o.LegacyAPI = o.LegacyAPI && m.cfg.NoLegacy&chat.LegacyAPI == 0
+		o.LegacyMentions = o.LegacyMentions && m.cfg.NoLegacy&chat.LegacyMentions == 0
+		o.LegacyRetries = o.LegacyRetries && m.cfg.NoLegacy&chat.LegacyRetries == 0
+	}
+	return o
+}
+
+// raiseTo returns the command for an upgrade. Servers that only know lower levels cannot decode Raise.NoLegacy.
+func (m *Machine) raiseTo(level uint8) chat.Raise {
+	if level < chat.Safeguards {
+		return chat.Raise{Level: level}
+	}
+	return chat.Raise{Level: level, NoLegacy: m.cfg.NoLegacy}
+}

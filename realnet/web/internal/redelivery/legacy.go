@@ -1,0 +1,51 @@
+package redelivery
+
+import (
+	"slices"
+
+	"parley/core/chat"
+)
+
+// With legacy-retries, an envelope is retried until it is acknowledged, as in release 0.5. It is only given up when more
+// than keptOpen are open.
+//
+// Without notes, the cursor cannot wait that long. A bot that ignores some events would fill its feed, and would get
+// acknowledged commands again after every reconnect. Such an envelope is detached instead: the cursor passes it, and it
+// stays in this server's memory, where the bot's next socket inherits it.
+
+// Detached lists the open envelopes that the next socket may find neither in the feed nor in a note.
+func (m *Machine) Detached() (list []chat.Envelope) {
+	for _, e := range m.open {
+		if e.detached {
+			list = append(list, e.Envelope)
+		}
+	}
+	return list
+}
+
+// inherit ignores envelopes that the feed will still deliver.
+func (m *Machine) inherit(list []chat.Envelope) {
+	for _, e := range list {
+		if i, found := m.find(e.Place); !found && e.Place.Compare(m.through) <= 0 && !m.isFull() {
+			m.open = slices.Insert(m.open, i, envelope{Envelope: e, due: true, detached: true})
+		}
+	}
+}
+
+// detachSkipped detaches envelopes that have used up the usual retries, once the bot has acknowledged a later one.
+func (m *Machine) detachSkipped() {
+	if m.stored.LegacyRetries && !m.stored.TakesNotes {
+		m.releaseCursor(func(e envelope) bool { return e.Timeouts > Repeats && e.Place.Compare(m.lastAcked) < 0 })
+	}
+}
+
+// releaseCursor lets the cursor pass the matching envelopes without a note.
+func (m *Machine) releaseCursor(matches func(envelope) bool) {
+	if !m.stored.LegacyRetries {
+		m.giveUp(len(m.open), matches)
+		return
+	}
+	for i, e := range m.open {
+		m.open[i].detached = e.detached || matches(e)
+	}
+}

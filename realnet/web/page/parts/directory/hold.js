@@ -1,0 +1,40 @@
+// The offer to hold an account's scheduled messages, in dialogs that revoke a password, device or token.
+
+/** @import { Child, Classes } from '../../lib/dom.js' */
+import { checkbox, el, formDialog, offerCancel, toast } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { hasLevel11 } from '../../lib/state.js';
+import { runNow } from '../../net/sender.js';
+
+/** holdField adds the form value "hold". @param {string} [more] a further sentence for the hint */
+export const holdField = (more = '') =>
+  hasLevel11() &&
+  el(
+    'div',
+    checkbox('Hold scheduled messages for review', 'hold'),
+    el('p.hint', `Recommended if someone else had access. Otherwise, anything they scheduled is still sent. ${more}`),
+  );
+
+/**
+ * holdScheduled runs after the revocation, when an intruder can no longer schedule anything.
+ * @param {string} name of the account
+ * @returns {Promise<string>} a sentence about the result
+ */
+export async function holdScheduled(name) {
+  const { result } = await runNow({ holdScheduled: { name } }).catch((error) => {
+    throw new Error(`The change was saved, but scheduled messages may still be sent. ${error.message}`);
+  });
+  return result?.discarded ? `${count(result.discarded, 'scheduled item')} held for review.` : 'Nothing was scheduled.';
+}
+
+/**
+ * confirmRevocation is confirm with a holdField. Its action calls holdIfChosen once access is revoked.
+ * @param {{name: string, title: string, text: Child, label: string, style?: Classes}} question
+ * @param {(holdIfChosen: () => Promise<void>) => unknown} action
+ */
+export function confirmRevocation({ name, title, text, label, style = '.danger' }, action) {
+  /** @param {import('../../lib/dom.js').Values} values */
+  const submit = ({ hold }) => action(async () => (hold ? toast(await holdScheduled(name)) : undefined));
+  formDialog(title, [el('p', text), holdField()], label, submit, style);
+  offerCancel();
+}
