@@ -45,6 +45,8 @@ func (s *storyRun) act(line string) {
 		command, text, _ := strings.Cut(rest, " ~ ")
 		s.crash(reading(command), text)
 
+	case "install": // release|tested: selects the programs that later steps start
+		s.version = s.installable[first]
 	case "start": // SERVER FLAGS
 		s.start("serve", first, others)
 	case "serve": // SERVER FLAGS: starts the only server, and waits until it leads
@@ -61,6 +63,8 @@ func (s *storyRun) act(line string) {
 		s.header.Set(first, others)
 	case "connect": // URL: opens a socket, which the steps read from then on
 		s.connect(s.expand(first))
+	case "skip": // TEXT: discards frames up to the one with TEXT, because a new socket may repeat events
+		s.readFrames(rest)
 	case "bucket": // starts an S3 server with the bucket "files" at $BUCKET
 		s.startBucket()
 	case "provider": // starts an OpenID provider at $PROVIDER

@@ -38,9 +38,14 @@ func runsOf(release string) (runs []*storyRun) {
 // tellStory runs the steps of a release with the programs of a version.
 func tellStory(t *testing.T, name, release string, version binaries) transcript {
 	runs := runsOf(release)
+	released := version
+	if release != nextRelease {
+		released = named(release).commands(t)
+	}
 	t.Run(name, func(t *testing.T) {
 		for _, run := range runs {
 			run.version = version
+			run.installable = map[string]binaries{"release": released, "tested": version}
 			t.Run(run.name(), run.all)
 		}
 	})
@@ -69,7 +74,9 @@ func (told transcript) outputs(release string) (list []output) {
 
 // storyRun is one chapter with the client and the servers of one version.
 type storyRun struct {
-	version binaries
+	version     binaries // that is installed now
+	installable map[string]binaries
+
 	chapter string
 	steps   []storyStep
 	asJSON  bool

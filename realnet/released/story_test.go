@@ -25,8 +25,8 @@ import (
 )
 
 // story has the longest chapters first, because they run side by side.
-var story = []chapter{clusterChapter, backupsChapter, directChapter, accountsChapter, operatorsChapter, roomsChapter,
-	messagesChapter, webAPIChapter, webhooksChapter, servicesChapter, socketChapter, everydayChapter}
+var story = []chapter{upgradeChapter, clusterChapter, backupsChapter, directChapter, accountsChapter, operatorsChapter,
+	roomsChapter, messagesChapter, webAPIChapter, webhooksChapter, servicesChapter, socketChapter, everydayChapter}
 
 const storyPassword = "correct horse"
 
