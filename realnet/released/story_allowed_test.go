@@ -100,10 +100,11 @@ var storyMasks = []mask{
 	{"", recentDate + `T\d\d:\d\d:\d\dZ`, "DATE-TIME"},
 	{"", recentDate + ` \d\d:\d\d\b`, "DATE TIME"},
 	{"", recentDate, "DATE"},
+	{"", `\b\w{3} \d+ \w{3} \d{4} \d\d:\d\d \(UTC\)`, "DAY DATE TIME (UTC)"},
 	{"", `(^ *\d+  |, |\blast |\bused )\d\d:\d\d\b`, "${1}TIME"},
 	{"parley pause, parley notifications", `\buntil .*(\d\d:\d\d|TIME)`, "until TIME"}, // with the day, if that is tomorrow
 	{"", `("(since_ms|date_ms)":)\d{13}\b`, "${1}1000"},
-	{"", `("(created|timestamp|event_time)":)\d{10}\b`, "${1}1"},
+	{"", `("(created|timestamp|event_time|post_at|date_created?|date_update)":)\d{10}\b`, "${1}1"},
 	{"", `"\d{10}(\.\d{6})"`, `"SECONDS$1"`},
 	{"", `("idle_ms":)\d+`, "${1}0"},
 	{"", `("expires_in_ms":\d+)\d{6}\b`, "${1}000000"}, // so the story has more than three minutes
@@ -127,13 +128,14 @@ var storyMasks = []mask{
 	{"", `"pos":(\d+)`, `"pos":"‹position $1›"`},
 	{"", `"(uid|id)":(\d+)`, `"$1":"‹id $2›"`},
 	{"", `(#[a-z]+:)(\d+)\b( )? *`, "$1‹id $2›$3"},
-	{"", `("photo":"|/files/|/#/c/)(\d+)`, "$1‹id $2›"},
+	{"", `("photo":"|"key":"|/files/|/#/c/)(\d+)`, "$1‹id $2›"},
+	{"", `^(\d+)(  \w+  .*\bUTC\b)`, "‹id $1›$2"}, // of a scheduled item
 	{"parley reports", `^report (\d+)`, "report ‹id $1›"},
 	{"parley hook list, parley factor list, parleyd files lost", `^ *(\d+) +`, "‹id $1› "},
 
 	// The ids of the Web API have the cluster's id and a position. Their first letter tells the kind.
 	{"", `"([CDG])[A-Z2-7]{10}[0-9A-Z]+":`, `"${1}ID":`},
-	{"", `(["@#])(([ACDFGTU])[A-Z2-7]{10}[0-9A-Z]+)\b`, "$1$3‹api-id $2›"},
+	{"", `(["@#^])(([ACDFGQSTU])[A-Z2-7]{10}[0-9A-Z]+)\b`, "$1$3‹api-id $2›"},
 	{"", `"Ev([0-9A-F]{24})"`, `"Ev‹event $1›"`},
 	{"", `("next_cursor":")[^"]+`, "${1}CURSOR"},
 
