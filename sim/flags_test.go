@@ -47,7 +47,13 @@ func show(t *testing.T, again string, r *Result) {
 	}
 	if r.Stopped == "" {
 		story := strings.TrimSpace(Summary(r, picture))
-		tellEither(t, story, r.String()+": nothing found\n"+r.Stats.Porcupine.String()+"\n\n"+story)
+		counts := r.String() + ": nothing found\n" + r.Stats.Porcupine.String()
+		if testing.Verbose() { // a person is probably reading, so the long line for scripts comes last
+			t.Log("\n" + story + "\n")
+			t.Log(counts)
+			return
+		}
+		tellEither(t, story, counts+"\n\n"+story)
 	} else if *htmlFlag != "" {
 		tell(t, picture)
 	}

@@ -85,15 +85,16 @@ func TestPorcupineIsAskedAfterACheckerHasFailed(t *testing.T) {
 	}
 	Options{}.AskPorcupine(&c)
 	wantAll(t, Card(&c), "FAIL durable-ack", `ada's message "Lunch?" was acknowledged, and is lost`,
-		"Porcupine finds no order for the conversation of ", `gets number 1 for "Plans?" by bob`)
+		"Porcupine finds no order for the conversation of ", `bob sends "Plans?", which is stored as message 1`)
+	wantAll(t, strings.Split(Card(&c), "\n")[1], "is lost")
 	c.KeepIDs = true
-	wantAll(t, Card(&c), `u0's message "Lunch?" was acknowledged`, "c1")
+	wantAll(t, Card(&c), `u0's message "Lunch?" was acknowledged`, "c1", `gets number 1 for "Plans?"`, "<- here\npeople ")
 	c.KeepIDs = false
 	picture, err := report.Picture(&c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{`"by":"Porcupine","word":"Fail"`, "ada gets number 1 for", "client-crash of bob", "power-cut"} {
+	for _, want := range []string{`"by":"Porcupine","word":"Fail"`, "which is stored as message 1 (call", "client-crash of bob", "power-cut"} {
 		if !strings.Contains(string(picture), want) {
 			t.Errorf("the picture lacks %q", want)
 		}

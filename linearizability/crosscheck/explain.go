@@ -9,8 +9,30 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// explain says how far the longest order of a failed partition gets, and which answer does not fit behind it.
+// Explanation describes the first illegal finding for a human reader, with account names instead of ids. It is empty if
+// there is no such finding. Unlike the text of a finding, its wording may change between releases.
+func (r Report) Explanation() string {
+	if len(r.failed) == 0 {
+		return ""
+	}
+	p := r.failed[0]
+	e, s, _ := p.conflict()
+	expected := s.describe(p.name != "")
+	if s.count > 0 {
+		expected = fmt.Sprintf("the latest message is %v (message %d)", s.current(s.newest.message), s.count)
+	}
+	return fmt.Sprintf("%s: %s, but at that point %s", r.named(p.String()), r.action(e), r.named(expected+s.difference(e)))
+}
+
+// explain is the text of a failed partition's finding. Scripts read it, so its wording is fixed.
 func (p *partition) explain() (text string, calls []uint64) {
+	e, s, after := p.conflict()
+	return fmt.Sprintf("%v: after %d operations %s, but %v%s", p, after, s.describe(p.name != ""), e, s.difference(e)), []uint64{e.call.ID}
+}
+
+// conflict returns the first response that does not fit the longest valid order of a failed partition, the state that
+// it contradicts, and the number of operations that lead to that state.
+func (p *partition) conflict() (*entry, state, int) {
 	ops := p.history()
 	model := newModel()
 	_, info := porcupine.CheckOperationsVerbose(model, ops, 0) // the same search has ended within the budget
@@ -39,7 +61,7 @@ func (p *partition) explain() (text string, calls []uint64) {
 		}
 		s = states[after]
 	}
-	return fmt.Sprintf("%v: after %d operations %s, but %v%s", p, after, s.describe(p.name != ""), e, s.difference(e)), []uint64{e.call.ID}
+	return e, s, after
 }
 
 // difference names the first message of a page that is not as it should be.
@@ -141,6 +163,21 @@ func (o *operation) deed() string {
 		return fmt.Sprintf("changes number %d to %s", o.number, quote(o.messages[0].text))
 	}
 	return fmt.Sprintf("reads %d messages, and that the last is number %d", len(o.messages), o.number)
+}
+
+// plainDeed is deed for a human reader.
+func (o *operation) plainDeed() string {
+	switch {
+	case o.kind == read && o.number == 0 && len(o.messages) == 0:
+		return "sees no messages"
+	case o.kind == read:
+		return fmt.Sprintf("sees a history that ends at message %d", o.number)
+	case o.kind == send && !o.unanswered:
+		sent := o.messages[len(o.messages)-1]
+		sent.author = 0 // the sentence already names the caller
+		return fmt.Sprintf("sends %v, which is stored as message %d", sent, o.number)
+	}
+	return o.deed()
 }
 
 // itemDeed calls an item by the call that made it.

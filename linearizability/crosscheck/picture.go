@@ -86,7 +86,10 @@ func (r Report) shown(name string) string {
 }
 
 // describe is the text of an entry's bar.
-func (r Report) describe(e *entry) string {
+func (r Report) describe(e *entry) string { return fmt.Sprintf("%s (call %d)", r.action(e), e.call.ID) }
+
+// action says who made a call and what it did.
+func (r Report) action(e *entry) string {
 	who := fmt.Sprintf("device %.12s", e.call.Dev)
 	switch names := r.people.devices[e.call.Dev]; {
 	case len(names) == 1:
@@ -98,11 +101,11 @@ func (r Report) describe(e *entry) string {
 	case e.call.Dev == lin.Operator:
 		who = "an operator"
 	}
-	deed := strings.TrimSuffix(strings.TrimSuffix(r.named(e.deed()), " by "+who), " as "+who)
+	deed := strings.TrimSuffix(strings.TrimSuffix(r.named(e.plainDeed()), " by "+who), " as "+who)
 	if e.optional {
 		who += " perhaps"
 	}
-	return fmt.Sprintf("%s %s (call %d)", who, deed, e.call.ID)
+	return who + " " + deed
 }
 
 var quoteOrAccounts = regexp.MustCompile(`the name "[^"]*"|"(?:[^"\\]|\\.)*"|accounts [0-9]+ and [0-9]+|account [0-9]+`)

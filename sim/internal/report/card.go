@@ -39,8 +39,15 @@ func (t *cardText) lastLines(label string, list []string, most int) {
 // Card tells a failure in at most forty lines. A short log comes on top of that.
 func Card(c *Case) string {
 	f := c.Result.Failure
-	head, rest := c.said()
+	head, rest := c.shownFailure()
 	top := cardText{c, []string{fmt.Sprintf("FAIL %s: %s", f.Checker, describe.CutTo(c.withNames(describe.OneLine(head)), cardWidth))}}
+	impactFirst := c.leadsWithImpact()
+	if impactFirst {
+		c.outside(top.line)
+		if c.seenByClients() != c {
+			top.line("note", "the rest of this report covers the first violation, which a checker caught at %s s", describe.Seconds(f.At))
+		}
+	}
 	if c.Repro != "" {
 		top.lines = append(top.lines, verbatim("repro", c.Repro))
 	}
@@ -53,7 +60,7 @@ func Card(c *Case) string {
 			top.line("again", "%s", text)
 		}
 	}
-	end := c.cardEnd()
+	end := c.cardEnd(!impactFirst)
 	most := cardLines - len(end)
 	top.lastLines("before", c.earlier(), most)
 	past := f.Past
@@ -67,13 +74,15 @@ func Card(c *Case) string {
 }
 
 // cardEnd is the story, and what follows it.
-func (c *Case) cardEnd() []string {
+func (c *Case) cardEnd(withImpact bool) []string {
 	end := cardText{c: c}
 	for i, l := range c.Story() {
 		text := fmt.Sprintf("%2d %11s  %s", i+1, describe.Seconds(c.Tape.Steps[l.Step].At), describe.CutTo(l.Text, cardWidth-20))
 		end.lines = append(end.lines, text+only(l.Here, "   <- here"))
 	}
-	c.outside(end.line)
+	if withImpact {
+		c.outside(end.line)
+	}
 	if c.Was != nil {
 		for _, o := range c.Was.Others[:min(3, len(c.Was.Others))] {
 			end.line("also", "%s", o.Signature())
@@ -128,7 +137,7 @@ func labelled(before, detail string) (label, text string) {
 
 // headline is what is wrong, in one line, and what more there is to say about it.
 func (c *Case) headline() (string, []string) {
-	head, rest := c.said()
+	head, rest := c.shownFailure()
 	for i := range rest {
 		rest[i] = c.withNames(rest[i])
 	}
@@ -174,6 +183,9 @@ func (c *Case) sizes(line func(label, format string, args ...any)) {
 // faultCount says how many of the faults are left out of a story, if the plan was not shrunk.
 func (c *Case) faultCount(line func(label, format string, args ...any)) {
 	if c.Tape == nil || c.Was != nil {
+		return
+	}
+	if !c.KeepIDs && failedBy(&c.Result, check.Porcupine) { // it fails at the end of the run, when no fault looks relevant
 		return
 	}
 	steps, all := c.relevantFaults(c.Tape.CausalPast(c.crux()), numbersOf(c.Result.Failure.Text))

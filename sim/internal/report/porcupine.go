@@ -62,10 +62,24 @@ func Porcupine(c *Case) Opinion {
 		return Opinion{"Skipped", notAsked}
 	}
 	if i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }); i >= 0 {
+		if !c.KeepIDs {
+			return Opinion{"Fail", c.withNamesOf(seen, report.WithNames(simnames.Replace).Explanation())}
+		}
 		text := strings.Replace(report.Findings[i].Text, "after 1 operations", "after 1 operation", 1)
 		return Opinion{"Fail", c.withNamesOf(seen, text)}
 	}
 	return opinionOf(report.Counts)
+}
+
+// shownFailure is said for display. Unless ids are kept, Porcupine's finding is replaced by its explanation.
+func (c *Case) shownFailure() (head string, rest []string) {
+	if !c.KeepIDs && failedBy(&c.Result, check.Porcupine) {
+		if o := Porcupine(c); o.Word == "Fail" {
+			object, why, _ := strings.Cut(o.Why, ": ")
+			return object + " is not linearizable", []string{why}
+		}
+	}
+	return c.said()
 }
 
 // porcupinePage has Porcupine draw the history.
@@ -127,6 +141,12 @@ func (c *Case) stampAt(at time.Duration) uint64 {
 		}
 	}
 	return 0
+}
+
+// leadsWithImpact reports whether a card starts with what clients see of the bug. A checker often fires long before
+// that, on an unrelated entry. Cards for scripts keep their released order.
+func (c *Case) leadsWithImpact() bool {
+	return !c.KeepIDs && c.unchecked != nil && Porcupine(c).Word == "Fail"
 }
 
 // outside writes the lines of a card that tell what clients see of the bug.

@@ -109,7 +109,7 @@ func (c *Case) Story() []Line {
 	for _, a := range all {
 		line := Line{Step: a.step, Text: sentence(t, a.step, matter), Here: a.step == crux[len(crux)-1]}
 		if line.Here && (line.Text == "" || t.Steps[a.step].Name == "heal" || c.stuck()) {
-			line.Text, _ = c.said()
+			line.Text, _ = c.shownFailure()
 		}
 		shape := result.RuleOf("", line.Text)
 		if told[shape]++; !line.Here && (told[shape] > 2 || line.Text == "") {
