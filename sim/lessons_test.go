@@ -103,10 +103,10 @@ var lessonEvidence = map[string][]struct {
 	evidence []string
 }{
 	"calm": {
-		{"Three servers elect a leader", []string{"n2 is elected", "ada sends it", "feed of bob"}},
-		{"Press Play", []string{"n2, as leader => - memory -", "n2 commits entry 5 => disk committed disk"}},
+		{"Three servers elect a leader", []string{"n1 is elected for term 1", "ada sends it", "feed of bob"}},
+		{"Press Play", []string{"n1, as leader => memory - -", "n1 commits entry 5 => committed disk disk"}},
 		{"Then choose a moment", nil},
-		{"The leader acknowledges a message only", []string{"on disk at n1, n2 and n3", "acknowledgement from n2"}},
+		{"The leader acknowledges a message only", []string{"on disk at n1, n2 and n3", "acknowledgement from n1"}},
 		{"The lessons show", nil},
 	},
 	"next-leader": {

@@ -135,13 +135,13 @@ func TestClicksTakeEffect(t *testing.T) {
 		`{"do":"read","at":"1.505s","on":"c0","to":"c1"}`:                               "read the conversation of bob and ada after 0[",
 		`{"do":"read","at":"4s","on":"c0","to":"c1"}`:                                   `It shows 2 messages, up to "Yes, at noon"`,
 		`{"do":"client-crash","at":"1.505s","for":"1s","on":"c0"}`:                      "lunches[{c0}]",
-		`{"do":"client-cut","at":"1s","for":"1s","on":"c0","to":"n2"}`:                  "to n2, as its request 2. It does not arrive",
+		`{"do":"client-cut","at":"1s","for":"1s","on":"c0","to":"n1"}`:                  "to n1, as its request 2. It does not arrive",
 		`{"do":"cut-link","at":"1s","for":"1s","on":"n3","to":"n1"}`:                    "The link between n3 and n1 is cut",
 		`{"do":"one-way","at":"2s","for":"1s","on":"n1"}`:                               "[{n1 n2} {n1 n3}]",
 		`{"do":"deaf","at":"2s","for":"1s","on":"n1"}`:                                  "[{n2 n1} {n3 n1}]",
 		`{"do":"suspend","at":"2s","for":"1s","on":"n3"}`:                               "{n3 paused}",
-		`{"do":"stall","at":"1.4s","for":"1s","on":"n1"}`:                               "on disk at n2 and n3",
-		`{"do":"pause","at":"2s","for":"1s","on":"that one","when":"command proposed"}`: "{n2 paused}",
+		`{"do":"stall","at":"1.4s","for":"1s","on":"n2"}`:                               "on disk at n1 and n3",
+		`{"do":"pause","at":"2s","for":"1s","on":"that one","when":"command proposed"}`: "{n1 paused}",
 	} {
 		p, err := click(lesson("calm"), edit)
 		got := fmt.Sprint(p.States, p.Cuts, p.wayOf("Hi"), strings.Count(p.wayOf("Lunch?"), "feed of bob"), " lunches",

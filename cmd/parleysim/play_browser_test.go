@@ -201,13 +201,13 @@ func TestBrowserShowsAFaultAtItsMoment(t *testing.T) {
 	p.click("#send")
 	p.shows("#status", "sends a message")
 	p.click("#crash")
-	p.shows("#logs", "n2down")
+	p.shows("#logs", "n1down")
 	p.click("#undo")
 	p.shows("#status", "Undone")
 	p.click("#mode-call")
 	p.click("#hops li:nth-child(2) button")
 	p.click("#crash")
-	p.shows("#logs", "n2down")
+	p.shows("#logs", "n1down")
 }
 
 // openLesson counts from 1, after the calm world.

@@ -93,14 +93,19 @@ func winEachChallenge(p tab) {
 		}
 		p.shows("#challenge", c.Task)
 		for _, click := range c.Clicks {
+			p.shows("#verdict:not(.Pass, .Fail)", "Not won yet")
 			p.makeClick(click)
 		}
+		p.shows("#verdict.Pass", "Challenge won")
+		p.shows("#status:not(.failed)", lossOf(c))
+		p.shows("#card", "bob sees")
 		p.shows("#victory-losses", lossOf(c))
 		p.shows("#victory-verdict", "Not linearizable. The conversation of")
 		p.shows("#victory-lines", "core/raft/")
 		p.await(`$('#victory-lines .wrong code').textContent.trim()`)
 		p.click("#victory-real-code")
 		p.shows("#challenge", "the same clicks pass")
+		p.shows("#verdict.Pass", "Passed")
 		p.shows("#challenge", `bob reads "Lunch`)
 	}
 }

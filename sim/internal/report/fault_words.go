@@ -43,7 +43,7 @@ var faultFamilies = []faultFamily{
 		"pause":           "@ is paused. It wakes to all that has arrived meanwhile.",
 		"pause-leader":    "The leader, @, is paused, and wakes believing that it still leads.",
 		"pause-when":      "@ is paused in the middle of its work.",
-		"suspend":         "The machine of the leader, @, is suspended, and its clock stops too.",
+		"suspend":         "The machine of @ is frozen, and its clock stops too.",
 		"oversleep":       "The leader, @, is paused and cut off, and its timers wake last.",
 		"resign":          "@ is shut down in good order, and started again.",
 		"orphan":          "The disk of @ hangs while it installs a snapshot, and the leader crashes.",

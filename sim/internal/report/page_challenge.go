@@ -16,7 +16,7 @@ func ChallengePicture(c *Case) ([]byte, error) {
 	p := c.picture()
 	p.Porcupine = porcupine
 	p.Verdicts[0].Word = "Skipped"
-	p.Verdicts[0].Why = "they are off in a challenge, because they would stop the run before anybody loses a message"
+	p.Verdicts[0].Why = "the checkers are disabled in challenges because they would stop the run before a message is lost"
 	return json.Marshal(struct {
 		*picture
 		Losses     []string `json:"losses"`

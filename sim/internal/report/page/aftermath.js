@@ -14,7 +14,8 @@ export function tellAftermath(before, run, at, own) {
   if (own) {
     const meanwhile = elected.filter((s) => s.from < own.until);
     const fate = own.body ? tellWait(own) : tellRead(run, own);
-    return meanwhile.length ? `${fate} Meanwhile ${tellElections(meanwhile, at)}.` : fate;
+    const elections = meanwhile.length ? `Meanwhile ${tellElections(meanwhile, at)}.` : '';
+    return [fate, elections, tellLosses(run)].filter(Boolean).join(' ');
   }
   if (!elected.length) return `No election follows. ${tellMessages(before, run, at)}`;
   // Another fault may be their cause.
@@ -44,8 +45,13 @@ const waitOf = (call) => call.until - call.from;
 /** @param {Call} call */
 const quoted = (call) => `“${shorten(call.body ?? '', 24)}”`;
 
+/** @param {Run} run */
+const tellLosses = (run) => (run.losses ?? []).map((loss) => `${loss}.`).join(' ');
+
 /** Tells of the message whose fate the click has changed most. @param {Run} before @param {Run} run @param {number} at */
 function tellMessages(before, run, at) {
+  // Waiting times would mislead here: a lost message was acknowledged quickly, and a failed run stops early.
+  if (!run.passed || run.unseenLoss) return tellLosses(run);
   const unsent = run.faults.find(
     (f) =>
       f.kind === 'not sent' &&
@@ -56,6 +62,7 @@ function tellMessages(before, run, at) {
   const later = run.messages.filter(
     (call) => call.from < run.chaos && (call.until >= at || call.outcome === 'unanswered'),
   );
+  if (!later.length) return 'No messages are sent during the rest of the chaos phase.';
   const failed = later.find(
     (call) => call.outcome !== 'acknowledged' && earlier.get(call.body)?.outcome === 'acknowledged',
   );
@@ -64,15 +71,15 @@ function tellMessages(before, run, at) {
   const change = (call) => Math.abs(waitOf(call) - waitOf(earlier.get(call.body) ?? call));
   const acknowledged = later.filter((call) => call.outcome === 'acknowledged');
   const changed = acknowledged.toSorted((a, b) => change(b) - change(a)).at(0);
-  if (!changed) return 'No message is acknowledged from then on.';
+  if (!changed) return tellWait(later[0]);
   if (change(changed) >= SAME_WAIT) return tellWait(changed, earlier.get(changed.body));
   const [slowest] = acknowledged.toSorted((a, b) => waitOf(b) - waitOf(a));
-  return `No message is held up: ${quoted(slowest)} waits longest, ${duration(waitOf(slowest))}.`;
+  return `This causes no extra delay. The slowest message, ${quoted(slowest)}, takes ${duration(waitOf(slowest))}.`;
 }
 
 /** @param {Call} call @param {Call} [earlier] the same message without the click */
 function tellWait(call, earlier) {
-  if (call.outcome === 'unanswered') return `${quoted(call)} gets no answer.`;
+  if (call.outcome === 'unanswered') return `${quoted(call)} gets no response.`;
   if (call.outcome === 'refused') return `${quoted(call)} is refused after ${duration(waitOf(call))}.`;
   const instead = earlier?.outcome === 'acknowledged' ? `, instead of ${duration(waitOf(earlier))}` : '';
   return `${quoted(call)} waits ${duration(waitOf(call))} for its acknowledgement${instead}.`;
@@ -80,7 +87,7 @@ function tellWait(call, earlier) {
 
 /** @param {Run} run @param {Call} call */
 function tellRead(run, call) {
-  if (call.outcome === 'unanswered') return 'The read gets no answer.';
+  if (call.outcome === 'unanswered') return 'The read gets no response.';
   const after = duration(waitOf(call));
   if (!call.read) return `The read is refused after ${after}.`;
   const last = call.read.length

@@ -1,13 +1,13 @@
 // Challenges: choosing one, its task and hints, what a win shows, and the same clicks on the real code.
 import { button, byId, capitalize, element, seconds } from './elements.js';
 import { applyEditAt, onRun, openPlan } from './play.js';
-import { nameOf } from './run.js';
+import { isWin, nameOf } from './run.js';
 import { openPorcupine } from './texts.js';
 
 const challengeMotto = 'This Raft has a bug. Lose a message, or read a stale one.';
 const unseenLossText =
-  'Almost: a leader lacks an acknowledged message, but no answer shows it. Servers that remember the commit stop, ' +
-  'and who has seen the message is not served. Somebody else must read, at a cluster that still works.';
+  'Almost! A leader has lost an acknowledged message, but no user has noticed. Servers that remember the commit halt, ' +
+  'and users who saw the message are not served. Another user must read while the cluster is still working.';
 
 /** @type {Challenge[]} */
 let allChallenges = [];
@@ -63,7 +63,7 @@ function nextChallengeButton(challenge, id = 'next-challenge') {
 /** @param {Shown} shown */
 function showChallenge({ run, build, cause }) {
   const isNewWin = cause === 'edit' ? !isWinInView : !winningPlans.has(run.plan);
-  isWinInView = build !== '' && run.checker === 'porcupine';
+  isWinInView = isWin(run);
   const challenge = allChallenges.find((c) => c.name === build) ?? winningPlans.get(run.plan);
   byId('challenge').hidden = !challenge;
   if (!challenge) return;
@@ -127,7 +127,7 @@ function showWin(challenge, run) {
 
 /** @param {Run} run */
 function lossesInWords(run) {
-  const losses = run.losses?.length ? run.losses : ['The people have got answers that contradict each other'];
+  const losses = run.losses?.length ? run.losses : ['The users received contradictory responses'];
   return losses.map((loss) => `${loss}.`);
 }
 
@@ -139,7 +139,7 @@ function showVictory(challenge, run) {
   byId('victory-verdict').replaceChildren(
     element('b', '', 'Not linearizable. '),
     `${capitalize(porcupine?.why ?? run.head)}. `,
-    button('text', () => openPorcupine(run), 'See its picture'),
+    button('text', () => openPorcupine(run), 'View the history'),
   );
   byId('victory-lines').replaceChildren(...(challenge.bug?.hunks.flatMap(hunkInView) ?? []));
   byId('victory-moral').textContent = challenge.moral;
@@ -178,7 +178,7 @@ function showRealCode(challenge, run) {
   const seen = read ? ` At ${seconds(read.until, 1)}, ${nameOf(run, read.on)} reads ${texts}.` : '';
   const verdict = run.passed
     ? 'On the real code, the same clicks pass all checkers and Porcupine.'
-    : 'This plan fails on the real code too, so the planted bug is not the cause. See the card below.';
+    : 'This plan fails on the real code too, so the planted bug is not the cause. See the failure report below.';
   byId('challenge').replaceChildren(
     element('p', '', element('b', '', verdict), run.passed ? seen : ''),
     element(

@@ -2,7 +2,7 @@
 import { tellAftermath } from './aftermath.js';
 import { aimControls, listenToEditControls, syncControls } from './controls.js';
 import { button, byId, capitalize, field, seconds } from './elements.js';
-import { readRun, stateAt } from './run.js';
+import { isWin, readRun, stateAt } from './run.js';
 import { requestRun } from './transport.js';
 import { Viewer } from './viewer.js';
 
@@ -36,8 +36,8 @@ function takeTurn(work) {
   turn = turn.then(async () => {
     try {
       const { words, ...shown } = await work();
-      const verdict = shown.run.passed ? 'No checker finds a broken rule.' : 'A rule is broken: see the card below.';
-      setStatus(shown.build ? words : `${words} ${verdict}`, shown.run.passed ? '' : 'failed');
+      const verdict = shown.run.passed ? 'All checks passed.' : 'A check failed. See the failure report below.';
+      setStatus(shown.build ? words : `${words} ${verdict}`, shown.run.passed || isWin(shown.run) ? '' : 'failed');
       for (const listener of runListeners) listener(shown);
       return '';
     } catch (error) {
@@ -176,7 +176,7 @@ function savePlan() {
 /** @param {string} plan @returns {string} */
 function titleOf(plan) {
   const [title, lesson] = (JSON.parse(plan).note ?? '').trim().split('\n');
-  return lesson === undefined ? 'Your world' : title.trim();
+  return lesson === undefined ? 'Your plan' : title.trim();
 }
 
 /** @param {string[]} plans */
@@ -185,7 +185,7 @@ export function offerLessons(plans) {
   const titles = plans.map(titleOf);
   const tabs = titles.map((title, i) => {
     const isSavedLesson = titles.lastIndexOf(title) > i; // it comes from --plan, and has kept the lesson's title
-    return button('', () => openPlan(plans[i]), isSavedLesson ? 'Your world' : title);
+    return button('', () => openPlan(plans[i]), isSavedLesson ? 'Your plan' : title);
   });
   byId('lessons').append(...tabs);
 }

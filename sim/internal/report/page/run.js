@@ -26,6 +26,12 @@ export function readRun(json) {
   };
 }
 
+/** @param {Run} run */
+export const isChallenge = (run) => run.losses !== undefined;
+
+/** A challenge is won when Porcupine rejects its history. @param {Run} run */
+export const isWin = (run) => isChallenge(run) && run.checker === 'porcupine';
+
 /** A sender sees a message at once, and others when it is delivered. @param {Call[]} messages @param {string} client */
 function screenOf(messages, client) {
   const lines = messages.flatMap((call) => {

@@ -1,5 +1,6 @@
 // The words around the picture: the verdicts, a failure's story and card, the faults, and the plan.
 import { button, byId, capitalize, duration, element, seconds, table, timedRow } from './elements.js';
+import { isChallenge, isWin } from './run.js';
 
 /** @param {Run} run @param {(t: number) => void} goTo @param {(t: number) => void} goToEvent */
 export function showTexts(run, goTo, goToEvent) {
@@ -9,6 +10,7 @@ export function showTexts(run, goTo, goToEvent) {
   byId('verdicts').replaceChildren(...run.verdicts.map((v) => verdictBox(run, v)));
   byId('faults').replaceChildren(...run.faults.map((f) => faultRow(f, goTo)));
   byId('unstruck').replaceChildren(...run.unstruck.map((f) => faultRow(f, goTo)));
+  byId('any-leader').hidden = run.underLoad || !!JSON.parse(run.plan).prefer;
   byId('no-faults').hidden = run.faults.length > 0;
   byId('conclusion-text').textContent = run.lesson.conclusion;
   const story = run.story.map(({ a, x }) => {
@@ -36,6 +38,12 @@ function faultRow(f, goTo) {
   return row;
 }
 
+/** In a challenge, the badge shows the player's result. @param {Run} run @returns {string[]} its text and class */
+function badgeOf(run) {
+  if (isChallenge(run)) return isWin(run) ? ['Challenge won', 'Pass'] : ['Not won yet', ''];
+  return run.passed ? ['Passed', 'Pass'] : [`Failed: ${run.checker}`, 'Fail'];
+}
+
 /** @param {Run} run */
 function showHeader(run) {
   const { title, text, changed } = run.lesson;
@@ -48,10 +56,11 @@ function showHeader(run) {
   let [head, ...lines] = title ? [title, ...text] : [run.head, totals, run.note];
   if (changed) lines = [`${text[0]} ${totals}`];
   if (!run.passed) [head, lines] = [run.head, [`This must hold: ${run.want}.`, ...run.got]];
-  const verdict = run.passed ? 'Passed' : `Failed: ${run.checker}`;
+  if (isWin(run)) lines = []; // the challenge describes the loss
+  const [verdict, colour] = badgeOf(run);
   document.title = `${verdict} · ${run.world} · Parley simulator`;
   byId('verdict').textContent = verdict;
-  byId('verdict').className = run.passed ? 'pill Pass' : 'pill Fail';
+  byId('verdict').className = `pill ${colour}`;
   byId('world').textContent = run.world;
   byId('head').replaceChildren(head, changed && run.passed ? element('small', '', ' (changed)') : '');
   byId('intro').className = title && run.passed ? 'of-lesson' : '';
@@ -61,15 +70,17 @@ function showHeader(run) {
 /** @param {Run} run @param {Run['verdicts'][0]} verdict */
 function verdictBox(run, { by, word, why }) {
   const text = element('p', '', `${capitalize(why)}. `);
-  if (by === 'Porcupine' && run.porcupine) text.append(button('text', () => openPorcupine(run), 'See its picture'));
-  return element('div', 'box', element('h2', '', capitalize(by), element('span', `pill ${word}`, word)), text);
+  if (by === 'Porcupine' && run.porcupine) text.append(button('text', () => openPorcupine(run), 'View the history'));
+  const finding = isChallenge(run) && { Pass: 'No violation', Fail: 'Violation found' }[word];
+  const badge = finding ? element('span', 'pill', finding) : element('span', `pill ${word}`, word);
+  return element('div', 'box', element('h2', '', capitalize(by), badge), text);
 }
 
 /** Porcupine measures its texts as it loads, so the dialog must be open by then. @param {Run} run */
 export function openPorcupine(run) {
   const dialog = /** @type {HTMLDialogElement} */ (byId('porcupine'));
   const frame = document.createElement('iframe');
-  frame.title = "Porcupine's picture";
+  frame.title = "Porcupine's view of the history";
   frame.srcdoc = run.porcupine;
   dialog.showModal();
   dialog.append(frame);
