@@ -347,6 +347,7 @@ func (m *shell) act(a Action) error {
 			return deleteDone{gone, err}
 		})
 	case change:
+		holdCommand := m.dialogue.withSlashes(`\end others --hold-scheduled`)
 		m.later(func(ctx context.Context) input {
 			notes := m.WatchInvites(ctx, m.Profile.Device.Account)
 			_, err := m.Decide(ctx, chat.Passwd{}, problem.Details{}, a.old, a.new)
@@ -354,7 +355,7 @@ func (m *shell) act(a Action) error {
 				return workDone{err: err}
 			}
 			acts := []Action{say{text: passwordDone, object: account(m.Profile.Device.Account, "password changed")}}
-			for _, text := range notes() {
+			for _, text := range append(notes(), m.OfferHold(ctx, "", holdCommand)...) {
 				acts = append(acts, note{text})
 			}
 			return workDone{acts: acts}

@@ -256,6 +256,7 @@ other devices.`,
 				return err
 			}
 			defer s.Close()
+			hold.keepsDevices = !closeOthers
 			return hold.finish(cmd.Context(), s, "", changePassword(cmd.Context(), s, pw, closeOthers || hold.on))
 		},
 	}

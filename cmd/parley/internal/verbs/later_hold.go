@@ -59,6 +59,8 @@ func holdScheduled(name string) cluster.Job {
 type holdOption struct {
 	on    bool
 	typed bool // in line mode or parley tui
+
+	keepsDevices bool // without the flag, an intruder stays signed in
 }
 
 func (h *holdOption) addTo(cmd *cobra.Command) *cobra.Command {
@@ -107,6 +109,8 @@ func (h holdOption) follow(ctx context.Context, s *cluster.Session, name string,
 		return []string{"nothing is held yet. Once this change is confirmed, run: " + command}, revoked
 	case revoked != nil:
 		return nil, revoked
+	case !h.on && h.keepsDevices:
+		return s.OfferHold(ctx, name, "parley device end others --"+overview.HoldFlag), nil
 	case !h.on:
 		return s.OfferHold(ctx, name, command), nil
 	}
