@@ -17,7 +17,8 @@ const dayMs = 24 * 3600 * 1000
 
 func (c *crowd) useLater(name string) {
 	if c.model.Level() >= chat.Everyday {
-		pick(c, c.scheduleAnything, c.scheduleAnything, c.loseRights, c.loseRights, c.keepReminder, c.fillSchedule, c.scheduleAsBot)(name)
+		pick(c, c.scheduleAnything, c.scheduleAnything, c.loseRights, c.loseRights, c.keepReminder, c.fillSchedule,
+			c.scheduleAsBot, c.scheduleAsBot)(name)
 	}
 }
 
@@ -238,11 +239,20 @@ func (c *crowd) fillSchedule(name string) {
 	c.set(limit, "1000", "max-body", "600")
 }
 
-// scheduleAsBot has a bot schedule with its token, which it may lose before the time.
+// scheduleAsBot has a bot schedule with its token, which may be revoked in time, directly or by an offboarding.
 func (c *crowd) scheduleAsBot(name string) {
 	const bot = "tick"
 	c.operate(chat.CreateBot{Name: bot, Hash: chatmodel.HashOf(c.next())})
-	c.operate(chat.SetBotToken{Name: bot, Hash: chatmodel.HashOf(c.next())})
+	renew := chat.SetBotToken{Name: bot, Hash: chatmodel.HashOf(c.next())}
+	holder := c.account(name)
+	holderLeaves := holder != nil && c.model.KnowsHolders() && !c.oneIn(3)
+	if holderLeaves {
+		c.operate(chat.SetRole{Name: name, Admin: true})
+		c.do(name, renew)
+		c.commit()
+	} else {
+		c.operate(renew)
+	}
 	token := c.model.TokenOf(c.account(bot))
 	post := func(cmd chat.Command) {
 		c.order(Order{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.next()), 0, 2}, Command: cmd}})
@@ -251,9 +261,16 @@ func (c *crowd) scheduleAsBot(name string) {
 	post(c.anySchedule(name))
 	post(chat.Schedule{Kind: chat.ScheduledMessage, Due: c.soon(), To: name, Body: c.text()})
 	post(c.anyRevision(c.someItem(bot)))
+	post(chat.Schedule{Kind: chat.ScheduledMessage, Due: c.cluster.Date() + 300*dayMs, To: bot, Body: c.text()})
 	c.queries = append(c.queries, Order{Bot: token, Query: replica.ListScheduled{}})
 	if c.oneIn(3) {
 		c.operate(chat.SetBotToken{Name: bot})
+	}
+	if holderLeaves {
+		c.operate(chat.Offboard{Name: name, UID: holder.UID, KeepTokens: c.oneIn(4)})
+		c.operate(chat.SetBotToken{Name: bot, Hash: chatmodel.HashOf(c.next())})
+		c.operate(chat.Resume{Name: name})
+		c.enterAll()
 	}
 	c.awaitItems()
 }

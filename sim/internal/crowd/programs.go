@@ -136,15 +136,16 @@ func (c *crowd) noteDeliveries(name, bot string) {
 	}
 }
 
-// upgradeWithBots puts the newest level in force. If there are programs, it sometimes stops at an older level, because
-// the way there decides which legacy settings they keep.
+// upgradeWithBots puts the newest level in force. It often stops at an older level and creates a bot there, because
+// the upgrade path decides which legacy settings a program keeps.
 func (c *crowd) upgradeWithBots() {
-	if len(c.model.Tokens()) == 0 {
+	if len(c.model.Tokens()) == 0 && c.oneIn(2) {
 		c.require(chat.NewestLevel)
 		return
 	}
-	for _, level := range []uint8{pick(c, chat.Upkeep, chat.Continuity, chat.Everyday), chat.NewestLevel} {
+	for _, level := range []uint8{pick(c, chat.Upkeep, chat.Continuity, chat.Continuity, chat.Everyday), chat.NewestLevel} {
 		c.require(level)
+		c.operate(chat.CreateBot{Name: "elder", Hash: chatmodel.HashOf(c.next())})
 		c.ask(c.administrator(), replica.ListAccounts{}, replica.ListHooks{})
 		c.commit()
 	}
