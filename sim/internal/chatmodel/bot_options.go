@@ -2,6 +2,7 @@ package chatmodel
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"parley/core/chat"
@@ -106,6 +107,20 @@ func (m *Model) keepLegacy(level uint8) {
 			o.LegacyAPI = m.predatesLevel9(p, Now)
 		}
 		p.options.set(m.at.Index, o)
+	}
+}
+
+// CompareStoredOptions checks the settings of all bots and webhooks after an upgrade, because clients seldom list them.
+func (m *Model) CompareStoredOptions(s *chat.State) {
+	for _, p := range when(m.Level() >= chat.Everyday, m.programs) {
+		want := when(p.Account.Lives(), p.options.now())
+		if p.Room != nil && p.hasToken(Now) {
+			want = chat.BotOptions{LegacyMentions: p.options.now().LegacyMentions}
+		}
+		if got := s.BotOptions(p.Account.UID); got != want {
+			m.broken(ofAnswers, "an upgrade stores the wrong settings for a bot or webhook", "entry", m.entryText(m.at.Index),
+				"account", m.accountText(p.Account.UID), "got", fmt.Sprintf("%+v", got), "expected", fmt.Sprintf("%+v", want))
+		}
 	}
 }
 

@@ -53,6 +53,8 @@ func (k *Checks) programApplied(a Applied) {
 	}
 	k.uploadsStayKnown(l.Model.MessageOf(uint64(a.Entry.Index)))
 	switch c := unwrapped(a.Command).(type) {
+	case chat.Raise:
+		l.Model.CompareStoredOptions(l.Chat)
 	case chat.CreateBot:
 		l.passwords[result.UID] = append(l.passwords[result.UID], Password{TokenText(c.Hash), a.Entry.Index})
 	case chat.SetBotToken:
