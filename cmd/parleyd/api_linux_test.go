@@ -96,7 +96,7 @@ func TestAPIWithCurl(t *testing.T) {
 	script := c.asBot("echo", "sh", "-ec", apiExample(t, "sh"))
 	c.kill(c.leader())
 	t.Log(proctest.Output(t, script))
-	c.ada.finds("#ops", "alerts|The backup is done.|It has 12 GB.|", true)
+	c.ada.finds("#ops", "alerts|The backup is done.|Size: 12 GB.|", true)
 }
 
 // slack-go calls every method, and answers mentions before and after the leader is killed.

@@ -48,7 +48,7 @@ var inProse = map[string]func(*reader){
 	"6. Import from Slack":        func(r *reader) { writeSlackExport(r.t, filepath.Join(r.machines["n1"].data, "home", "export.zip")) },
 	"7. Invite the team":          func(r *reader) { r.signUp("bob", "reset", `bob@example.com +(https://\S+)`) },
 	"8. Set up phones":            func(r *reader) { r.signUp("dee", "join --name dee", `https://\S+/join#\S+`) },
-	"9. Lose a machine":           func(r *reader) { r.switchOff("n3"); r.chat("ada", "", "send '#ops' without n3") },
+	"9. Test failover":            func(r *reader) { r.switchOff("n3"); r.chat("ada", "", "send '#ops' without n3") },
 	"10. Replace the machine":     func(r *reader) { r.deleteRecords("203.0.113.3") },
 }
 
