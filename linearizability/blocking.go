@@ -1,6 +1,6 @@
 package linearizability
 
-// The specification of blocks, written from docs/programming/guarantees.md. What a block keeps out of a feed is in feedblocked.go.
+// The specification of blocks, written from docs/reference/protocol.md. What a block keeps out of a feed is in feedblocked.go.
 
 const (
 	codeBlocked    = "E_BLOCKED"

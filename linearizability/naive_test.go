@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// naive is the specification once more, from docs/programming/guarantees.md, in the plainest way: maps, whole copies, no
+// naive is the specification once more, from docs/reference/protocol.md, in the plainest way: maps, whole copies, no
 // numbers. It is the server of the generated histories and the oracle of the brute force. With a
 // flaw it is a server with a bug.
 type naive struct {

@@ -10,7 +10,7 @@ import (
 )
 
 // Who blocks an account gets no events of what it says, on no device. The conversation has those messages all the same,
-// where the history shows them, and their author is told what everybody is told. docs/programming/guarantees.md lists what still gives a
+// where the history shows them, and their author is told what everybody is told. docs/reference/protocol.md lists what still gives a
 // block away. In the other direction nothing is sent either, for no answer would come.
 
 // maxBlocked is how many accounts one may block, unless that limit is set.

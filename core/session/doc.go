@@ -3,7 +3,7 @@
 // they are only right together:
 //
 //   - Table is replicated state. A replica asks it, inside Apply, what to do with each numbered
-//     command, and tells it what came of those that ran. ("Checks before a command runs" in docs/programming/guarantees.md, steps 1 to
+//     command, and tells it what came of those that ran. ("Checks before a command runs" in docs/reference/protocol.md, steps 1 to
 //     4 and 7.)
 //   - Client is the machine at the other end: it numbers commands, keeps them in an outbox, finds
 //     the leader, and repeats the same number until that number has an answer. (The client's

@@ -1,4 +1,4 @@
-// Package markup finds the formatting in a message: styles, lists, quotes, code, links, names and emoji. docs/using/messages.md is the
+// Package markup finds the formatting in a message: styles, lists, quotes, code, links, names and emoji. docs/reference/message-syntax.md is the
 // manual. The page has the same parser in markup.js, and FuzzPageAgrees compares the two.
 //
 // A text is read in two layers. The outer one finds the pieces that decide who is mentioned: code, links and @names. It must agree

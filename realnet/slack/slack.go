@@ -1,5 +1,5 @@
 // Package slack turns what a message says in Slack's format into Parley's text, and back. Webhooks, the import and the export use it.
-// docs/programming/webhooks.md lists what becomes of each part, and docs/using/messages.md describes Parley's text.
+// docs/reference/webhooks.md lists what becomes of each part, and docs/reference/message-syntax.md describes Parley's text.
 //
 // Senders disagree about types, so nothing here fails: a part that cannot be read is left out. Nothing is fetched.
 package slack

@@ -1,5 +1,5 @@
 // Package words has the rules of search: how a text and a query become terms, and where a query matches a text. The index, the
-// terminal and the page all ask it. docs/using/search.md describes the rules.
+// terminal and the page all ask it. docs/reference/search.md describes the rules.
 package words
 
 import (

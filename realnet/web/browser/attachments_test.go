@@ -367,7 +367,7 @@ func (p *tab) choosePhoto(blob string) {
 	})()`)
 }
 
-// With -shots, this takes the picture of docs/using/messages.md.
+// With -shots, this takes the picture of docs/using/attachments.md.
 func TestLooksOfFiles(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startSharing(t, 1)

@@ -11,7 +11,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Custom emoji, by docs/using/messages.md. Each is a file that nobody's quota counts, and that outlives its uploader.
+// Custom emoji, by docs/reference/web-app.md. Each is a file that nobody's quota counts, and that outlives its uploader.
 
 // ForEmoji ends the type of an upload that a server has checked as an emoji.
 const ForEmoji = ";use=emoji"

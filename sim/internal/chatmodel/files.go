@@ -14,7 +14,7 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// The rows of files, and who may name and read them, by docs/using/messages.md. The checker "files" has the rules about their bytes.
+// The rows of files, and who may name and read them, by docs/using/attachments.md. The checker "files" has the rules about their bytes.
 
 // File is a file from its reservation on.
 type File struct {

@@ -1,6 +1,6 @@
 package chatmodel
 
-// The parts of a text in which a name is a mention, by docs/using/messages.md.
+// The parts of a text in which a name is a mention, by docs/reference/message-syntax.md.
 
 import "strings"
 

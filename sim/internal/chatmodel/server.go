@@ -396,7 +396,7 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 	return want
 }
 
-// textInFeed is "Which text is shown" in docs/programming/guarantees.md. A feed has the present text. But it withholds one that is newer than the event
+// textInFeed is "Which text is shown" in docs/reference/protocol.md. A feed has the present text. But it withholds one that is newer than the event
 // from who may not read the message any more, and from who blocks its author or cannot block it any more. Taking back always shows.
 func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at moment) chat.Message {
 	said := v.Messages[e.From-1]

@@ -29,7 +29,7 @@ type Ledger struct {
 	flushed   flushedRows
 }
 
-// What docs/programming/guarantees.md promises, in cluster time. The numbers are not taken from core, where they could be wrong.
+// What docs/reference/protocol.md promises, in cluster time. The numbers are not taken from core, where they could be wrong.
 const (
 	Day         = 24 * time.Hour
 	AnswersKept = 7 * Day

@@ -16,7 +16,7 @@ import (
 )
 
 // The servers decide which text an event has when they send it. What the client adds from the history, and what waits in the inbox,
-// must follow the same rules: see "Which text is shown" in docs/programming/guarantees.md.
+// must follow the same rules: see "Which text is shown" in docs/reference/protocol.md.
 
 // Unread gives all that the inbox has to show of some conversations, or of all, with the texts that may be shown now.
 func (r *Reader) Unread(ctx context.Context, names ...string) ([]event.Event, error) {

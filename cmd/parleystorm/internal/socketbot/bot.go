@@ -1,5 +1,5 @@
 // Package socketbot is a bot that treats the Web API and Socket Mode as Slack's libraries do, and a ledger that holds the servers to
-// docs/programming/api.md. It shares no code with the servers, and knows nothing of the storm.
+// docs/reference/http-api.md. It shares no code with the servers, and knows nothing of the storm.
 //
 //	bot.go     the socket, and the answers to commands    calls.go   calls of the Web API, and their repeats
 //	ledger.go  what must come, and what may come again    chores.go  the other methods, with their right answers

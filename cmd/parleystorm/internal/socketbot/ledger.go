@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// docs/programming/api.md gives no bounds in time, so these are the storm's own.
+// docs/reference/http-api.md gives no bounds in time, so these are the storm's own.
 const (
 	// Shortly is for how long a new socket may repeat what is acknowledged. An acknowledgement is *settled* once a
 	// socket has lived so long after it, while the bot was served. That is longer than a server keeps a socket that has no leader,

@@ -1,5 +1,5 @@
 // Package webapi serves programs that were written for Slack: the core of its Web API, Socket Mode, and incoming
-// webhooks. The manuals are docs/programming/api.md and webhooks.md. Package web has the routes that lead here, and
+// webhooks. The manuals are docs/reference/http-api.md and webhooks.md. Package web has the routes that lead here, and
 // the tests that need a running server.
 //
 // The token is the only credential, so no cookie and no origin counts. A call has no device: it reads with the token,
