@@ -21,14 +21,14 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// This file gives each command under "Restoring" in docs/operating/recovery.md to a shell. This differs from the page:
+// This file gives each command under "Restore from a backup" in docs/operating/recovery.md to a shell. This differs from the page:
 //
 //   - A machine is a directory and a port on loopback. There is one user, and the test does what systemctl would do.
 //   - There is no terminal, so flags answer the questions.
 //   - The servers run no page, so they look up no DNS record and order no certificate.
 
 var (
-	restoreSection = regexp.MustCompile(`(?s)\n## Restoring\n(.*?)\n#`)
+	restoreSection = regexp.MustCompile(`(?s)\n## Restore from a backup\n(.*?)\n#`)
 	stepNumber     = regexp.MustCompile(`\n\d+\. `)
 	stepBlock      = regexp.MustCompile("(?s)```\\w*\n(.*?)\n *```")
 
