@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// The specification of departures, written from docs/operating/leaving.md. It assumes that administrators got the tokens of bots at
+// The specification of departures, written from docs/admin/offboarding.md. It assumes that administrators got the tokens of bots at
 // feature level 8: of older ones a server does not know the holder.
 
 // More kinds of OpAdmin.

@@ -2,7 +2,7 @@ package linearizability
 
 import "slices"
 
-// The specification of cleaning up, written from docs/operating/limits.md. It assumes that the rooms were made at feature level 7: of older
+// The specification of cleaning up, written from docs/reference/limits.md. It assumes that the rooms were made at feature level 7: of older
 // ones a server may not know the creator.
 
 // The kinds of OpAdmin that change many rooms. Their Name may be empty. The Body of the first two may be "spam".

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// The limits of rooms, written from docs/operating/limits.md. A history does not say whether send-rate has turned one off, nor at which
+// The limits of rooms, written from docs/reference/limits.md. A history does not say whether send-rate has turned one off, nor at which
 // feature level a room was made. So a refusal needs a limit that may be reached, and a success needs nothing. The daily limit
 // is outside the specification, which has no clock.
 

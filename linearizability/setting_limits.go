@@ -5,7 +5,7 @@ import (
 	"sort"
 )
 
-// The refusals that settings cause, written from docs/operating/limits.md. A history does not say with which values its cluster was
+// The refusals that settings cause, written from docs/reference/limits.md. A history does not say with which values its cluster was
 // founded. So each refusal is in the specification once a command has set its setting, in a history that has all changes.
 
 const (

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Limits are what a server takes of people who connect, logged in or not. A zero is the default. docs/operating/limits.md has all.
+// Limits are what a server takes of people who connect, logged in or not. A zero is the default. docs/reference/limits.md has all.
 type Limits struct {
 	Connections int           // with a session each; never more than the file descriptors of the process allow
 	OfOne       int           // of these, from one address

@@ -23,7 +23,7 @@ import (
 var cgroups = flag.String("cgroups", "", "BenchmarkPressure: a `directory` with control groups n1, n2 and n3 for the servers")
 
 // BenchmarkPressure presses the leader of three real servers in one way after the other, and then in all at once. It reports each
-// server's memory and descriptors at their highest, and how long a bystander waits. docs/operating/limits.md has the figures.
+// server's memory and descriptors at their highest, and how long a bystander waits. docs/reference/limits.md has the figures.
 func BenchmarkPressure(b *testing.B) {
 	cases := []struct {
 		name  string

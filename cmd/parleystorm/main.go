@@ -32,7 +32,7 @@ const (
 // notRunError is a failure of the machine or of the build. It says nothing about the servers.
 type notRunError struct{ error }
 
-// maxTime keeps people below the limits of docs/operating/limits.md, which the judge does not expect them to meet.
+// maxTime keeps people below the limits of docs/reference/limits.md, which the judge does not expect them to meet.
 const maxTime = 30 * time.Minute
 
 // maxFiles keeps a drill within about that time.

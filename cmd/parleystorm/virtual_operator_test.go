@@ -18,7 +18,7 @@ import (
 
 // The rounds in which an operator works on a cluster that is in use, by the manual.
 
-// restartAll follows docs/operating/failover.md: each server stops as soon as it may.
+// restartAll follows docs/operating/servers.md: each server stops as soon as it may.
 func (c *machines) restartAll(*round) (func() error, error) {
 	for _, v := range c.members() {
 		if _, err := c.parleydAt(v, "", "status", "--can-stop", "--wait", "2m", "--data", v.dir); err != nil {

@@ -9,7 +9,7 @@ import (
 )
 
 // The limits that keep one account from using up what others need. They are settings: Set changes them, and
-// docs/operating/limits.md explains them. Their defaults are rules of the level that has brought them.
+// docs/reference/limits.md explains them. Their defaults are rules of the level that has brought them.
 
 // A limit is the key of its row, so a new one comes last.
 type limit uint8

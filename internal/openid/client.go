@@ -1,5 +1,5 @@
 // Package openid talks to a company's OpenID Connect provider, through go-oidc and x/oauth2. It turns codes, refresh tokens and
-// logout tokens into verified claims. Package chat decides what these allow. docs/operating/company-sign-in.md is the manual.
+// logout tokens into verified claims. Package chat decides what these allow. docs/admin/sso.md is the manual.
 //
 // Each answer of the provider is bounded in size and time. Errors are for the operator's log: one line, without a secret.
 package openid

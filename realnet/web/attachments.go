@@ -1,7 +1,7 @@
 package web
 
 // The files that people send: uploads, downloads and previews. The server checks rights, sizes and rates. This file turns its answers
-// into HTTP, and keeps a browser from running what it gets. docs/operating/security.md says what holds.
+// into HTTP, and keeps a browser from running what it gets. docs/reference/security.md says what holds.
 
 import (
 	"bytes"

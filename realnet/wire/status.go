@@ -8,7 +8,7 @@ import (
 )
 
 // Everybody who reaches a server learns where the servers are, who leads, how far the log is, and whether something is wrong.
-// All else is a detail, and needs a proof that the caller can read a server's directory: see docs/operating/security.md.
+// All else is a detail, and needs a proof that the caller can read a server's directory: see docs/reference/security.md.
 
 // Hidden stands for a version that is not told. Released programs leave an empty one out of their JSON.
 const Hidden = "hidden"

@@ -1,5 +1,5 @@
 // Package slackexport writes conversations as a zip in the format of Slack's exports, for parleyd export and parley export.
-// docs/operating/export.md describes the result.
+// docs/reference/import.md describes the result.
 //
 // A thread's first message lists its replies, so each conversation is read twice: from the caller into a temporary file, and from
 // there into the zip. Memory holds a few numbers for each message of that conversation, and the zip's table of contents.

@@ -1,4 +1,4 @@
-// Package slackimport brings a Slack export into a cluster, for parleyd import. docs/operating/import.md describes the result.
+// Package slackimport brings a Slack export into a cluster, for parleyd import. docs/reference/import.md describes the result.
 //
 // Read is the first pass: it checks all files, and keeps an index of the messages without their texts. Import makes a plan from
 // that index and from what the cluster has, and reads the messages again in the order of their dates. The importer keeps no state

@@ -9,7 +9,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Departures, by docs/operating/leaving.md. No world has a thousand webhooks, rooms or bots of one account.
+// Departures, by docs/admin/offboarding.md. No world has a thousand webhooks, rooms or bots of one account.
 
 // owners lists those who count as owners at a position.
 func (m *Model) owners(v *Conversation, pos uint64) []*Account {

@@ -1,5 +1,5 @@
 // Package chatmodel is the simulator's own idea of the chat, written from docs/programming/guarantees.md, the pages in core/chat/rules,
-// and docs/operating/limits.md. From core it takes only types, constants,
+// and docs/reference/limits.md. From core it takes only types, constants,
 // the checksum function and the decoders of rows.
 //
 // A Model follows the committed log. It works out what each entry must come to, and compares that with what core made of it. It

@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Ending devices, reset links and the lists of administrators, as docs/operating/accounts.md and docs/operating/security.md have them.
+// Ending devices, reset links and the lists of administrators, as docs/reference/administration.md and docs/operating/security.md have them.
 
 // resetLink is the link of an account. The zero value is none.
 type resetLink struct {

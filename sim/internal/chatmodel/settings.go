@@ -23,7 +23,7 @@ type settings struct {
 	sendRate, maxBody, maxQueue, maxDevices int
 	lease, sessionIdle, sessionMax          int64
 
-	limits map[string]int          // those of docs/operating/limits.md
+	limits map[string]int          // those of docs/reference/limits.md
 	texts  map[string]past[string] // all settings, as administrators are shown them
 }
 

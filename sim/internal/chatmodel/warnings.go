@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The rules of docs/operating/monitoring.md.
+// The rules of docs/reference/servers.md.
 
 const warningRoom = "#parley"
 

@@ -11,7 +11,7 @@ import (
 
 const ofCertificates = "certificates"
 
-// The rules are those of docs/operating/https.md. Pauses that outlast a world are tested in core/chat.
+// The rules are those of docs/reference/proxies.md. Pauses that outlast a world are tested in core/chat.
 func certificatesChecker() Checker {
 	return Checker{
 		Name:   ofCertificates,

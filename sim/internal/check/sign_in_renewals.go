@@ -151,7 +151,7 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	s.devicesEnded(cmd.Account, out, !hasAnother && !overdue && !expired && cmd.Failure != chat.TokenExpired)
 }
 
-// What docs/operating/company-sign-in.md promises.
+// What docs/reference/sso.md promises.
 const (
 	usualInterval = int64(time.Hour)
 	longestPause  = int64(time.Minute) // after a failed renewal

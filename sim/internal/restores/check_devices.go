@@ -12,7 +12,7 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// The rules for devices, from docs/operating/recovery.md and core/session/epoch.go. A pending command runs once in the new history, and what
+// The rules for devices, from docs/reference/recovery.md and core/session/epoch.go. A pending command runs once in the new history, and what
 // a caller is told of it is true. A device is told of each loss, follows the newest history that it meets, and never goes back.
 
 // command is what a person has given, and what they were told of it.

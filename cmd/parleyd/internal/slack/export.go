@@ -23,7 +23,7 @@ import (
 	"parley/realnet/progress"
 )
 
-// export is one run of parleyd export. docs/operating/export.md describes it.
+// export is one run of parleyd export. docs/reference/import.md describes it.
 type export struct {
 	file, data, scratch string
 	private, asJSON     bool

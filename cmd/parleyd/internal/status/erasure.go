@@ -27,7 +27,7 @@ type erasureView struct {
 // Holding is a reason why a server may still hold erased data. A server can have several.
 type Holding struct {
 	Server string `json:"server"`
-	Reason string `json:"reason"` // one of the words in docs/operating/erasure.md
+	Reason string `json:"reason"` // one of the words in docs/reference/administration.md
 	Text   string `json:"text"`
 }
 
