@@ -159,6 +159,7 @@ func stream(ctx context.Context, out io.Writer, write func(io.Writer) error) err
 
 // share makes a scheduled backup of the verified draft, whose files go into a shared folder. It finishes the backup in the directory
 // out, and publish gives that file its name.
+// Only missing attachments are copied, once per set of keys. Corrupt copies are replaced.
 func (c *creation) share(ctx context.Context, b *backup.Backup, draft, out string, folder backupfiles.Folder, name string, publish func(file string) error) error {
 	if len(b.Files) == 0 && c.recipients == nil {
 		return publish(draft)

@@ -376,6 +376,8 @@ func (s *scheduler) save() {
 }
 
 // report saves the plan, and tells status what is known.
+// A lost or overmounted folder is a problem until the next regular backup or a restart. A bad latest backup (deleted,
+// corrupt, replaced or future-dated) is a problem until it is replaced. A bad earlier backup is only a note.
 func (s *scheduler) report() {
 	s.save()
 	now := s.now()
