@@ -137,27 +137,33 @@ func TestDocsLinksResolve(t *testing.T) {
 // the printed path links to it.
 type printedPath struct{ printed, page, anchor string }
 
-// printedPaths are those in the hints, help texts and packaged files of 0.1, 0.2 and 0.3. This finds those of a further release:
+// printedPaths are those in the hints, help texts and packaged files of 0.1 to 0.6. To list the paths that a new release prints:
 //
 //	git grep -n '[a-z]/.*\.md' COMMIT -- ':!*.md' ':!*_test.go' | grep -v '// '
 var printedPaths = []printedPath{
 	{"docs/linearizability.md", "linearizability/README.md", "format"},
 	{"docs/mutants.md", "docs/internals/mutants.md", "method"},
 	{"docs/simulator.md", "docs/internals/simulator.md", "reading-a-failure"},
-	{"docs/recovery.md", "docs/operating/recovery.md", "restoring"},
+	{"docs/recovery.md", "docs/operating/recovery.md", "restore-from-a-backup"},
 	{"docs/security.md", "docs/operating/security.md", "a-lost-key"},
 	{"docs/programming/linearizability.md", "linearizability/README.md", "format"},
 	{"docs/internals/storm.md", "cmd/parleystorm/README.md", "what-fails-it"},
 	{"docs/internals/mutants.md", "docs/internals/mutants.md", "method"},
 	{"docs/internals/simulator.md", "docs/internals/simulator.md", "reading-a-failure"},
 	{"docs/operating/containers.md", "docs/operating/containers.md", "one-server-on-each-machine"},
-	{"docs/operating/erasure.md", "docs/operating/erasure.md", "seeing-that-it-is-done"},
-	{"docs/operating/erasure.md", "docs/operating/erasure.md", "what-remains"},
-	{"docs/operating/import.md", "docs/operating/import.md", "running-it-again"},
-	{"docs/operating/recovery.md", "docs/operating/recovery.md", "restoring"},
-	{"docs/operating/recovery.md", "docs/operating/recovery.md", "a-cluster-that-went-back-in-time"},
+	{"docs/operating/erasure.md", "docs/admin/retention.md", "check-that-erasure-has-finished"},
+	{"docs/operating/erasure.md", "docs/admin/retention.md", "what-remains"},
+	{"docs/operating/import.md", "docs/admin/import.md", "resume-an-interrupted-import"},
+	{"docs/operating/recovery.md", "docs/operating/recovery.md", "restore-from-a-backup"},
+	{"docs/operating/recovery.md", "docs/operating/recovery.md", "recover-from-a-rollback"},
 	{"docs/operating/security.md", "docs/operating/security.md", "a-lost-key"},
-	{"docs/operating/web-push.md", "docs/operating/web-push.md", "what-servers-must-reach"},
+	{"docs/operating/web-push.md", "docs/operating/web-push.md", "allow-outbound-connections"},
+	{"docs/operating/company-sign-in.md", "docs/admin/sso.md", "troubleshooting"},
+	{"docs/operating/kubernetes.md", "docs/operating/kubernetes.md", "enlarging-the-volumes"},
+	{"docs/operating/kubernetes.md", "docs/operating/kubernetes.md", "replacing-a-server"},
+	{"docs/operating/kubernetes.md", "docs/operating/kubernetes.md", "backups-and-restoring"},
+	{"docs/operating/troubleshooting.md", "docs/operating/troubleshooting.md", "the-disk-is-full"},
+	{"docs/programming/bots.md", "docs/programming/bots.md", "settings"},
 	{"docs/tutorial.md", "docs/tutorial.md", "what-you-need"},
 }
 
