@@ -1,15 +1,15 @@
-# Short names for commands of go and .ci. The logic stays there, so Parley needs no make.
-.PHONY: help demo build test slow seed play site lint generate ci nightly
+# Shortcuts for go and .ci commands. Keep the logic there, so that make stays optional.
+.PHONY: help demo build test slow seed play site docs lint generate ci nightly
 
 SEED ?= 1
 
-help: ## list these names
+help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:/ { printf "make %-9s %s\n", $$1, $$2 }' Makefile
 
-demo: ## run the whole system once
+demo: ## run three servers and kill the leader during a chat
 	go run ./cmd/parley demo
 
-build: ## build parley and parleyd into this folder
+build: ## build parley and parleyd into this directory
 	go build -o . ./cmd/parley ./cmd/parleyd
 
 test: ## run the plain tests, which need only Go
@@ -18,22 +18,25 @@ test: ## run the plain tests, which need only Go
 slow: ## run the slow tests too, which need Chromium and git
 	go test -tags slow -timeout 40m ./...
 
-seed: ## run one simulated world: make seed SEED=7
+seed: ## run one simulation: make seed SEED=7
 	go test ./sim -v -seed=$(SEED)
 
-play: ## watch a simulated cluster in a browser, and try to break it
+play: ## start the simulator playground
 	go run ./cmd/parleysim play
 
-site: ## write that page, with its simulator, as static files into dist/play
+site: ## build the playground as a static site in dist/play
 	go run ./cmd/parleysim play --static=dist/play
+
+docs: ## build the manual as a searchable site in dist/docs (needs mdbook or micromamba)
+	.ci/with mdbook go run -C tools ./docsite
 
 lint: ## run go vet, the linters and the type checker
 	.ci/run vet lint
 
-generate: ## write the generated code again
+generate: ## regenerate the protobuf code and types
 	go generate ./...
 
-ci: ## run what CI checks for each change
+ci: ## run the checks that CI runs on every change
 	.ci/run
 
 nightly: ## list the longer checks, or run some: make nightly PARTS="race storm"

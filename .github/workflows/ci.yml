@@ -1,5 +1,5 @@
 # The same file is .github/workflows/ci.yml, where GitHub looks for it; a test compares the two.
-# Every check can be typed at home.
+# Every check can also be run locally.
 name: CI
 on:
   push:
@@ -73,7 +73,7 @@ jobs:
       - run: .ci/publish "$GITHUB_REF_NAME" dist
         env:
           GH_TOKEN: ${{ github.token }}
-  # It puts the release's playground on GitHub Pages, if the repository asks for that: docs/internals/play.md.
+  # Optional: publishes the playground at the root of GitHub Pages and the manual under docs/. See docs/internals/checks.md.
   playground:
     if: vars.PUBLISH_PLAYGROUND == 'true' && !contains(github.ref_name, '-')
     needs: release
@@ -87,10 +87,20 @@ jobs:
       name: github-pages
       url: ${{ steps.deploy.outputs.page_url }}
     steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+          cache: false
+      - uses: mamba-org/setup-micromamba@v2
+      - run: make docs
       - run: |
           gh release download "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --pattern 'parley-play_*_web.tar.gz'
           mkdir site
           tar -xzf parley-play_*_web.tar.gz -C site --strip-components=1
+          mv dist/docs site/docs
         env:
           GH_TOKEN: ${{ github.token }}
       - uses: actions/upload-pages-artifact@v3
@@ -116,7 +126,7 @@ jobs:
           go-version-file: go.mod
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/nightly ${{ matrix.part }}
-  plain: # as on a first day: only Go, nothing compiled before, another system
+  plain: # like a new contributor: only Go, empty caches, other platforms
     strategy:
       matrix:
         os: [ubuntu-24.04-arm, macos-latest]
@@ -128,5 +138,5 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false
-      - run: CI=false go test ./... # as at home, a test is skipped if the system lacks something, such as /proc
+      - run: CI=false go test ./... # skips tests whose prerequisites, such as /proc, are missing
       - run: go run ./cmd/parley demo
