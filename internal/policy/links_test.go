@@ -147,7 +147,7 @@ var printedPaths = []printedPath{
 	{"docs/recovery.md", "docs/operating/recovery.md", "restore-from-a-backup"},
 	{"docs/security.md", "docs/operating/security.md", "a-lost-key"},
 	{"docs/programming/linearizability.md", "linearizability/README.md", "format"},
-	{"docs/internals/storm.md", "cmd/parleystorm/README.md", "what-fails-it"},
+	{"docs/internals/storm.md", "cmd/parleystorm/README.md", "what-is-checked"},
 	{"docs/internals/mutants.md", "docs/internals/mutants.md", "method"},
 	{"docs/internals/simulator.md", "docs/internals/simulator.md", "reading-a-failure"},
 	{"docs/operating/containers.md", "docs/operating/containers.md", "one-server-on-each-machine"},
