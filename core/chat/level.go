@@ -8,7 +8,7 @@ import (
 )
 
 // A feature level is a set of rules. Every entry of the log names the level that it was written with, and is applied
-// by the rules of that level for ever: so an old log gives the same rows in every later version. docs/operating/upgrades.md says
+// by the rules of that level for ever: so an old log gives the same rows in every later version. docs/reference/compatibility.md says
 // what that means for whoever runs a cluster, CONTRIBUTING.md how to add a level.
 //
 // A level is closed once a release knows it, and release 0.6 knows all up to Everyday. So a new command, field, table, setting,
@@ -31,11 +31,11 @@ const (
 	// Teams: limits for each account, invites that can be revoked, stretches of the log, threads, reactions, pins, groups, profiles
 	// and guests, files, erasure, and rooms with longer names that can be renamed, reopened and shared.
 	Teams uint8 = 7
-	// Upkeep: what a team needs over the years. docs/operating/upgrades.md has the list.
+	// Upkeep: what a team needs over the years. docs/reference/compatibility.md has the list.
 	Upkeep uint8 = 8
-	// Continuity: who has left stays out, and an outage locks nobody out. docs/operating/upgrades.md has the list.
+	// Continuity: who has left stays out, and an outage locks nobody out. docs/reference/compatibility.md has the list.
 	Continuity uint8 = 9
-	// Everyday: what a team and its bots rely on from day to day. docs/operating/upgrades.md has the list.
+	// Everyday: what a team and its bots rely on from day to day. docs/reference/compatibility.md has the list.
 	Everyday uint8 = 10
 	// Safeguards: older bots and webhooks keep their behaviour, and scheduled items can be held for review.
 	Safeguards uint8 = 11

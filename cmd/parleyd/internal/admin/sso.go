@@ -33,7 +33,7 @@ func SSOCommand(io cli.Stdio) *cobra.Command {
 	sso := &cobra.Command{
 		Use: "sso --data DIR", Short: "Show or configure single sign-on (SSO)", Args: cli.NoArgs,
 		Long: `Show the OpenID Connect provider used for single sign-on (SSO), such as Google, Entra or Keycloak.
-For setup instructions, see docs/operating/company-sign-in.md. SSO requires feature level 8 (see
+For setup instructions, see docs/admin/sso.md. SSO requires feature level 8 (see
 parleyd upgrade).`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.show(cmd.Context()) },
 	}

@@ -56,7 +56,7 @@ If the import is interrupted, run the same command again. It does not create dup
 level 8 and later, importing a newer export adds to the same conversations.
 
 Pass - as EXPORT to read a zip file from standard input. The command cannot prompt in that case, so
-any step that needs confirmation requires --yes. See docs/operating/import.md.`,
+any step that needs confirmation requires --yes. See docs/admin/import.md.`,
 		Example: "  parleyd import slack export.zip --dry-run\n  parleyd import slack export.zip --match people.txt --download-files\n" +
 			"  parleyd import slack export.zip --verify\n  cat people.txt export.zip | parleyd import slack - --match -",
 		RunE: func(cmd *cobra.Command, args []string) error {
