@@ -32,10 +32,12 @@ func (m *Machine) inherit(list []chat.Envelope) {
 	}
 }
 
-// detachSkipped detaches envelopes that have used up the usual retries, once the bot has acknowledged a later one.
+// detachSkipped detaches envelopes that have used up the usual retries, once the bot has acknowledged an envelope
+// of the same event or a later event. A reconnect would otherwise repeat that acknowledged envelope.
 func (m *Machine) detachSkipped() {
-	if m.stored.LegacyRetries && !m.stored.TakesNotes {
-		m.releaseCursor(func(e envelope) bool { return e.Timeouts > Repeats && e.Place.Compare(m.lastAcked) < 0 })
+	hasAcked := m.lastAcked != chat.EnvelopePlace{}
+	if m.stored.LegacyRetries && !m.stored.TakesNotes && hasAcked {
+		m.releaseCursor(func(e envelope) bool { return e.Timeouts > Repeats && e.Place.After <= m.lastAcked.After })
 	}
 }
 

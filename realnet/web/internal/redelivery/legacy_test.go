@@ -47,3 +47,19 @@ func TestSilentLegacyBotKeepsItsFeedOpen(t *testing.T) {
 		t.Errorf("the cursor is at %d of %d, and %d envelopes are open", w.stored.Cursor, w.events, len(w.waiting()))
 	}
 }
+
+// Without notes, a bot that handles a message but ignores its app_mention does not get the message again.
+func TestLegacyBotThatIgnoresMentionsObeysOnce(t *testing.T) {
+	w := newWorld(t, Stored{LegacyRetries: true})
+	w.say(1, true)
+	w.ack(w.fates[0])
+	w.connected(5 * time.Minute)
+	w.store(true)
+	if w.stored.Cursor != w.events {
+		t.Errorf("the cursor is at %d of %d, so the next socket repeats the message", w.stored.Cursor, w.events)
+	}
+	w.open()
+	if waiting := w.waiting(); len(waiting) != 1 || waiting[0] != w.fates[1] {
+		t.Errorf("the message is %+v, and the mention %+v", w.fates[0], w.fates[1])
+	}
+}
