@@ -108,3 +108,20 @@ func TestReleasedLegacyAPIFromAnUpgrade(t *testing.T) {
 		}
 	})
 }
+
+// An upgrade from 0.5 stores the legacy settings for a bot, except those that --no-legacy turns off.
+func TestUpgradeStoresNoLegacy(t *testing.T) {
+	tier.Nightly(t, "promises")
+	old := named("0.5").commands(t)
+	s := found(t, old, 1, "init").serve(old)
+	old.operate(t, "bot", "create", "echo", "--data", s.dirs[0])
+	s.end(0, syscall.SIGTERM)
+	s.serve(today, "--no-legacy", "mentions")
+	today.operate(t, "upgrade", "--data", s.dirs[0])
+	s.end(0, syscall.SIGTERM)
+	s.serve(today)
+	list := today.operate(t, "bot", "list", "--json", "--data", s.dirs[0])
+	if !strings.Contains(list, `"legacy_retries":true`) || strings.Contains(list, `"legacy_mentions":true`) {
+		t.Errorf("want legacy-retries without legacy-mentions:\n%s", list)
+	}
+}
