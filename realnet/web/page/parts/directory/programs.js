@@ -298,7 +298,10 @@ export function renderTokenActions({ name, uid, hasToken }) {
   const renew = () =>
     confirmRevocation(
       { name, title: `Give ${name} a new token?`, text: effect, label: 'Create token', style: '.primary' },
-      (holdIfChosen) => giveToken(name, (hash) => set(hash).then(holdIfChosen)),
+      async (holdIfChosen) => {
+        await giveToken(name, set);
+        await holdIfChosen().catch(() => toast(`The scheduled messages of ${name} could not be held.`));
+      },
     );
   const revoke = () =>
     confirmRevocation(
