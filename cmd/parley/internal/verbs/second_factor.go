@@ -173,7 +173,10 @@ func (p *prover) administer(ctx context.Context, s *cluster.Session, cmd chat.Co
 }
 
 func resetFactorsCommand(a *app.App) *cobra.Command {
-	return provingUserCommand(a, overview.ResetFactorsHelp, resetFactors)
+	var hold holdOption
+	return hold.addTo(provingUserCommand(a, overview.ResetFactorsHelp, func(p *prover, name string) cluster.Job {
+		return hold.after(name, resetFactors(p, name))
+	}))
 }
 
 func resetFactors(p *prover, name string) cluster.Job {
