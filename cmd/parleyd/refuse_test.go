@@ -233,6 +233,8 @@ func TestOpenError(t *testing.T) {
 		{syscall.EIO, cli.ExitDisk, "the others go on", "Nobody else has what is on it"},
 		{&realnet.FatalError{Doing: "save", Err: errors.New("late")}, cli.ExitDisk, "the others go on", "Nobody else has what is on it"},
 		{&sqlite.Refused{Reason: sqlite.Newer, Hint: "or the file is damaged"}, cli.ExitConfig, "--instead-of", "the file is damaged"},
+		{&realnet.FatalError{Doing: "run the replica", Err: errors.New("raft: entry 9 has term 1 here and is committed")},
+			cli.ExitDisk, "may hold the only copy", "may hold the only copy"},
 		{errors.New("says it all"), cli.ExitConfig, "", ""},
 	} {
 		for dir, hint := range map[string]string{several: c.several, alone: c.alone} {

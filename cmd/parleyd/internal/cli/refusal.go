@@ -81,6 +81,8 @@ func ExplainDataError(dir string, err error) error {
 			"parleyd invite server on the new cluster, and "+joinHere)
 	case errors.Is(err, realnet.ErrTwin):
 		return Misconfigured(err, "do not start this copy again. For one more server: parleyd invite server on any server, and "+joinHere)
+	case isLogConflict(err):
+		return &Error{ExitDisk, err, conflictRemedy}
 	case errors.As(err, &old):
 		return Misconfigured(err, "run a newer version of parleyd here: the other servers have it. The data is as it was")
 	case errors.As(err, &refused) && refused.Reason == sqlite.Damaged:
@@ -102,6 +104,17 @@ func ExplainDataError(dir string, err error) error {
 		return Misconfigured(fmt.Errorf("%w: %s belongs to %s, and this is %s", err, path, owner, us), DirOf(dir).ownerRemedy(owner, us))
 	}
 	return openError(err, alone)
+}
+
+// conflictRemedy is for a server whose log contradicts a peer's, which happens after an undetected disk rollback.
+const conflictRemedy = "this server's log conflicts with the cluster's, possibly because another server was restored " +
+	"from a disk snapshot. The cluster may have lost acknowledged messages, and this directory may hold the only " +
+	"copy. Keep this server stopped, and save its data: parleyd backup create FILE"
+
+// isLogConflict reports whether Raft stopped the server. The replica passes on Raft's reason only as text.
+func isLogConflict(err error) bool {
+	fatal, ok := errors.AsType[*realnet.FatalError](err)
+	return ok && strings.HasPrefix(fatal.Err.Error(), "raft: ")
 }
 
 // ownerRemedy is for a user, us, who cannot open a file of another owner. It never takes the service's files away from it.
