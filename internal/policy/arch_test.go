@@ -316,7 +316,7 @@ var rooms = []room{
 	{name: "cmd/parleysim", ours: "cmd/internal/suggest linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary " +
 		"realnet/wire sim sim/explore realnet/progress cmd/parleysim/internal/challenge internal/simnames",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf",
-		tests: "cmd/internal/hinttest core/chat core/raft " + chromedp},
+		tests:   "cmd/internal/hinttest core/chat core/raft " + chromedp},
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
