@@ -8,7 +8,6 @@ import (
 	"parley/core/chat"
 	"parley/core/session"
 	"parley/internal/tier"
-	"parley/realnet/realnettest"
 )
 
 // leaveInOutbox stores commands as a process does that ends before they are answered.
@@ -44,23 +43,4 @@ func TestVoidsLeftInTheOutbox(t *testing.T) {
 	p.leaveInOutbox("ada", chat.Void{})
 	p.servers.stop()
 	p.run("ada --timeout 100ms", 0) // line mode, without input
-}
-
-// A message stays withdrawn if parley outbox void reaches no server. Any later command completes the withdrawal.
-func TestOfflineVoidIsRemembered(t *testing.T) {
-	tier.Slow(t)
-	p := startProfiles(t)
-	p.run("ada signup ada", 0)
-	p.run("bob signup bob", 0)
-	nobody := realnettest.FreeAddresses(t, 1)[0]
-	withdraw := func() {
-		p.leaveInOutbox("ada", chat.Send{To: "bob", Body: "regretted"}, chat.Send{To: "bob", Body: "also regretted"})
-		p.run("ada outbox void --timeout 100ms --server "+nobody, 75)
-	}
-	withdraw()
-	p.run("ada outbox void", 0, "never happened")
-	withdraw()
-	p.run("ada outbox retry", 0, "never happened")
-	withdraw()
-	p.run("ada send bob first --json", 0, `"seq":1,`)
 }

@@ -373,7 +373,9 @@ func (c *Client) void(in Void, out *ClientOutput) {
 	n := &c.numbers[i]
 	c.wakeVoids(i)
 	n.void = in.ID
-	n.markWithdrawn()
+	if in.Withdraw {
+		n.markWithdrawn()
+	}
 	n.burn(c.route.attempt)
 }
 

@@ -68,10 +68,8 @@ func TestVoidWithoutSession(t *testing.T) {
 	r := newRig(t, rec, nil)
 	r.want(Tick{}, "send s0 5:a; send s0 6:b")
 	r.want(r.answer(5, NotApplied, string(NoSession)), "halted E_NO_SESSION, 2 kept")
-	r.want(Void{ID: 1, DSeq: 6}, "save +6:b; send s0 6:void")
+	r.want(Void{ID: 1, DSeq: 6}, "send s0 6:void")
 	r.want(Void{ID: 2, DSeq: 5}, "send s0 5:void")
-	r.stored("save +5:a")
-	r.stored("")
 	r.want(r.answer(6, NotApplied, string(NoSession)), "done 1: 6 notapplied E_NO_SESSION")
 	r.want(r.answer(5, NotApplied, string(NoSession)), "save -5 -6; done 2: 5 notapplied E_NO_SESSION")
 	r.stored("")
@@ -126,8 +124,8 @@ func TestManyAttempts(t *testing.T) {
 func TestHeldVoidDoesNotBlockRetryOrVoid(t *testing.T) {
 	rec := ClientRecovered{NextDSeq: 4, Through: 1, Lines: []Line{{DSeq: 2, Void: true, Command: []byte("void")}, {DSeq: 3, Command: []byte("a")}}}
 	for want, in := range map[string]ClientInput{
-		"send s0 2:void; send s0 3:a":               Retry{ID: 1, DSeq: 3},
-		"save +3:a; send s0 2:void; send s0 3:void": Void{ID: 1, DSeq: 3},
+		"send s0 2:void; send s0 3:a":    Retry{ID: 1, DSeq: 3},
+		"send s0 2:void; send s0 3:void": Void{ID: 1, DSeq: 3},
 	} {
 		r := newRig(t, rec, func(cfg *ClientConfig) { cfg.Hold = true })
 		r.want(Tick{}, "")

@@ -48,10 +48,11 @@ type (
 	// applies, or meets what became of it. It ends with one Outcome under ID: Code is E_SEQ_REUSED
 	// if the command stood first, and the reply is then the one to the command. A first contact
 	// cannot be voided. What has a smaller number goes first, so while Stopped void from the front.
-	// The next Save marks the line as Withdrawn, so that a restarted client also sends the Void.
 	Void struct {
 		ID   uint64 // 0: nobody waits for the Void's own outcome
 		DSeq uint64
+
+		Withdraw bool // the next Save marks the line as Withdrawn, so that a restarted client also sends the Void
 	}
 
 	// Retry takes up a number for which nobody waits, after a timeout or a crash: its answer will be

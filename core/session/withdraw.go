@@ -1,6 +1,6 @@
 package session
 
-// A Void withdraws a command. Only the cluster can decide which of the two takes the number, and it may be unreachable
+// A Void with Withdraw set withdraws a command. The cluster decides which of the two takes the number, and may be unreachable
 // until after this process has exited. The withdrawal is therefore stored in the command's outbox line, and every
 // client that starts from that outbox sends the Void instead. The line keeps its command, so that the user can be told
 // what was applied if an earlier attempt won.

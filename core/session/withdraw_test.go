@@ -7,7 +7,7 @@ func TestWithdrawalSurvivesARestart(t *testing.T) {
 	for _, secret := range []bool{false, true} {
 		r := newRig(t, ClientRecovered{}, nil)
 		r.want(Submit{ID: 1, Command: []byte("a"), Persist: true, Secret: secret}, "save +1:a")
-		r.want(Void{ID: 2, DSeq: 1}, "") // the first Save is still in progress
+		r.want(Void{ID: 2, DSeq: 1, Withdraw: true}, "") // the first Save is still in progress
 		r.stored("save +1:a; send s0 1:void")
 		save, err := DecodeSave(r.out.Save.Append(nil))
 		if err != nil {

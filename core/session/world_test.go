@@ -642,5 +642,5 @@ func (w *world) care(n *number) {
 	a := &asked{n: len(w.asked), kind: "void", life: w.life, of: w.find(string(n.Command))}
 	w.asked, w.byID[w.nextID] = append(w.asked, a), a
 	w.log("void %d", n.DSeq)
-	w.step(Void{ID: w.nextID, DSeq: n.DSeq})
+	w.step(Void{ID: w.nextID, DSeq: n.DSeq, Withdraw: w.nextID%2 == 0})
 }

@@ -112,6 +112,9 @@ type Request struct {
 	// of an account with an authenticator app takes chat.ByCode and the six digits. They are stored nowhere.
 	Way   chat.Way
 	Proof string
+
+	// Withdraw records a Void in the Store, so the command is not sent again even if the process exits first.
+	Withdraw bool
 }
 
 // Outcome is how a request ended. With Err nil the cluster decided it, and Reply says how, which may
@@ -122,7 +125,7 @@ type Outcome struct {
 	Reply replica.Reply
 	Err   error
 
-	Withdrawn bool // Void was called for this command, so it should not be offered for resending
+	Withdrawn bool // the command was withdrawn, so it should not be offered for resending
 }
 
 // UnknownError says that a command was sent and nobody answered for it: it may or may not have been
@@ -233,7 +236,6 @@ func (c *Client) Ask(ctx context.Context, q replica.Query, stale bool) (replica.
 
 // Void settles the doubt about a number: it takes the place of the lost command, which then never
 // applies (the reply has no code), or brings what became of it (E_SEQ_REUSED, with its result).
-// The Store records the withdrawal, so the command is not sent again even if the call times out or the process exits.
 func (c *Client) Void(ctx context.Context, dseq uint64) (replica.Reply, error) {
 	return c.wait(ctx, Request{Void: dseq}, nil)
 }
@@ -288,7 +290,7 @@ type PendingLine struct {
 	Void    bool         // it is being voided
 	Command chat.Command // nil: not one that this version knows
 
-	Withdrawn bool // Void was called for it, possibly by an earlier process, so Command is never sent again
+	Withdrawn bool // it was withdrawn, possibly by an earlier process, so Command is never sent again
 }
 
 // Pending lists the outbox, by number; of a closed client, what stays in it.

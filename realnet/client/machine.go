@@ -165,7 +165,7 @@ func (c *Client) input(id uint64, o *op) (session.ClientInput, error) {
 		return session.Ask{ID: id, Query: oneQuery, Timeout: r.Timeout}, nil
 	case r.Void != 0:
 		o.dseq = r.Void
-		return session.Void{ID: id, DSeq: r.Void}, nil
+		return session.Void{ID: id, DSeq: r.Void, Withdraw: r.Withdraw}, nil
 	case r.Retry != 0:
 		o.dseq = r.Retry
 		return session.Retry{ID: id, DSeq: r.Retry, Timeout: r.Timeout}, nil

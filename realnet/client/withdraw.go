@@ -89,7 +89,7 @@ func (c *Client) adoptWithdrawals(box *OutboxFile) {
 			return ours.DSeq == theirs.DSeq && !ours.Withdrawn && bytes.Equal(ours.Command, theirs.Command)
 		})
 		if isStillSending && !c.dead {
-			c.step(session.Void{DSeq: theirs.DSeq})
+			c.step(session.Void{DSeq: theirs.DSeq, Withdraw: true})
 		}
 	}
 }

@@ -49,7 +49,7 @@ func TestWithdrawnMessageNeverArrives(t *testing.T) {
 			if sender == "concurrent process" {
 				c = start()
 			}
-			author.Start(Request{Void: dseq})
+			author.Start(Request{Void: dseq, Withdraw: true})
 			if lines := author.Pending(); !lines[0].Withdrawn || lines[1].Withdrawn {
 				t.Fatalf("pending: %+v, want only the first message withdrawn", lines)
 			}
@@ -80,7 +80,7 @@ func TestLateWithdrawalKeepsTheResult(t *testing.T) {
 	first := newTestClient(t, Config{Servers: cluster.addresses(), Store: openOutbox(t, dir)})
 	first.Start(request)
 	<-arrived.Done()
-	first.Start(Request{Void: 1})
+	first.Start(Request{Void: 1, Withdraw: true})
 	first.Close()
 
 	cluster.setFault(once(honest))

@@ -258,7 +258,7 @@ func (d *device) void(l session.Line) {
 		d.s.say(d, "%v voids %s", d, c.text)
 		c.voided = true
 		c.voidID = d.lastID
-		d.take(session.Void{ID: d.lastID, DSeq: l.DSeq}, nil)
+		d.take(session.Void{ID: d.lastID, DSeq: l.DSeq, Withdraw: true}, nil)
 	}
 }
 

@@ -113,7 +113,7 @@ func (s *step) do(m move) {
 		l := s.client.Outbox()[m.arg]
 		s.say("the user voids %s", l.Command)
 		s.facts[l.Command[0]-'a'] |= voided
-		s.input(0, session.Void{ID: firstVoidID + uint64(s.left[cancel]), DSeq: l.DSeq})
+		s.input(0, session.Void{ID: firstVoidID + uint64(s.left[cancel]), DSeq: l.DSeq, Withdraw: true})
 	case resume:
 		s.say("the user resumes the client")
 		s.resumed = true

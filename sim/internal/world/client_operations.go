@@ -319,7 +319,7 @@ func (c *Client) Hurry(r *plan.Roll, op plan.Op) {
 func (c *Client) void(e *pending) {
 	c.lastID++
 	c.open[c.lastID] = &pending{burns: true, op: c.World.history.begin(c.proc(), lin.Event{Op: lin.OpVoid, Dev: describe.Device(c.dev.id), Dseq: e.dseq})}
-	c.take(session.Void{ID: c.lastID, DSeq: e.dseq})
+	c.take(session.Void{ID: c.lastID, DSeq: e.dseq, Withdraw: true})
 }
 
 // burnt takes the answer to a Void. If nobody waited for the command any more, it is the answer to that, too.

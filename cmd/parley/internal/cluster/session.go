@@ -86,7 +86,7 @@ func OpenLoggedIn(a *app.App, news func(client.Note)) (*Session, error) {
 		return nil, err
 	}
 	for _, line := range s.Link.Pending() {
-		if line.Secret && !line.Withdrawn {
+		if line.Secret && !line.Void && !line.Withdrawn {
 			s.Close()
 			return nil, &problem.Error{Exit: exit.Unknown, Class: "unknown",
 				Text: fmt.Sprintf("an earlier command (%s) is not settled, and waits for its password", render.Describe(line.Command)),

@@ -40,7 +40,8 @@ func (s *Session) Withdraw(c chat.Send, later int) error {
 		return nil
 	}
 	outcome := make(chan error, 1)
-	s.Link.Start(client.Request{Void: same[len(same)-1-later].DSeq, Done: func(o client.Outcome) { outcome <- o.Err }})
+	line := same[len(same)-1-later]
+	s.Link.Start(client.Request{Void: line.DSeq, Withdraw: true, Done: func(o client.Outcome) { outcome <- o.Err }})
 	s.Link.Pending() // the client handles requests in order, so this returns after the outbox write
 	select {
 	case err := <-outcome:
@@ -50,12 +51,4 @@ func (s *Session) Withdraw(c chat.Send, later int) error {
 	default:
 	}
 	return nil
-}
-
-// WithdrawAll marks all of this session's pending commands as withdrawn, without waiting for the cluster.
-func (s *Session) WithdrawAll() error {
-	pending := s.Link.Pending()
-	return s.outbox.Withdraw(func(line client.PendingLine) bool {
-		return slices.ContainsFunc(pending, func(known client.PendingLine) bool { return known.DSeq == line.DSeq })
-	})
 }

@@ -140,9 +140,6 @@ func voidAll(ctx context.Context, s *cluster.Session) error {
 	if err := eachUnsent(s, "dropped", s.Profile.DropUnsent); err != nil {
 		return err
 	}
-	if err := s.WithdrawAll(); err != nil {
-		return err
-	}
 	for line := range s.EachPending {
 		if closed, err := voidLine(ctx, s, line); closed || err != nil {
 			return err
