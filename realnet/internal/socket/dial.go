@@ -38,7 +38,7 @@ func systemLookup(ctx context.Context, name string) (list []netip.Addr, err erro
 // is slow, Dial tries the addresses that it returned last.
 func Dial(ctx context.Context, address string) (net.Conn, error) {
 	if n := host.From(ctx).Network; n != nil {
-		return dialAny(ctx, address, n.Lookup, func(ctx context.Context, network, address string) (net.Conn, error) {
+		return namesOf(n).dial(ctx, address, n.Lookup, func(ctx context.Context, network, address string) (net.Conn, error) {
 			return n.Dial(ctx, network, address, ackWithin)
 		})
 	}

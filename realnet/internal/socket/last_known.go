@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"parley/internal/host"
 )
 
 // lookupWithin is how long a dial waits for DNS before it tries the last known addresses.
@@ -16,6 +18,16 @@ const lookupWithin = time.Second
 type lastKnown struct{ byName sync.Map }
 
 var systemNames lastKnown
+
+// namesOf returns the equivalent of systemNames for a simulated process. Other networks have no fallback.
+func namesOf(n host.Network) *lastKnown {
+	process, ok := n.(interface{ Globals() *sync.Map })
+	if !ok {
+		return new(lastKnown)
+	}
+	names, _ := process.Globals().LoadOrStore(&systemNames, new(lastKnown))
+	return names.(*lastKnown)
+}
 
 // dial is dialAny with a fallback to the last known addresses. If those fail too, the lookup decides the result.
 func (k *lastKnown) dial(ctx context.Context, address string, find lookup, dial dialFunc) (net.Conn, error) {
