@@ -112,7 +112,7 @@ func (m *Machine) enter(term Term) {
 }
 
 func (m *Machine) tickElection(out *Output) {
-	if m.now < m.election.at {
+	if m.now < m.election.at || m.skipCampaign() {
 		return
 	}
 	if !m.Members().Votes(m.cfg.ID) {

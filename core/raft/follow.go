@@ -81,6 +81,14 @@ func (m *Machine) accept(msg *Message, entries []Entry, out *Output) bool {
 	if prev.Index < l.compact.Index {
 		gone := int(l.compact.Index - prev.Index)
 		if gone > len(entries) {
+			if len(entries) > 0 {
+				prev = entries[len(entries)-1].mark()
+			}
+			if prev.Term > l.compact.Term { // terms never decrease along a log
+				m.damaged("entry %d has at most term %d here and is committed, but term %d at %v",
+					prev.Index, l.compact.Term, prev.Term, msg.From)
+				return false
+			}
 			m.refuse(l.compact, out)
 			return false
 		}

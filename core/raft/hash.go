@@ -97,6 +97,9 @@ func (m *Machine) Hash() uint64 {
 	if m.stalled {
 		h.text("stalled")
 	}
+	if m.abstention.on {
+		h.bools(true, m.abstention.skipped)
+	}
 	if m.cfg.Adaptive {
 		m.hashDelays(&h)
 	}

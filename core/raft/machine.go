@@ -36,6 +36,7 @@ type Machine struct {
 	preference preference
 	noSpare    bool // see NoSpare
 	stalled    bool // see Stall
+	abstention abstention
 
 	silence   pace // of the leader, or of a quorum of those who follow
 	commits   pace // of what this server saved as a leader
@@ -228,6 +229,8 @@ func (m *Machine) take(in Input, out *Output) {
 		m.becomeUnfit(out)
 	case Stall:
 		m.stallChanged(in.On, out)
+	case Abstain:
+		m.abstain(in.On)
 	default:
 		panic("raft: nil or a pointer is no Input") // with %T every input would go to the heap
 	}

@@ -162,6 +162,9 @@ type (
 
 	// Stall says whether the disk has stalled. While it has, the server neither leads nor stands, and drops all messages.
 	Stall struct{ On bool }
+
+	// Abstain keeps the server from starting a campaign when its election timeout expires.
+	Abstain struct{ On bool }
 )
 
 func (Tick) isInput()             {}
@@ -180,6 +183,7 @@ func (Room) isInput()             {}
 func (Unfit) isInput()            {}
 func (Punctuate) isInput()        {}
 func (Stall) isInput()            {}
+func (Abstain) isInput()          {}
 
 // Save is what must be durable before Step(Saved{Seq}). Seq 0: nothing to save.
 // At most one is out at a time. Its parts take effect in the order of the fields.
