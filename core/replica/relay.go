@@ -32,6 +32,31 @@ type relayWaiter struct {
 	sendAt   time.Duration
 	until    time.Duration
 	overtime overtime
+	resends  resends
+}
+
+// resends spaces the copies of a Relay that one leader gets, because they would fill a slow link.
+type resends struct {
+	term   raft.Term // of that leader
+	copies int
+}
+
+// pause counts a copy and returns the time until the next. It doubles with every second copy, up to two seconds.
+func (r *resends) pause(m *Machine) time.Duration {
+	if !m.cfg.Raft.Adaptive || m.role.Leader == 0 || m.leads() {
+		*r = resends{}
+		return forwardEvery
+	}
+	if r.term != m.role.Term {
+		*r = resends{term: m.role.Term}
+	}
+	r.copies++
+	return forwardEvery << min((r.copies-1)/2, 3)
+}
+
+// isForFormerLeader reports whether the pause should end early.
+func (r *resends) isForFormerLeader(m *Machine) bool {
+	return r.copies > 0 && r.term != m.role.Term && m.role.Leader != 0
 }
 
 type proposedRelay struct {
@@ -99,7 +124,7 @@ func (rs *relays) takesRelay(m *Machine, a asking) bool {
 }
 
 func (rs *relays) add(m *Machine, c *Call, r Relay) {
-	rs.waiting = append(rs.waiting, relayWaiter{r, new(*c), m.now, m.now + m.forwardWait(), overtime{}})
+	rs.waiting = append(rs.waiting, relayWaiter{r, new(*c), m.now, m.now + m.forwardWait(), overtime{}, resends{}})
 }
 
 // tend gives up those that cannot be answered here, and sends those that are due to the leader.
@@ -110,6 +135,9 @@ func (rs *relays) tend(m *Machine, out *Output) {
 	for i := range rs.waiting {
 		w := &rs.waiting[i]
 		w.until = w.overtime.deadline(m, w.until)
+		if w.resends.isForFormerLeader(m) {
+			w.sendAt = m.now
+		}
 	}
 	rs.waiting = slices.DeleteFunc(rs.waiting, func(w relayWaiter) bool {
 		over := m.now >= w.until || m.isOutOfService() || w.becameRepeat(m)
@@ -122,7 +150,7 @@ func (rs *relays) tend(m *Machine, out *Output) {
 	for i := range rs.waiting {
 		if w := &rs.waiting[i]; w.sendAt <= m.now {
 			due = append(due, w.Relay)
-			w.sendAt = m.now + forwardEvery
+			w.sendAt = m.now + w.resends.pause(m)
 		}
 	}
 	inLine := len(m.door.batch)

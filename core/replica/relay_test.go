@@ -129,3 +129,22 @@ func TestImportBatch(t *testing.T) {
 	gap := replica.ImportMessages{List: []chat.ImportMessage{{Conversation: id, Seq: 5, Body: "five"}}}
 	want(t, "with a gap", c.shellAsks(at, gap).Result.Code, chat.Retry)
 }
+
+// The pause between the copies of an unanswered post grows, and starts short again for the next post.
+func TestRelayBacksOff(t *testing.T) {
+	c, leader := relaying(t, func(cfg *replica.Config) { cfg.Raft.Adaptive = true })
+	c.shellAsks(leader, replica.Operate{Command: chat.CreateBot{Name: "ci", Hash: hookHash}})
+	for key := range byte(2) {
+		var sent []time.Duration
+		c.loses = func(m *replica.PeerMessage) bool {
+			if m.Relay != nil {
+				sent = append(sent, c.now)
+			}
+			return m.Relay != nil
+		}
+		c.shellAsks((leader+1)%3, replica.Post{Hash: hookHash, Key: chat.PostKey{1, key}, To: "u0", Body: "hello"})
+		if len(sent) < 4 || sent[1]-sent[0] > 300*time.Millisecond || sent[3]-sent[2] < 500*time.Millisecond {
+			t.Errorf("post %d was sent at %v", key, sent)
+		}
+	}
+}

@@ -29,7 +29,7 @@ func (c *Client) answered(from int, r Reply, out *ClientOutput) {
 	if c.otherHistory(from, r, out) {
 		return
 	}
-	c.route.servers[from] = server{}
+	c.route.servers[from] = server{slow: c.route.servers[from].slow}
 	if c.bypassedAnchor(from, r) {
 		if r.Class != NotApplied {
 			c.repeat(r)
@@ -55,9 +55,23 @@ func (c *Client) answered(from int, r Reply, out *ClientOutput) {
 		c.forgotten(i, r, out)
 	case r.Class == Applied || r.Class == Rejected:
 		c.found(from, out)
+		if open && !r.Replayed {
+			c.shrinkSilence(from, a.sent)
+		}
 		c.decided(i, r, out)
 	case r.Class == NotApplied && open:
 		c.refused(i, from, r, a, out)
+	case r.Class == Unknown && open:
+		c.unconfirmed(&c.numbers[i], r)
+	}
+}
+
+// unconfirmed handles the reply of a follower that forwarded an attempt and then lost its connection to the leader.
+func (c *Client) unconfirmed(n *number, r Reply) {
+	n.maybe = true
+	if r.ID == n.newest && n.flying() {
+		n.due = true
+		c.route.hold = max(c.route.hold, c.now+c.backoff(1))
 	}
 }
 

@@ -26,7 +26,7 @@ func (a *ask) flying() bool { return !a.due }
 // wakes says when time matters to a.
 func (a *ask) wakes(c *Client) time.Duration {
 	if a.flying() {
-		return min(a.deadline, a.at+c.readSilence())
+		return min(a.deadline, c.readSilentAt(a.at))
 	}
 	if wait := max(a.hold, c.route.pause); wait > c.now {
 		return min(a.deadline, wait)
@@ -37,8 +37,10 @@ func (a *ask) wakes(c *Client) time.Duration {
 // maxSlowReads is how often the wait for a read's answer may double.
 const maxSlowReads = 3
 
-// readSilence is how long a read waits for its answer before it is sent again.
-func (c *Client) readSilence() time.Duration { return c.cfg.Silence << c.slowReads }
+// readSilentAt is silentAt for a read.
+func (c *Client) readSilentAt(sent time.Duration) time.Duration {
+	return max(c.silentAt(sent), sent+c.cfg.Silence<<c.slowReads)
+}
 
 // adaptSilence learns from the attempt that was answered. A server reads once for every attempt. If it is only slow, the
 // needless attempts delay the next read, which is then repeated more often still.

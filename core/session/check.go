@@ -117,6 +117,10 @@ func (r *route) hash(h *hasher, now time.Duration) {
 	for _, s := range r.servers {
 		h.word(uint64(s.downs))
 		h.time(s.retry, now)
+		if s.slow.doublings > 0 {
+			h.word(uint64(s.slow.doublings))
+			h.time(s.slow.until, now)
+		}
 	}
 }
 

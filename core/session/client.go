@@ -147,7 +147,7 @@ func (c *Client) Deadline() time.Duration {
 		n := &c.numbers[i]
 		at = min(at, n.deadline)
 		if n.flying() {
-			at = min(at, n.at+c.cfg.Silence)
+			at = min(at, c.silentAt(n.at))
 		}
 		due = due || n.due && !n.settled
 	}
@@ -214,9 +214,10 @@ func (c *Client) expire(out *ClientOutput) {
 		}
 	}
 	c.expireAsks(out)
-	silent := func(n number) bool { return n.flying() && n.at+c.cfg.Silence <= c.now }
-	silentAsk := func(a ask) bool { return a.flying() && a.at+c.readSilence() <= c.now }
+	silent := func(n number) bool { return n.flying() && c.silentAt(n.at) <= c.now }
+	silentAsk := func(a ask) bool { return a.flying() && c.readSilentAt(a.at) <= c.now }
 	if slices.ContainsFunc(c.numbers, silent) || slices.ContainsFunc(c.asks, silentAsk) {
+		c.growSilence()
 		c.lose(c.route.server, out)
 	}
 }

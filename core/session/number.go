@@ -48,6 +48,7 @@ type attempt struct {
 	id    uint64
 	floor uint64 // Client.floor at that time …
 	pos   Pos    // … and Client.pos
+	sent  time.Duration
 }
 
 // maxOpen is how many open attempts are told apart.

@@ -22,6 +22,7 @@ type route struct {
 type server struct {
 	downs int           // connections in a row that broke or failed
 	retry time.Duration // not worth trying before
+	slow  slowness
 }
 
 // dispatch sends what is due, in the order of the numbers: duty 2. A number leaves only when the
@@ -75,7 +76,7 @@ func (c *Client) send(n *number, out *ClientOutput) {
 		s.For, s.Secret, s.Command = n.void, false, c.cfg.Void
 	}
 	out.Sends = append(out.Sends, s)
-	n.try(attempt{s.ID, c.floor, c.pos}, c.now)
+	n.try(attempt{s.ID, c.floor, c.pos, c.now}, c.now)
 }
 
 // move turns to another server, and has all asked again that is without an answer.

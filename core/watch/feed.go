@@ -11,8 +11,11 @@ import (
 )
 
 // attachTimeout is how long a server may take to grant a feed before another is asked. The shell leaves a silent server much sooner
-// (see Move), so this may be long enough for any line.
-const attachTimeout = 10 * time.Second
+// (see Move), so this may be long enough for any line. It doubles after as many timeouts as there are servers, until a feed is granted.
+const (
+	attachTimeout      = 10 * time.Second
+	maxAttachDoublings = 2
+)
 
 // BackOff is how long a client waits after it has asked all servers in vain so many times, which is at least once.
 func BackOff(rounds int) time.Duration {
@@ -26,6 +29,7 @@ type watched struct {
 
 	Subscription
 	tries    int           // servers that were left since the last grant
+	timeouts int           // how many of those tries timed out
 	deadline time.Duration // of the grant, or of the pause
 
 	begun  bool // it was granted in this epoch, so reader stands where the feed does
@@ -60,7 +64,7 @@ func (m *Machine) start(in Start, out *Output) {
 func (m *Machine) attach(f *watched, out *Output) {
 	m.lastSub++
 	f.Sub = m.lastSub
-	f.deadline = m.now + attachTimeout
+	f.deadline = m.now + attachTimeout<<min(f.timeouts/m.cfg.Servers, maxAttachDoublings)
 	if !m.cfg.FollowRestore || f.pos.Epoch == 0 || (f.pos.Epoch == m.pos.Epoch && f.pos.Index < m.pos.Index) {
 		f.pos = m.pos
 	}
@@ -89,6 +93,7 @@ func (m *Machine) attached(f *watched, a replica.Attached, out *Output) {
 	}
 	f.Granted = true
 	f.tries = 0
+	f.timeouts = 0
 	f.deadline = session.Never
 	if f.begun {
 		f.resumed(&a, out)
@@ -217,6 +222,7 @@ func (m *Machine) tick(out *Output) {
 		switch {
 		case m.now < f.deadline:
 		case f.Sub != 0:
+			f.timeouts++
 			m.tryNextServer(f, "no answer", out)
 		default:
 			m.attach(f, out)

@@ -129,3 +129,23 @@ func TestFeedsSpreadOverBothNeighbours(t *testing.T) {
 		}
 	}
 }
+
+// The wait for a grant doubles when it expires, and is short again after a grant.
+func TestAttachTimeoutGrowsAndShrinks(t *testing.T) {
+	s := session.NewClient(session.ClientConfig{Servers: 1}, session.ClientRecovered{}, 0)
+	m := New(Config{Servers: 1, Session: func() *session.Client { return s }})
+	var out Output
+	m.Step(0, Start{}, &out)
+	for _, factor := range []time.Duration{1, 2, 4, 4} {
+		if got := m.Deadline() - m.now; got != factor*attachTimeout {
+			t.Fatalf("the feed waits %v, want %v", got, factor*attachTimeout)
+		}
+		m.Step(m.Deadline(), Tick{}, &out) // times out
+		m.Step(m.Deadline(), Tick{}, &out) // ends the pause
+	}
+	m.Step(m.now, Attached{Sub: m.Subscription(0).Sub}, &out)
+	m.Step(m.now, Move{}, &out)
+	if got := m.Deadline() - m.now; got != attachTimeout {
+		t.Errorf("after a grant, the feed waits %v", got)
+	}
+}

@@ -36,7 +36,7 @@ func (c *Client) load(hold bool) error {
 	}
 	c.opened = c.opened || rec.NextDSeq > 1
 	c.machine = session.NewClient(session.ClientConfig{
-		Servers: len(c.servers), Seed: binary.LittleEndian.Uint64(seed[:]), Window: c.cfg.Window,
+		Servers: len(c.servers), Seed: binary.LittleEndian.Uint64(seed[:]), Window: c.cfg.Window, Adaptive: true,
 		Void: chat.EncodeCommand(chat.Void{}), Hold: hold, FollowRestore: c.cfg.FollowRestore, Date: time.Now().UnixMilli(),
 		BoundToHistory: func(command []byte) bool {
 			cmd, _ := chat.DecodeCommand(command) // one that cannot be read is never sent

@@ -136,7 +136,8 @@ func (c *Client) begin() {
 	r := w.dice.Roll(clockPurpose, 1<<62|uint64(c.Number)<<32|uint64(c.life))
 	c.clock = clock{start: r.Between(0, time.Hour), since: w.now, ppm: int64(r.UpTo(2*w.Plan.Knobs.DriftPpm+1) - w.Plan.Knobs.DriftPpm)}
 	cfg := session.ClientConfig{Servers: len(w.Servers), Seed: r.Next(), Window: w.Plan.Knobs.Window,
-		Void: chat.EncodeCommand(chat.Void{}), Silence: 700 * time.Millisecond, FollowRestore: c.follows()}
+		Void: chat.EncodeCommand(chat.Void{}), Silence: 700 * time.Millisecond, FollowRestore: c.follows(),
+		Adaptive: w.Plan.Knobs.Adaptive}
 	c.up = true
 	c.tickAt = noTick
 	w.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Client(c.Number), N: uint64(c.life)})

@@ -1,0 +1,50 @@
+package session
+
+import "time"
+
+// slowness is how much longer than ClientConfig.Silence an attempt waits for one server. Each server has its own, so a frozen
+// server does not delay failover from the others. Without ClientConfig.Adaptive it stays zero.
+type slowness struct {
+	doublings int
+	until     time.Duration // later attempts get the usual timeout again
+}
+
+const (
+	// maxDoublings turns the default of 2 s into 16 s. A longer wait is unnecessary, because a late reply still counts.
+	maxDoublings = 3
+	// slownessLasts is how long a timeout or a slow reply affects later attempts.
+	slownessLasts = 30 * time.Second
+)
+
+func (s slowness) doublingsAt(sent time.Duration) int {
+	if sent >= s.until {
+		return 0
+	}
+	return s.doublings
+}
+
+// silentAt returns when an attempt at the current server times out.
+func (c *Client) silentAt(sent time.Duration) time.Duration {
+	return sent + c.cfg.Silence<<c.route.servers[c.route.server].slow.doublingsAt(sent)
+}
+
+// growSilence doubles the timeout of the current server, at which an attempt has timed out.
+func (c *Client) growSilence() {
+	if c.cfg.Adaptive {
+		s := &c.route.servers[c.route.server].slow
+		*s = slowness{min(s.doublingsAt(c.now)+1, maxDoublings), c.now + slownessLasts}
+	}
+}
+
+// shrinkSilence halves a server's timeout as often as it still leaves twice the time that a command took.
+func (c *Client) shrinkSilence(server int, sent time.Duration) {
+	s := &c.route.servers[server].slow
+	doublings := s.doublingsAt(sent)
+	for doublings > 0 && c.cfg.Silence<<(doublings-1) >= 2*(c.now-sent) {
+		doublings--
+	}
+	*s = slowness{}
+	if doublings > 0 {
+		*s = slowness{doublings, c.now + slownessLasts}
+	}
+}
