@@ -86,7 +86,10 @@ func (s *Server) awaitRepeat(ctx context.Context, r *replica.Reply, asked time.D
 	switch replica.Code(r.Code) {
 	case replica.Busy, replica.Rate, replica.Unavailable, replica.NotLeader:
 		pause := max(time.Duration(r.AfterMs)*time.Millisecond, asked+askAgain-s.now())
-		end, bounded := ctx.Deadline()
+		end, bounded := retryDeadline(ctx)
+		if r.Class == session.Unknown {
+			end, bounded = ctx.Deadline()
+		}
 		return (!bounded || time.Until(end) >= pause) && rest(ctx, pause)
 	}
 	return false

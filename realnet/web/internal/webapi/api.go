@@ -125,7 +125,7 @@ type apiCall struct {
 
 // newCall begins a call, which waits for the cluster as long as a webhook does.
 func (a *API) newCall(r *http.Request, hash chat.InviteHash) (c *apiCall, end func()) {
-	ctx, cancel := context.WithTimeout(r.Context(), postWithin)
+	ctx, cancel := a.cfg.Gateway.WithClusterTimeout(r.Context(), postWithin)
 	c = &apiCall{API: a, r: r, ctx: ctx, held: httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}, hash: hash}
 	return c, func() { cancel(); c.held.Release() }
 }

@@ -105,13 +105,13 @@ func readBoundedBody(r *http.Request, held *httpbase.HeldBytes) (body []byte, fi
 
 func hookToken(r *http.Request) string { return strings.TrimSuffix(r.PathValue("token"), "/") }
 
-// post returns when the message is committed or refused, or after postWithin.
+// post returns when the message is committed or refused, or has waited for a leader or for its turn for postWithin.
 func (a *API) post(r *http.Request, body []byte) hookAnswer {
 	token := hookToken(r)
 	if token == "" || strings.Contains(token, "/") {
 		return noService
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), postWithin)
+	ctx, cancel := a.cfg.Gateway.WithClusterTimeout(r.Context(), postWithin)
 	defer cancel()
 	send := func(q replica.Post) hookAnswer {
 		q.Hash = trust.TokenHash(token)

@@ -337,7 +337,7 @@ func (s *botSocket) writeNote(ctx context.Context, out redelivery.Output) error 
 		note.Channel = chat.CleanLine(in.Name, chat.MaxRefusalText)
 		note.Date = time.Now().UnixMilli()
 	}
-	ctx, cancel := context.WithTimeout(ctx, postWithin)
+	ctx, cancel := s.api.cfg.Gateway.WithClusterTimeout(ctx, postWithin)
 	defer cancel()
 	return s.api.cfg.Gateway.NoteDelivery(ctx, note)
 }

@@ -1,0 +1,43 @@
+package realnet
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	longestRequest   = time.Minute // for WithClusterTimeout, however healthy the cluster is
+	readinessRecheck = time.Second // also about the time that Ready takes without a majority
+)
+
+type retryDeadlineKey struct{}
+
+// WithClusterTimeout returns a context for a request that waits for a leader or a rate limit for at most timeout. The context lasts
+// longer while this server reaches a majority: failing a write that a slow cluster is about to commit would make its sender retry it.
+func (g *Gateway) WithClusterTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return extendWhile(ctx, timeout, g.Ready)
+}
+
+func extendWhile(ctx context.Context, timeout time.Duration, ready func(context.Context) bool) (context.Context, context.CancelFunc) {
+	deadline := time.Now().Add(timeout)
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, retryDeadlineKey{}, deadline), longestRequest)
+	check := time.AfterFunc(timeout-readinessRecheck, func() {
+		defer cancel()
+		for ctx.Err() == nil && ready(ctx) {
+			rest(ctx, readinessRecheck)
+		}
+		rest(ctx, time.Until(deadline))
+	})
+	return ctx, func() {
+		check.Stop()
+		cancel()
+	}
+}
+
+// retryDeadline returns the time after which a request that was not applied is no longer retried.
+func retryDeadline(ctx context.Context) (deadline time.Time, ok bool) {
+	if deadline, ok = ctx.Value(retryDeadlineKey{}).(time.Time); ok {
+		return deadline, true
+	}
+	return ctx.Deadline()
+}
