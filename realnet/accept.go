@@ -50,6 +50,9 @@ func (s *Server) readLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.P
 		return err
 	}
 	admit()
+	if conn := connOf(stream.Context()); conn != nil {
+		conn.watchdog.Adapt(&p.timeout)
+	}
 	defer context.AfterFunc(p.member, func() { end <- status.Errorf(codes.Unavailable, "%s has ended the link", NodeName(s.home.ID)) })()
 	p.countLife(hello.GetLife(), 1)
 	defer p.countLife(hello.GetLife(), -1)

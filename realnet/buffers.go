@@ -96,11 +96,15 @@ func (c *guestConn) Read(b []byte) (int, error) {
 		<-c.closed
 	}
 	n, err := c.data.Read(b)
+	before := c.frames.complete
 	if bytes, pieces := c.frames.scan(b[:n]); bytes+pieces > 0 {
 		c.account(func(b *buffered) {
 			b.unread += bytes
 			b.pieces += pieces
 		})
+	}
+	if c.frames.complete != before { // single bytes must not keep a connection open
+		c.watchdog.Heard()
 	}
 	return n, err
 }
@@ -112,6 +116,8 @@ type frameScanner struct {
 	head    [9]byte
 	have    int // bytes of the next head
 	left    int // bytes of the frame that head is of
+
+	complete int // frames so far
 }
 
 const (
@@ -138,6 +144,9 @@ func (s *frameScanner) scan(b []byte) (bytes, pieces int) {
 			if s.head[3] == dataFrame {
 				bytes += n
 			}
+		}
+		if s.have == 0 && s.left == 0 {
+			s.complete++
 		}
 		b = b[n:]
 	}

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -40,6 +41,8 @@ func (s *Server) FetchFile(r *wire.FetchFileRequest, stream grpc.ServerStreaming
 		return status.Errorf(codes.PermissionDenied, "%s gives files only to the members of its cluster", NodeName(s.home.ID))
 	}
 	s.guests.exempt(conn)
+	conn.watchdog.Adapt(&s.files.fetchTimeout)
+	conn.pacer.CompareAndSwap(nil, socket.NewPacer(conn.Conn))
 	defer context.AfterFunc(member, func() { _ = conn.Close() })()
 	key, ok := chat.ParseFileKey(r.GetKey())
 	if !ok || r.GetSize() <= 0 {
@@ -78,7 +81,7 @@ func (f *files) sendCopy(stream grpc.ServerStream, key chat.FileKey, size int64)
 	cut := newCutter(connOf(stream.Context()))
 	defer cut.stop()
 	return sendParts(r, func(data []byte) error {
-		_ = cut.at(time.Now().Add(2 * stallWithin)) // later than the other end gives up
+		_ = cut.at(time.Now().Add(2 * stallWithin << maxFetchStalls)) // later than the other end gives up
 		return stream.SendMsg(&wire.FilePart{Data: data})
 	})
 }
@@ -129,6 +132,8 @@ type fileConn struct {
 	mu     sync.Mutex
 	cc     *grpc.ClientConn // nil: there is none now
 	dialed memberTarget
+
+	stalls atomic.Int32 // see fetchedFile
 }
 
 // get makes a new connection if there is none, or if the peer has another address or key.
@@ -180,7 +185,7 @@ func (s *Server) fetchFrom(ctx context.Context, id raft.ID, key chat.FileKey, si
 	if err != nil {
 		return nil, err
 	}
-	if r, err = fetchFile(ctx, cc, key, size); errors.Is(err, errUnreachable) {
+	if r, err = fetchAdaptively(ctx, cc, key, size, &p.files.stalls); errors.Is(err, errUnreachable) {
 		p.files.hangUp(cc) // gRPC would wait before it dials again, and the replica has its own pauses
 	}
 	return r, err
@@ -222,10 +227,22 @@ var (
 // fetchFile asks a member for a file, and waits for the first bytes. It and its reads fail with fs.ErrNotExist if the member has no
 // good copy, and otherwise if it stalls. The caller verifies the bytes.
 func fetchFile(ctx context.Context, cc *grpc.ClientConn, key chat.FileKey, size int64) (io.ReadCloser, error) {
+	return fetchAdaptively(ctx, cc, key, size, new(atomic.Int32))
+}
+
+// maxFetchStalls lets the twelve concurrent fetches of a replica share a link that barely suffices for one.
+const maxFetchStalls = 4
+
+// fetchAdaptively is fetchFile with a timeout that depends on earlier fetches.
+func fetchAdaptively(ctx context.Context, cc grpc.ClientConnInterface, key chat.FileKey, size int64,
+	stalls *atomic.Int32) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	r := &fetchedFile{ctx: ctx, cancel: cancel, pace: transfer.Pace{Pause: stallWithin}}
+	r := &fetchedFile{ctx: ctx, cancel: cancel, pace: transfer.Pace{Pause: stallWithin}, stalls: stalls, doublings: stalls.Load()}
 	r.part = wire.Part{Frame: &r.frame, Most: wire.MaxFrame}
-	r.stalled = time.AfterFunc(stallWithin, func() { cancel(errFetchStalled) })
+	r.stalled = time.AfterFunc(stallWithin<<r.doublings, func() {
+		stalls.CompareAndSwap(r.doublings, min(r.doublings+1, maxFetchStalls))
+		cancel(errFetchStalled)
+	})
 	var err error
 	if r.stream, err = wire.NewPeersClient(cc).FetchFile(ctx, &wire.FetchFileRequest{Key: key.String(), Size: size}); err != nil {
 		err = r.explain(err)
@@ -246,14 +263,25 @@ type fetchedFile struct {
 	pace    transfer.Pace
 	part    wire.Part
 	frame   wire.FilePart // its data is what has not been read yet
+
+	// All fetches from one peer share stalls. A stalled fetch raises it, which doubles the time that later fetches may take.
+	// A fetch that completes without a long wait resets it.
+	stalls      *atomic.Int32
+	doublings   int32 // stalls when this fetch began
+	longestWait time.Duration
 }
 
 func (r *fetchedFile) next() error {
 	begin := time.Now()
-	r.stalled.Reset(r.pace.Left())
+	r.stalled.Reset(r.pace.Left() << r.doublings)
 	err := r.stream.RecvMsg(&r.part)
 	r.stalled.Stop()
-	r.pace.Moved(len(r.frame.Data), time.Since(begin))
+	waited := time.Since(begin)
+	r.pace.Moved(len(r.frame.Data), waited>>r.doublings)
+	r.longestWait = max(r.longestWait, waited)
+	if err == io.EOF && r.longestWait < stallWithin/4 {
+		r.stalls.Store(0)
+	}
 	if err != nil && err != io.EOF {
 		return r.explain(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"parley/core/replica"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
+	"parley/realnet/internal/socket"
 	"parley/realnet/internal/transfer"
 )
 
@@ -48,6 +49,7 @@ type files struct {
 	uploads, downloads *transfer.Slots
 	receiving          atomic.Int64 // bytes that uploads have yet to write
 	throttle           transfer.Throttle
+	fetchTimeout       socket.Timeout // of the connections on which peers fetch files
 
 	mu       sync.Mutex
 	drafts   map[uint64]*blob.Draft // of the uploads that wait for the replica, by replica.Upload.Temp

@@ -71,7 +71,7 @@ func dialTrouble(err error) string {
 
 // dialOnce makes one TLS connection to a server, and shows it a key.
 func dialOnce(ctx context.Context, address string, own tls.Certificate, accept func([]*x509.Certificate) error) (cc *grpc.ClientConn, hangUp func(), err error) {
-	conn, err := socket.Dial(ctx, address)
+	conn, err := socket.Dial(socket.WithTimeout(ctx, new(socket.Timeout)), address)
 	if err == nil {
 		conn, err = startTLS(ctx, conn, address, trust.Key{}, accept, own)
 	}

@@ -79,6 +79,9 @@ type guestConn struct {
 	encrypted bool
 	key       trust.Key // that the other end has shown, if any
 
+	watchdog *socket.Watchdog
+	pacer    atomic.Pointer[socket.Pacer] // set if another server fetches files on it
+
 	frames    frameScanner // the reader's
 	buffered  buffered
 	dismissed atomic.Bool // it ends in a moment
@@ -108,6 +111,7 @@ func (l guestListener) Accept() (net.Conn, error) {
 		c := &guestConn{Conn: socket.Raw(conn), guests: l.guests, origin: networkOf(conn.RemoteAddr()), free: make(chan struct{}), closed: make(chan struct{}),
 			pace: replica.Pace{Burst: callsAtOnce, Every: time.Second / time.Duration(l.guests.limits.Calls)}}
 		c.guest.Of = c
+		c.watchdog = socket.NewWatchdog(conn, func() { _ = conn.Close() })
 		if l.guests.connected(c) {
 			return c, nil
 		}
@@ -165,6 +169,7 @@ func (c *guestConn) Close() error {
 	c.guests.mu.Lock()
 	c.guests.forget(c)
 	c.guests.mu.Unlock()
+	c.watchdog.Stop()
 	c.closing.Do(func() { close(c.closed) })
 	return c.Conn.Close()
 }
@@ -317,7 +322,12 @@ func connOf(ctx context.Context) *guestConn {
 // AuthType makes a connection something that gRPC tells its streams.
 func (c *guestConn) AuthType() string { return "parley" }
 
-func (c *guestConn) Write(b []byte) (int, error) { return c.data.Write(b) }
+func (c *guestConn) Write(b []byte) (int, error) {
+	if pacer := c.pacer.Load(); pacer != nil {
+		pacer.Wait(len(b), c.closed)
+	}
+	return c.data.Write(b)
+}
 
 // networkOf is what counts as one address: of IPv6 a whole /64, as anybody has that many.
 func networkOf(a net.Addr) string {

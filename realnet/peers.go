@@ -17,6 +17,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/realnet/internal/socket"
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -32,6 +33,8 @@ type peer struct {
 	files  fileConn     // for fetching files
 	linked atomic.Int32 // links it has to us, bulk ones apart
 	heard  atomic.Int64 // when it was last heard, in the machine's time; 0: never
+
+	timeout socket.Timeout // of its connections to us
 
 	keyless  atomic.Bool                    // it has proved that it is of a version without TLS
 	tlsError atomic.Pointer[trust.TLSError] // of the last connection to it

@@ -20,7 +20,7 @@ import (
 // ErrTwin ends a server of which another copy runs.
 var ErrTwin = errors.New("another server with the same directory runs, and was there first")
 
-// twinFor is longer than the link of a machine stands that has lost its power: see transport.ServerOptions.
+// twinFor is longer than the link of a machine stands that has lost its power: see socket.Watchdog.
 const twinFor = 20 * time.Second
 
 // countLife counts a link in or out.
@@ -36,6 +36,7 @@ func (p *peer) checkTwin(life []byte) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.lives) > 0 && p.lives[string(life)] == 0 {
+		p.timeout.Shorten() // a dead link must end within twinFor, however slow it was
 		return fmt.Errorf("%s still has a link from another %s: was its directory copied, and runs twice?", NodeName(p.server.home.ID), NodeName(p.id))
 	}
 	return nil

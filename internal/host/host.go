@@ -90,3 +90,13 @@ func (h Host) Store() disk.Disk {
 	}
 	return h.Disk
 }
+
+// TCP is an optional interface for the connections of a Network. Servers use it to adapt to slow links.
+type TCP interface {
+	// TCPState returns the recent round-trip time including queueing and jitter, the lowest round-trip time, and the number of
+	// bytes that were written but not acknowledged yet. Unknown values are 0.
+	TCPState() (rtt, minRTT time.Duration, unacked int)
+
+	// SetAckTimeout replaces the ackWithin that was passed to Dial.
+	SetAckTimeout(time.Duration)
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"syscall"
 	"time"
 
 	"parley/internal/host"
@@ -12,8 +13,9 @@ import (
 )
 
 const (
-	// ackWithin is how long the other machine may take to acknowledge anything, the first packet included. It does not grow: the
-	// system repeats that packet ever more rarely, so a new attempt finds a machine sooner that has come back.
+	// ackWithin is how long the other machine may take to acknowledge anything, the first packet included. For that packet
+	// it does not grow: the system retransmits ever more rarely, so a new attempt reaches a restarted machine sooner.
+	// For established connections between servers, see Timeout.
 	ackWithin = 3 * time.Second
 	// nextAddressAfter is the head start of each address of a name over the next (RFC 8305, section 5).
 	nextAddressAfter = 250 * time.Millisecond
@@ -37,6 +39,14 @@ func systemLookup(ctx context.Context, name string) (list []netip.Addr, err erro
 // as the system's resolver and ctx allow: it asks its second name server only after some seconds. If that resolver fails or
 // is slow, Dial tries the addresses that it returned last.
 func Dial(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := dialHost(ctx, address)
+	if t, ok := ctx.Value(timeoutKey{}).(*Timeout); ok && err == nil {
+		return watch(conn, t), nil
+	}
+	return conn, err
+}
+
+func dialHost(ctx context.Context, address string) (net.Conn, error) {
 	if n := host.From(ctx).Network; n != nil {
 		return namesOf(n).dial(ctx, address, n.Lookup, func(ctx context.Context, network, address string) (net.Conn, error) {
 			return n.Dial(ctx, network, address, ackWithin)
@@ -44,6 +54,13 @@ func Dial(ctx context.Context, address string) (net.Conn, error) {
 	}
 	conn, err := systemNames.dial(ctx, address, systemLookup, (&net.Dialer{Timeout: ackWithin, Control: endWithoutAcks}).DialContext)
 	return Raw(conn), err
+}
+
+// endWithoutAcks closes a connection when the other machine acknowledges nothing for ackWithin. gRPC does that only for
+// unwrapped connections.
+func endWithoutAcks(_, _ string, c syscall.RawConn) error {
+	systemTCP{c}.SetAckTimeout(ackWithin)
+	return nil
 }
 
 // dialAny differs from net.Dialer, which tries the addresses of one family one after the other, and gives each at least 2 s.

@@ -47,6 +47,9 @@ func Raw(conn net.Conn) net.Conn {
 	return c
 }
 
+// SyscallConn implements syscall.Conn.
+func (c *rawConn) SyscallConn() (syscall.RawConn, error) { return c.socket, nil }
+
 func (c *rawConn) Read(b []byte) (int, error) {
 	n, err := c.do("read", &c.in, c.socket.Read, b)
 	if n == 0 && err == nil && len(b) > 0 {

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 
+	"parley/realnet/internal/socket"
 	"parley/realnet/wire"
 )
 
@@ -30,6 +31,7 @@ const (
 )
 
 // ServerOptions are those of a server that closes a connection which has had no stream for the time idle.
+// gRPC sends the keepalive pings, but the server needs a socket.Watchdog to close a silent connection promptly.
 func ServerOptions(idle time.Duration) []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(wire.Codec{}),
@@ -39,7 +41,7 @@ func ServerOptions(idle time.Duration) []grpc.ServerOption {
 		// Static windows: gRPC would otherwise ping to estimate them.
 		grpc.InitialWindowSize(1 << 20), grpc.InitialConnWindowSize(4 << 20),
 		grpc.ReadBufferSize(readBuffer), grpc.WriteBufferSize(writeBuffer),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 10 * time.Second, Timeout: 3 * time.Second, MaxConnectionIdle: idle}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: socket.PingAfter, Timeout: socket.MaxTimeout, MaxConnectionIdle: idle}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
 			MinTime: 5 * time.Second, PermitWithoutStream: true,
 		}),
@@ -51,15 +53,19 @@ func ServerOptions(idle time.Duration) []grpc.ServerOption {
 const maxStreams = 4096
 
 // DialPeer makes a connection to another server. It does not wait, and goes on trying for ever. dial makes a *Conn.
+// It must pass its context to socket.Dial, which closes the connection if the other server stops responding.
 func DialPeer(address string, dial func(context.Context, string) (net.Conn, error)) (*grpc.ClientConn, error) {
-	return DialPeerOnce(address, withDeadlines(dial))
+	timeout := new(socket.Timeout)
+	return DialPeerOnce(address, withDeadlines(func(ctx context.Context, address string) (net.Conn, error) {
+		return dial(socket.WithTimeout(ctx, timeout), address)
+	}))
 }
 
 // DialPeerOnce is DialPeer without deadlines of its own, for a single call whose context has one.
 func DialPeerOnce(address string, dial func(context.Context, string) (net.Conn, error)) (*grpc.ClientConn, error) {
 	return newClient(address, dial, grpc.WithTransportCredentials(dialerCredentials{insecure.NewCredentials()}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{
-			Time: 10 * time.Second, Timeout: 3 * time.Second, PermitWithoutStream: true,
+			Time: socket.PingAfter, Timeout: socket.MaxTimeout, PermitWithoutStream: true,
 		}),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(wire.Codec{}),
 			grpc.MaxCallRecvMsgSize(wire.MaxFrame), grpc.MaxCallSendMsgSize(wire.MaxFrame)))

@@ -1,0 +1,11 @@
+//go:build !linux
+
+package socket
+
+import "time"
+
+// TCPState is unknown on this system, so timeouts grow only after they have expired.
+func (systemTCP) TCPState() (rtt, minRTT time.Duration, unacked int) { return 0, 0, 0 }
+
+// SetAckTimeout leaves dead connections to keepalive.
+func (systemTCP) SetAckTimeout(time.Duration) {}

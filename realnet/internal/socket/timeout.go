@@ -1,0 +1,125 @@
+package socket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+const (
+	// MaxTimeout is the upper bound of a Timeout.
+	MaxTimeout = time.Minute
+	// roundTrips leaves TCP time for about five transmissions of one packet, with exponential backoff.
+	roundTrips = 32
+	// grownFor is how long a timeout stays doubled after it has expired.
+	grownFor = time.Minute
+)
+
+// Timeout is how long successive connections to one server wait for an acknowledgement or a ping response. It is
+// ackWithin on a fast link, because after an outage a new connection recovers sooner than TCP's backoff. It scales with
+// the round-trip time. It also doubles when it expires, because TCP cannot measure a link behind a proxy.
+// The zero value is ready to use.
+type Timeout struct {
+	mu         sync.Mutex
+	grown      growth
+	shortUntil time.Time
+}
+
+// growth is a temporary lower bound of a Timeout.
+type growth struct {
+	timeout time.Duration
+	until   time.Time
+}
+
+// Shorten makes open connections use the shortest timeout for a while, because the other end has probably restarted.
+func (t *Timeout) Shorten() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.shortUntil = time.Now().Add(PingAfter)
+}
+
+func (t *Timeout) current() growth {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.grown
+}
+
+func (t *Timeout) expired(timeout time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.grown = growth{2 * timeout, time.Now().Add(grownFor)}
+}
+
+func (t *Timeout) forLink(rtt time.Duration, grown growth) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	timeout := max(ackWithin, roundTrips*rtt)
+	switch now := time.Now(); {
+	case now.Before(t.shortUntil):
+		return ackWithin
+	case now.Before(grown.until):
+		timeout = max(timeout, grown.timeout)
+	}
+	return min(timeout, MaxTimeout)
+}
+
+type timeoutKey struct{}
+
+// WithTimeout makes Dial return connections with an adaptive Watchdog. The caller must send the pings.
+func WithTimeout(ctx context.Context, t *Timeout) context.Context {
+	return context.WithValue(ctx, timeoutKey{}, t)
+}
+
+// watchedConn is a dialled connection with a Watchdog.
+type watchedConn struct {
+	net.Conn
+	watchdog *Watchdog
+	silent   atomic.Bool // the watchdog has closed it
+}
+
+// errSilent keeps the text that gRPC has for this case, because the text appears in logs.
+var errSilent = fmt.Errorf("keepalive ping failed to receive ACK within timeout: %w", net.ErrClosed)
+
+func watch(conn net.Conn, t *Timeout) net.Conn {
+	c := &watchedConn{Conn: conn}
+	c.watchdog = NewWatchdog(conn, func() {
+		c.silent.Store(true)
+		_ = conn.Close()
+	})
+	c.watchdog.adapt(t, true)
+	return c
+}
+
+func (c *watchedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if n > 0 {
+		c.watchdog.Heard()
+	}
+	return n, c.noteError(err)
+}
+
+func (c *watchedConn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	return n, c.noteError(err)
+}
+
+func (c *watchedConn) noteError(err error) error {
+	switch {
+	case err == nil:
+	case c.silent.Load():
+		return errSilent
+	case errors.Is(err, syscall.ETIMEDOUT):
+		c.watchdog.growTimeout()
+	}
+	return err
+}
+
+func (c *watchedConn) Close() error {
+	c.watchdog.Stop()
+	return c.Conn.Close()
+}
