@@ -107,7 +107,7 @@ func (p *Process) roundTrip(to net.Addr) (trip time.Duration, answers bool) {
 	n.noteUse(p.machine, m)
 	n.noteUse(m, p.machine)
 	there := n.between(p.machine, m)
-	return there.Delay + n.between(m, p.machine).Delay, there.State != Dropping
+	return there.Delay + n.between(m, p.machine).Delay, there.State != Dropping && !there.losesPacket()
 }
 
 func (p *Process) establish(to net.Addr, ackWithin time.Duration) (*conn, error) {

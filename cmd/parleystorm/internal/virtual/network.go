@@ -27,6 +27,7 @@ type Network struct {
 	machines  map[netip.Addr]*Machine
 	addresses int // that were handed out
 	ends      map[*conn]struct{}
+	busyUntil map[route]time.Time          // when the queue of each Path.Bottleneck is empty
 	shape     func(from, to *Machine) Link // nil: all links are well
 	hindered  bool                         // the present shape has held something back
 }
@@ -36,6 +37,7 @@ type Link struct {
 	State          LinkState
 	Delay          time.Duration // beyond the usual
 	BytesPerSecond int           // of each connection; 0: no limit
+	Path
 }
 
 // LinkState says what becomes of packets.
@@ -56,7 +58,8 @@ func NewNetwork(delay time.Duration) *Network {
 	if delay <= 0 {
 		panic(fmt.Sprintf("virtual: the network's delay is %v, and must be above 0", delay))
 	}
-	return &Network{delay: delay, names: map[string][]*Machine{}, machines: map[netip.Addr]*Machine{}, ends: map[*conn]struct{}{}}
+	return &Network{delay: delay, names: map[string][]*Machine{}, machines: map[netip.Addr]*Machine{}, ends: map[*conn]struct{}{},
+		busyUntil: map[route]time.Time{}}
 }
 
 // Shape decides from now on how each link is; nil makes all of them well. That includes bytes that are on their way.
@@ -132,6 +135,8 @@ type Machine struct {
 	network   *Network
 	ip        netip.Addr
 	off       bool
+	dnsDown   bool
+	received  int
 	lastPort  uint16
 	listeners []*listener               // that are open
 	stale     map[*Machine]staleAddress // what others still take for its address
@@ -193,6 +198,20 @@ func (m *Machine) SetOff(off bool) {
 	defer m.network.mu.Unlock()
 	m.off = off
 	m.network.advanceAll()
+}
+
+// SetDNSDown makes the machine's lookups fail or work again. Its own name always resolves, as if from /etc/hosts.
+func (m *Machine) SetDNSDown(down bool) {
+	m.network.mu.Lock()
+	defer m.network.mu.Unlock()
+	m.dnsDown = down
+}
+
+// Received returns how many bytes have arrived at the machine's sockets.
+func (m *Machine) Received() int {
+	m.network.mu.Lock()
+	defer m.network.mu.Unlock()
+	return m.received
 }
 
 // Connections counts the machine's open TCP sockets, by the name of the machine at their other end.

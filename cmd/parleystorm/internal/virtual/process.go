@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"sync"
 )
 
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
@@ -16,7 +17,11 @@ type Process struct {
 	machine *Machine
 	frozen  bool
 	ended   bool
+	globals sync.Map
 }
+
+// Globals stores what a real process would keep in package variables.
+func (p *Process) Globals() *sync.Map { return &p.globals }
 
 // NewProcess returns a process that has no sockets yet.
 func (m *Machine) NewProcess() *Process { return &Process{machine: m} }
@@ -72,6 +77,9 @@ func (p *Process) Lookup(_ context.Context, name string) (list []netip.Addr, err
 	n := p.machine.network
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if p.machine.dnsDown && name != p.machine.Name {
+		return nil, &net.DNSError{Err: "server misbehaving", Name: name, IsTemporary: true}
+	}
 	for _, m := range n.names[name] {
 		list = append(list, m.addressFor(p.machine))
 	}

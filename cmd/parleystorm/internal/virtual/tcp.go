@@ -48,6 +48,7 @@ type segment struct {
 	kind  segmentKind
 	bytes []byte
 	sent  time.Time
+	lag   time.Duration // applies while the link has a Path
 }
 
 type segmentKind uint8
@@ -79,7 +80,7 @@ func (c *conn) noteUse() {
 }
 
 func (c *conn) send(kind segmentKind, b []byte) {
-	c.flying = append(c.flying, segment{kind: kind, bytes: b, sent: time.Now()})
+	c.flying = append(c.flying, segment{kind: kind, bytes: b, sent: time.Now(), lag: c.enterPath(len(b))})
 	c.flyingBytes += len(b)
 	if len(c.flying) == 1 {
 		c.advance()
@@ -139,6 +140,9 @@ func (c *conn) deliver(link Link) {
 
 // arrival returns when the oldest segment arrives, if the link stays as it is.
 func (c *conn) arrival(s segment, link Link) time.Time {
+	if link.Path != (Path{}) {
+		link.Delay += s.lag
+	}
 	due := later(later(s.sent, c.openSince).Add(link.Delay), c.lastArrival)
 	if link.BytesPerSecond > 0 {
 		due = due.Add(time.Duration(len(s.bytes)) * time.Second / time.Duration(link.BytesPerSecond))
@@ -157,6 +161,7 @@ func (c *conn) take(s segment) {
 		c.peerHasShut = true
 	default:
 		c.received.Write(s.bytes)
+		c.process.machine.received += len(s.bytes)
 	}
 	c.changed.Broadcast()
 }
