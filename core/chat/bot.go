@@ -10,11 +10,11 @@ import (
 
 // The refusals about bots.
 const (
-	// NotBot means that a new token was asked for an account that belongs to a person.
-	// Rejected: check the name; `parley bot list` shows the bots.
+	// NotBot means that the command requires a bot, but the account belongs to a person.
+	// Rejected: check the name with `parley bot list`.
 	NotBot Code = "E_NOT_A_BOT"
-	// IsBot means that a password or a reset link was to be made for a bot, which has a token instead.
-	// Rejected: an administrator makes a new token with `parley bot token NAME`.
+	// IsBot means that the account is a bot, so it uses a token instead of a password or reset link.
+	// Rejected: ask an administrator to issue a new token with `parley bot token NAME`.
 	IsBot Code = "E_IS_BOT"
 )
 

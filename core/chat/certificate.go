@@ -69,12 +69,12 @@ func (c Certificate) RenewAtMs() int64 { return c.NotBeforeMs + (c.NotAfterMs-c.
 
 // The refusals of orders.
 const (
-	// OrderNotDue means that a server wanted to order a certificate that is not due, or for a name that is not its to order. Only
-	// servers get it.
-	// Rejected: do nothing. The server orders when the certificate is due.
+	// OrderNotDue means that a server tried to order a certificate too early, or for a name that it is not responsible
+	// for. Only servers receive this error.
+	// Rejected: no action is needed. The server orders the certificate when it is due.
 	OrderNotDue Code = "E_ORDER_NOT_DUE"
-	// OrderEnded means that a server reported on an order of a certificate that has ended or was replaced. Only servers get it.
-	// Rejected: do nothing. `parleyd status` shows the certificates.
+	// OrderEnded means that a certificate order has already finished or been replaced. Only servers receive this error.
+	// Rejected: no action is needed. `parleyd status` shows the certificates.
 	OrderEnded Code = "E_ORDER_ENDED"
 )
 

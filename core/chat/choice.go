@@ -22,11 +22,11 @@ const (
 
 // The refusals of a SetChoice.
 const (
-	// BadChoice means that the key or the value of a choice is not valid.
+	// BadChoice means that the key or value of a preference, such as a star, is invalid.
 	// Rejected: use printable ASCII, with 1 to 48 bytes for the key and at most 32 for the value.
 	BadChoice Code = "E_BAD_CHOICE"
-	// TooManyChoices means that the account has 1,000 choices, such as stars, closed conversations and saved messages.
-	// Rejected: remove some of them in the page.
+	// TooManyChoices means that the account already has 1,000 preferences, such as stars and saved messages.
+	// Rejected: remove some stars or saved messages, or reopen some closed conversations.
 	TooManyChoices Code = "E_TOO_MANY_CHOICES"
 )
 

@@ -23,14 +23,14 @@ const (
 
 // The refusals about custom emoji.
 const (
-	// BadEmojiName means that a custom emoji cannot have this name.
-	// Rejected: use lower-case letters of any script, digits, and `_`, `-`, `+` or `'`, at most 100 bytes in all.
+	// BadEmojiName means that the custom emoji's name is invalid.
+	// Rejected: use up to 100 bytes of lowercase letters in any script, digits, `_`, `-`, `+` and `'`.
 	BadEmojiName Code = "E_BAD_EMOJI_NAME"
-	// EmojiTaken means that a custom emoji has this name already, or a standard one. In the second case `Result.Label` is `standard`.
+	// EmojiTaken means that an emoji with this name already exists. `Result.Label` is `standard` if it is a standard emoji.
 	// Rejected: choose another name, or remove the custom emoji first.
 	EmojiTaken Code = "E_EMOJI_TAKEN"
 	// NoSuchEmoji means that no custom emoji has this name.
-	// Rejected: `parley emoji list` shows the names.
+	// Rejected: check the name with `parley emoji list`.
 	NoSuchEmoji Code = "E_NO_SUCH_EMOJI"
 )
 

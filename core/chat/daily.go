@@ -10,8 +10,8 @@ import (
 // The daily limit bounds what one account adds to every server's disk. Apply counts, so the count survives whatever the rows
 // survive, and the refusal is a recorded answer that no client repeats.
 
-// DailyLimit means that the text would exceed what one account may write in a day, which is the setting `daily-bytes`.
-// Rejected: wait for the account's day to end, at most 24 hours, or have the limit raised. Clients do not retry.
+// DailyLimit means that the text would exceed the account's `daily-bytes` limit.
+// Rejected: wait up to 24 hours for the limit to reset, or ask for a higher limit. Clients do not retry.
 const DailyLimit Code = "E_DAILY_LIMIT"
 
 const (

@@ -38,11 +38,11 @@ const LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
 
 // The refusals of the commands for domains and certificates.
 const (
-	// BadDomain means that the domain is no DNS name, or the address or root certificate of the certificate authority is too long.
-	// Rejected: give a name such as chat.example.com, without a port, a path or a wildcard.
+	// BadDomain means that the domain is not a valid DNS name, or the CA's URL or root certificate is too long.
+	// Rejected: use a name such as chat.example.com, without a port, path or wildcard.
 	BadDomain Code = "E_BAD_DOMAIN"
-	// NoDomain means that a command about certificates has reached a cluster without a domain.
-	// Rejected: set one with `parleyd domain`, if the cluster should get certificates.
+	// NoDomain means that the command manages certificates, but the cluster has no domain.
+	// Rejected: run `parleyd domain set NAME` to enable automatic certificates.
 	NoDomain Code = "E_NO_DOMAIN"
 )
 

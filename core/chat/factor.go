@@ -11,11 +11,11 @@ import (
 
 // The refusals of changes to second factors.
 const (
-	// NoSuchFactor means that the account has no authenticator app or passkey with that id.
-	// Rejected: `parley factor list` shows the ids.
+	// NoSuchFactor means that the account has no authenticator app or passkey with that ID.
+	// Rejected: check the ID with `parley factor list`.
 	NoSuchFactor Code = "E_NO_SUCH_FACTOR"
-	// TooManyPasskeys means that the account has 20 passkeys.
-	// Rejected: remove one first.
+	// TooManyPasskeys means that the account already has 20 passkeys.
+	// Rejected: remove a passkey first.
 	TooManyPasskeys Code = "E_TOO_MANY_PASSKEYS"
 )
 

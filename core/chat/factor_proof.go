@@ -7,22 +7,22 @@ import "cmp"
 
 // The refusals of a sign-in for its second factor.
 const (
-	// CodeNeeded means that the password or the reset link is right, but the account has a second factor.
-	// Rejected: sign in again with a one-time code, a recovery code or a passkey. For a client that cannot ask for these, the page
-	// makes a single-use password.
+	// CodeNeeded means that the password or reset link is correct, but the account requires 2FA.
+	// Rejected: sign in with a one-time code, recovery code or passkey. If your client does not support these, create a
+	// single-use password in the web app.
 	CodeNeeded Code = "E_CODE_NEEDED"
-	// FactorNeeded means that the setting `second-factor` is `required`, and the account has none, or would be left without one.
-	// Rejected: add an authenticator app or a passkey. The page and `parley login` offer that when you sign in.
+	// FactorNeeded means that `second-factor` is `required`, and the account has no 2FA method or would lose its last one.
+	// Rejected: add an authenticator app or passkey. The web app and `parley login` prompt for this at sign-in.
 	FactorNeeded Code = "E_FACTOR_NEEDED"
-	// BadCode means that a one-time code is wrong, or that a recovery code is wrong or used.
-	// Rejected: type the code that the app shows now. If that fails too, check the clocks of the phone and of the servers.
+	// BadCode means that the one-time code is wrong, or the recovery code is wrong or has already been used.
+	// Rejected: enter the app's current code. If that also fails, check the clocks on the phone and the servers.
 	BadCode Code = "E_BAD_CODE"
-	// CodeUsed means that this one-time code, or a later one, was accepted before.
+	// CodeUsed means that this one-time code, or a later one, has already been used.
 	// Rejected: wait until the app shows the next code.
 	CodeUsed Code = "E_CODE_USED"
-	// CodesLocked means that the account takes no one-time codes for a while, after five or more wrong ones. `Result.Seq` has the
-	// seconds that are left.
-	// Rejected: wait, or use a recovery code or a passkey. If the wrong codes were not yours, change your password.
+	// CodesLocked means that one-time codes are temporarily locked after five or more failed attempts. `Result.Seq`
+	// contains the remaining time in seconds.
+	// Rejected: wait, or use a recovery code or passkey. If the attempts were not yours, change your password.
 	CodesLocked Code = "E_CODES_LOCKED"
 )
 

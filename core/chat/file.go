@@ -82,20 +82,20 @@ const (
 
 // The refusals about files.
 const (
-	// NoSuchFile means that the file does not exist, or the caller may not read or attach it. An upload expires if no message names it
-	// within a day.
-	// Rejected: to send the file, upload it again. If a download failed, its message may have been taken back.
+	// NoSuchFile means that the file does not exist, or the caller cannot read or attach it. Uploads expire after a day
+	// unless they are attached to a message.
+	// Rejected: to send the file, upload it again. If a download failed, the message may have been deleted.
 	NoSuchFile Code = "E_NO_SUCH_FILE"
-	// BadFile means that a file is not what was announced, or does not fit its use. A message has at most 10 files and names each in its
-	// text. A profile photo or a custom emoji must be a picture.
-	// Rejected: correct that, and upload or send again.
+	// BadFile means that a file does not match its metadata or cannot be used this way. A message can have up to 10
+	// files and must list each in its text. Profile photos and custom emoji must be images.
+	// Rejected: fix the file or message and try again.
 	BadFile Code = "E_BAD_FILE"
-	// Quota means that an upload would exceed `file-quota`, `file-quota-cluster`, `guest-daily-files`, or a fixed limit on the number of
-	// files or custom emoji. `Result.Label` names the limit.
-	// Rejected: take back messages with files that are not needed, or have the quota raised.
+	// Quota means that an upload would exceed `file-quota`, `file-quota-cluster`, `guest-daily-files`, or the maximum
+	// number of files or custom emoji. `Result.Label` identifies the limit.
+	// Rejected: delete messages with attachments that you no longer need, or ask for a higher quota.
 	Quota Code = "E_QUOTA"
 	// LostFile means that no server has a copy of the file.
-	// Rejected: ask the sender for it, or ask an operator to bring it back from a backup.
+	// Rejected: ask the sender to upload it again, or ask an operator to restore it from a backup.
 	LostFile Code = "E_FILE_LOST"
 )
 

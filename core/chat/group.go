@@ -17,8 +17,8 @@ const (
 	MaxGroup = 9
 )
 
-// BadGroup means that a group would have too few or too many people. It has 3 to 9, counting the sender.
-// Rejected: write to one person directly, or create a room for more people.
+// BadGroup means that a group DM would have fewer than 3 or more than 9 people, including the sender.
+// Rejected: send a DM to one person, or create a room for a larger group.
 const BadGroup Code = "E_BAD_GROUP"
 
 // IsGroup says whether a name is written as that of a group: names with commas between them, in any order. The caller's may be left out.

@@ -10,9 +10,9 @@ import (
 // The refusals about hooks.
 const (
 	// NoSuchHook means that the webhook does not exist, is revoked, or belongs to a room that the caller does not manage.
-	// Rejected: `parley hook list ROOM` shows the webhooks of a room.
+	// Rejected: run `parley hook list ROOM` to list the room's webhooks.
 	NoSuchHook Code = "E_NO_SUCH_HOOK"
-	// TooManyHooks means that the room or the account has as many webhooks as it may. `Result.Label` names the limit.
+	// TooManyHooks means that the room or account has too many webhooks. `Result.Label` identifies the limit.
 	// Rejected: revoke a webhook first.
 	TooManyHooks Code = "E_TOO_MANY_HOOKS"
 )

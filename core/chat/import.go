@@ -16,7 +16,7 @@ import (
 // A conversation is built as a hidden room, a message an entry (import_message.go). Nobody else can write there, so its numbers are
 // known in advance. One entry then turns it into a room, a group or a direct conversation (import_finish.go). core/chat/rules/imports.md has the rules.
 
-// BadImport means that the fields of one step of an import do not fit together. Only the importing program gets it.
+// BadImport means that an import step has inconsistent fields. Only the importer receives this error.
 // Rejected: report it as a bug, with the output of `parleyd import`.
 const BadImport Code = "E_BAD_IMPORT"
 

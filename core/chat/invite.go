@@ -64,8 +64,8 @@ func (c RevokeInvite) apply(s *State, _ execution) {
 
 func (c RevokeInvite) audit(*Outcome) string { return "revoked the invite " + c.Hash.ID() }
 
-// TooManyOwnInvites means that this administrator has as many open invites as the setting `max-invites` allows.
-// Rejected: end one with `parley invite revoke ID`, or have the limit raised.
+// TooManyOwnInvites means that this administrator has reached the `max-invites` limit.
+// Rejected: revoke an invite with `parley invite revoke ID`, or raise the limit.
 const TooManyOwnInvites Code = "E_TOO_MANY_OWN_INVITES"
 
 // The limits of invites, and the terms of the one that a cluster is founded with.

@@ -83,8 +83,8 @@ func (n NotifySettings) wellFormed() bool {
 	return validPause && validQuietTimes && validOffset && validZone
 }
 
-// BadNotifySetting means that a notification setting has a time, a time zone or a level that is not valid.
-// Rejected: correct the value; `parley notifications` shows the present ones.
+// BadNotifySetting means that a notification setting has an invalid time, time zone or level.
+// Rejected: correct the value. `parley notifications` shows the current settings.
 const BadNotifySetting Code = "E_BAD_NOTIFY_SETTING"
 
 // SetNotify changes those of the caller's settings that Parts names. So two devices can change different ones at the same time.

@@ -26,9 +26,9 @@ type Offboard struct {
 	Refuse string
 }
 
-// BadHandover means that the account which was to take over from somebody who leaves does not exist, or is a guest, a bot, suspended,
-// or the one that leaves.
-// Rejected: name a member or an administrator who stays.
+// BadHandover means that the successor chosen for offboarding does not exist, is suspended, or is a guest, a bot or
+// the departing user.
+// Rejected: choose another member or administrator.
 const BadHandover Code = "E_BAD_HANDOVER"
 
 func (c Offboard) info() Info {

@@ -14,8 +14,8 @@ import (
 //
 // Both can post with a token alone (post.go). As with an invite, only the hash of a token enters a machine.
 
-// BadToken means that the hash of a new token for a bot or webhook is zero, or is in use already.
-// Rejected: give the command again with another random token.
+// BadToken means that the hash of a new bot or webhook token is zero or already in use.
+// Rejected: retry with a new random token.
 const BadToken Code = "E_BAD_TOKEN"
 
 // program is what such an account has beside its row.

@@ -22,16 +22,16 @@ type Proof struct {
 
 // The refusals of proofs.
 const (
-	// BadProof means that what was given in place of a password is wrong, or does not go with the command. For a company sign-in, the
-	// leader's log has the cause.
-	// Rejected: begin the sign-in again. If that fails too, ask an operator.
+	// BadProof means that a credential other than a password is invalid or does not match the command. For SSO, the
+	// leader's log shows the cause.
+	// Rejected: try signing in again. If that also fails, ask an operator.
 	BadProof Code = "E_BAD_PROOF"
-	// ProofSpent means that the provider's code was used already or has expired, or that an operator has changed the provider meanwhile.
-	// For a passkey, its challenge was used or has expired.
-	// Rejected: begin the sign-in again. The page does so once by itself.
+	// ProofSpent means that the SSO code or passkey challenge has expired or was already used, or an operator changed
+	// the identity provider during sign-in.
+	// Rejected: try signing in again. The web app retries once automatically.
 	ProofSpent Code = "E_PROOF_SPENT"
-	// ProofNeeded means that the command changes how the account signs in, and the device has not shown within ten minutes who uses it.
-	// Rejected: confirm who you are, as you do when you sign in, and give the command again.
+	// ProofNeeded means that the command is sensitive, and the user has not authenticated on this device in the last ten minutes.
+	// Rejected: confirm your identity, then submit the command again.
 	ProofNeeded Code = "E_PROOF_NEEDED"
 )
 

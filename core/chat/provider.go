@@ -56,17 +56,17 @@ type Claims struct {
 
 // The refusals of company sign-in.
 const (
-	// NoProvider means that company sign-in is off.
-	// Rejected: sign in another way. An operator turns it on with `parleyd sso set`.
+	// NoProvider means that SSO is not configured.
+	// Rejected: use another authentication method, or ask an operator to run `parleyd sso set`.
 	NoProvider Code = "E_NO_PROVIDER"
-	// ProviderAway means that the leader could not reach the identity provider, or that the provider does not accept the client secret.
-	// Rejected: try again later. Devices that are signed in go on working, and the leader's log has the cause.
+	// ProviderAway means that the leader could not reach the identity provider, or the provider rejected the client secret.
+	// Rejected: try again later. Existing sessions keep working, and the leader's log shows the cause.
 	ProviderAway Code = "E_PROVIDER_AWAY"
-	// NotAdmitted means that the provider knows the person, who has no invite and is in no allowed domain or group. `Result.Label` is
-	// `unverified` if the address is not verified, and `groups-omitted` if the provider has left the groups out. It is `suspended-name`
-	// if a rule admits the person, but a suspended account that is not linked has their name.
-	// It is `refused-address` if their address was given when somebody was offboarded.
-	// Rejected: choose another account at the provider, or ask an administrator for an invite.
+	// NotAdmitted means that the user authenticated with SSO, but has no invite and is not in an allowed domain or
+	// group. `Result.Label` can give a more specific reason: `unverified` (the email address is not verified),
+	// `groups-omitted` (the provider omitted the groups), `suspended-name` (a suspended, unlinked account has the same
+	// name) or `refused-address` (the address was blocked during offboarding).
+	// Rejected: use a different SSO account, or ask an administrator for an invite.
 	NotAdmitted Code = "E_NOT_ADMITTED"
 )
 

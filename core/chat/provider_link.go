@@ -7,8 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// OtherIdentity means that the account at the provider belongs to another account here, or that this account is linked to another one there.
-// Rejected: choose the right account at the provider. An administrator can unlink an account.
+// OtherIdentity means that the SSO identity is linked to another account, or this account is linked to another identity.
+// Rejected: choose the correct SSO account, or ask an administrator to unlink the account.
 const OtherIdentity Code = "E_OTHER_IDENTITY"
 
 // providerLink ties an account to an identity, which is an issuer and a subject. No two links have the same identity.

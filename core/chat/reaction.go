@@ -52,12 +52,12 @@ func (c React) apply(s *State, x execution) {
 
 // The refusals of React.
 const (
-	// BadEmoji means that a reaction is neither a single emoji of at most 64 bytes, nor the `:name:` of a custom one.
-	// Rejected: give one emoji. `parley emoji list` shows the custom ones.
+	// BadEmoji means that a reaction is neither a single emoji of at most 64 bytes nor a custom emoji's `:name:`.
+	// Rejected: use a single emoji. `parley emoji list` shows the custom emoji.
 	BadEmoji Code = "E_BAD_EMOJI"
-	// TooManyReactions means that the message has as many different emoji as `max-reactions` allows, or 5,000 reactions in all.
-	// `Result.Label` names the limit.
-	// Rejected: choose an emoji that the message has already, or wait until somebody takes a reaction back.
+	// TooManyReactions means that the message has reached `max-reactions` different emoji, or 5,000 reactions in total.
+	// `Result.Label` identifies the limit.
+	// Rejected: use an emoji that is already on the message, or wait until someone removes a reaction.
 	TooManyReactions Code = "E_TOO_MANY_REACTIONS"
 )
 

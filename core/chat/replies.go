@@ -28,8 +28,8 @@ const (
 // Known says whether p is one of these.
 func (p Placement) Known() bool { return p <= InBoth }
 
-// IsReply means that a thread would begin with a message that is itself a reply in a thread.
-// Rejected: use the first message of that thread instead. `Result.Seq` is its number.
+// IsReply means that the message is already a thread reply, so it cannot start another thread.
+// Rejected: use the thread's first message instead. `Result.Seq` contains its number.
 const IsReply Code = "E_IS_REPLY"
 
 const (

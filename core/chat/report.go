@@ -29,11 +29,11 @@ const (
 
 // The refusals about reports.
 const (
-	// TooManyReports means that the account has 50 open reports of messages, or the cluster has 1,000. `Result.Label` names the limit.
-	// Rejected: wait until administrators have settled some.
+	// TooManyReports means that the account has 50 open reports or the cluster has 1,000, as shown in `Result.Label`.
+	// Rejected: wait until an administrator has resolved some reports.
 	TooManyReports Code = "E_TOO_MANY_REPORTS"
-	// NoSuchReport means that the message has no open report. Another administrator may have settled it.
-	// Rejected: `parley reports` shows the open ones.
+	// NoSuchReport means that the message has no open report. Another administrator may have resolved it.
+	// Rejected: run `parley reports` to list the open reports.
 	NoSuchReport Code = "E_NO_SUCH_REPORT"
 )
 

@@ -13,15 +13,15 @@ import (
 
 // The refusals of reset links.
 const (
-	// NoSuchReset means that a reset link is wrong, has expired, is used or was replaced. The answer does not say which, because
-	// strangers can ask.
+	// NoSuchReset means that the reset link is invalid, expired, already used or replaced. The response does not say
+	// which, because the caller is not authenticated.
 	// Rejected: ask an administrator for a new link.
 	NoSuchReset Code = "E_NO_SUCH_RESET"
-	// BadReset means that a new reset link has no code, or a lifetime that is out of range.
-	// Rejected: ask for at most 7 days, or 30 for an imported account that nobody has claimed.
+	// BadReset means that a new reset link has no code, or its lifetime is out of range.
+	// Rejected: specify at most 7 days, or 30 days for an unclaimed imported account.
 	BadReset Code = "E_BAD_RESET"
-	// NoPasswords means that a reset link was asked for in a cluster without passwords, where the setting `auth` is `open`.
-	// Rejected: log in with the name alone.
+	// NoPasswords means that reset links are unavailable because the cluster has no passwords (`auth` is `open`).
+	// Rejected: sign in with just the account name.
 	NoPasswords Code = "E_NO_PASSWORDS"
 )
 

@@ -25,8 +25,8 @@ const (
 	MaxRetentionSec int64 = 36_500 * daySec
 )
 
-// BadRetention means that a retention is out of range, or names both or neither of the cluster and a room.
-// Rejected: give 1 to 36,500 days or `off`, for either the cluster or one room.
+// BadRetention means that a retention period is out of range, or the request does not have exactly one target.
+// Rejected: specify 1 to 36,500 days or `off`, for either the cluster or one room.
 const BadRetention Code = "E_BAD_RETENTION"
 
 func (SetRetention) info() Info {

@@ -9,9 +9,9 @@ type DeleteRoom struct {
 	Name string // the room's, typed again
 }
 
-// NotConfirmed means that the name that should confirm the deletion of a room is not that room's name. The room may have been
-// renamed meanwhile.
-// Rejected: look the room up again, and confirm with its present name.
+// NotConfirmed means that the confirmation does not match the name of the room being deleted. The room may have
+// been renamed.
+// Rejected: look up the room again and confirm with its current name.
 const NotConfirmed Code = "E_NOT_CONFIRMED"
 
 func (c DeleteRoom) info() Info {

@@ -19,8 +19,8 @@ const (
 	MaxOldNames = 20
 )
 
-// TooManyNames means that a room cannot be renamed, because it keeps 20 old names already.
-// Rejected: free one with `parley room free OLD`.
+// TooManyNames means that the room cannot be renamed because it already has 20 former names.
+// Rejected: release a name with `parley room free OLD`.
 const TooManyNames Code = "E_TOO_MANY_NAMES"
 
 // validRoomName says whether a room may be called so. From level Teams on a name may be longer than an account's, and have all

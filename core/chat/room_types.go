@@ -41,26 +41,26 @@ const (
 
 // The refusals of rooms and edits.
 const (
-	// NoSuchRoom means that the room or group does not exist, is hidden from the caller, or is archived and takes no changes.
-	// Rejected: `parley room list` shows the rooms. A private room needs an invitation from a member.
+	// NoSuchRoom means that the room or group DM does not exist, is hidden from the caller, or is archived and read-only.
+	// Rejected: check the name with `parley room list`. To join a private room, ask a member to add you.
 	NoSuchRoom Code = "E_NO_SUCH_ROOM"
-	// NotAllowed means that the caller lacks the right to do this. For example, only owners change a room, only authors edit a message,
-	// and guests create no rooms.
-	// Rejected: ask somebody who has the right: an owner of the room, an administrator or an operator.
+	// NotAllowed means that the caller does not have permission. For example, only owners can change a room, only
+	// authors can edit a message, and guests cannot create rooms.
+	// Rejected: ask a room owner, an administrator or an operator.
 	NotAllowed Code = "E_NOT_ALLOWED"
-	// RoomFull means that the room has as many members as the setting `max-members` allows.
-	// Rejected: wait until somebody leaves, or have the limit raised.
+	// RoomFull means that the room has reached the `max-members` limit.
+	// Rejected: wait until someone leaves, or ask for a higher limit.
 	RoomFull Code = "E_ROOM_FULL"
-	// TooManyRooms means that an account or the cluster has reached a limit on rooms or memberships. `Result.Label` names it, as in
-	// `max-rooms=1000`.
-	// Rejected: leave or archive a room, or have that limit raised.
+	// TooManyRooms means that an account or the cluster has reached a room or membership limit. `Result.Label`
+	// identifies the limit, as in `max-rooms=1000`.
+	// Rejected: leave or archive a room, or ask for a higher limit.
 	TooManyRooms Code = "E_TOO_MANY_ROOMS"
-	// TooLate means that a message is too old to be edited or taken back. Authors have a day, unless the setting `edit` or `take-back` is
-	// `always`.
+	// TooLate means that the message is too old to edit or delete. The limit is one day, unless `edit` or `take-back`
+	// is set to `always`.
 	// Rejected: send a correction as a reply.
 	TooLate Code = "E_TOO_LATE"
-	// Unsent means that the message was taken back, removed or erased, so it takes no edits, reactions, pins or reports.
-	// Rejected: do not repeat the command.
+	// Unsent means that the message was deleted or erased, so you cannot edit, pin, report or react to it.
+	// Rejected: do not retry the command.
 	Unsent Code = "E_UNSENT"
 )
 

@@ -77,20 +77,20 @@ const (
 
 // The refusals about items.
 const (
-	// BadTime means that a time cannot be scheduled. `Result.Label` says why: it is `past`, it is beyond `max-ahead=366d`, its `repeat`
-	// is not valid, or the servers do not know its `zone`.
-	// Rejected: choose another time. If the time is right, compare your clock with the server's in `Result.Date`.
+	// BadTime means that the scheduled time is invalid. `Result.Label` is `past`, `max-ahead=366d` (too far ahead),
+	// `repeat` (invalid recurrence) or `zone` (unknown time zone).
+	// Rejected: choose another time, or compare your clock with the server's time in `Result.Date`.
 	BadTime Code = "E_BAD_TIME"
-	// TooManyScheduled means that too many scheduled messages and reminders wait, or that their texts are too long together.
-	// `Result.Label` names the limit: `max-scheduled`, `cluster-scheduled` or `scheduled-bytes`.
-	// Rejected: cancel some, or mark them as done; `parley later` lists them. Or have the limit raised.
+	// TooManyScheduled means that there are too many scheduled messages and reminders, or their total size is too
+	// large. `Result.Label` identifies the limit: `max-scheduled`, `cluster-scheduled` or `scheduled-bytes`.
+	// Rejected: use `parley later` to cancel some items or mark them as done, or ask for a higher limit.
 	TooManyScheduled Code = "E_TOO_MANY_SCHEDULED"
-	// Gone means that the caller has no scheduled message or reminder with that id. It was sent, cancelled or marked as done.
-	// Rejected: `parley later` lists what still waits. A message that was sent can be edited or taken back.
+	// Gone means that the caller has no scheduled item with that ID. It was sent, cancelled or marked as done.
+	// Rejected: run `parley later` to list pending items. If the message was sent, you can edit or delete it.
 	Gone Code = "E_GONE"
-	// BadSchedule means that a field or an operation does not fit the kind of what is scheduled. For example, reminders have no files,
-	// and only one's own reminder can be put off.
-	// Rejected: leave that out, or schedule something of another kind.
+	// BadSchedule means that this kind of scheduled item does not support the field or operation. For example,
+	// reminders cannot have attachments, and only personal reminders can be snoozed.
+	// Rejected: omit the field, or schedule a different kind of item.
 	BadSchedule Code = "E_BAD_SCHEDULE"
 )
 

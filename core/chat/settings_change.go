@@ -73,8 +73,8 @@ func (c Set) apply(s *State, x execution) {
 
 func (c Set) audit(*Outcome) string { return "set " + c.Name + " to " + c.Value }
 
-// BadSetting means that there is no such setting, or it cannot have that value.
-// Rejected: `parley settings` and `parleyd set` list the names and the allowed values.
+// BadSetting means that the setting does not exist or the value is invalid.
+// Rejected: run `parley settings` or `parleyd set` to list the settings and their allowed values.
 const BadSetting Code = "E_BAD_SETTING"
 
 // Setting is one setting as people read and write it.

@@ -26,8 +26,8 @@ type Subscription struct {
 	Service PushService // of Endpoint; it is not stored
 }
 
-// BadSubscription means that a part of a browser's subscription to notifications is wrong. `Result.Label` names it: `endpoint`,
-// `keys`, `server-key` or `page`.
+// BadSubscription means that a browser's push subscription is invalid. `Result.Label` identifies the field:
+// `endpoint`, `keys`, `server-key` or `page`.
 // Rejected: turn notifications off and on again on that device.
 const BadSubscription Code = "E_BAD_SUBSCRIPTION"
 

@@ -23,14 +23,14 @@ const (
 
 // The refusals of a ChangeUserGroup.
 const (
-	// NoSuchUserGroup means that no user group has that name or id.
-	// Rejected: check the name; `parley usergroup list` shows the user groups.
+	// NoSuchUserGroup means that no user group has that name or ID.
+	// Rejected: check the name with `parley usergroup list`.
 	NoSuchUserGroup Code = "E_NO_SUCH_USER_GROUP"
-	// UserGroupFull means that a user group would have more than 1,000 members, or more than 20 managers. `Result.Label` names the limit.
-	// Rejected: remove some first, or make a second user group.
+	// UserGroupFull means that a user group would exceed 1,000 members or 20 managers. `Result.Label` identifies the limit.
+	// Rejected: remove some people first, or create a second user group.
 	UserGroupFull Code = "E_USER_GROUP_FULL"
-	// TooManyUserGroups means that the cluster has 1,000 user groups.
-	// Rejected: delete one that nobody needs.
+	// TooManyUserGroups means that the cluster already has 1,000 user groups.
+	// Rejected: delete an unused group.
 	TooManyUserGroups Code = "E_TOO_MANY_USER_GROUPS"
 )
 

@@ -34,13 +34,13 @@ func (set Ways) Has(w Way) bool { return set&(1<<w) != 0 }
 
 // The refusals of a way in that is too weak.
 const (
-	// CompanySignIn means that the account signs in through the company's identity provider, so it has no password and gets no reset
-	// link. After a signup, it means that new members must use the provider.
-	// Rejected: sign in with the company's account in the page. It can approve a terminal, or make a single-use password for an older client.
+	// CompanySignIn means that the account uses SSO, so it cannot have a password or reset link. During sign-up, it
+	// means that new members must use SSO.
+	// Rejected: sign in to the web app with SSO, then approve your terminal or create a single-use password.
 	CompanySignIn Code = "E_COMPANY_SIGN_IN"
-	// LinkNeeded means that the setting `company-sign-in` is `required`, and the account is not linked to the provider yet. After a change
-	// of that setting, it means that no administrator is linked.
-	// Rejected: link the account in a page that is still signed in. Or open a reset link, and choose the company's account there.
+	// LinkNeeded means that `company-sign-in` is `required`, but the account is not linked to the identity provider. If
+	// you are changing that setting, it means that no administrator is linked.
+	// Rejected: link the account in a browser that is still signed in, or open a reset link and choose SSO.
 	LinkNeeded Code = "E_LINK_NEEDED"
 )
 

@@ -25,12 +25,12 @@ type PushKey struct{ Private, Public string }
 
 // The refusals of Web Push.
 const (
-	// PushOff means that the servers send no notifications to closed pages. The setting `push` is `off`, or a restored cluster is not
-	// confirmed yet.
+	// PushOff means that push notifications are disabled, because `push` is `off` or a restore has not been
+	// confirmed.
 	// Rejected: ask an operator to turn `push` on, or to run `parleyd confirm-restore`.
 	PushOff Code = "E_PUSH_OFF"
-	// PushHost means that the servers do not send to the push service of this browser. `Result.Label` names its host.
-	// Rejected: ask an operator to add the host to the setting `push-hosts`.
+	// PushHost means that this browser's push service is not allowed. `Result.Label` contains its host name.
+	// Rejected: ask an operator to add the host to the `push-hosts` setting.
 	PushHost Code = "E_PUSH_HOST"
 )
 

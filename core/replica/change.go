@@ -44,9 +44,9 @@ const (
 	Announce                       // is what replicas tell the leader of themselves
 )
 
-// BadChange means that the cluster's servers cannot be added, removed or replaced in the way that was asked for. The answer gives
-// the reason.
-// Rejected: compare the request with `parleyd status`, and correct it.
+// BadChange means that the requested membership change is not allowed. The response contains the
+// reason.
+// Rejected: check the request against `parleyd status`.
 const BadChange Code = "E_BAD_CHANGE"
 
 // plan gives the configuration that c leads to, or why there is none. Neither: c is done already.

@@ -83,8 +83,8 @@ const (
 	FileFailed // for any other reason
 )
 
-// BucketFailed means that an upload or a download needs the bucket for files, and the bucket fails. `Reply.Why` gives the reason.
-// Not applied: try again later. An operator sees the failure in `parleyd status`.
+// BucketFailed means that an upload or download failed because of a problem with the S3 bucket. `Reply.Why` contains the reason.
+// Not applied: try again later. Operators can see the error in `parleyd status`.
 const BucketFailed Code = "E_BUCKET"
 
 // FileStatus is what a replica knows of files.

@@ -72,12 +72,12 @@ type TryNotify struct{}
 
 // The refusals of a TryNotify, beside chat.PushOff.
 const (
-	// NotSubscribed means that a test notification was asked for by a device that has no subscription, or whose push service has ended
-	// it.
-	// Rejected: turn notifications on in the page.
+	// NotSubscribed means that the device requested a test notification, but its push subscription is missing or has
+	// expired.
+	// Rejected: turn on notifications in the web app.
 	NotSubscribed Code = "E_NOT_SUBSCRIBED"
-	// PushFailed means that the push service has not accepted a test notification. `Reply.Why` gives the reason.
-	// Rejected: try again later. An operator sees the service's answers in `parleyd status`.
+	// PushFailed means that the push service did not accept a test notification. `Reply.Why` contains the reason.
+	// Rejected: try again later. Operators can see the service's responses in `parleyd status`.
 	PushFailed Code = "E_PUSH_FAILED"
 )
 

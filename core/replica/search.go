@@ -72,10 +72,10 @@ type Hit struct {
 
 // The refusals of a Search. Reply.Why says more.
 const (
-	// BadSearch means that the words or filters of a search cannot be understood. `Reply.Why` says what is wrong.
-	// Rejected: correct the search; `parley search --help` shows its forms.
+	// BadSearch means that the search terms or filters are invalid. `Reply.Why` contains the reason.
+	// Rejected: correct the query. See `parley search --help` for the syntax.
 	BadSearch chat.Code = "E_BAD_SEARCH"
-	// NoSearch means that this server cannot search: it runs with `--no-search`, or its index is not usable. `Reply.Why` says which.
+	// NoSearch means that this server runs with `--no-search` or its index is unusable. `Reply.Why` contains the reason.
 	// Rejected: try another server, or ask an operator.
 	NoSearch chat.Code = "E_NO_SEARCH"
 )

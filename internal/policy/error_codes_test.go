@@ -152,7 +152,7 @@ func TestErrorsReference(t *testing.T) {
 	if len(codes.faults) > 0 {
 		t.Errorf("%s\nThe comment of a code has this form:\n%s", strings.Join(codes.faults, "\n"), explanationForm)
 	}
-	rows := [][]string{{"code, and its name in Go", "meaning", "outcome", "what to do"}}
+	rows := [][]string{{"Code and Go name", "Meaning", "Outcome", "What to do"}}
 	for _, code := range slices.Sorted(maps.Keys(codes.rows)) {
 		rows = append(rows, codes.rows[code])
 	}

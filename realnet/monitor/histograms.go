@@ -11,13 +11,14 @@ type histograms struct{ set *latency.Set }
 
 var (
 	sendDuration = prometheus.NewDesc("parley_send_duration_seconds",
-		"Time from the arrival of a message at this server to its answer, for each attempt. The outcome is stored, repeated "+
-			"(an earlier attempt has stored it), refused (by the chat), limited (the sender is told to wait) or failed.",
+		"Time from receiving a message to responding, per attempt, excluding redirects. The outcome is stored, "+
+			"repeated (a duplicate), refused (rejected by a chat rule), limited (rate-limited or busy) or failed.",
 		[]string{"outcome"}, nil)
 	saveDuration = prometheus.NewDesc("parley_save_duration_seconds",
-		"Time to write a transaction, and to sync it to the disk. Installing a snapshot is not counted.", nil, nil)
+		"Time to write a transaction and sync it to disk, excluding snapshot installation.", nil, nil)
 	deliveryDuration = prometheus.NewDesc("parley_delivery_duration_seconds",
-		"Time from a message's entry into this server's log until the connection of a device has taken it, for each connected device.",
+		"Time from a message entering this server's log until it is written to each connected device, "+
+			"excluding network time and catch-up.",
 		nil, nil)
 )
 

@@ -59,7 +59,7 @@ func metricsReference(t *testing.T, source string, c ...prometheus.Collector) (t
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := [][]string{{"metric", "type", "labels", "meaning"}}
+	rows := [][]string{{"Metric", "Type", "Labels", "Description"}}
 	var names []string
 	for _, f := range families {
 		var labels []string

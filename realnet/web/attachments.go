@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	// codeNoPreview means that the server cannot make a preview of the file, because it is no picture that the server can read, or is
-	// too large.
-	// Rejected: download the file itself.
+	// codeNoPreview means that the file cannot be previewed because it is too large or is not a supported
+	// image.
+	// Rejected: download the file instead.
 	codeNoPreview = "E_NO_PREVIEW"
 
 	// previewWithin is how long a request waits for its turn to decode.

@@ -18,9 +18,9 @@ const (
 	maxObjects = 128       // in such a frame; three bytes of JSON become hundreds in memory
 	maxHistory = 100       // messages in an answer; as JSON they can take six times their size
 
-	// codeBadRequest means that a request to a route or the WebSocket of the page is malformed, or is unknown to this server's version.
-	// The field `why` says what is wrong.
-	// Not applied: correct the request. If the page sent it, upgrade the server or reload the page.
+	// codeBadRequest means that an HTTP or WebSocket request is malformed or is not supported by this server's version.
+	// The `why` field contains the reason.
+	// Not applied: correct the request. If the web app sent it, upgrade the server or reload the tab.
 	codeBadRequest = "E_BAD_REQUEST"
 )
 

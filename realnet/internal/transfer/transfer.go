@@ -46,10 +46,10 @@ func (r *Refusal) Error() string {
 
 // The codes that only transfers have. All others are those of the replica and the chat.
 const (
-	// Stalled means that an upload or a download was too slow, or its connection ended.
+	// Stalled means that an upload or download was too slow, or its connection was closed.
 	// Not applied: try again, on a faster connection if you can.
 	Stalled = "E_STALLED"
 	// Disk means that this server could not write or read the file on its disk.
-	// Not applied: try again, at another server if possible, and tell an operator.
+	// Not applied: try again, on another server if possible, and tell an operator.
 	Disk = "E_DISK"
 )
