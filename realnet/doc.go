@@ -28,7 +28,7 @@
 //
 // The frame: opens a server, runs its loop, and commits in groups. Begin with server.go and loop.go.
 //
-//	server.go loop.go ending.go gathered.go loop_notes.go loop_waits.go settings.go exposure.go aliases.go
+//	server.go loop.go ending.go gathered.go loop_keepalive.go loop_notes.go loop_waits.go settings.go exposure.go aliases.go
 //
 // The directory: what a server and its cluster are founded with, and how the directory is made or replaced.
 //
@@ -60,7 +60,7 @@
 //
 // Client sessions: a client's frames, what waits to be sent to it, and what it does not need to be sent.
 //
-//	session.go session_stream.go outbox.go screen.go beats.go
+//	session.go session_stream.go outbox.go outbox_gate.go screen.go beats.go
 //
 // Signing in: checks passwords, second factors and company sign-in outside the loop, and logs wrong guesses.
 //

@@ -211,6 +211,7 @@ func (s *GatewaySession) deliverAll() error {
 	err := s.conn.Flush()
 	frames := s.session.out.take()
 	for i := 0; err == nil && i < len(frames); i++ {
+		s.session.server.bulk.pass(frames[i].pushed)
 		err = s.hand(frames[i], func(f *wire.ServerFrame) error { return cmp.Or(s.deliver(f), s.conn.Flush()) })
 		frames[i] = outFrame{}
 	}

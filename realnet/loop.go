@@ -90,6 +90,7 @@ type loop struct {
 	passwords *passwordPool
 	factors   *factorChecker
 	notifier  *notifier
+	keepalive *loopKeepalive
 	conns     map[replica.Conn]*chatSession
 	answers   map[replica.Conn]chan<- replica.Reply // to questions of this process
 	asked     []chan<- *wire.StatusReply
@@ -113,6 +114,7 @@ func newLoop(s *Server) *loop {
 	l := &loop{Server: s, conns: map[replica.Conn]*chatSession{}, answers: map[replica.Conn]chan<- replica.Reply{}}
 	l.saveTimes.now = s.now
 	l.sendTimes = newSendTimes(s.cfg.Latencies)
+	l.keepalive = newLoopKeepalive(s.cfg.Tuning.Raft, s.now, s.sendToPeer)
 	l.keeper = newStoreKeeper(s)
 	l.readers = newStoreWorkers(s, readWorkers)
 	l.searchers = newStoreWorkers(s, search.Searchers)
@@ -158,6 +160,7 @@ func (l *loop) run(ctx context.Context) error {
 	stopping, timeUp := ctx.Done(), (<-chan time.Time)(nil)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+	defer l.keepalive.endRound()
 	for {
 		select {
 		case h := <-l.inbox:
@@ -191,6 +194,7 @@ func (l *loop) run(ctx context.Context) error {
 		if err := l.finish(); err != nil {
 			return err
 		}
+		l.keepalive.endRound()
 		l.noteRound()
 		if timeUp != nil && l.idle && len(l.calls.list) == 0 {
 			return nil
@@ -351,6 +355,7 @@ func (l *loop) step(in replica.Input) { l.stepAt(l.now(), in) }
 func (l *loop) stepAt(now time.Duration, in replica.Input) {
 	if l.waits.round == 0 {
 		l.waits.round = now
+		l.keepalive.beginRound()
 	}
 	if l.cfg.Diary != nil {
 		l.cfg.Diary.Told(now, in)
@@ -419,6 +424,12 @@ const (
 // tick tells the machine that its deadline has come.
 func (l *loop) tick() {
 	now, due := l.now(), l.machine.Deadline()
+	if now >= due && len(l.inbox) > 0 { // a peer whose message arrived during this round is not silent
+		l.takeFrom(l.inbox)
+		l.flushQueries()
+		now = l.now()
+		due = l.machine.Deadline()
+	}
 	switch {
 	case now < due:
 	case l.graceUntil == 0 && now > due+stalled:
@@ -447,11 +458,7 @@ func (l *loop) wake() time.Duration {
 // handOut gives everything that the machine asks for to whoever does it.
 func (l *loop) handOut() {
 	o := &l.out
-	for i := range o.Sends {
-		if p := l.roster.peer(o.Sends[i].To); p != nil {
-			p.offer(o.Sends[i])
-		}
-	}
+	l.keepalive.sendAll(l.machine.Role(), o.Sends)
 	if o.Save != nil {
 		l.saveTimes.installs = o.Save.Install != nil
 		l.keeper.saves <- *o.Save // one is out at a time: there is room
@@ -472,6 +479,12 @@ func (l *loop) handOut() {
 	l.handOutToClients()
 	for _, n := range o.Notes {
 		l.note(n)
+	}
+}
+
+func (s *Server) sendToPeer(m replica.PeerMessage) {
+	if p := s.roster.peer(m.To); p != nil {
+		p.offer(m)
 	}
 }
 

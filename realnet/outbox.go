@@ -43,6 +43,7 @@ type outFrame struct {
 	*wire.ServerFrame
 	long   *replica.Reply
 	leader string
+	pushed int // bytes of its pushes, about
 }
 
 func (f outFrame) encoded() *wire.ServerFrame {
@@ -207,6 +208,11 @@ func (o *outbox) push(w *wire.Push, urgent bool, begin time.Duration) bool {
 	urgent = urgent || o.urgent || o.pushed > wire.AtOnce/2
 	f := o.frame(pushRank, size)
 	f.Pushes, o.urgent = append(f.Pushes, w), urgent
+	last := &o.frames[len(o.frames)-1]
+	last.pushed += size
+	if last.pushed > writerBytes { // a backlog leaves in pieces, and other goroutines run in between
+		o.parts = frameParts
+	}
 	return true
 }
 

@@ -151,6 +151,7 @@ type Server struct {
 	inbox         chan happening // what replicas, disks and this process say …
 	clients       chan happening // … and clients, for whom there is time when nobody else waits
 	taken         takenList
+	bulk          bulkGate
 	unsent        atomic.Int64     // bytes in all outboxes: see there
 	fatal         chan *FatalError // cap 1: from the keeper of the store
 	over          chan struct{}    // closed when the loop has ended: nobody takes from inbox

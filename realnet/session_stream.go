@@ -113,7 +113,7 @@ func (c *streamSession) write() error {
 func (c *streamSession) sendRest() error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
-	return c.sendAll(c.out.take())
+	return c.sendAll(c.out.take(), &c.server.bulk)
 }
 
 func (c *streamSession) sendNow() bool {
@@ -122,7 +122,7 @@ func (c *streamSession) sendNow() bool {
 	}
 	defer c.writing.Unlock()
 	frames, all := c.out.takeShort(wire.AtOnce)
-	if err := c.sendAll(frames); err != nil {
+	if err := c.sendAll(frames, nil); err != nil {
 		c.finish(err)
 	}
 	return all
@@ -130,11 +130,15 @@ func (c *streamSession) sendNow() bool {
 
 func (c *streamSession) unwritten() bool { return c.waiting.Unwritten() > 0 }
 
-func (c *streamSession) sendAll(frames []outFrame) error {
+// sendAll sends frames in order. The loop must not wait, so it passes no gate.
+func (c *streamSession) sendAll(frames []outFrame, gate *bulkGate) error {
 	if len(frames) > 0 {
 		defer c.out.sent()
 	}
 	for i := range frames {
+		if gate != nil {
+			gate.pass(frames[i].pushed)
+		}
 		f := &wire.Metered{Frame: frames[i].encoded(), Meter: &c.waiting}
 		if r := frames[i].long; r != nil {
 			taken := replica.Taken{Conn: c.conn, ID: r.ID}

@@ -31,7 +31,7 @@ var frameBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 func recycle(b *bytes.Buffer) {
 	b.Reset()
-	if b.Cap() <= 64<<10 {
+	if b.Cap() <= 256<<10 { // room for one frame of a backlog
 		frameBuffers.Put(b)
 	}
 }

@@ -1,0 +1,110 @@
+package realnet
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+)
+
+// loopKeepalive shows peers that this server is alive during a long round. A burst to a large room creates an
+// event for each message and member, and applying the burst can take longer than the election timeout.
+//
+// It resends the latest Append (without its entries) or AppendReply to each peer. Raft tolerates duplicates, and a
+// duplicate confirms no new entry or read. A frozen process resends nothing, so that failover is as fast as without it.
+type loopKeepalive struct {
+	every time.Duration
+	limit time.Duration // older messages are not resent, so that a leader whose loop is stuck is still replaced
+	now   func() time.Duration
+	send  func(replica.PeerMessage) // must not block
+
+	mu     sync.Mutex
+	timer  *time.Timer
+	busy   bool
+	role   raft.Role // in which latest was sent
+	latest []sentMessage
+}
+
+type sentMessage struct {
+	raft.Message
+	at time.Duration
+}
+
+// keepaliveTimeouts is loopKeepalive.limit in election timeouts.
+const keepaliveTimeouts = 25
+
+func newLoopKeepalive(cfg raft.Config, now func() time.Duration, send func(replica.PeerMessage)) *loopKeepalive {
+	timeout := cmp.Or(cfg.Base, 200*time.Millisecond)
+	return &loopKeepalive{every: timeout / 8, limit: keepaliveTimeouts * timeout, now: now, send: send}
+}
+
+// beginRound starts resending, unless endRound follows soon.
+func (k *loopKeepalive) beginRound() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.busy = true
+	if k.timer == nil {
+		k.timer = time.AfterFunc(k.every, k.resend)
+	} else {
+		k.timer.Reset(k.every)
+	}
+}
+
+// endRound stops resending. Nothing is sent after it returns.
+func (k *loopKeepalive) endRound() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.busy {
+		k.busy = false
+		k.timer.Stop()
+	}
+}
+
+// sendAll sends the machine's messages and remembers those that can be resent.
+func (k *loopKeepalive) sendAll(role raft.Role, messages []replica.PeerMessage) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if role != k.role {
+		k.role = role
+		k.latest = nil
+	}
+	for _, m := range messages {
+		k.send(m)
+		if m.Raft != nil && k.showsLife(m.Raft) {
+			k.remember(*m.Raft)
+		}
+	}
+}
+
+// showsLife reports whether m resets the recipient's election timer or counts for its quorum check.
+func (k *loopKeepalive) showsLife(m *raft.Message) bool {
+	if k.role.Kind == raft.Leader {
+		return m.Kind == raft.Append
+	}
+	return m.Kind == raft.AppendReply && m.To == k.role.Leader
+}
+
+func (k *loopKeepalive) remember(m raft.Message) {
+	k.latest = slices.DeleteFunc(k.latest, func(s sentMessage) bool { return s.To == m.To })
+	if !m.Reject { // a second rejection would make the leader send its entries again
+		m.Entries = nil
+		k.latest = append(k.latest, sentMessage{m, k.now()})
+	}
+}
+
+func (k *loopKeepalive) resend() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if !k.busy {
+		return
+	}
+	for _, s := range k.latest {
+		if k.now()-s.at < k.limit {
+			k.send(replica.PeerMessage{From: s.From, To: s.To, Raft: &s.Message})
+			k.timer.Reset(k.every)
+		}
+	}
+}

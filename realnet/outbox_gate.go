@@ -1,0 +1,34 @@
+package realnet
+
+import (
+	"runtime"
+	"sync"
+)
+
+// bulkGate keeps sessions with a backlog from crowding Go's run queue. After a burst to a large room, a thousand
+// goroutines each have hundreds of kilobytes to encode and encrypt. Go has no priorities, so the loop, the store and
+// the peer connections would wait behind all of them, for longer than an election timeout.
+//
+// After every gateBytes, the gate stays closed until the goroutines that were runnable have had a turn. It costs
+// almost nothing while a processor is idle, and a slow client cannot block it.
+type bulkGate struct {
+	mu     sync.Mutex
+	passed int // bytes since the gate last closed
+}
+
+// gateBytes takes about a millisecond to encode, encrypt and write.
+const gateBytes = 256 << 10
+
+// pass is called by a session's own goroutine before it sends a frame with that many bytes of pushes.
+func (g *bulkGate) pass(bytes int) {
+	if bytes == 0 {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.passed += bytes
+	if g.passed >= gateBytes {
+		g.passed = 0
+		runtime.Gosched()
+	}
+}
