@@ -124,8 +124,10 @@ func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (ro
 	during := span{begin, clock()}
 	seconds := (during.to - during.from).Seconds()
 	cores := (own.cpu() - cpu) / seconds
+	waiting := slices.Clone(l.conns) // they keep sending, so on a slow machine they are never all idle at once
 	if err := poll(ctx, "the others' sends", func() bool {
-		return !slices.ContainsFunc(l.conns, func(c *conn) bool { return c.waiting.Load() > 0 })
+		waiting = slices.DeleteFunc(waiting, func(c *conn) bool { return c.waiting.Load() == 0 })
+		return len(waiting) == 0
 	}); err != nil {
 		return "", err
 	}

@@ -62,3 +62,27 @@ func TestCells(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+// A single sample is not presented as a median.
+func TestCatchUpTable(t *testing.T) {
+	for want, seconds := range map[string][]float64{"| 1 | 1.4 s |\n": {1.4}, "| 3 | 2.0 s | 5.0 s |\n": {5, 1, 2}} {
+		o := &options{systems: []string{"parley"}, rounds: len(seconds)}
+		text := o.catchUpTable(map[string][]float64{"parley": seconds})
+		if !strings.HasSuffix(text, want) || strings.Contains(text, "median") != (len(seconds) > 1) {
+			t.Errorf("%v:\n%s", seconds, text)
+		}
+	}
+}
+
+// The first write includes the election, so the median excludes it. A system that stops committing has no median.
+func TestDegradedCells(t *testing.T) {
+	for want, seconds := range map[string][]float64{
+		"none | 0 | – | 0.5 s | 7":         nil,
+		"9.00 s | 1 | – | 0.5 s | 7":       {9, 1},
+		"9.00 s | 3 | 2.000 s | 0.5 s | 7": {9, 3, 1, 2},
+	} {
+		if got := (degradedResult{seconds, 7}).cells(conditions[0]); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

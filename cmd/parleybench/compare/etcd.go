@@ -13,11 +13,12 @@ import (
 
 // startEtcd starts etcd as it is delivered: it syncs before it answers. A write puts a new key.
 func startEtcd(ctx context.Context, o *options, c *cluster) error {
-	free, err := freeAddresses(6)
+	at, err := c.choosePorts(o)
 	if err != nil {
 		return err
 	}
-	clients, members := free[:3], free[3:]
+	clients := at.clients
+	members := at.members
 	var all []string
 	for i, address := range members {
 		all = append(all, fmt.Sprintf("n%d=https://%s", i, address))
@@ -26,13 +27,14 @@ func startEtcd(ctx context.Context, o *options, c *cluster) error {
 		err := c.run(filepath.Join(o.bin, "etcd"),
 			"--name", fmt.Sprintf("n%d", i), "--data-dir", filepath.Join(c.dir, fmt.Sprint(i)), "--log-level", "error",
 			"--listen-client-urls", "https://"+clients[i], "--advertise-client-urls", "https://"+clients[i],
-			"--listen-peer-urls", "https://"+members[i], "--initial-advertise-peer-urls", "https://"+members[i],
+			"--listen-peer-urls", "https://"+at.listen[i], "--initial-advertise-peer-urls", "https://"+members[i],
 			"--cert-file", c.cert, "--key-file", c.key, "--peer-cert-file", c.cert, "--peer-key-file", c.key, "--peer-trusted-ca-file", c.cert,
 			"--initial-cluster", strings.Join(all, ","), "--initial-cluster-state", "new")
 		if err != nil {
 			return err
 		}
 	}
+	c.state = func(ctx context.Context, i int) (raftState, error) { return c.etcdState(ctx, clients[i]) }
 	c.connect = func() (*session, error) { return c.connectEtcd(clients[c.leader]) }
 	c.connectAll = func() (*session, error) { return c.connectEtcd(clients...) }
 	return until(ctx, func(ctx context.Context) (err error) {

@@ -10,6 +10,7 @@
 //
 // With -deliveries it measures chat in rooms instead, beside NATS JetStream and Debian's ejabberd (deliveries.go).
 // With -catch-up it measures how soon those people have all messages after a kill (catch_up.go).
+// With -degraded it measures writes over slow disks and links (degraded.go).
 //
 // It needs Linux, for what processes cost.
 package main
@@ -24,6 +25,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,6 +49,8 @@ type options struct {
 	kills       int
 	people      int // of -deliveries or -catch-up; 0: neither is given
 	catchUp     bool
+	degraded    bool
+	prebuilt    string            // directory of programs to use instead of building them
 	devices     int               // of -push
 	bin         string            // where the programs are
 	versions    map[string]string // of the others
@@ -84,6 +88,13 @@ func run(ctx context.Context) error {
 	}
 	if syncs {
 		return countSyncs(ctx, o, dir)
+	}
+	if o.degraded {
+		text, err := o.degradedTable(ctx, dir)
+		if err != nil {
+			return err
+		}
+		return o.tell("comparison-degraded", text)
 	}
 	if o.catchUp {
 		text, err := o.catchUps(ctx, dir)
@@ -151,6 +162,9 @@ func parse() (o *options, syncs bool, err error) {
 		"the defaults are then -size 100 -systems "+deliverySystems)
 	flag.BoolVar(&o.catchUp, "catch-up", false, "instead, kill the leader, and measure until all people have all messages;\n"+
 		"the defaults are then -people 2000 -size 100 -warmup 5s -systems "+catchUpSystems)
+	flag.BoolVar(&o.degraded, "degraded", false, "instead, measure writes with slow disks and links (needs strace);\n"+
+		"the defaults are then -rounds 1 -duration 30s -warmup 3s -systems "+degradedSystemNames)
+	flag.StringVar(&o.prebuilt, "prebuilt", "", "use parleyd, parleybench, etcd and nats-server from `DIR` instead of building them")
 	people := flag.Int("people", 5000, "with -deliveries or -catch-up: `N` people are online")
 	if flag.Parse(); *deliveries {
 		o.people, o.size, systems = *people, 100, deliverySystems
@@ -161,6 +175,13 @@ func parse() (o *options, syncs bool, err error) {
 		flag.Parse()
 		o.people = *people
 	}
+	if o.degraded {
+		o.rounds = 1
+		o.duration = 30 * time.Second
+		o.warmup = 3 * time.Second
+		systems = degradedSystemNames
+		flag.Parse()
+	}
 	for _, text := range strings.Split(connections, ",") {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 || n > 5000 {
@@ -170,6 +191,9 @@ func parse() (o *options, syncs bool, err error) {
 	}
 	if o.systems = strings.Split(systems, ","); o.rounds < 1 || o.share < 1 || o.duration <= 0 || o.size < 16 {
 		return nil, false, errors.New("-rounds, -share, -duration or -size is too small")
+	}
+	if o.degraded {
+		return o, false, o.checkDegraded(syncs || *deliveries || o.catchUp)
 	}
 	if o.catchUp {
 		return o, false, cmp.Or(o.checkCatchUp(*deliveries), o.checkDeliveries(syncs))
@@ -184,6 +208,9 @@ func parse() (o *options, syncs bool, err error) {
 	}
 	if slices.Contains(o.systems, "page") && (o.share != 1 || o.kills > 0) {
 		return nil, false, errors.New("-systems: page needs -share 1, and does not go with -failover")
+	}
+	if slices.Contains(o.systems, "nats-default") {
+		return nil, false, errors.New("-systems: nats-default needs -degraded")
 	}
 	if slices.Contains(o.systems, "ejabberd") && !syncs {
 		return nil, false, errors.New("-systems: ejabberd needs -deliveries or -syncs")
@@ -218,8 +245,16 @@ var modules = map[string]string{"etcd": "go.etcd.io/etcd/server/v3", "nats": "gi
 func (o *options) build(ctx context.Context) error {
 	o.versions = map[string]string{}
 	for _, system := range o.systems {
-		if program := chatSystems[system].program; program != "" {
+		if o.degraded {
+			system = degradedSystems[system].program
+		} else if program := chatSystems[system].program; program != "" {
 			system = program
+		}
+		if o.prebuilt != "" && system != "ejabberd" {
+			if err := o.linkPrebuilt(ctx, system); err != nil {
+				return fmt.Errorf("-prebuilt: %w", err)
+			}
+			continue
 		}
 		args := []string{"build", "-o", filepath.Join(o.bin, system), modules[system]}
 		switch system {
@@ -245,6 +280,41 @@ func (o *options) build(ctx context.Context) error {
 		if err := cmd.Run(); err != nil {
 			return fmt.Errorf("build %s: %w", system, err)
 		}
+	}
+	return nil
+}
+
+// programNames has each system's file name in the -prebuilt directory and in options.bin.
+var programNames = map[string]struct{ prebuilt, bin string }{
+	"parley": {"parleybench", "parleybench"},
+	"page":   {"parleyd", "page"},
+	"etcd":   {"etcd", "etcd"},
+	"nats":   {"nats-server", "nats"},
+}
+
+var versionNumber = regexp.MustCompile(`\d+\.\d+\.\d+`)
+
+func (o *options) linkPrebuilt(ctx context.Context, system string) error {
+	names := programNames[system]
+	path, err := filepath.Abs(filepath.Join(o.prebuilt, names.prebuilt))
+	if err != nil {
+		return err
+	}
+	if _, err := exec.LookPath(path); err != nil {
+		return err
+	}
+	if modules[system] != "" {
+		text, err := exec.CommandContext(ctx, path, "--version").Output()
+		if err != nil {
+			return fmt.Errorf("%s --version: %w", path, err)
+		}
+		o.versions[system] = "v" + string(versionNumber.Find(text))
+	}
+	if err := os.MkdirAll(o.bin, 0o700); err != nil {
+		return err
+	}
+	if err := os.Symlink(path, filepath.Join(o.bin, names.bin)); !errors.Is(err, os.ErrExist) { // systems may share one
+		return err
 	}
 	return nil
 }

@@ -13,27 +13,38 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// natsConfig has JetStream sync before it answers. As delivered it syncs every two minutes, and what it
-// acknowledged in between is lost with the power.
 const natsConfig = `server_name: n%d
 listen: %q
-jetstream { store_dir: %q, sync_interval: always, max_file_store: 20GB }
-cluster { name: compare, listen: %q, routes: [%s], tls { cert_file: %q, key_file: %q, ca_file: %[6]q } }
-tls { cert_file: %[6]q, key_file: %[7]q }
+http: %q
+jetstream { store_dir: %q, %s max_file_store: 20GB }
+cluster { name: compare, listen: %q, advertise: %q, routes: [%s], tls { cert_file: %q, key_file: %q, ca_file: %[9]q } }
+tls { cert_file: %[9]q, key_file: %[10]q }
 `
 
+// startSyncingNATS makes JetStream sync each write.
+func startSyncingNATS(ctx context.Context, o *options, c *cluster) error {
+	return startNATS(ctx, o, c, "sync_interval: always,")
+}
+
+// startDefaultNATS lets JetStream sync every two minutes, so that a power cut can lose acknowledged writes.
+func startDefaultNATS(ctx context.Context, o *options, c *cluster) error {
+	return startNATS(ctx, o, c, "")
+}
+
 // startNATS starts a stream with three replicas in files. A write publishes a message to it.
-func startNATS(ctx context.Context, o *options, c *cluster) error {
-	free, err := freeAddresses(6)
+func startNATS(ctx context.Context, o *options, c *cluster, syncSetting string) error {
+	at, err := c.choosePorts(o)
 	if err != nil {
 		return err
 	}
-	clients, members := free[:3], free[3:]
+	clients := at.clients
+	members := at.members
 	c.addresses = clients
 	routes := "nats://" + strings.Join(members, ", nats://")
 	for i := range clients {
 		file := filepath.Join(c.dir, fmt.Sprintf("%d.conf", i))
-		text := fmt.Sprintf(natsConfig, i, clients[i], filepath.Join(c.dir, fmt.Sprint(i)), members[i], routes, c.cert, c.key)
+		text := fmt.Sprintf(natsConfig, i, clients[i], at.monitors[i], filepath.Join(c.dir, fmt.Sprint(i)), syncSetting,
+			at.listen[i], members[i], routes, c.cert, c.key)
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			return err
 		}
@@ -41,6 +52,7 @@ func startNATS(ctx context.Context, o *options, c *cluster) error {
 			return err
 		}
 	}
+	c.state = func(ctx context.Context, i int) (raftState, error) { return c.natsState(ctx, at.monitors[i]) }
 	c.connect = func() (*session, error) { return c.connectNATS(clients[c.leader]) }
 	c.connectAll = func() (*session, error) { return c.connectNATS(clients...) }
 	return until(ctx, func(ctx context.Context) (err error) {

@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -19,12 +17,12 @@ import (
 
 // startPage starts three parleyd. A write is a message that a page sends through its WebSocket at the leader.
 func startPage(ctx context.Context, o *options, c *cluster) error {
-	free, err := freeAddresses(6)
+	at, err := c.choosePorts(o)
 	if err != nil {
 		return err
 	}
-	pages := free[:3]
-	members := free[3:]
+	pages := at.clients
+	members := at.members
 	parleyd := filepath.Join(o.bin, "page")
 	names := []string{"n1", "n2", "n3"}
 	founding := []string{"--auth", "open", "--send-rate", "0", "--max-queue", "1000000",
@@ -38,39 +36,49 @@ func startPage(ctx context.Context, o *options, c *cluster) error {
 		if i == 0 {
 			founding = []string{"--cluster", strings.TrimSpace(string(token))}
 		}
-		if err := c.run(parleyd, "serve", "--data", dir, "--metrics", "off", "--web", pages[i], "--web-cert", c.cert, "--web-key", c.key); err != nil {
+		err = c.run(parleyd, "serve", "--data", dir, "--listen", at.listen[i], "--metrics", at.monitors[i],
+			"--web", pages[i], "--web-cert", c.cert, "--web-key", c.key)
+		if err != nil {
 			return err
 		}
 	}
+	c.state = func(ctx context.Context, i int) (raftState, error) { return c.parleyState(ctx, at.monitors[i]) }
 	accounts := 0
-	c.connect = func() (*session, error) {
-		accounts++
-		return c.openPage(ctx, "https://"+pages[c.leader], accounts-1)
+	var p *page
+	c.connect = func() (_ *session, err error) {
+		site := "https://" + pages[c.leader]
+		if p == nil || !o.degraded { // its only client reconnects, and signing up again would be an extra write
+			accounts++
+			if p, err = c.signUp(ctx, site, accounts-1); err != nil {
+				return nil, err
+			}
+		}
+		return p.open(ctx, c.http, site)
 	}
 	return until(ctx, func(ctx context.Context) error {
-		var status struct{ Leader string }
-		out, err := exec.CommandContext(ctx, parleyd, "status", "--json", "--data", filepath.Join(c.dir, names[0])).Output()
-		if err := errors.Join(err, json.Unmarshal(out, &status)); err != nil {
-			return err
+		for i := range names {
+			s, err := c.state(ctx, i)
+			if err != nil {
+				return err
+			}
+			if s.leads {
+				c.leader = i
+				return nil
+			}
 		}
-		if c.leader = slices.Index(names, status.Leader); c.leader < 0 {
-			return errors.New("nobody leads")
-		}
-		return nil
+		return errors.New("nobody leads")
 	})
 }
 
-// openPage signs up an account, and opens its WebSocket. It writes to the account before it, or to itself.
-func (c *cluster) openPage(ctx context.Context, site string, account int) (*session, error) {
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: c.tls}}
-	header := http.Header{"Origin": {site}}
+// signUp creates an account that writes to the account before it, or to itself.
+func (c *cluster) signUp(ctx context.Context, site string, account int) (*page, error) {
 	signup, err := http.NewRequestWithContext(ctx, "POST", site+"/api/session", strings.NewReader(fmt.Sprintf(`{"signup":{"name":"u%d"}}`, account)))
 	if err != nil {
 		return nil, err
 	}
-	signup.Header = header
+	signup.Header.Set("Origin", site)
 	signup.Close = true
-	answer, err := client.Do(signup)
+	answer, err := c.http.Do(signup)
 	if err != nil {
 		return nil, err
 	}
@@ -78,22 +86,28 @@ func (c *cluster) openPage(ctx context.Context, site string, account int) (*sess
 	if len(answer.Cookies()) == 0 {
 		return nil, fmt.Errorf("sign up: %s", answer.Status)
 	}
-	cookie := answer.Cookies()[0] // begins with the device's id
-	header.Set("Cookie", cookie.Name+"="+cookie.Value)
-	ws, _, err := websocket.Dial(ctx, fmt.Sprintf("%s/api/socket?device=%.32s", site, cookie.Value), &websocket.DialOptions{HTTPClient: client, HTTPHeader: header})
+	return &page{cookie: answer.Cookies()[0], to: fmt.Sprint("u", max(account-1, 0)), dseq: 2}, nil
+}
+
+// open connects the page's WebSocket.
+func (p *page) open(ctx context.Context, client *http.Client, site string) (*session, error) {
+	header := http.Header{"Origin": {site}, "Cookie": {p.cookie.Name + "=" + p.cookie.Value}}
+	url := fmt.Sprintf("%s/api/socket?device=%.32s", site, p.cookie.Value)
+	ws, _, err := websocket.Dial(ctx, url, &websocket.DialOptions{HTTPClient: client, HTTPHeader: header})
 	if err != nil {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = ws.CloseNow() }) // cheaper than a context for each call
-	p := &page{ws: ws, to: fmt.Sprint("u", max(account-1, 0)), dseq: 2}
+	p.ws = ws
 	return &session{write: p.send, close: func() { _ = ws.CloseNow() }}, nil
 }
 
 // page is one open page. Only one goroutine may use it.
 type page struct {
-	ws   *websocket.Conn
-	to   string
-	dseq int64 // of the next command; the signup had 1
+	ws     *websocket.Conn
+	cookie *http.Cookie // its value begins with the device ID
+	to     string
+	dseq   int64 // of the next command; the signup had 1
 
 	out []byte // the buffers are kept from one send to the next
 	in  bytes.Buffer

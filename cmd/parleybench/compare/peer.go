@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,14 +17,16 @@ import (
 	"time"
 
 	"parley/cmd/parleybench/gauge"
+	"parley/cmd/parleybench/internal/delay"
 )
 
 // peers are those that Parley is measured beside, its own page among them. Each starts three nodes, except ejabberd.
 var peers = map[string]func(ctx context.Context, o *options, c *cluster) error{
-	"ejabberd": startEjabberd,
-	"etcd":     startEtcd,
-	"nats":     startNATS,
-	"page":     startPage,
+	"ejabberd":     startEjabberd,
+	"etcd":         startEtcd,
+	"nats":         startSyncingNATS,
+	"nats-default": startDefaultNATS,
+	"page":         startPage,
 }
 
 // cluster is the nodes of another system, and how to ask them.
@@ -36,12 +39,18 @@ type cluster struct {
 
 	cert, key string      // files
 	tls       *tls.Config // of clients
+	http      *http.Client
 
 	leader int // which of the nodes
 
 	// connect makes one TCP connection to the leader; what it gives may be used by several at a time.
 	// What connectAll gives finds another node when that one is gone.
 	connect, connectAll func() (*session, error)
+
+	// For -degraded.
+	state   func(ctx context.Context, node int) (raftState, error)
+	relays  []*delay.Relay // by node
+	tracers []*tracer
 }
 
 // session is one TCP connection.
@@ -59,6 +68,7 @@ func startPeer(ctx context.Context, o *options, name, dir string) (*cluster, err
 	if err := c.makeCertificate(newKey(name)); err != nil {
 		return nil, err
 	}
+	c.http = &http.Client{Transport: &http.Transport{TLSClientConfig: c.tls}}
 	if err := peers[name](ctx, o, c); err != nil {
 		c.stop()
 		return nil, errors.Join(err, c.said())
@@ -86,12 +96,47 @@ func (c *cluster) run(program string, args ...string) error {
 
 // stop ends all nodes.
 func (c *cluster) stop() {
+	for _, t := range c.tracers {
+		_ = t.cmd.Process.Kill()
+		_ = t.cmd.Wait()
+	}
 	for _, n := range c.nodes {
 		_ = n.Process.Kill()
 	}
 	for _, n := range c.nodes {
 		_ = n.Wait() // says that it was killed
 	}
+	for _, r := range c.relays {
+		r.Close()
+	}
+}
+
+// ports has each kind of address for each of three nodes.
+type ports struct {
+	clients, monitors []string
+	members           []string // that the other nodes dial
+	listen            []string // the same as members, unless a relay is in between
+}
+
+// choosePorts finds free ports. With -degraded, it also starts a relay in front of each node.
+func (c *cluster) choosePorts(o *options) (ports, error) {
+	free, err := freeAddresses(12)
+	if err != nil {
+		return ports{}, err
+	}
+	p := ports{clients: free[:3], monitors: free[3:6], members: free[6:9], listen: free[6:9]}
+	if !o.degraded {
+		return p, nil
+	}
+	p.listen = free[9:]
+	for i, address := range p.members {
+		r, err := delay.Start(address, p.listen[i], 0)
+		if err != nil {
+			return p, err
+		}
+		c.relays = append(c.relays, r)
+	}
+	return p, nil
 }
 
 // said is the end of what the nodes logged, as an error.
@@ -133,7 +178,7 @@ func freeAddresses(n int) (list []string, err error) {
 
 // until repeats something that a cluster cannot do before it has a leader.
 func until(ctx context.Context, do func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	for {
 		try, done := context.WithTimeout(ctx, 2*time.Second)

@@ -27,6 +27,9 @@ var ratioRows = []ratioRow{
 // ratios leaves out the rows that were not measured.
 func (t *table) ratios(b *strings.Builder) {
 	head := "\nParley's ratios, by connections: the median of the rounds (lowest to highest).\n\n| |"
+	if t.o.rounds == 1 {
+		head = "\nParley's ratios in a single round, by connections:\n\n| |"
+	}
 	for _, n := range t.o.connections {
 		head += fmt.Sprintf(" %d |", n)
 	}
@@ -54,6 +57,9 @@ func (t *table) ratio(a, b cell, of func(result) float64) string {
 	}
 	if len(all) == 0 {
 		return ""
+	}
+	if len(all) == 1 {
+		return fmt.Sprintf("%.2f", all[0])
 	}
 	return fmt.Sprintf("%.2f (%.2f to %.2f)", median(all), slices.Min(all), slices.Max(all))
 }

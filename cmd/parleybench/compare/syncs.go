@@ -80,8 +80,9 @@ type tracer struct {
 }
 
 // trace returns when the process is being watched.
-func trace(pid int) (*tracer, error) {
+func trace(pid int, flags ...string) (*tracer, error) {
 	cmd := exec.Command("strace", "-f", "-c", "-e", "trace=fsync,fdatasync,msync,sync_file_range", "-p", strconv.Itoa(pid))
+	cmd.Args = append(cmd.Args, flags...)
 	pipe, err := cmd.StderrPipe()
 	if err != nil {
 		return nil, err

@@ -49,8 +49,11 @@ var titles = map[string]string{"parley": "Parley", "page": "Parley's page", "etc
 
 func (t *table) markdown() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s. Medians of %d runs of %v each, %d-byte bodies.\n\n",
-		machine(), t.o.rounds, t.o.duration, t.o.size)
+	runs := fmt.Sprintf("Medians of %d runs", t.o.rounds)
+	if t.o.rounds == 1 {
+		runs = "One run"
+	}
+	fmt.Fprintf(&b, "%s. %s of %v each, %d-byte bodies.\n\n", machine(), runs, t.o.duration, t.o.size)
 	b.WriteString("Writes a second (p50, p99 in ms), by connections:\n\n| |")
 	for _, n := range t.o.connections {
 		fmt.Fprintf(&b, " %d |", n)

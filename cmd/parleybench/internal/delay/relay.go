@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -15,6 +16,7 @@ import (
 type Relay struct {
 	listener net.Listener
 	running  sync.WaitGroup
+	oneWay   atomic.Int64 // a time.Duration
 }
 
 // tlsHandshake is the first byte of a connection with TLS.
@@ -27,28 +29,36 @@ func Start(address, server string, oneWay time.Duration) (*Relay, error) {
 		return nil, err
 	}
 	r := &Relay{listener: listener}
+	r.SetDelay(oneWay)
 	r.running.Go(func() {
 		for {
 			caller, err := listener.Accept()
 			if err != nil {
 				return
 			}
-			r.running.Go(func() { r.connect(caller, server, oneWay) })
+			r.running.Go(func() { r.connect(caller, server) })
 		}
 	})
 	return r, nil
 }
 
-// Close refuses new connections, as the machine of a dead server does, and waits until the others have ended.
+// SetDelay changes the delay in each direction, also for open connections.
+func (r *Relay) SetDelay(oneWay time.Duration) { r.oneWay.Store(int64(oneWay)) }
+
+// Refuse rejects new connections, as the machine of a dead server does.
+func (r *Relay) Refuse() { _ = r.listener.Close() }
+
+// Close calls Refuse and waits until the open connections have ended.
 func (r *Relay) Close() {
-	_ = r.listener.Close()
+	r.Refuse()
 	r.running.Wait()
 }
 
-func (r *Relay) connect(caller net.Conn, address string, oneWay time.Duration) {
+func (r *Relay) connect(caller net.Conn, address string) {
+	oneWay := &r.oneWay
 	in := bufio.NewReader(caller)
 	if first, err := in.Peek(1); err != nil || first[0] != tlsHandshake {
-		oneWay = 0
+		oneWay = new(atomic.Int64)
 	}
 	server, err := net.Dial("tcp", address)
 	if err != nil {
@@ -60,7 +70,7 @@ func (r *Relay) connect(caller net.Conn, address string, oneWay time.Duration) {
 }
 
 // pass copies one direction. Its end is delayed too.
-func (r *Relay) pass(to net.Conn, from io.Reader, oneWay time.Duration) {
+func (r *Relay) pass(to net.Conn, from io.Reader, oneWay *atomic.Int64) {
 	type packet struct {
 		due   time.Time
 		bytes []byte
@@ -76,7 +86,7 @@ func (r *Relay) pass(to net.Conn, from io.Reader, oneWay time.Duration) {
 	defer close(line)
 	for buffer := make([]byte, 64<<10); ; {
 		n, err := from.Read(buffer)
-		line <- packet{time.Now().Add(oneWay), slices.Clone(buffer[:n])}
+		line <- packet{time.Now().Add(time.Duration(oneWay.Load())), slices.Clone(buffer[:n])}
 		if err != nil {
 			return
 		}
