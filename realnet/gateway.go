@@ -148,6 +148,7 @@ func (l gatewayListener) Accept() (net.Conn, error) {
 	}
 	c := conn.(*guestConn)
 	c.encrypted = true // package web refuses clear text from other machines
+	c.watchdog.Stop()  // it relies on gRPC pings, and package web has its own timeouts
 	bare := c.Conn
 	if p, ok := bare.(proxyConn); ok {
 		bare = p.Conn // a proxy has done the handshake, and its health checks must not wait
