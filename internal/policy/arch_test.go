@@ -159,7 +159,7 @@ var rooms = []room{
 	{name: "realnet/trust", ours: "internal/host " +
 		inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
 	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "core/raft core/replica realnet/trust"},
-	{name: "realnet/client", ours: "internal/host " + inRealnet("filelock fingerprint hostport transport words") + machines +
+	{name: "realnet/client", ours: "internal/host " + inRealnet("filelock fingerprint hostport socket transport words") + machines +
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},

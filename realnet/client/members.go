@@ -8,6 +8,7 @@ import (
 	"parley/core/raft"
 	"parley/core/session"
 	"parley/core/watch"
+	"parley/realnet/internal/socket"
 	"parley/realnet/wire"
 )
 
@@ -40,6 +41,9 @@ func (c *Client) learnMembers(l *clientLink, h *wire.ServerHello) {
 		if m.GetAddress() != "" {
 			c.members = append(c.members, m.GetAddress())
 		}
+	}
+	for _, address := range slices.Concat(c.cfg.Servers, c.members) {
+		socket.Prefetch(c.cfg.Network, address)
 	}
 	if before == nil || slices.Equal(was, c.members) {
 		return

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parley/internal/host"
+	"parley/realnet/internal/hostport"
 )
 
 // lookupWithin is how long a dial waits for DNS before it tries the last known addresses.
@@ -15,13 +16,43 @@ const lookupWithin = time.Second
 
 // lastKnown stores the result of each name's last successful lookup, so that a running process can reconnect during a DNS outage.
 // Callers authenticate the server, as they must for any address from DNS. The names are those of a cluster's servers, so there are few.
-type lastKnown struct{ byName sync.Map }
+type lastKnown struct {
+	byName      sync.Map
+	prefetching sync.Map // names
+}
 
 var systemNames lastKnown
 
+// simulatedProcess is a host.Network that has its own package variables.
+type simulatedProcess interface{ Globals() *sync.Map }
+
+// Prefetch resolves the name in address in the background, unless it is already known. The first dial may come during a DNS
+// outage. A nil network is the system's.
+func Prefetch(n host.Network, address string) {
+	switch n.(type) {
+	case nil:
+		systemNames.prefetch(address, systemLookup)
+	case simulatedProcess:
+		namesOf(n).prefetch(address, n.Lookup)
+	}
+}
+
+func (k *lastKnown) prefetch(address string, find lookup) {
+	name, _, err := net.SplitHostPort(address)
+	if _, known := k.byName.Load(name); known || err != nil || !hostport.IsName(name) {
+		return
+	}
+	if _, running := k.prefetching.LoadOrStore(name, nil); !running {
+		go func() { // ends with the resolver's timeout
+			defer k.prefetching.Delete(name)
+			_, _ = k.storing(find)(context.Background(), name) // a dial reports the error
+		}()
+	}
+}
+
 // namesOf returns the equivalent of systemNames for a simulated process. Other networks have no fallback.
 func namesOf(n host.Network) *lastKnown {
-	process, ok := n.(interface{ Globals() *sync.Map })
+	process, ok := n.(simulatedProcess)
 	if !ok {
 		return new(lastKnown)
 	}
