@@ -342,8 +342,9 @@ func (fs *files) lookAtFiles(m *Machine, now time.Duration, out *Output) {
 }
 
 func (fs *files) deadline(m *Machine) time.Duration {
+	isIdle := len(fs.waiters)+len(fs.copies)+len(fs.removal.orphans)+len(fs.removal.objects) == 0 && !m.reportsShortage()
 	switch {
-	case !fs.scanned, len(fs.waiters)+len(fs.copies)+len(fs.removal.orphans)+len(fs.removal.objects) == 0 && m.chat.FileTotals().All.Files == 0 && !usesBucket(m):
+	case !fs.scanned, isIdle && m.chat.FileTotals().All.Files == 0 && !usesBucket(m):
 		return never
 	case len(fs.waiters) > 0 && (m.unfit() || m.resigning), !m.unfit() && !fs.known(m):
 		return m.now

@@ -28,6 +28,8 @@ type FileReport struct {
 
 	Lacking int64 // how many stored files it lacks in all
 	Room    int64 // bytes that its disk takes
+
+	Short bool // its store is short of space, so a leader gains nothing by handing over to it
 }
 
 // fileReports is what a replica has told and heard.
@@ -87,6 +89,7 @@ func (fs *files) reportFiles(m *Machine, out *Output) {
 		Lacks: slices.Clone(fs.lacking[:min(len(fs.lacking), maxReported)]),
 		Holds: slices.Clone(fs.unsettled[max(len(fs.unsettled)-maxReported, 0):]), // uploads are the newest
 		Put:   slices.Clone(fs.moving.put), Lacking: int64(len(fs.lacking)), Room: fs.roomForFiles(m),
+		Short: m.reportsShortage(),
 	}
 	if len(fs.lacking) > maxReported {
 		r.Through = fs.lacking[maxReported] - 1

@@ -50,6 +50,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Attach]():            {7, 7, 9, 9},
 	reflect.TypeFor[replica.History]():           {6, 6, 7, 7},
 	reflect.TypeFor[replica.Search]():            {4, 4, 4, 4, 7, 7, 10},
+	reflect.TypeFor[replica.FileReport]():        {9, 9, 9, 9, 9, 9, 9, 9},
 	reflect.TypeFor[replica.Filter]():            {3, 3, 3, 3, 3, 3},
 	reflect.TypeFor[replica.Match]():             {7, 7, 7, 7, 10, 10, 11},
 	reflect.TypeFor[replica.Thread]():            {5, 5, 8, 8},

@@ -82,6 +82,7 @@ func encodeFileReport(r *replica.FileReport) *FileReport {
 	return &FileReport{
 		Boot: r.Boot, Seq: r.Seq, Applied: uint64(r.Applied), Through: uint64(r.Through),
 		Lacks: numbers[uint64](r.Lacks), Holds: numbers[uint64](r.Holds), Put: numbers[uint64](r.Put), Lacking: r.Lacking, Room: r.Room,
+		Short: r.Short,
 	}
 }
 
@@ -92,7 +93,7 @@ func decodeFileReport(w *FileReport) (*replica.FileReport, error) {
 	return &replica.FileReport{
 		Boot: w.GetBoot(), Seq: w.GetSeq(), Applied: raft.Index(w.GetApplied()), Through: chat.FileID(w.GetThrough()),
 		Lacks: numbers[chat.FileID](w.GetLacks()), Holds: numbers[chat.FileID](w.GetHolds()), Put: numbers[chat.FileID](w.GetPut()),
-		Lacking: w.GetLacking(), Room: w.GetRoom(),
+		Lacking: w.GetLacking(), Room: w.GetRoom(), Short: w.GetShort(),
 	}, nil
 }
 

@@ -16830,6 +16830,7 @@ type FileReport struct {
 	Put           []uint64               `protobuf:"varint,7,rep,packed,name=put,proto3" json:"put,omitempty"`
 	Lacking       int64                  `protobuf:"varint,8,opt,name=lacking,proto3" json:"lacking,omitempty"`
 	Room          int64                  `protobuf:"varint,9,opt,name=room,proto3" json:"room,omitempty"`
+	Short         bool                   `protobuf:"varint,10,opt,name=short,proto3" json:"short,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -16925,6 +16926,13 @@ func (x *FileReport) GetRoom() int64 {
 		return x.Room
 	}
 	return 0
+}
+
+func (x *FileReport) GetShort() bool {
+	if x != nil {
+		return x.Short
+	}
+	return false
 }
 
 type FileCount struct {
@@ -22654,7 +22662,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x03R\x04size\"\x1e\n" +
 	"\bFilePart\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data\"\xd2\x01\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\"\xe8\x01\n" +
 	"\n" +
 	"FileReport\x12\x12\n" +
 	"\x04boot\x18\x01 \x01(\x04R\x04boot\x12\x10\n" +
@@ -22665,7 +22673,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x05holds\x18\x06 \x03(\x04R\x05holds\x12\x10\n" +
 	"\x03put\x18\a \x03(\x04R\x03put\x12\x18\n" +
 	"\alacking\x18\b \x01(\x03R\alacking\x12\x12\n" +
-	"\x04room\x18\t \x01(\x03R\x04room\"7\n" +
+	"\x04room\x18\t \x01(\x03R\x04room\x12\x14\n" +
+	"\x05short\x18\n" +
+	" \x01(\bR\x05short\"7\n" +
 	"\tFileCount\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x03R\x05files\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\"\x86\x06\n" +
