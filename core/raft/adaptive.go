@@ -1,6 +1,9 @@
 package raft
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Timeouts for disks and links that stay slow (Config.Adaptive). They affect liveness only.
 //
@@ -11,7 +14,7 @@ import "time"
 //     candidate accepts late votes until a quorum agrees to a new term. Each failed election doubles the next round.
 //   - A leader waits longer for its quorum after a slow election, a long silence or an expired quorum check.
 //   - A leader hands over for a slow disk only to a voter that saves much faster.
-//   - A transfer waits as long as the successor needs to save and respond.
+//   - A transfer waits as long as the successor needs to save, but only while the successor responds.
 
 // In election timeouts:
 const (
@@ -42,7 +45,12 @@ type stopwatch struct {
 	peak
 	request uint64 // an index or the id of a read; 0: stopped
 	since   time.Duration
+	latest  time.Duration // the last measurement
 }
+
+// estimate is the latency to expect. One fast request ends a slow period. The factor allows for a save that has to wait
+// for the previous save.
+func (s *stopwatch) estimate(now time.Duration) time.Duration { return min(s.value(now), 2*s.latest) }
 
 func (s *stopwatch) start(now time.Duration, request uint64) {
 	if s.request == 0 {
@@ -52,15 +60,16 @@ func (s *stopwatch) start(now time.Duration, request uint64) {
 }
 
 func (s *stopwatch) finish(now time.Duration) {
-	s.note(now, now-s.since)
+	s.latest = now - s.since
+	s.note(now, s.latest)
 	s.cancel()
 }
 
-func (s *stopwatch) cancel() { *s = stopwatch{peak: s.peak} }
+func (s *stopwatch) cancel() { *s = stopwatch{peak: s.peak, latest: s.latest} }
 
 func (s *stopwatch) hash(h *hasher) {
 	h.add(s.request)
-	h.times(s.took, s.at, s.since)
+	h.times(s.took, s.at, s.since, s.latest)
 }
 
 // delays are a server's measurements. They stay zero without Config.Adaptive.
@@ -121,7 +130,9 @@ func (m *Machine) timeVote(msg *Message) {
 // timeQuorum measures a leader's wait for its quorum. A wait that outlasts the timeout counts as the timeout.
 func (m *Machine) timeQuorum() {
 	if m.cfg.Adaptive {
-		m.delays.quorum.note(m.now, min(m.now-m.quorumHeard(), m.quorumPatience()))
+		silence := m.now - m.quorumHeard()
+		m.delays.quorum.note(m.now, min(silence, m.quorumPatience()))
+		m.ignoreOutage(silence)
 	}
 }
 
@@ -139,6 +150,9 @@ func (m *Machine) timeAppend(p *peer, entries []Entry) {
 
 // timeAck ends that measurement. A slow peer still responds to heartbeats, so a long silence means that it was unreachable.
 func (m *Machine) timeAck(p *peer, msg *Message) {
+	if silence := m.now - p.heard; p.latency.request != 0 && silence >= mostPatience*m.cfg.Base {
+		p.latency.since = min(p.latency.since+silence, m.now)
+	}
 	switch {
 	case p.latency.request == 0:
 	case msg.Reject || msg.Full || m.now-p.heard >= max(mostPatience*m.cfg.Base, m.grownQuorumWait()):
@@ -150,7 +164,52 @@ func (m *Machine) timeAck(p *peer, msg *Message) {
 
 // transferWait is how long a successor has to catch up, and then again to start its campaign.
 func (m *Machine) transferWait(to ID) time.Duration {
-	return min(max(m.cfg.Base, 2*m.peer(to).latency.value(m.now)), longestSaveWait*m.cfg.Base)
+	return min(max(m.cfg.Base, 2*m.peer(to).latency.estimate(m.now)), longestSaveWait*m.cfg.Base)
+}
+
+// watchCampaign follows a TimeoutNow to a slow successor with a read round. Only a successor that declines echoes the round.
+func (m *Machine) watchCampaign() {
+	l := &m.leading
+	l.transfer.since = m.now
+	if l.transfer.until > m.now+m.cfg.Base {
+		l.round++
+		l.transfer.round = l.round
+	}
+}
+
+func (t *transfer) noteResponse(msg *Message) {
+	if msg.From == t.to && t.round != 0 {
+		t.declined = msg.Round >= t.round
+	}
+}
+
+// transferHasFailed reports whether the successor is silent or has declined, so that waiting for its disk is pointless.
+func (m *Machine) transferHasFailed() bool {
+	t := &m.leading.transfer
+	return m.cfg.Adaptive && m.now >= t.since+m.cfg.Base && (t.declined || !m.alive(m.peer(t.to)))
+}
+
+// reportCampaign responds to the old leader while its successor saves the vote for itself. The response is in the old term,
+// which is still the durable one, and acknowledges neither entries nor reads.
+func (m *Machine) reportCampaign(heartbeat *Message, out *Output) {
+	if m.cfg.Adaptive && m.role == Candidate && m.election.transfer && heartbeat.Term == m.disk.hard.Term {
+		m.send(out, Message{Kind: AppendReply, To: heartbeat.From, Term: heartbeat.Term, Full: m.full})
+	}
+}
+
+// tooSlowToSucceed reports whether the pending Save is late, even for a disk that is always slow.
+func (m *Machine) tooSlowToSucceed() bool {
+	isUsual := m.cfg.Adaptive && m.now-m.disk.since < 2*m.lately(&m.disk.pace)
+	return m.diskHung() && !isUsual
+}
+
+// isSlow reports whether another voter would take over much sooner than p.
+func (m *Machine) isSlow(p *peer) bool {
+	latency := p.latency.estimate(m.now)
+	return latency > m.cfg.Base/2 && slices.ContainsFunc(m.leading.peers, func(o peer) bool {
+		isReady := m.Members().Votes(o.id) && m.Answers(o.id) && o.match >= m.hard.Commit
+		return isReady && 3*o.latency.estimate(m.now) < latency
+	})
 }
 
 // outpacedAt is when the leader's pending Save has taken so long that p would be the better leader.
@@ -158,7 +217,7 @@ func (m *Machine) outpacedAt(p *peer) time.Duration {
 	if p.match <= m.disk.saved || !m.Members().Votes(p.id) {
 		return never
 	}
-	return m.disk.since + 3*p.latency.value(m.now)
+	return m.disk.since + 3*p.latency.estimate(m.now)
 }
 
 // firstOutpacedAt is the earliest time at which a leader's pending Save may count as hung.
@@ -201,9 +260,16 @@ func (m *Machine) timeReads(grants []Grant) {
 	}
 }
 
+// ignoreOutage discards the measurement of a read if the silence that has just ended was a partition rather than latency.
+func (m *Machine) ignoreOutage(silence time.Duration) {
+	if silence >= mostPatience*m.cfg.Base && silence >= m.ReadWait() {
+		m.delays.reads.cancel()
+	}
+}
+
 // ReadWait is how long a caller should wait for a read index, judging by recent reads. It is 0 without Config.Adaptive.
 func (m *Machine) ReadWait() time.Duration {
-	return min(3*m.delays.reads.value(m.now), longestReadWait*m.cfg.Base)
+	return min(3*m.delays.reads.estimate(m.now), longestReadWait*m.cfg.Base)
 }
 
 func (m *Machine) hashDelays(h *hasher) {
@@ -211,7 +277,10 @@ func (m *Machine) hashDelays(h *hasher) {
 	h.add(uint64(m.election.polls))
 	h.times(d.votedAt, d.roundEnd, d.rounds.longest, d.rounds.before, d.rounds.since, d.quorum.took, d.quorum.at)
 	d.reads.hash(h)
+	h.bools(m.leading.transfer.declined)
+	h.add(m.leading.transfer.round, uint64(m.leading.transfer.since))
 	for i := range m.leading.peers {
 		m.leading.peers[i].latency.hash(h)
+		m.leading.peers[i].flow.hash(h)
 	}
 }

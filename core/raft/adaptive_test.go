@@ -117,3 +117,71 @@ func TestFullServersKeepTheirLeader(t *testing.T) {
 		t.Errorf("%d elections: %s %v", terms, w.roles(), w.fail)
 	}
 }
+
+// withSlowFollower returns a cluster in which n1 leads, and n2 has caught up on a disk that takes five seconds.
+func withSlowFollower() *world {
+	w := production(3, allAdaptive)
+	w.nodes[1].sync = 5 * time.Second
+	w.work(6 * time.Second)
+	w.run(w.now + 5*time.Second)
+	return w
+}
+
+// A failed handover to a slow follower blocks writes no longer than a failed handover to a fast one.
+func TestFailedHandoverEndsQuickly(t *testing.T) {
+	freeze := func(w *world) { w.nodes[1].paused = never }
+	for name, c := range map[string]struct {
+		behind bool
+		after  time.Duration
+		fault  func(*world)
+	}{
+		"freezes while catching up": {true, time.Second, freeze},
+		"freezes before the order":  {false, 0, freeze},
+		"freezes while campaigning": {false, time.Second, freeze},
+		"declines":                  {false, 0, func(w *world) { w.step(w.nodes[1], Unfit{}) }},
+	} {
+		w := withSlowFollower()
+		leader := w.nodes[0]
+		if c.behind {
+			w.propose(leader, 1)
+		}
+		w.step(leader, Transfer{To: 2})
+		w.run(w.now + c.after)
+		if leader.m.Transferring() != 2 {
+			t.Errorf("%s: the handover ended before the fault", name)
+		}
+		c.fault(w)
+		w.run(w.now + 260*time.Millisecond)
+		if p := w.propose(leader, 1); p.Refused != NotRefused || w.fail != nil {
+			t.Errorf("%s: got %+v; %v", name, p, w.fail)
+		}
+	}
+}
+
+// A leader chooses a fast successor. A slow successor that is requested by name still wins, although writes keep coming.
+func TestHandoverWithSlowFollower(t *testing.T) {
+	for to, want := range map[ID]ID{0: 3, 2: 2} {
+		w := withSlowFollower()
+		w.step(w.nodes[0], Transfer{To: to})
+		if _, terms := w.work(6 * time.Second); terms != 1 || w.leaders[w.savedTerm()] != want || w.fail != nil {
+			t.Errorf("transfer to %v: %d elections, %s; %v", to, terms, w.roles(), w.fail)
+		}
+	}
+}
+
+// A read that waits out a partition does not make later reads wait longer.
+func TestPartitionIsNotReadLatency(t *testing.T) {
+	for _, bothWays := range []bool{true, false} {
+		w := production(3, allAdaptive)
+		follower := w.nodes[2]
+		w.cut[[2]ID{3, 1}] = true
+		w.cut[[2]ID{1, 3}] = bothWays
+		w.read(follower)
+		w.run(w.now + 5*time.Second)
+		clear(w.cut)
+		w.run(w.now + time.Second)
+		if wait := follower.m.ReadWait(); w.granted != 1 || wait > time.Second {
+			t.Errorf("both ways: %t; %d reads granted, and the next may wait for %v", bothWays, w.granted, wait)
+		}
+	}
+}

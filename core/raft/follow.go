@@ -28,6 +28,7 @@ func (m *Machine) appended(msg *Message, out *Output) {
 		if m.termSaved() {
 			m.send(out, Message{Kind: AppendReply, To: msg.From, Term: m.hard.Term, Reject: true})
 		}
+		m.reportCampaign(msg, out)
 		return
 	}
 	if !wellFormed(msg) {
@@ -36,6 +37,7 @@ func (m *Machine) appended(msg *Message, out *Output) {
 	if msg.Term > m.hard.Term {
 		m.follow(msg.Term, msg.From, out)
 	}
+	m.ignoreOutage(m.now - m.election.heard)
 	if !m.heed(msg.From, out) {
 		return
 	}

@@ -187,6 +187,9 @@ func (m *Machine) readIndexAnswered(msg *Message, out *Output) {
 	n := 0
 	for ; n < len(a.reads) && a.reads[n].number != 0 && a.reads[n].number <= msg.ReadID; n++ {
 		out.Reads = append(out.Reads, Grant{ID: a.reads[n].id, Index: msg.Commit, OK: true})
+		if r := &a.reads[n]; r.id == m.delays.reads.request && r.number != msg.ReadID {
+			m.delays.reads.cancel() // the first request was lost, so the wait was not latency
+		}
 	}
 	a.reads = slices.Delete(a.reads, 0, n)
 }

@@ -57,6 +57,7 @@ type peer struct {
 	echo   uint64        // the highest round that came back
 
 	latency stopwatch // from sending entries to their acknowledgement
+	flow    flow
 }
 
 // lead makes a candidate the leader of its term.
@@ -140,7 +141,7 @@ func (m *Machine) tickLeader(out *Output) {
 // heartbeat repeats what may have been lost: the round, the commit index, the question where the
 // logs agree. In stream it claims the optimistic position, so that a lost tail is found out.
 func (m *Machine) heartbeat(p *peer, out *Output) {
-	if p.state == probe {
+	if inTransit := m.cfg.Adaptive && p.asked; p.state == probe && !inTransit {
 		p.asked, p.probed = true, p.next-1
 	}
 	m.sendAppend(p, nil, out)
@@ -159,6 +160,7 @@ func (m *Machine) replicate(out *Output) {
 		sent := false
 		switch p.state {
 		case probe:
+			p.flow = flow{received: p.next - 1}
 			if !p.asked {
 				entries := m.pick(p)
 				p.asked, p.probed, sent = true, p.next-1+Index(len(entries)), true
@@ -167,9 +169,10 @@ func (m *Machine) replicate(out *Output) {
 		case stream:
 			for p.next <= m.log.last.Index && m.log.bytes(p.match, p.next-1) < uint64(m.cfg.MaxInflight) {
 				entries := m.pick(p)
-				if len(entries) == 0 {
+				if len(entries) == 0 || m.isCongested(p) {
 					break
 				}
+				m.requestReceipt(p, entries[len(entries)-1].Index)
 				m.sendAppend(p, entries, out)
 				p.next += Index(len(entries))
 				sent = true
@@ -193,7 +196,7 @@ func (m *Machine) pick(p *peer) []Entry {
 	if m.hard.Commit < m.leading.first && !m.Members().Votes(p.id) {
 		return nil
 	}
-	return p.takes(m.log.slice(p.next, m.cfg.MaxAppendBytes))
+	return p.takes(m.log.slice(p.next, m.appendSize(p)))
 }
 
 // sendAppend sends entries that follow p.next-1. To a peer in snapshot it names the oldest entry it
@@ -222,6 +225,8 @@ func (m *Machine) appendAnswered(msg *Message, out *Output) {
 	if p == nil {
 		return
 	}
+	p.flow.noteEcho(m.now, msg.Round)
+	m.leading.transfer.noteResponse(msg)
 	m.timeAck(p, msg)
 	m.timeQuorum()
 	m.noteSilence(m.now - m.quorumHeard())

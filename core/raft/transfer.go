@@ -16,6 +16,10 @@ type transfer struct {
 	to    ID // 0: none
 	until time.Duration
 	sent  bool // TimeoutNow is out
+
+	since    time.Duration // when the current phase began: catching up, or campaigning
+	round    uint64        // a read round that followed the TimeoutNow; 0: none
+	declined bool          // the successor's latest response echoed that round
 }
 
 func (m *Machine) transfer(to ID, out *Output) {
@@ -30,7 +34,7 @@ func (m *Machine) transfer(to ID, out *Output) {
 		return
 	}
 	m.heirs |= m.bit(to)
-	m.leading.transfer = transfer{to: to, until: m.now + m.transferWait(to)}
+	m.leading.transfer = transfer{to: to, until: m.now + m.transferWait(to), since: m.now}
 }
 
 // heir is the lowest live voter among these that has all that is committed, or failing that the lowest live one. Who was
@@ -52,21 +56,23 @@ func (m *Machine) heir(among []ID) ID {
 	return first
 }
 
-// succession orders the other voters: first, then the caught-up and live ones by id, the live, the rest.
+// succession orders the other voters: first, then the caught-up and live ones by id, the live, the slow, the rest.
 func (m *Machine) succession(first ID) []ID {
 	class := func(p *peer) int {
 		switch {
 		case p.id == first:
 			return 0
+		case m.alive(p) && p.state != snapshot && m.isSlow(p):
+			return 3
 		case m.alive(p) && p.match >= m.hard.Commit && !p.full:
 			return 1
 		case m.alive(p) && p.state != snapshot:
 			return 2
 		}
-		return 3
+		return 4
 	}
 	order := make([]ID, 0, len(m.leading.peers))
-	for c := range 4 {
+	for c := range 5 {
 		for i := range m.leading.peers {
 			if p := &m.leading.peers[i]; class(p) == c && m.Members().Votes(p.id) {
 				order = append(order, p.id)
@@ -85,6 +91,7 @@ func (m *Machine) advanceTransfer(out *Output) {
 	t.sent, t.until = true, m.now+m.transferWait(t.to) // two that stand would take each other's votes
 	m.send(out, Message{Kind: TimeoutNow, To: t.to, Term: m.hard.Term})
 	m.announce(t.to, out)
+	m.watchCampaign()
 }
 
 // announce tells all peers but first the order of succession.
@@ -102,7 +109,7 @@ func (m *Machine) announce(first ID, out *Output) {
 // (https://github.com/hashicorp/raft/issues/503).
 func (m *Machine) tickTransfer(out *Output) {
 	l := &m.leading
-	if l.transfer.to != 0 && m.now >= l.transfer.until {
+	if l.transfer.to != 0 && (m.now >= l.transfer.until || m.transferHasFailed()) {
 		l.transfer = transfer{}
 	}
 	if (m.full || m.unfit) && l.transfer.to == 0 {
@@ -141,7 +148,7 @@ func (m *Machine) timeoutNow(msg *Message, out *Output) {
 	if msg.Term != m.hard.Term || msg.From != m.termLeader || m.role != Follower && m.role != PreCandidate {
 		return
 	}
-	if m.unfit || m.disk.installing() || m.diskHung() || !m.Members().Votes(m.cfg.ID) {
+	if m.unfit || m.disk.installing() || m.tooSlowToSucceed() || !m.Members().Votes(m.cfg.ID) {
 		return
 	}
 	m.follow(m.hard.Term, 0, out)

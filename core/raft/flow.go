@@ -1,0 +1,102 @@
+package raft
+
+import "time"
+
+// Flow control for appends, with Config.Adaptive.
+//
+// Heartbeats share a stream with entries. On a thin link, one large append looks like a dead leader, and a full
+// Config.MaxInflight delays heartbeats and reads by half a minute. The leader therefore sizes its messages and its window
+// by the measured delivery rate.
+//
+// Acknowledgements cannot measure a link, because they wait for the disk. Followers of all versions echo a new read round
+// immediately, so the leader opens a round to get a receipt. Traffic that fits into one message needs no receipts.
+
+// flow is a leader's knowledge of the link to one peer. Each probe resets it.
+type flow struct {
+	rate     uint64        // bytes per second; 0: not measured
+	fastest  time.Duration // the lowest latency of a receipt, which approximates the round trip
+	received Index         // entries up to here have left the link
+	receipts [receiptsPerWindow]receipt
+	awaited  int // the receipts in use, oldest first
+}
+
+// receipt is a read round whose echo shows that entries have arrived.
+type receipt struct {
+	round  uint64
+	last   Index
+	sentAt time.Duration
+	bytes  uint64 // in transit at that time
+	rate   uint64 // assumed at that time
+}
+
+const (
+	receiptsPerWindow = 4
+
+	lowestRate  = 64 << 10 // two peers behind an uplink of 1 Mbit/s
+	highestRate = 1 << 30
+
+	messageTime      = 100 * time.Millisecond // how long one append may occupy the link
+	queueTime        = 400 * time.Millisecond // how long a full window may delay a heartbeat to a nearby peer
+	longestRoundTrip = 2 * time.Second        // a slower receipt was held up by something other than distance
+)
+
+func (f *flow) bytesIn(d time.Duration) uint64 {
+	return max(f.rate, lowestRate) * uint64(d) / uint64(time.Second)
+}
+
+// window exceeds one round trip of data, so that a higher rate can be discovered.
+func (f *flow) window() uint64 { return f.bytesIn(f.fastest*3/2 + queueTime) }
+
+// appendSize is the size limit of the next append to p.
+func (m *Machine) appendSize(p *peer) int {
+	if !m.cfg.Adaptive {
+		return m.cfg.MaxAppendBytes
+	}
+	return min(m.cfg.MaxAppendBytes, int(p.flow.bytesIn(messageTime)))
+}
+
+// inTransit is the size of the entries up to last that p is not known to have received.
+func (m *Machine) inTransit(p *peer, last Index) uint64 {
+	return m.log.bytes(max(p.match, p.flow.received), last)
+}
+
+func (m *Machine) isCongested(p *peer) bool {
+	return m.cfg.Adaptive && m.inTransit(p, p.next-1) >= p.flow.window()
+}
+
+// requestReceipt opens a round for the append that ends with last, if enough data was sent since the previous request.
+func (m *Machine) requestReceipt(p *peer, last Index) {
+	f := &p.flow
+	bytes := m.inTransit(p, last)
+	switch {
+	case !m.cfg.Adaptive || f.awaited == len(f.receipts) || bytes < f.bytesIn(messageTime):
+	case f.awaited > 0 && m.log.bytes(f.receipts[f.awaited-1].last, last) < f.window()/receiptsPerWindow:
+	default:
+		m.leading.round++
+		f.receipts[f.awaited] = receipt{m.leading.round, last, m.now, bytes, f.bytesIn(time.Second)}
+		f.awaited++
+	}
+}
+
+// noteEcho takes the receipts up to a round. The rate at most doubles per round trip, because traffic shapers let a short
+// burst pass at full speed.
+func (f *flow) noteEcho(now time.Duration, round uint64) {
+	for f.awaited > 0 && f.receipts[0].round <= round {
+		r := f.receipts[0]
+		copy(f.receipts[:], f.receipts[1:])
+		f.awaited--
+		took := max(now-r.sentAt, 1)
+		if f.fastest == 0 || took < f.fastest {
+			f.fastest = min(took, longestRoundTrip)
+		}
+		f.received = r.last
+		f.rate = min(r.bytes*uint64(time.Second)/uint64(took), 2*r.rate, highestRate)
+	}
+}
+
+func (f *flow) hash(h *hasher) {
+	h.add(f.rate, uint64(f.fastest), uint64(f.received))
+	for _, r := range f.receipts[:f.awaited] {
+		h.add(r.round, uint64(r.last), uint64(r.sentAt), r.bytes, r.rate)
+	}
+}
