@@ -16,6 +16,7 @@ type arriving struct {
 	told    bool          // by the store, which may have more than came in this life
 	waiting []Chunk       // for their turn
 	at      time.Duration // when something new of it last came
+	ackedAt time.Duration // when the sender last got an acknowledgement, or began
 }
 
 // Arriving says how many bytes of a snapshot from another replica are staged, and its size. Both are 0 if none is on its way.
@@ -46,6 +47,10 @@ func (m *Machine) chunk(now time.Duration, from raft.ID, ch *Chunk, out *Output)
 		to := from // a word that we live: the store may be at work for long
 		if a.add(ch) {
 			a.at, to = now, 0 // the store answers
+		} else if m.withholdsAck(now) {
+			to = 0
+		} else {
+			a.ackedAt = now
 		}
 		if ack := (ChunkAck{Next: a.next, By: from}); c.moving(now) {
 			m.tellArriving(now, to, a.snap, ack, out)
@@ -67,7 +72,7 @@ func (c *courier) expects(now time.Duration, from raft.ID, ch *Chunk) bool {
 	if c.moving(now) && (a.from != from || a.snap.Mark.Index > ch.Mark.Index) {
 		return false
 	}
-	c.arriving = &arriving{snap: ch.Snapshot, members: ch.Members}
+	c.arriving = &arriving{snap: ch.Snapshot, members: ch.Members, ackedAt: now}
 	return true
 }
 
@@ -145,6 +150,7 @@ func (m *Machine) staged(now time.Duration, in Staged, out *Output) {
 		m.endArriving(a.snap, ChunkAck{Refused: true, By: a.from}, out)
 	case in.Next < a.snap.Size:
 		a.next, a.told = in.Next, true
+		a.ackedAt = now
 		m.answerChunk(a.from, a.snap, ChunkAck{Next: a.next, By: a.from}, out)
 	default:
 		c.arriving, c.complete, c.from, c.members = nil, &a.snap, a.from, a.members

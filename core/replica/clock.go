@@ -81,6 +81,7 @@ type wallClock struct {
 }
 
 type leaderClock struct {
+	pace  roundPace
 	local localTimes
 
 	rules       []ZoneOffset // without Rules: the shell does not know the zone
@@ -101,6 +102,26 @@ type clockNeeds struct {
 type asker struct {
 	leader raft.ID
 	round  uint64
+}
+
+// roundPace adapts the life of rounds to slow links, with raft.Config.Adaptive.
+type roundPace struct {
+	life time.Duration // of the current round, if that is longer than usual
+	took time.Duration // until a quorum had responded; 0: none has
+	late bool          // a response missed its round
+}
+
+// next is the pace of the following round. Only late responses lengthen a round, because silence may be an outage.
+func (p roundPace) next(m *Machine) roundPace {
+	switch {
+	case !m.cfg.Raft.Adaptive:
+		return roundPace{}
+	case p.took != 0:
+		p.life = 2 * p.took
+	case p.late:
+		p.life = 2 * roundLife(m)
+	}
+	return roundPace{life: min(p.life, longestRound)}
 }
 
 // localTimes is the last answer for the notifier.
@@ -131,11 +152,13 @@ const (
 	roundWait   = 100 * time.Millisecond // for the last voters, whose clocks may be the right ones
 	minRoundGap = 20 * time.Millisecond  // the shortest time between two rounds
 
+	longestRound = 8 * time.Second // a round trip of a second, with retransmissions
+
 	maxKnownZones = 1024 // more than there are
 )
 
 // roundLife is how long the answers of a round count, from its beginning. A longer election timeout means slow links.
-func roundLife(m *Machine) time.Duration { return max(time.Second, m.cfg.Raft.Base) }
+func roundLife(m *Machine) time.Duration { return max(time.Second, m.cfg.Raft.Base, m.wall.pace.life) }
 
 // ask gives the shell a query, if somebody waits and none is out.
 func (c *wallClock) ask(out *Output) {
@@ -242,6 +265,7 @@ func (c *wallClock) keepRules(asked clockNeeds, in ClockRead) {
 
 // beginRound asks all voters for their dates.
 func (c *wallClock) beginRound(m *Machine, out *Output) {
+	c.pace = c.pace.next(m)
 	c.round = clockRound{id: max(c.round.id, uint64(m.role.Term)<<32) + 1, began: m.now}
 	self := m.cfg.Raft.ID
 	question := &ClockMessage{Round: c.round.id}
@@ -265,7 +289,12 @@ func (c *wallClock) hear(m *Machine, from raft.ID, msg *ClockMessage) {
 		}
 	case msg.Round == r.id && m.now < r.began+roundLife(m) && !r.hasAnswered(from):
 		r.answers = append(slices.Clip(r.answers), clockAnswer{from, msg.Date})
+		if c.pace.took == 0 && m.raft.Members().Quorum(r.hasAnswered) {
+			c.pace.took = max(m.now-r.began, 1)
+		}
 		m.scheduler.clockRead()
+	case !r.hasAnswered(from):
+		c.pace.late = true
 	}
 }
 

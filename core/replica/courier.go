@@ -28,6 +28,8 @@ type courier struct {
 	refusals  int           // … so many times in a row
 	lastID    uint64
 
+	repairs []sentRepair // large responses that may still be in transit
+
 	arriving *arriving
 	staging  bool          // a Stage is out
 	complete *Snapshot     // staged whole, read and found good; raft decides

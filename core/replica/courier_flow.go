@@ -27,7 +27,7 @@ type flowState uint8
 const (
 	flowing       flowState = iota
 	probing                 // no progress for resendAfter
-	probeAnswered           // the data before the probe is lost, unless the receiver is still writing it
+	probeAnswered           // the data before the probe is lost, unless an older receiver is still writing it
 )
 
 const (
@@ -35,6 +35,8 @@ const (
 	smallestChunk  = 256
 
 	probeRoundTrips = 8 // after that many, an unacknowledged probe counts as lost
+
+	longestStaging = giveUpAfter * 6 / 10
 
 	shortQueue = 250 * time.Millisecond // chunks grow below this queueing delay
 	longQueue  = time.Second            // and shrink above this one
@@ -58,6 +60,12 @@ func (m *Machine) sendProbe(now time.Duration, t *transfer, out *Output) {
 	t.flow.probes++
 	t.resend = now + resendAfter
 	m.sendChunk(t, t.acked, nil, out)
+}
+
+// withholdsAck reports whether the receiver ignores a probe because it is still writing a chunk, which the sender would
+// take for lost. It responds just often enough to keep the sender from giving up.
+func (m *Machine) withholdsAck(now time.Duration) bool {
+	return m.cfg.Raft.Adaptive && m.courier.staging && now < m.courier.arriving.ackedAt+longestStaging
 }
 
 // noteAck updates the flow for an acknowledgement of next bytes, before the transfer counts them.

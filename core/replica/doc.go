@@ -65,7 +65,7 @@
 // # Damage and rollbacks
 //
 //   - digests.go, scrub.go: finding wrong rows.
-//   - quarantine.go, mend.go, aside.go, sound.go: repairing the rows and the log.
+//   - quarantine.go, mend.go, mend_flow.go, aside.go, sound.go: repairing the rows and the log.
 //   - witness.go, rollback.go: noticing that one server, or all, were put back to an older copy.
 //
 // # Members and versions

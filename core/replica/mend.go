@@ -41,6 +41,8 @@ type mending struct {
 	gave    int  // who gave the last entry, by place …
 	vain    int  // … and how many were asked since
 
+	backoff int // doublings of askMissing
+
 	drop   raft.Index    // the log begins behind this entry, and those up to it are to go; 0: as in the store
 	anchor []raft.Entry  // the entry at drop, if it was damaged: the store needs it to begin there
 	snap   *Snapshot     // staged and good: the log begins behind it
@@ -190,7 +192,7 @@ func (m *Machine) askMissing(now time.Duration, out *Output) {
 		return
 	}
 	voters := m.servers()
-	if d.askAt = now + askMissing; len(voters) == 1 && voters[0] == m.cfg.Raft.ID {
+	if d.askAt = now + askMissing<<d.backoff; len(voters) == 1 && voters[0] == m.cfg.Raft.ID {
 		return // who has joined stands in the damaged entries, and has not linked yet
 	}
 	if d.vain++; d.vain >= len(voters) && (d.first != 0 || d.other) {
@@ -212,6 +214,7 @@ func (m *Machine) entriesGiven(now time.Duration, from raft.ID, in *Entries, out
 		return
 	}
 	if in.From != d.last().Index+1 {
+		m.notePrematureRestart(in)
 		if d.lacksApplied() && d.beginAtApplied(in.List) && d.whole() {
 			m.saveMended(now, out)
 		}
@@ -432,7 +435,7 @@ func (m *Machine) missingAsked(from raft.ID, in *Missing, out *Output) {
 			}
 		}
 	}
-	if len(answer.List) > 0 || answer.Gone {
+	if (len(answer.List) > 0 && m.reserveLink(from, &answer)) || answer.Gone {
 		out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: from, Entries: &answer})
 	}
 }

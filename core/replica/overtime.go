@@ -34,13 +34,30 @@ func (o *overtime) deadline(m *Machine, until time.Duration) time.Duration {
 // forwardWait is the timeout of a forwarded command, before any overtime. The command takes the same path as a read index.
 func (m *Machine) forwardWait() time.Duration { return max(operateWithin, m.raft.ReadWait()) }
 
-// readUntil is when a read is given up. The notifier's deadline is a lease, which must not grow.
+// readUntil is when a read is given up. The notifier's read starts a lease, which must not grow, so that read
+// waits until the lease would be over.
 func (m *Machine) readUntil(p *pendingRead) time.Duration {
-	if p.forNotifier || m.raft.ReadWait() <= m.cfg.HoldCalls {
+	if p.forNotifier && m.cfg.Raft.Adaptive {
+		return p.until + m.cfg.HoldCalls
+	}
+	if m.raft.ReadWait() <= m.cfg.HoldCalls {
 		return p.until
 	}
 	arrived := p.until - m.cfg.HoldCalls
 	return max(p.until, min(arrived, m.contact)+m.raft.ReadWait())
+}
+
+// timeChange starts a read whose only purpose is to measure the path that a forwarded membership change takes.
+func (m *Machine) timeChange(out *Output) {
+	if m.cfg.Raft.Adaptive && !m.leads() {
+		m.reads.lastID++
+		m.stepRaft(m.now, raft.Read{ID: m.reads.lastID}, out)
+	}
+}
+
+// changeUntil is when the oldest membership change is given up. The response takes up to twice as long as a read index.
+func (m *Machine) changeUntil() time.Duration {
+	return m.readUntil(&pendingRead{until: m.changes.asked[0].until})
 }
 
 // isProposed reports whether this leader's log has an unapplied operator command with the number seq. More copies would have no

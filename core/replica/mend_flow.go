@@ -1,0 +1,51 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+)
+
+// Log repair over slow links, with raft.Config.Adaptive. The corrupt replica asks a peer every askMissing, and starts over
+// when no peer has continued its log. On a slow link, both happen before the first response can arrive.
+
+const (
+	mostRepairBackoff = 5
+	slowestLink       = 125_000 // bytes per second
+)
+
+// sentRepair is a response to Missing.
+type sentRepair struct {
+	peer  raft.ID
+	from  raft.Index
+	until time.Duration // when it has crossed the slowest link
+}
+
+// notePrematureRestart doubles the wait for responses if this response continues entries that the repair has discarded.
+func (m *Machine) notePrematureRestart(in *Entries) {
+	d := m.mending
+	isAnchor := d.lacksApplied() && in.From == d.rec.Raft.Applied
+	if m.cfg.Raft.Adaptive && in.From > d.last().Index+1 && !isAnchor {
+		d.backoff = min(d.backoff+1, mostRepairBackoff)
+	}
+}
+
+// reserveLink reports whether a response may be sent. It may not while the same entries can still be in transit.
+func (m *Machine) reserveLink(peer raft.ID, response *Entries) bool {
+	size := 0
+	for i := range response.List {
+		size += len(response.List[i].Data) + entryOverhead
+	}
+	takes := time.Duration(size) * time.Second / slowestLink
+	if !m.cfg.Raft.Adaptive || takes <= askMissing {
+		return true
+	}
+	c := &m.courier
+	c.repairs = slices.DeleteFunc(slices.Clone(c.repairs), func(r sentRepair) bool { return m.now >= r.until })
+	if slices.ContainsFunc(c.repairs, func(r sentRepair) bool { return r.peer == peer && r.from == response.From }) {
+		return false
+	}
+	c.repairs = append(c.repairs, sentRepair{peer, response.From, m.now + takes})
+	return true
+}
