@@ -19,6 +19,10 @@ func TestOperatingEnvelope(t *testing.T) {
 		`"round_trip": "1s", "from_start": true`:                 writes,
 		`"loss_ppm": 100000, "incident": "link-breaks"`:          writes,
 		`"rate": 125000, "incident": "needs-snapshot"`:           "snapshot installed over a thin link",
+		`"rate": 125000, "incident": "needs-log"`:                "log caught up over a thin link",
+		`"syncs": ["3s"], "incident": "needs-snapshot"`:          "snapshot installed over a thin link",
+		`"syncs": ["2s"], "incident": "handover"`:                "client served by a degraded majority",
+		`"round_trip": "300ms", "incident": "disks-fill"`:        "reads served from full, slow disks",
 
 		`"syncs": ["5s"], "round_trip": "1s", "rate": 125000, "loss_ppm": 100000, "incident": "leader-dies"`: writes,
 	} {

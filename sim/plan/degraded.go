@@ -28,10 +28,13 @@ const (
 	FollowerDies  Incident = "follower-dies"
 	LinkBreaks    Incident = "link-breaks"    // between the leader and a follower, in one or both directions
 	NeedsSnapshot Incident = "needs-snapshot" // a follower returns after the log was compacted
+	NeedsLog      Incident = "needs-log"      // a follower returns and is missing a megabyte of entries
+	Handover      Incident = "handover"       // an operator asks for another leader, which may then be cut off
+	DisksFill     Incident = "disks-fill"     // no server has space for writes
 )
 
 func incidents() []Incident {
-	return []Incident{"", LeaderDies, FollowerDies, LinkBreaks, NeedsSnapshot}
+	return []Incident{"", LeaderDies, FollowerDies, LinkBreaks, NeedsSnapshot, NeedsLog, Handover, DisksFill}
 }
 
 // The operating envelope.
@@ -66,7 +69,7 @@ func drawDegraded(r *Roll) *Degraded {
 	if d.Syncs == nil || r.UpTo(3) == 0 {
 		d.RoundTrip = upTo(longestRoundTrip)
 	}
-	if d.Incident == NeedsSnapshot || r.UpTo(4) == 0 {
+	if d.Incident == NeedsSnapshot || d.Incident == NeedsLog || r.UpTo(4) == 0 {
 		d.Rate = lowestRate << r.UpTo(3)
 	}
 	if r.UpTo(4) == 0 {

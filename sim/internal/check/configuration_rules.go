@@ -326,14 +326,19 @@ func (k *Checks) tooOldToChange(s *view.Server, from *raft.Members, leavers []ra
 // holdChange is how long a replica waits for the leader's answer to a change, by the slowest clock.
 const holdChange = timing.HoldCalls * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
+// changeLimit lets a change wait as long as a read does on slow links.
+func changeLimit(s *view.Server) time.Duration {
+	return max(holdChange, s.Machine.Raft().ReadWait()*slowestClock/1_000_000)
+}
+
 // changesStepped looks at what a step does with a change that it has not carried out, and at the members that it gives its shell.
 func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 	if given := s.Machine.Members(); given.Index != k.MembersAt(given.Index).Index || given.Index < k.MembersAt(s.Status.Raft.Commit).Index {
 		k.fail(ofConfiguration, "n%d has its shell link by the configuration of entry %d, which is not the newest that it knows to be committed", s.ID, given.Index)
 	}
 	for _, call := range k.Calls[s.ID] {
-		if _, change := call.Query.(replica.Change); change && k.w.Now()-max(call.came, s.WokeAt) > holdChange {
-			k.fail(ofConfiguration, "n%d leaves an operator without an answer for more than %v, and must say that the outcome is unknown", s.ID, holdChange)
+		if _, change := call.Query.(replica.Change); change && k.w.Now()-max(call.came, s.WokeAt) > changeLimit(s) {
+			k.fail(ofConfiguration, "n%d leaves an operator without an answer for more than %v, and must say that the outcome is unknown", s.ID, changeLimit(s))
 		}
 	}
 	c, dateMs, _ := changeRequested(s, in)

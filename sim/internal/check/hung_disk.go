@@ -29,12 +29,13 @@ func (k *Checks) hanging(s *view.Server) {
 	handsOverAnyway := st.Full || st.Quarantine != ""
 	if !waits || s.Leads() == 0 || SoleVoter(s.InForce(), s.ID) || handsOverAnyway {
 		k.hung[s.ID] = 0
+		k.facts[s.ID].leading.hang = hangFacts{}
 		return
 	}
 	k.Looked(ofHungDisk)
 	k.hung[s.ID] = cmp.Or(k.hung[s.ID], w.Now())
 	open := w.Now() - max(k.hung[s.ID], s.SaveAt, s.WokeAt)
-	limit := k.hungLimit(s)
+	limit := k.hungLimit(s, open)
 	k.Counts.HungHeat = max(k.Counts.HungHeat, int(100*open/limit))
 	if open > limit {
 		k.fail(ofHungDisk, "n%d still leads term %d, though its disk has hung for %v: its log goes up to entry %d, on the disk up to %d",
@@ -42,12 +43,19 @@ func (k *Checks) hanging(s *view.Server) {
 	}
 }
 
-// hungLimit is how long a leader may wait for its disk. With adaptive timeouts it waits three times as long as its followers take,
-// and each of two transfers waits four times as long. While no voter has saved more than the leader, all disks may just be slow.
-func (k *Checks) hungLimit(s *view.Server) time.Duration {
-	limit := timing.HungDiskLimit + (3+2*4)*k.slowestAck(s)
-	if s.Adaptive && !k.isOvertaken(s) {
-		limit += timing.LongestSaveWait
+// hangFacts extend the limit of a leader with adaptive timeouts, during one hang.
+type hangFacts struct {
+	unrivalled time.Duration // for this long, no other voter was much faster
+	successor  time.Duration // the latency of the slowest server that it has tried to hand over to
+}
+
+// hungLimit is how long a leader may wait for its disk. With adaptive timeouts it may wait until another voter has outpaced
+// it, because all disks may be slow. Two transfers follow at most, each with two phases of twice the successor's latency.
+func (k *Checks) hungLimit(s *view.Server, waited time.Duration) time.Duration {
+	h := &k.facts[s.ID].leading.hang
+	if s.Adaptive && !k.isOutpaced(s, waited) {
+		h.unrivalled = min(waited, timing.LongestSaveWait)
 	}
-	return limit
+	h.successor = max(h.successor, k.ackTime(s, s.Status.Raft.Transfer))
+	return timing.HungDiskLimit + max(0, h.unrivalled-timing.LongestTimeout) + 4*max(0, 2*h.successor-timing.ElectionBase)
 }

@@ -4,51 +4,126 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/core/replica"
 	"parley/sim/internal/timing"
 	"parley/sim/internal/view"
 )
 
-// ackLatency is the checkers' own measurement of how slow a leader's followers have been in its term. A leader with adaptive
-// timeouts may wait longer only in proportion to it. Times are on the leader's clock.
+// The checkers' own measurements of the delays that a run has inflicted on a server. Adaptive timeouts may grow only in
+// proportion to them. Times are on that server's clock.
+
+// recentDelay is the longest recent delay. It decays to zero within timing.SlowPeriodMemory.
+type recentDelay struct{ took, at time.Duration }
+
+func (d recentDelay) value(now time.Duration) time.Duration {
+	left := max(0, timing.SlowPeriodMemory-max(0, now-d.at))
+	return d.took / (timing.SlowPeriodMemory / time.Millisecond) * (left / time.Millisecond)
+}
+
+func (d *recentDelay) note(now, took time.Duration) {
+	if took > d.value(now) {
+		*d = recentDelay{took, now}
+	}
+}
+
+// ackLatency is how long one follower takes to acknowledge appends. Its downtime does not count.
 type ackLatency struct {
-	first      raft.Index
-	appendedAt []time.Duration // by entry, from first on
-	slowest    time.Duration
+	recentDelay
+	pending []sentAppend
 }
 
-// appended notes the end of the leader's log.
-func (a *ackLatency) appended(last raft.Index, now time.Duration) {
-	for a.first+raft.Index(len(a.appendedAt)) <= last {
-		a.appendedAt = append(a.appendedAt, now)
+type sentAppend struct {
+	first raft.Index
+	at    time.Duration
+}
+
+// responded takes a response that ends a silence.
+func (a *ackLatency) responded(m *raft.Message, now, silence time.Duration) {
+	if m.Reject || m.Full {
+		a.pending = nil
+	}
+	kept := a.pending[:0]
+	for _, p := range a.pending {
+		if silence >= timing.LongestTimeout+clockStep {
+			p.at = min(p.at+silence, now)
+		}
+		if p.first <= m.Index {
+			a.note(now, min(now-p.at, timing.LongestSaveWait))
+		} else {
+			kept = append(kept, p)
+		}
+	}
+	a.pending = kept
+}
+
+// timeAppends notes the entries that a leader has just sent.
+func (k *Checks) timeAppends(s *view.Server) {
+	acks := &k.facts[s.ID].leading.acks
+	for i := range s.Out.Sends {
+		if m := s.Out.Sends[i].Raft; s.Adaptive && m != nil && len(m.Entries) > 0 && int(m.To) < len(acks) {
+			acks[m.To].pending = append(acks[m.To].pending, sentAppend{m.Entries[0].Index, k.w.LocalTime(s)})
+		}
 	}
 }
 
-// acknowledged notes that a follower has saved an entry. Entries of earlier terms count from the start of this term.
-func (a *ackLatency) acknowledged(entry raft.Index, now time.Duration) {
-	if i := int(max(entry, a.first) - a.first); i < len(a.appendedAt) {
-		a.slowest = max(a.slowest, now-a.appendedAt[i])
-	}
-}
-
-// slowestAck is the longest time that a leader with adaptive timeouts has waited for an acknowledgement. It is 0 for other servers.
-func (k *Checks) slowestAck(s *view.Server) time.Duration {
-	if !s.Adaptive || s.Leads() == 0 {
-		return 0
-	}
-	return min(k.facts[s.ID].leading.latency.slowest, timing.LongestSaveWait)
+// ackTime is how slow a follower has recently been. It is 0 for a leader with fixed timeouts.
+func (k *Checks) ackTime(s *view.Server, follower raft.ID) time.Duration {
+	return k.facts[s.ID].leading.acks[follower].value(k.w.LocalTime(s))
 }
 
 // transferWait is how long a leader may wait for its successor to catch up, and then again for the successor's campaign.
 func (k *Checks) transferWait(s *view.Server) time.Duration {
-	return max(timing.ElectionBase, 2*k.slowestAck(s))
+	return max(timing.ElectionBase, 2*k.ackTime(s, s.Status.Raft.Transfer))
 }
 
-// isOvertaken reports whether another voter has acknowledged an entry that the leader has not saved.
-func (k *Checks) isOvertaken(s *view.Server) bool {
-	for id, a := range k.facts[s.ID].leading.answers {
-		if a.saved > s.Status.Raft.Saved && s.InForce().Votes(raft.ID(id)) {
+// abandonsSilent demands that a leader does not wait for a successor that has stopped responding, however slow it was.
+func (k *Checks) abandonsSilent(s *view.Server, in replica.Input) {
+	l := &k.facts[s.ID].leading
+	silence := k.w.LocalTime(s) - max(l.answers[l.transfer].at, l.phaseAt)
+	if _, tick := in.(replica.Tick); tick && silence >= s.Status.Raft.Patience+clockStep {
+		k.fail(ofLiveness, "endless transfer: n%d takes no writes while it waits for n%d, which has been silent for %v",
+			s.ID, l.transfer, silence)
+	}
+}
+
+// isOutpaced reports whether another voter has saved more than the leader, in a third of the time that the leader has waited.
+func (k *Checks) isOutpaced(s *view.Server, waited time.Duration) bool {
+	waited = waited * (1_000_000 - timing.MaxDriftPpm) / 1_000_000
+	for i, a := range k.facts[s.ID].leading.answers {
+		if id := raft.ID(i); a.saved > s.Status.Raft.Saved && s.InForce().Votes(id) && waited >= 3*k.ackTime(s, id) {
 			return true
 		}
 	}
 	return false
+}
+
+// timeQuorum measures how long a candidate or leader has been waiting for a quorum when a step begins.
+func (k *Checks) timeQuorum(step view.Step) {
+	s := step.Server
+	l := &k.facts[s.ID].leading
+	now := k.w.LocalTime(s)
+	was := step.Was.Role
+	if was.Kind == raft.Leader && now-l.quorumAt > timing.Heartbeat { // shorter waits do not matter
+		for _, a := range l.answers {
+			heardSince := func(id raft.ID) bool { return id == s.ID || (int(id) < len(l.answers) && l.answers[id].at >= a.at) }
+			if a.at > l.quorumAt && s.InForce().Quorum(heardSince) {
+				l.quorumAt = a.at
+			}
+		}
+	}
+	if was.Kind == raft.Leader || was.Kind == raft.Candidate {
+		l.quorum.note(now, min(now-l.quorumAt, timing.LongestQuorumWait))
+	}
+	if was != s.Status.Raft.Role {
+		l.quorumAt = now
+	}
+}
+
+// QuorumWait is how long a server's quorum check may have grown, by the slowest clock.
+func (k *Checks) QuorumWait(s *view.Server) time.Duration {
+	if !s.Adaptive || !s.Up {
+		return 0
+	}
+	waited := k.facts[s.ID].leading.quorum.value(k.w.LocalTime(s))
+	return min(3*waited*slowestClock/1_000_000, timing.LongestQuorumWait)
 }

@@ -31,7 +31,11 @@ type leaderFacts struct {
 	giveUpAt time.Duration                       // the transfer is over with the first tick from then on
 	ordered  bool                                // its successor was told to stand
 
-	latency ackLatency
+	phaseAt  time.Duration                    // when giveUpAt was set
+	acks     [plan.MaxMachines + 1]ackLatency // by peer, in that term
+	quorum   recentDelay                      // of waits for a quorum
+	quorumAt time.Duration                    // when the current wait began, or earlier
+	hang     hangFacts
 
 	// Raft's clock moves only with its own inputs, so it may judge who answers as of the last one.
 	raftAt   time.Duration
@@ -61,12 +65,13 @@ func (k *Checks) hears(step view.Step) {
 	in := step.In
 	l := &k.facts[s.ID].leading
 	st := &s.Status.Raft
+	k.timeQuorum(step)
 	if t := s.Leads(); t != 0 && t != l.term {
 		l.term = t
 		l.first = k.facts[s.ID].last + 1
 		l.wonAt = k.w.LocalTime(s)
 		l.tried = 0
-		l.latency = ackLatency{first: l.first}
+		clear(l.acks[:])
 		clear(l.answers[:])
 		clear(l.wished[:])
 		if l.wonAt-l.heardAt >= justFailed*timing.ElectionBase || k.order.votes[ballot{l.leader, t}] == s.ID {
@@ -74,10 +79,11 @@ func (k *Checks) hears(step view.Step) {
 		}
 	}
 	if s.Leads() != 0 {
-		l.latency.appended(st.Last.Index, k.w.LocalTime(s))
+		defer k.timeAppends(s) // the output follows the input
 	}
 	if down, ok := in.(replica.PeerDown); ok {
 		l.answers[down.Peer].probing = true
+		l.acks[down.Peer].pending = nil
 	}
 	p, ok := in.(replica.Peer)
 	if _, tick := in.(replica.Tick); tick || (ok && p.Message.Raft != nil) {
@@ -103,11 +109,9 @@ func (k *Checks) hears(step view.Step) {
 		l.heardAt = now
 	case m.Kind == raft.AppendReply && s.Leads() != 0:
 		a := &l.answers[m.From]
+		l.acks[m.From].responded(m, now, now-max(a.at, l.wonAt))
 		a.at = now
 		a.full = m.Full
-		if !m.Reject && m.Index > a.saved {
-			l.latency.acknowledged(a.saved+1, now)
-		}
 		if !m.Reject {
 			a.saved = max(a.saved, m.Index)
 			a.probing = false
@@ -208,14 +212,17 @@ func (k *Checks) givesUp(s *view.Server, in replica.Input, mayBeNew bool) {
 	}
 	if mayBeNew {
 		l.giveUpAt = now + k.transferWait(s)
+		l.phaseAt = now
 		l.ordered = false
 	}
 	if !l.ordered && slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
 		return p.Raft != nil && p.Raft.Kind == raft.TimeoutNow && p.To == l.transfer
 	}) {
 		l.giveUpAt = now + k.transferWait(s)
+		l.phaseAt = now
 		l.ordered = !mayBeNew // else it may be an order of the transfer before
 	}
+	k.abandonsSilent(s, in)
 }
 
 // mayStand looks at a server that asks for a vote or a pre-vote.

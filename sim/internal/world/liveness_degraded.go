@@ -19,6 +19,9 @@ import (
 const (
 	degradedWrites   plan.Mark = "writes acknowledged by a degraded majority"
 	degradedSnapshot plan.Mark = "snapshot installed over a thin link"
+	degradedLog      plan.Mark = "log caught up over a thin link"
+	degradedClient   plan.Mark = "client served by a degraded majority"
+	degradedFull     plan.Mark = "reads served from full, slow disks"
 	degradedRecovery plan.Mark = "fast failover after a slow period"
 )
 
@@ -39,7 +42,7 @@ const (
 func DegradedMajorities() Feature {
 	return Feature{
 		Name:  "degraded majorities",
-		Marks: []plan.Mark{degradedWrites, degradedSnapshot, degradedRecovery},
+		Marks: []plan.Mark{degradedWrites, degradedSnapshot, degradedLog, degradedClient, degradedFull, degradedRecovery},
 		Epilogue: &Epilogue{
 			Due: func(w *World) bool { return w.Plan.Degraded != nil },
 			Run: (*World).degrade,
@@ -52,6 +55,7 @@ type degradation struct {
 	conditions
 	w       *World
 	r       *plan.Roll
+	client  *Client
 	awaited uint64         // the id of the pending write
 	reply   *replica.Reply // to that write
 }
@@ -66,6 +70,7 @@ func (w *World) degrade() {
 	defer func() { w.Plan = saved }() // also if an invariant panics
 	d.configure()
 	d.run()
+	w.dismiss()
 	w.Plan = saved
 	w.degradation = nil
 	if w.failure == nil {
@@ -80,19 +85,28 @@ func (d *degradation) run() {
 	if !w.calm() {
 		return
 	}
+	d.addClient()
 	w.run(w.now + healthyFailover) // the winner may still hand over to a lower voter
+	if !w.calm() {
+		return
+	}
 	var lagging *Server
-	if d.Incident == plan.NeedsSnapshot && w.calm() {
+	if d.Incident == plan.NeedsSnapshot || d.Incident == plan.NeedsLog {
 		lagging = d.leaveBehind()
 	}
 	d.begin()
-	if d.FromStart || d.Incident == "" || lagging != nil || d.r.UpTo(2) == 0 { // otherwise the incident coincides with the onset
+	settlesFirst := d.FromStart || d.Incident == "" || d.Incident == plan.DisksFill || lagging != nil
+	if settlesFirst || d.r.UpTo(2) == 0 { // otherwise the incident coincides with the onset
 		d.requireSteadyWrites()
 	}
 	if d.Incident != "" && w.failure == nil {
 		d.strike(lagging)
 		d.requireSteadyWrites()
 	}
+	d.requireSteady("client", d.chat)
+	w.MarkIf(w.failure == nil, degradedClient, "")
+	d.requireAllApplied()
+	w.dismiss()
 	if w.failure == nil {
 		d.end()
 	}
@@ -122,27 +136,15 @@ func (d *degradation) configure() {
 	}
 }
 
-// leaveBehind stops a follower, and writes until the other servers have compacted the entries that it needs.
-func (d *degradation) leaveBehind() *Server {
-	w := d.w
-	lagging := d.follower()
-	last := lagging.Status.Raft.Last.Index
-	lagging.crash()
-	isKept := func() bool {
-		return slices.ContainsFunc(w.members(), func(s *Server) bool { return s.Up && s.Status.Raft.Compact.Index <= last })
-	}
-	w.load(w.leader(), isKept)
-	w.runUntil(time.Minute, func() bool { return !isKept() })
-	return lagging
-}
-
 func (d *degradation) begin() {
 	w := d.w
 	w.announce("all servers stay degraded: syncs %v, round trip %v, %d bytes/s, loss %d ppm", d.Syncs, d.RoundTrip, d.Rate, d.LossPpm)
 	w.conditions = &d.conditions
 	if d.FromStart {
 		running := slices.DeleteFunc(slices.Clone(w.Servers), func(s *Server) bool { return !s.Up })
+		d.client.crash()
 		w.shutDown()
+		d.client.restart()
 		for _, s := range running {
 			s.start()
 		}
@@ -174,8 +176,47 @@ func (d *degradation) strike(lagging *Server) {
 		directions := d.r.UpTo(3)
 		w.exiles.cut[lead.ID][other.ID] = directions != 0
 		w.exiles.cut[other.ID][lead.ID] = directions != 1
-	case plan.NeedsSnapshot:
+	case plan.NeedsSnapshot, plan.NeedsLog:
 		d.requireCatchUp(lagging)
+	case plan.Handover:
+		d.handOver(lead)
+	case plan.DisksFill:
+		d.fillDisks()
+	}
+}
+
+// handOver asks for another leader. Half of the time, the successor is cut off as soon as the transfer has begun.
+func (d *degradation) handOver(lead *Server) {
+	heir := d.follower()
+	lead.ask(replica.Call{Query: replica.Change{Kind: replica.Lead, IDs: []raft.ID{heir.ID}}})
+	if d.r.UpTo(2) == 0 {
+		d.cutOff(heir)
+	}
+}
+
+func (d *degradation) cutOff(s *Server) {
+	w := d.w
+	w.announce("n%d is cut off", s.ID)
+	for _, o := range w.Servers {
+		w.exiles.cut[o.ID][s.ID] = true
+		w.exiles.cut[s.ID][o.ID] = true
+	}
+}
+
+// fillDisks reports that all disks are full, or almost full, and requires reads under a stable leader.
+func (d *degradation) fillDisks() {
+	w := d.w
+	free := []int64{hardSpace, softSpace}[d.r.UpTo(2)] - 1
+	for _, s := range w.members() {
+		s.take(replica.Disk{Free: free})
+	}
+	d.requireSteady("reads", func() string {
+		w.run(w.now + time.Second + d.exchange()) // long enough for a handover to show
+		return d.read()
+	})
+	w.MarkIf(w.failure == nil, degradedFull, "")
+	for _, s := range w.members() {
+		s.take(s.space())
 	}
 }
 
@@ -199,9 +240,14 @@ func (d *degradation) highestTerm() (term raft.Term) {
 	return term
 }
 
-// requireSteadyWrites requires a series of writes that all succeed in time and in one term. Failed writes and elections
-// are allowed only while the cluster adapts.
 func (d *degradation) requireSteadyWrites() {
+	d.requireSteady("writes", d.write)
+	d.w.MarkIf(d.w.failure == nil, degradedWrites, "")
+}
+
+// requireSteady requires a series of attempts that all succeed in time and in one term. Problems and elections are allowed
+// only while the cluster adapts.
+func (d *degradation) requireSteady(what string, attempt func() (problem string)) {
 	w := d.w
 	began := w.now
 	firstTerm := d.highestTerm()
@@ -209,7 +255,7 @@ func (d *degradation) requireSteadyWrites() {
 		w.Checks.Looked("liveness")
 		term := d.highestTerm()
 		attemptAt := w.now
-		problem := d.write()
+		problem := attempt()
 		w.run(w.now + d.r.Between(healedFar, healthyFailover))
 		if d.highestTerm() != term {
 			problem = "another election began"
@@ -223,11 +269,10 @@ func (d *degradation) requireSteadyWrites() {
 			w.fail("liveness", "degraded elections: %d in %v, with a connected majority whose exchanges take up to %v",
 				elections, w.now-began, d.exchange())
 		case problem != "" && attemptAt > began+d.timeToAdapt():
-			w.fail("liveness", "degraded writes: still failing after %v, with a connected majority whose exchanges take up to %v: %s",
-				w.now-began, d.exchange(), problem)
+			w.fail("liveness", "degraded %s: still failing after %v, with a connected majority whose exchanges take up to %v: %s",
+				what, w.now-began, d.exchange(), problem)
 		}
 	}
-	w.MarkIf(w.failure == nil, degradedWrites, "")
 }
 
 // write sends an operator's command to a server that is linked with the leader. It returns the problem, if there is one.
@@ -274,26 +319,6 @@ func (d *degradation) noteReplies(replies []replica.Reply) {
 	}
 }
 
-// requireCatchUp starts a server that needs a snapshot. No stream breaks, so the snapshot must cross the link about once.
-func (d *degradation) requireCatchUp(s *Server) {
-	w := d.w
-	began := w.now
-	goal := raft.Index(len(w.Checks.Log))
-	isWasteful := func() bool { return d.snapshotSent > 2*d.snapshotSize }
-	isLate := func() bool {
-		const leastWindow = 64 << 10 // bytes per round trip: TCP without window scaling
-		transfer := d.timeToSend(d.snapshotSize) + time.Duration(d.snapshotSize/leastWindow)*d.roundTrip()
-		return w.now > began+d.timeToAdapt()+transfer
-	}
-	s.start()
-	w.runUntil(time.Hour, func() bool { return s.Status.Applied >= goal || isWasteful() || isLate() })
-	if s.Status.Applied < goal {
-		w.fail("liveness", "degraded catch-up: n%d is still behind after %v; %d bytes were sent for a snapshot of %d, at %d bytes/s",
-			s.ID, w.now-began, d.snapshotSent, d.snapshotSize, d.Rate)
-	}
-	w.MarkIf(d.snapshotSent > 0, degradedSnapshot, s.Name)
-}
-
 // end restores healthy conditions. With Recovery it then cuts the leader off, which must step down and be replaced quickly.
 func (d *degradation) end() {
 	w := d.w
@@ -310,11 +335,7 @@ func (d *degradation) end() {
 		return
 	}
 	old := w.leader()
-	w.announce("n%d is cut off", old.ID)
-	for _, s := range w.Servers {
-		w.exiles.cut[s.ID][old.ID] = true
-		w.exiles.cut[old.ID][s.ID] = true
-	}
+	d.cutOff(old)
 	if !w.runUntil(2*healthyFailover, func() bool { return w.succeeded(old) && old.Leads() == 0 }) { // allows for one split vote
 		w.fail("liveness", "slow failover: a minute after a slow period, replacing n%d takes more than %v", old.ID, 2*healthyFailover)
 	}

@@ -61,16 +61,11 @@ func (w *World) limits() limits {
 	return l
 }
 
-// grownWaits is how much longer adaptive timeouts may keep a leader outside the core in office: its quorum check may have grown
-// during the chaos, and it tolerates a worn disk while it remembers that its followers were slow too.
+// grownWaits is how much longer a leader outside the core may stay in office, because the chaos has delayed its quorum.
 func (w *World) grownWaits() (d time.Duration) {
 	for _, s := range w.Servers {
-		switch {
-		case !s.Adaptive || !s.Up || !w.exiles.holds(s.ID):
-		case w.exiles.how[s.ID] == plan.WornDisk:
-			d = max(d, timing.SlowPeriodMemory)
-		default:
-			d = max(d, timing.LongestQuorumWait)
+		if w.exiles.holds(s.ID) {
+			d = max(d, w.Checks.QuorumWait(&s.Server)-timing.ElectionBase)
 		}
 	}
 	return d

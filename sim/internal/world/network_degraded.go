@@ -17,6 +17,12 @@ type conditions struct {
 	snapshotSent  int // scaled bytes, including retransmissions
 	snapshotSize  int // scaled bytes of the largest snapshot sent
 
+	stages      int           // chunks that were written
+	stageStalls time.Duration // the total delay of those writes
+
+	entryBytes   [plan.MaxMachines + 1]int // by receiver, including retransmissions
+	longestQueue time.Duration             // that a packet has waited for its link
+
 	busyUntil [plan.MaxMachines + 1][plan.MaxMachines + 1]time.Duration // from, to: when the link's queue is empty
 }
 
@@ -38,6 +44,29 @@ func (c *conditions) syncDelay(id raft.ID, r *plan.Roll) time.Duration {
 	return jittered(r, c.Syncs[int(id-1)%len(c.Syncs)])
 }
 
+// stageDelay is the extra time that writing a snapshot chunk takes. Chunks are not synced, but some wait for writeback.
+func (s *Server) stageDelay() time.Duration {
+	const stallEvery = 8
+	c := s.w.conditions
+	if c == nil {
+		return 0
+	}
+	c.stages++
+	if c.stages%stallEvery != 0 {
+		return 0
+	}
+	d := c.syncDelay(s.ID, s.w.Roll("stage", uint64(c.stages)))
+	c.stageStalls += d
+	return d
+}
+
+func dataSize(entries []raft.Entry) (bytes int) {
+	for i := range entries {
+		bytes += len(entries[i].Data)
+	}
+	return bytes
+}
+
 // linkDelay queues a packet, and returns the extra time that it takes. c may be nil.
 func (c *conditions) linkDelay(now time.Duration, p *packet) time.Duration {
 	if c == nil {
@@ -51,6 +80,10 @@ func (c *conditions) linkDelay(now time.Duration, p *packet) time.Duration {
 	}
 	busy := &c.busyUntil[p.msg.From][p.msg.To]
 	*busy = max(*busy, now) + c.timeToSend(size)
+	c.longestQueue = max(c.longestQueue, *busy-now)
+	if m := p.msg.Raft; m != nil {
+		c.entryBytes[m.To] += dataSize(m.Entries)
+	}
 	d := *busy - now + jittered(&p.roll, c.RoundTrip/2)
 	for lost := 0; lost < mostLosses && p.roll.Ppm(c.LossPpm); lost++ {
 		d += c.retransmit()

@@ -24,7 +24,7 @@ func (s *Server) snapshots(out *replica.Output) {
 		delete(s.spools, id)
 	}
 	for _, st := range out.Stages {
-		s.later(s.readDelay(), "stage", func() { s.stage(&st) })
+		s.later(s.readDelay()+s.stageDelay(), "stage", func() { s.stage(&st) })
 	}
 }
 

@@ -1,0 +1,112 @@
+package world
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/plan"
+)
+
+// Servers that lag behind a degraded majority.
+
+const (
+	backlogBytes = 1 << 20  // eight seconds on the thinnest link
+	leastWindow  = 64 << 10 // bytes per round trip: TCP without window scaling
+)
+
+// leaveBehind stops a follower. It then writes a backlog, or until the others have compacted the entries that it needs.
+func (d *degradation) leaveBehind() *Server {
+	w := d.w
+	lagging := d.follower()
+	last := lagging.Status.Raft.Last.Index
+	lagging.crash()
+	if d.Incident == plan.NeedsLog {
+		d.writeBacklog()
+		return lagging
+	}
+	isKept := func() bool {
+		return slices.ContainsFunc(w.members(), func(s *Server) bool { return s.Up && s.Status.Raft.Compact.Index <= last })
+	}
+	w.load(w.leader(), isKept)
+	w.runUntil(time.Minute, func() bool { return !isKept() })
+	return lagging
+}
+
+// writeBacklog commits large entries that change nothing, because their numbers are far ahead of their device's.
+func (d *degradation) writeBacklog() {
+	w := d.w
+	lead := w.leader()
+	dev := d.client.dev
+	send := chat.Send{To: AccountName(d.client.Account), Body: strings.Repeat("x", 8<<10)}
+	for range backlogBytes / len(send.Body) {
+		lead.ask(replica.Call{Device: dev.id, Token: dev.token, DSeq: farAhead + w.calls, Command: send})
+		w.run(w.now + loadEvery)
+	}
+}
+
+// requireCatchUp starts a lagging server. No stream breaks, so the data must cross the link about once per leader, and must
+// not hold up heartbeats for long. Half of the time other followers die, so that the majority needs this server.
+func (d *degradation) requireCatchUp(s *Server) {
+	w := d.w
+	began := w.now
+	term := d.highestTerm()
+	goal := raft.Index(len(w.Checks.Log))
+	if d.r.UpTo(2) == 0 {
+		for range (len(w.Checks.Members().Voters) - 1) / 2 {
+			d.follower().crash()
+		}
+	}
+	d.entryBytes[s.ID] = 0
+	d.longestQueue = 0
+	needed := func() int {
+		if d.Incident == plan.NeedsLog {
+			return backlogBytes
+		}
+		return max(d.snapshotSize, leastWindow)
+	}
+	sent := func() int { return d.snapshotSent + d.entryBytes[s.ID] }
+	problem := func() string {
+		elections := d.highestTerm() - term
+		transfer := d.timeToSend(needed()) + time.Duration(needed()/leastWindow)*d.roundTrip() + d.stageStalls
+		switch {
+		case elections > d.mostElections():
+			return "causes elections"
+		case sent() > needed()*5/4+int(elections)*needed():
+			return "is sent data twice"
+		case d.longestQueue > 3*time.Second+2*d.roundTrip():
+			return "gets heartbeats that queue for " + d.longestQueue.String()
+		case w.now > began+d.timeToAdapt()+transfer:
+			return "is still behind"
+		}
+		return ""
+	}
+	s.start()
+	w.runUntil(time.Hour, func() bool { return s.Status.Applied >= goal || problem() != "" })
+	if s.Status.Applied < goal {
+		w.fail("liveness", "degraded catch-up: n%d %s after %v; %d bytes were sent for %d, at %d bytes/s",
+			s.ID, problem(), w.now-began, sent(), needed(), d.Rate)
+	}
+	w.MarkIf(d.snapshotSent > 0, degradedSnapshot, s.Name)
+	w.MarkIf(d.entryBytes[s.ID] >= backlogBytes, degradedLog, s.Name)
+}
+
+// requireAllApplied requires that every server that is linked with the leader saves and applies what is committed now.
+func (d *degradation) requireAllApplied() {
+	w := d.w
+	goal := raft.Index(len(w.Checks.Log))
+	for _, s := range w.members() {
+		isDone := func() bool {
+			lead := w.leader()
+			isApart := lead != nil && lead != s && (!w.open(s.ID, lead.ID) || !w.open(lead.ID, s.ID))
+			return !s.Up || isApart || min(s.Status.Applied, s.Status.Raft.Saved) >= goal
+		}
+		if !w.runUntil(d.timeToAdapt(), isDone) {
+			w.fail("liveness", "degraded catch-up: n%d has applied %d of %d entries after %v",
+				s.ID, s.Status.Applied, goal, d.timeToAdapt())
+		}
+	}
+}

@@ -1,0 +1,77 @@
+package world
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/plan"
+)
+
+// The client of a degraded cluster. It runs the production state machines, with their retries, redirects and feed.
+
+// addClient signs up a new user.
+func (d *degradation) addClient() {
+	w := d.w
+	n := len(w.Clients)
+	c := &Client{World: w, Number: n, Name: plan.Target(fmt.Sprintf("c%d", n)), up: true}
+	c.user = user{Account: n, signup: true, takeover: true}
+	c.dev.count = 1 << 10 // a client from before a restore may have had the same number
+	w.Clients = append(w.Clients, c)
+	d.client = c
+	c.next()
+	if !w.runUntil(time.Minute, func() bool { return c.member }) {
+		w.fail("liveness", "degraded client: cannot sign up on a healthy cluster: %s", c.state())
+	}
+}
+
+// chat sends a message, reads, and waits for the feed. It returns the problem, if there is one.
+func (d *degradation) chat() string {
+	c := d.client
+	d.w.calls++
+	send := chat.Send{To: AccountName(c.Account), Body: fmt.Sprint("slow", d.w.calls)}
+	if problem := d.call("send", d.timeToWrite(), func(done func(*replica.Reply, string)) { c.Submit(send, false, done) }); problem != "" {
+		return problem
+	}
+	due, _ := c.eventsDue()
+	if problem := d.read(); problem != "" {
+		return problem
+	}
+	if !d.w.runUntil(d.timeToFindServer(), func() bool { return c.cursor >= due }) {
+		return fmt.Sprintf("the feed has delivered %d of %d events", c.cursor, due)
+	}
+	return ""
+}
+
+// read requires a linearizable read, which must not wait for any disk.
+func (d *degradation) read() string {
+	return d.call("read", 2*d.roundTrip(), func(done func(*replica.Reply, string)) {
+		d.client.ask(replica.List{Limit: 1}, done)
+	})
+}
+
+// timeToFindServer allows for one failed attempt on each server.
+func (d *degradation) timeToFindServer() time.Duration {
+	return time.Duration(len(d.w.Servers)) * (healthyFailover + d.roundTrip())
+}
+
+// call waits for the outcome even if it is late, so that the next call does not queue behind it.
+func (d *degradation) call(what string, limit time.Duration, start func(done func(*replica.Reply, string))) string {
+	w := d.w
+	began := w.now
+	problem := "no response"
+	isDone := false
+	start(func(_ *replica.Reply, code string) {
+		isDone = true
+		problem = code
+	})
+	w.runUntil(d.timeToAdapt(), func() bool { return isDone })
+	switch took := w.now - began; {
+	case problem != "":
+		return fmt.Sprintf("a %s failed: %s", what, problem)
+	case took > limit+d.timeToFindServer():
+		return fmt.Sprintf("a %s took %v", what, took)
+	}
+	return ""
+}
