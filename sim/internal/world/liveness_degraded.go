@@ -206,7 +206,10 @@ func (d *degradation) cutOff(s *Server) {
 // fillDisks reports that all disks are full, or almost full, and requires reads under a stable leader.
 func (d *degradation) fillDisks() {
 	w := d.w
-	free := []int64{hardSpace, softSpace}[d.r.UpTo(2)] - 1
+	free := int64(hardSpace - 1)
+	if d.r.UpTo(2) == 0 && w.Checks.Level() >= chat.Teams { // at lower levels, servers cannot report a shortage to each other
+		free = softSpace - 1
+	}
 	for _, s := range w.members() {
 		s.take(replica.Disk{Free: free})
 	}
