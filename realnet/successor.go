@@ -270,12 +270,13 @@ func tellStopped(ctx context.Context, h *Home, keys *serverKeys, proof []byte) {
 	}
 }
 
-// membersWithin is how long a server waits for the other members when it is about to stop.
+// membersWithin is how long a server waits for the other members when it is about to stop. A linked member is
+// probably running and may object, so it has meetWithin: the call takes three round trips.
 const membersWithin = 3 * time.Second
 
 // meetMembers calls all other members at once, and gives those that have answered as such.
-func meetMembers(ctx context.Context, h *Home, keys *serverKeys, r *wire.MeetRequest) map[raft.ID]met {
-	ctx, stop := context.WithTimeout(ctx, membersWithin)
+func meetMembers(ctx context.Context, h *Home, keys *serverKeys, r *wire.MeetRequest, linked ...raft.ID) map[raft.ID]met {
+	brief, stop := context.WithTimeout(ctx, membersWithin)
 	defer stop()
 	var calls sync.WaitGroup
 	var mu sync.Mutex
@@ -285,7 +286,11 @@ func meetMembers(ctx context.Context, h *Home, keys *serverKeys, r *wire.MeetReq
 			if m.ID == h.ID {
 				return
 			}
-			if answer := meet(ctx, m.Address, keys.cert, keys.of(m.ID), r); answer.cluster == h.id() {
+			call := brief
+			if slices.Contains(linked, m.ID) {
+				call = ctx
+			}
+			if answer := meet(call, m.Address, keys.cert, keys.of(m.ID), r); answer.cluster == h.id() {
 				mu.Lock()
 				defer mu.Unlock()
 				answers[m.ID] = answer
@@ -439,7 +444,13 @@ func (l *lineage) consider(ctx context.Context, p *succession.Proof, atMember bo
 	}
 	// The answers count even if the caller hangs up: silence is taken for consent.
 	question := &wire.MeetRequest{Cluster: l.home.Cluster[:], Proof: p.Bytes, AtMember: atMember, Asks: true}
-	for id, m := range meetMembers(context.WithoutCancel(ctx), l.home, l.keys, question) {
+	var linked []raft.ID
+	for id, peer := range *l.roster.peers.Load() {
+		if peer.main.linked.Load() != nil {
+			linked = append(linked, id)
+		}
+	}
+	for id, m := range meetMembers(context.WithoutCancel(ctx), l.home, l.keys, question, linked...) {
 		polled.Answers = append(polled.Answers, successor.Answer{Member: id, Objects: m.reply.GetObjects()})
 	}
 	return l.step(polled, p).Stop

@@ -23,9 +23,10 @@ import (
 // Founders call each other on the port that their servers will have. A connection carries one JSON value each way.
 
 const (
-	callWithin = 5 * time.Second
-	mostBytes  = 64 << 10 // of a message
-	mostCalls  = 64       // that are answered at once
+	callWithin     = 5 * time.Second
+	slowCallWithin = 20 * time.Second // after a slow round
+	mostBytes      = 64 << 10         // of a message
+	mostCalls      = 64               // that are answered at once
 )
 
 // message is a request or its answer. Founders with different lists do not take each other's word.
@@ -62,15 +63,15 @@ func answersOf(replies []reply) (answers founding.Answers) {
 	return answers
 }
 
-func (c *Config) askAll(ctx context.Context, requests []founding.Request) []reply {
+func (c *Config) askAll(ctx context.Context, requests []founding.Request, within time.Duration) []reply {
 	replies := make([]reply, len(requests))
 	var calls sync.WaitGroup
 	for i, request := range requests {
 		calls.Go(func() {
 			r := &replies[i]
 			r.address = c.Founders[request.Place]
-			if r.Answer, r.err = c.ask(ctx, r.address, request); r.err != nil {
-				r.status = serverAt(ctx, r.address)
+			if r.Answer, r.err = c.ask(ctx, r.address, request, within); r.err != nil {
+				r.status = serverAt(ctx, r.address, within)
 			}
 			if r.status != nil {
 				r.Server = true
@@ -82,12 +83,13 @@ func (c *Config) askAll(ctx context.Context, requests []founding.Request) []repl
 	return replies
 }
 
-func (c *Config) ask(ctx context.Context, address string, r founding.Request) (silence founding.Answer, err error) {
+func (c *Config) ask(ctx context.Context, address string, r founding.Request,
+	within time.Duration) (silence founding.Answer, err error) {
 	config, err := tlsConfig(c.SecretFile)
 	if err != nil {
 		return silence, err
 	}
-	ctx, stop := context.WithTimeout(ctx, callWithin)
+	ctx, stop := context.WithTimeout(ctx, within)
 	defer stop()
 	conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -117,8 +119,8 @@ func withoutPorts(err error) error {
 }
 
 // serverAt returns the status of the server that advertises an address, or nil.
-func serverAt(ctx context.Context, address string) *wire.StatusReply {
-	ctx, stop := context.WithTimeout(ctx, callWithin)
+func serverAt(ctx context.Context, address string, within time.Duration) *wire.StatusReply {
+	ctx, stop := context.WithTimeout(ctx, within)
 	defer stop()
 	status, err := realnet.AskStatus(ctx, address)
 	if err != nil || status.GetAddress() != address {

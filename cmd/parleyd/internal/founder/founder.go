@@ -37,6 +37,9 @@ type shell struct {
 	rounds  chan []reply // cap 1: there is one round at a time
 	workers sync.WaitGroup
 
+	askedAt   time.Time     // when the latest round began
+	lastRound time.Duration // how long the previous round took, which sets the timeout of the next
+
 	told   string // what the log has last said of the wait
 	toldAt time.Time
 }
@@ -72,6 +75,7 @@ func (s *shell) run(ctx context.Context) (err error) {
 		case <-ticker.C:
 			err = s.tick(ctx)
 		case replies := <-s.rounds:
+			s.lastRound = time.Since(s.askedAt)
 			s.tell(s.obstacle(replies))
 			_, err = s.step(ctx, answersOf(replies))
 		case c := <-s.calls:
@@ -109,7 +113,9 @@ func (s *shell) step(ctx context.Context, in founding.Input) (founding.Answer, e
 	case out.Create != "":
 		return founding.Answer{}, s.create(out.Create)
 	case len(out.Requests) > 0:
-		s.workers.Go(func() { s.rounds <- s.askAll(ctx, out.Requests) })
+		s.askedAt = time.Now()
+		within := min(max(callWithin, 4*s.lastRound), slowCallWithin)
+		s.workers.Go(func() { s.rounds <- s.askAll(ctx, out.Requests, within) })
 	}
 	return out.Answer, nil
 }

@@ -16,7 +16,7 @@ func VotersOutside(ctx context.Context, keep, others []string) (names []string, 
 	statuses := make([]*wire.StatusReply, len(all))
 	var calls sync.WaitGroup
 	for i, address := range all {
-		calls.Go(func() { statuses[i] = serverAt(ctx, address) })
+		calls.Go(func() { statuses[i] = serverAt(ctx, address, callWithin) })
 	}
 	calls.Wait()
 	var newest *wire.StatusReply
