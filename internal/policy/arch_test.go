@@ -124,11 +124,12 @@ var rooms = []room{
 		tests: goCmp},
 	// It stands between SQLite and its files, as does internal/disk/platter. That takes SQLite's own interface, and
 	// thus its C types.
-	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/disk realnet/progress",
+	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/disk realnet/internal/shmguard realnet/progress",
 		modules: "modernc.org/sqlite modernc.org/libc",
 		tests:   "core/chat core/replica/storagetest internal/disk/platter " + rapid},
-	{name: "realnet/search", ours: "internal/disk " + machines + " internal/markup realnet/internal/words", modules: "modernc.org/sqlite",
+	{name: "realnet/search", ours: "internal/disk " + machines + " internal/markup " + inRealnet("shmguard words"), modules: "modernc.org/sqlite",
 		tests: "realnet realnet/client realnet/realnettest"},
+	{name: "realnet/internal/shmguard", modules: "golang.org/x/sys modernc.org/sqlite modernc.org/libc"},
 	{name: "realnet/internal/buildinfo"},
 	{name: "realnet/internal/datadir", ours: "internal/durable"},
 	{name: "realnet/internal/blob", ours: inRealnet("datadir filelock") + "internal/durable core/chat", modules: "golang.org/x/sys"},

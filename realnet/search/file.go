@@ -21,6 +21,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/realnet/internal/shmguard"
 	"parley/realnet/internal/words"
 )
 
@@ -102,6 +103,9 @@ func openFile(dir, history string) (f file, at position, err error) {
 		return file{}, at, err
 	}
 	name := url.URL{Scheme: "file", Path: filepath.Join(dir, fileName), RawQuery: pragmas}
+	if vfs := shmguard.VFS(); vfs != "" {
+		name.RawQuery += "&vfs=" + vfs
+	}
 	// SQLite would make it readable for all. Its other files get the mode of this one.
 	if made, err := os.OpenFile(name.Path, os.O_CREATE|os.O_EXCL, 0o600); err == nil {
 		_ = made.Close()

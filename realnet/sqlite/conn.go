@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -15,6 +16,7 @@ import (
 
 	"parley/core/row"
 	"parley/internal/disk"
+	"parley/realnet/internal/shmguard"
 )
 
 // conn is one connection to a database, used by one goroutine at a time. It speaks with SQLite itself: the driver for
@@ -91,7 +93,7 @@ func connect(d disk.Disk, path, mode string) (*conn, error) {
 	c := &conn{tls: libc.NewTLS(), stmts: map[string]*stmt{}, verbs: map[*row.Table]*verbs{},
 		known: newKnown(knownMost), ranges: map[rangeKind]string{}, several: map[*row.Table]string{}}
 	query := "mode=" + mode
-	if vfs := d.VFS(); vfs != "" {
+	if vfs := cmp.Or(d.VFS(), shmguard.VFS()); vfs != "" {
 		query += "&vfs=" + vfs
 	}
 	err := c.open(uri(path, query))

@@ -1,0 +1,150 @@
+package shmguard
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+	"modernc.org/libc"
+	lib "modernc.org/sqlite/lib"
+)
+
+const name = "parley"
+
+// VFS registers the VFS on first use and returns its name.
+func VFS() string {
+	registered.Do(register)
+	return name
+}
+
+var (
+	registered sync.Once
+	unixVFS    uintptr
+)
+
+// file extends a file of SQLite's unix VFS. It is in SQLite's memory.
+type file struct {
+	lib.TunixFile
+	plain    lib.Tsqlite3_io_methods
+	guarded  lib.Tsqlite3_io_methods
+	database uintptr // the file that owns the index: this file, or the database of this WAL
+}
+
+type (
+	openMethod = func(tls *libc.TLS, vfs, path, file uintptr, flags int32, outFlags uintptr) int32
+	syncMethod = func(tls *libc.TLS, file uintptr, flags int32) int32
+	lockMethod = func(tls *libc.TLS, file uintptr, first, count, flags int32) int32
+	mapMethod  = func(tls *libc.TLS, file uintptr, region, size, extend int32, out uintptr) int32
+)
+
+func at[T any](address uintptr) *T    { return *(**T)(unsafe.Pointer(&address)) }
+func method[F any](entry *uintptr) *F { return (*F)(unsafe.Pointer(entry)) }
+
+func register() {
+	tls := libc.NewTLS()
+	defer tls.Close()
+	unixVFS = lib.Xsqlite3_vfs_find(tls, 0)
+	address := libc.Xmalloc(tls, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_vfs{})))
+	text, err := libc.CString(name)
+	if unixVFS == 0 || address == 0 || err != nil {
+		panic("shmguard: no memory for a VFS")
+	}
+	vfs := at[lib.Tsqlite3_vfs](address)
+	*vfs = *at[lib.Tsqlite3_vfs](unixVFS)
+	vfs.FzName = text
+	vfs.FszOsFile = int32(unsafe.Sizeof(file{}))
+	*method[openMethod](&vfs.FxOpen) = open
+	if rc := lib.Xsqlite3_vfs_register(tls, address, 0); rc != lib.SQLITE_OK {
+		panic(fmt.Sprintf("shmguard: SQLite rejects the VFS with code %d", rc))
+	}
+}
+
+func open(tls *libc.TLS, _, path, address uintptr, flags int32, outFlags uintptr) int32 {
+	rc := (*method[openMethod](&at[lib.Tsqlite3_vfs](unixVFS).FxOpen))(tls, unixVFS, path, address, flags, outFlags)
+	if rc != lib.SQLITE_OK || flags&(lib.SQLITE_OPEN_MAIN_DB|lib.SQLITE_OPEN_WAL) == 0 {
+		return rc
+	}
+	f := at[file](address)
+	f.plain = *at[lib.Tsqlite3_io_methods](f.FpMethod)
+	f.guarded = f.plain
+	*method[syncMethod](&f.guarded.FxSync) = syncGuarded
+	if flags&lib.SQLITE_OPEN_WAL != 0 {
+		f.database = lib.Xsqlite3_database_file_object(tls, path)
+	} else {
+		f.database = address
+		*method[lockMethod](&f.guarded.FxShmLock) = lockGuarded
+		*method[mapMethod](&f.guarded.FxShmMap) = mapGuarded
+	}
+	f.FpMethod = address + unsafe.Offsetof(f.guarded)
+	return rc
+}
+
+func syncGuarded(tls *libc.TLS, address uintptr, flags int32) int32 {
+	f := at[file](address)
+	rc := (*method[syncMethod](&f.plain.FxSync))(tls, address, flags)
+	at[file](f.database).awaitWritable(tls)
+	return rc
+}
+
+// lockGuarded waits before it locks, so that a blocked connection does not lock out readers.
+func lockGuarded(tls *libc.TLS, address uintptr, first, count, flags int32) int32 {
+	f := at[file](address)
+	if flags == lib.SQLITE_SHM_LOCK|lib.SQLITE_SHM_EXCLUSIVE {
+		f.awaitWritable(tls)
+	}
+	return (*method[lockMethod](&f.plain.FxShmLock))(tls, address, first, count, flags)
+}
+
+func mapGuarded(tls *libc.TLS, address uintptr, region, size, extend int32, out uintptr) int32 {
+	rc := (*method[mapMethod](&at[file](address).plain.FxShmMap))(tls, address, region, size, extend, out)
+	if rc == lib.SQLITE_OK && extend != 0 { // only a writer extends
+		prefault(*at[uintptr](out))
+	}
+	return rc
+}
+
+// The layout of the index: https://www.sqlite.org/walformat.html, section 2.
+const (
+	regionSize      = 32 << 10
+	framesPerRegion = 4096
+	headerSlots     = 34 // the header replaces so many frames of the first region
+	lastFrameOffset = 16
+)
+
+// awaitWritable blocks in a system call for as long as a store to the index would block.
+func (f *file) awaitWritable(tls *libc.TLS) {
+	if f.FpShm == 0 {
+		return
+	}
+	index := at[lib.TunixShmNode](at[lib.TunixShm](f.FpShm).FpShmNode)
+	// A freeze blocks writes, even empty ones, some time before it blocks page faults. SQLite reports any real error.
+	_, _ = unix.Pwrite(int(index.FhShm), nil, 0)
+	header := regionOf(tls, index, 0)
+	if header == 0 {
+		return
+	}
+	prefault(header)
+	if last := (atomic.LoadUint32(at[uint32](header+lastFrameOffset)) + headerSlots) / framesPerRegion; last > 0 {
+		prefault(regionOf(tls, index, last))
+	}
+}
+
+// regionOf returns the address of a region, or 0 if the region is not mapped.
+func regionOf(tls *libc.TLS, index *lib.TunixShmNode, region uint32) uintptr {
+	lib.Xsqlite3_mutex_enter(tls, index.FpShmMutex)
+	defer lib.Xsqlite3_mutex_leave(tls, index.FpShmMutex)
+	if region >= uint32(index.FnRegion) {
+		return 0
+	}
+	return unsafe.Slice(at[uintptr](index.FapRegion), index.FnRegion)[region]
+}
+
+// prefault takes a region's page faults inside a system call, because they also block on a stalled journal.
+// It has no effect before Linux 5.14.
+func prefault(region uintptr) {
+	if region != 0 {
+		_ = unix.Madvise(unsafe.Slice(at[byte](region), regionSize), unix.MADV_POPULATE_WRITE)
+	}
+}
