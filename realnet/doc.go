@@ -74,7 +74,7 @@
 //
 // People's files: uploads, downloads, copies between servers, and the disk or bucket that holds them.
 //
-//	file_jobs.go file_transfers.go file_service.go file_fetch.go file_disk.go file_owner.go bucket.go
+//	file_jobs.go file_transfers.go file_service.go file_fetch.go file_disk.go file_stall.go file_owner.go bucket.go
 //	file_admin.go file_operator.go file_tools.go file_emoji.go
 //
 // Notifications: hands them to push services, reads clocks and time zones, and warns of scheduled messages that wait.

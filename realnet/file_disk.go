@@ -98,7 +98,7 @@ func (f *files) scan(ctx context.Context) {
 // lookAtFileDisk measures the disk, and tries a write if one has failed.
 func (f *files) lookAtFileDisk(ctx context.Context) {
 	d := &f.disk
-	if free, total, err := f.server.space.disk.Space(f.folder()); err == nil && d.elsewhere.Load() {
+	if free, total, err := f.diskSpace(); err == nil && d.elsewhere.Load() {
 		text := lowSpace(f.folder(), free, total, "uploads")
 		d.free.Store(free)
 		d.low.Store(text != "")
@@ -159,7 +159,7 @@ func (f *files) describeDisk(reply *wire.StatusReply, quota int64) {
 	s.DiskFree = d.free.Load()
 	s.DiskLow = d.low.Load()
 	s.DiskAway = d.away.Load()
-	s.DiskFailing = d.failing.Load()
+	s.DiskFailing = d.failing.Load() || f.store.IO.Stalled()
 	s.Quota = quota
 	if used := s.GetAll().GetBytes(); reply.Role == wire.Role_ROLE_LEADER && quota > 0 && used >= quota-quota/10 {
 		reply.WarningTopics = append(reply.WarningTopics, "cluster file quota")

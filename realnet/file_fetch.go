@@ -73,11 +73,13 @@ func (s *Server) memberShowing(key trust.Key) (context.Context, bool) {
 }
 
 func (f *files) sendCopy(stream grpc.ServerStream, key chat.FileKey, size int64) error {
-	r, err := f.store.Open(key, size)
+	r, err := f.store.OpenUnlessStalled(&f.store.Reads, key, size)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+	f.countSending(key.Sum, 1)
+	defer f.countSending(key.Sum, -1)
 	cut := newCutter(connOf(stream.Context()))
 	defer cut.stop()
 	return sendParts(r, func(data []byte) error {

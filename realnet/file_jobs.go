@@ -25,6 +25,7 @@ import (
 //
 //   - file_jobs.go: the replica's jobs.
 //   - file_disk.go: the scan, and a disk that is away, fills up or refuses writes.
+//   - file_stall.go: a disk that does not respond.
 //   - file_fetch.go: how one server fetches a file from another.
 //   - file_transfers.go: uploads and downloads, for gRPC and for the page.
 //   - file_service.go: their gRPC streams.
@@ -55,6 +56,7 @@ type files struct {
 	drafts   map[uint64]*blob.Draft // of the uploads that wait for the replica, by replica.Upload.Temp
 	lastTemp uint64
 	arriving map[chat.FileID]int // pulls that have a source
+	sending  map[[32]byte]int    // copies that peers are fetching, by SHA-256
 }
 
 func openFiles(s *Server) (*files, error) {
@@ -68,7 +70,7 @@ func openFiles(s *Server) (*files, error) {
 	limits := s.guests.limits
 	f := &files{
 		server: s, store: store, soft: s.space.soft, copied: isCopy(s.cfg.Dir), scanned: make(chan struct{}),
-		drafts: map[uint64]*blob.Draft{}, arriving: map[chat.FileID]int{},
+		drafts: map[uint64]*blob.Draft{}, arriving: map[chat.FileID]int{}, sending: map[[32]byte]int{},
 		uploads:   transfer.NewSlots(limits.Uploads, max(1, limits.Uploads/4)),
 		downloads: transfer.NewSlots(limits.Downloads, max(1, limits.Downloads/8)),
 	}
@@ -92,6 +94,9 @@ const (
 // run tells the replica which copies are on the disk. Until ctx ends it then watches the disk, and does the removals that a backup has
 // held back.
 func (f *files) run(ctx context.Context) {
+	var reporter sync.WaitGroup
+	defer reporter.Wait()
+	reporter.Go(func() { f.reportStalls(ctx) })
 	f.scan(ctx)
 	if ctx.Err() != nil {
 		return
@@ -268,10 +273,26 @@ func (f *files) countArriving(id chat.FileID, more int) {
 	}
 }
 
-func (f *files) isArriving(id chat.FileID) bool {
+func (f *files) countSending(sum [32]byte, more int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.arriving[id] > 0
+	f.sending[sum] += more
+	if f.sending[sum] == 0 {
+		delete(f.sending, sum)
+	}
+}
+
+// isMoving reports whether the file that a query waits for is being transferred between servers.
+func (f *files) isMoving(q replica.Query) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch q := q.(type) {
+	case replica.OpenFile:
+		return f.arriving[q.ID] > 0
+	case replica.Upload:
+		return f.sending[q.Sum] > 0
+	}
+	return false
 }
 
 func (s *Server) openBucket(url string) (Bucket, error) {
@@ -310,7 +331,7 @@ func (f *files) suspect(key chat.FileKey) {
 // hasRoom says whether the disk takes so many bytes, and stays well above what the chat needs. The replica has said so before, but
 // others write to the disk too, and the files may be on another one than the store.
 func (f *files) hasRoom(bytes int64) bool {
-	free, total, err := f.server.space.disk.Space(f.folder())
+	free, total, err := f.diskSpace()
 	return err != nil || bytes <= free-f.reserve(total)*3/2
 }
 

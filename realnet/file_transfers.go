@@ -54,9 +54,10 @@ const (
 	uploadSlotWithin   = 2 * time.Second
 	downloadSlotWithin = 10 * time.Second // a browser does not ask for a picture again
 	leaderWithin       = 5 * time.Second  // while the replica says that it cannot answer
-	fileCallWithin     = 15 * time.Second // while it says "not yet", and the file is not arriving here
+	fileCallWithin     = 15 * time.Second // while it says "not yet", and the file is not moving between servers
 	operatorWithin     = 24 * time.Hour
 	slowestSpread      = 256 << 10 // bytes a second: an upload has more time for reaching the other servers
+	syncsPerUpload     = 12        // in sequence, on all servers: an upload has more time on slow disks
 )
 
 func (f *files) upload(ctx context.Context, c fileClient, u transfer.Upload, goAhead func() error) (chat.File, error) {
@@ -81,7 +82,7 @@ func (f *files) upload(ctx context.Context, c fileClient, u transfer.Upload, goA
 	if err != nil {
 		return chat.File{}, err
 	}
-	defer draft.Discard()
+	defer f.store.IO.Run(draft.Discard)
 	if u.Sum != nil && !bytes.Equal(u.Sum(), draft.Sum[:]) {
 		return chat.File{}, &transfer.Refusal{Code: string(chat.BadFile), Why: "the bytes that arrived have another SHA-256 than the client has named"}
 	}
@@ -101,6 +102,9 @@ func (f *files) mayUpload(ctx context.Context, c fileClient, key uint64, size, o
 	r, err := f.ask(ctx, c, replica.MayUpload{Key: key, Size: size, Receiving: others, ByOperator: c.byOperator}, c.uploadWithin(fileCallWithin))
 	if err != nil {
 		return 0, err
+	}
+	if f.monitorFor(c, &f.store.IO).Stalled() {
+		return 0, f.refuseDisk(blob.ErrStalled)
 	}
 	if !f.hasRoom(size + others) {
 		return 0, f.refuseDisk(syscall.ENOSPC)
@@ -138,7 +142,7 @@ func (f *files) receive(ctx context.Context, c fileClient, u *transfer.Upload, o
 	if goAhead != nil && goAhead() != nil {
 		return nil, f.interrupted()
 	}
-	draft, err := f.store.Receive(ctx, u.Size, body)
+	draft, err := f.receiveUnlessStalled(ctx, c, u.Size, body)
 	switch {
 	case err == nil:
 		if u.SetDeadline != nil {
@@ -182,7 +186,8 @@ func (f *files) awaitStored(ctx context.Context, c fileClient, u *transfer.Uploa
 	}
 	q := replica.Upload{Key: u.Key, Temp: temp, Size: u.Size, Sum: draft.Sum, Name: chat.FileName(u.Name),
 		Type: info.Type, Width: info.Width, Height: info.Height, ByOperator: c.byOperator}
-	r, err := f.ask(ctx, c, q, c.uploadWithin(fileCallWithin+time.Duration(u.Size/slowestSpread)*time.Second))
+	within := fileCallWithin + time.Duration(u.Size/slowestSpread)*time.Second + syncsPerUpload*f.store.IO.Slowest()
+	r, err := f.ask(ctx, c, q, c.uploadWithin(within))
 	if err != nil {
 		return chat.File{}, err
 	}
@@ -214,6 +219,7 @@ func (f *files) openAs(ctx context.Context, c fileClient, q replica.OpenFile) (*
 	}
 	return transfer.NewDownload(*r.File, transfer.Source{
 		Store: f.store, Pause: f.server.guests.limits.Stall, Fetch: fetch, Repair: repair, Refuse: f.refuseDisk, HasRoom: f.hasRoom, Release: release,
+		Reads: f.monitorFor(c, &f.store.Reads),
 	}), nil
 }
 
@@ -232,7 +238,7 @@ func (f *files) ask(ctx context.Context, c fileClient, q replica.Query, within t
 			s.guests.connLoggedIn(c.conn)
 			return r, nil
 		}
-		if open, is := q.(replica.OpenFile); is && f.isArriving(open.ID) {
+		if f.isMoving(q) {
 			until = s.now() + within
 		}
 		if f.disk.away.Load() && r.Code == string(replica.Unavailable) { // waiting here would not help
@@ -241,6 +247,9 @@ func (f *files) ask(ctx context.Context, c fileClient, q replica.Query, within t
 		refusal := &transfer.Refusal{Code: r.Code, Label: r.Result.Label, Why: r.Why, Again: true}
 		switch replica.Code(r.Code) {
 		case replica.Busy:
+			if f.monitorFor(c, &f.store.IO).Stalled() {
+				return r, f.refuseDisk(blob.ErrStalled)
+			}
 			lastBusy = s.now()
 			refusal.Why = cmp.Or(r.Why, "the servers have not passed the file on in time")
 		case replica.Unavailable, replica.NotLeader:
@@ -281,6 +290,7 @@ func (f *files) interrupted() error {
 func (f *files) refuseDisk(err error) error {
 	s := f.server
 	f.doubt(err)
+	f.reportStall()
 	if s.refusals.IsNews("transfer: "+plainly(err), s.now()) {
 		s.log.Warn("cannot write or read a file", "err", err)
 	}

@@ -23,7 +23,6 @@ import (
 	"syscall"
 
 	"parley/core/chat"
-	"parley/internal/durable"
 	"parley/realnet/internal/datadir"
 )
 
@@ -47,6 +46,9 @@ const (
 type Store struct {
 	// Yield is called after each mebibyte that is written or checked, and may wait. Set it before the first use; nil: nothing waits.
 	Yield func(context.Context)
+
+	// IO times all disk operations, and Reads only those that read. A frozen file system can still be read.
+	IO, Reads Monitor
 
 	dir    string
 	prefix string // of this Store's drafts; others are left from an earlier process
@@ -89,12 +91,12 @@ func (s *Store) makeDir(dir string) error {
 	} else if !exists(dir) { // an operator has removed the link
 		s.Unmark()
 	}
-	if err := os.Mkdir(dir, 0o700); err == nil {
+	if err := s.timed(func() error { return os.Mkdir(dir, 0o700) }); err == nil {
 		datadir.InheritOwner(dir)
 	} else if !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if err := durable.SyncDir(filepath.Dir(dir)); err != nil {
+	if err := s.syncDir(filepath.Dir(dir)); err != nil {
 		return err
 	}
 	s.made.Store(dir, true)
@@ -123,7 +125,7 @@ func (s *Store) Recover(ctx context.Context) ([]Copy, error) {
 	drafts, _ := os.ReadDir(filepath.Join(s.dir, tempName)) // what cannot be removed only takes room
 	for _, e := range drafts {
 		if !strings.HasPrefix(e.Name(), s.prefix) {
-			_ = os.Remove(filepath.Join(s.dir, tempName, e.Name()))
+			_ = s.timed(func() error { return os.Remove(filepath.Join(s.dir, tempName, e.Name())) })
 		}
 	}
 	s.removeAllStrayPreviews(ctx)
@@ -144,7 +146,7 @@ func (s *Store) list(ctx context.Context, withSync bool) (all []Copy, failed err
 		dir := filepath.Join(s.dir, shardName(shard))
 		found, err := listShard(dir, shard)
 		if withSync && len(found) > 0 {
-			if unsynced := durable.SyncDir(dir); unsynced != nil {
+			if unsynced := s.syncDir(dir); unsynced != nil {
 				found = nil
 				err = unsynced
 			}

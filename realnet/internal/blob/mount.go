@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/internal/durable"
 	"parley/realnet/internal/datadir"
 )
 
@@ -24,6 +23,7 @@ func (s *Store) NotePath() string { return s.dir + "-disk" }
 
 // Mounted fails with ErrAway if the directory is a link that leads nowhere, or lacks its mark.
 func (s *Store) Mounted() error {
+	defer s.BeginRead()()
 	if _, err := os.Lstat(s.dir); errors.Is(err, fs.ErrNotExist) { // there is no link and no mount point
 		return nil
 	}
@@ -50,7 +50,7 @@ func (s *Store) Mark() error {
 
 // Unmark undoes Mark, for a directory that has come back from another disk.
 func (s *Store) Unmark() {
-	if exists(s.NotePath()) && os.Remove(s.NotePath()) == nil && durable.SyncDir(filepath.Dir(s.dir)) == nil {
+	if exists(s.NotePath()) && os.Remove(s.NotePath()) == nil && s.syncDir(filepath.Dir(s.dir)) == nil {
 		_ = os.Remove(filepath.Join(s.dir, markName)) // it means nothing without the note
 	}
 }

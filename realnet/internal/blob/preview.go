@@ -21,6 +21,7 @@ func (s *Store) previewPath(key chat.FileKey, kind string) string {
 
 // Preview gives what KeepPreview has kept. It fails with fs.ErrNotExist also if that is damaged.
 func (s *Store) Preview(key chat.FileKey, kind string) ([]byte, error) {
+	defer s.BeginRead()()
 	all, err := os.ReadFile(s.previewPath(key, kind))
 	if err != nil {
 		return nil, err
@@ -43,6 +44,7 @@ func (s *Store) KeepPreview(key chat.FileKey, kind string, data []byte) error {
 		return err
 	}
 	defer d.Discard()
+	defer s.IO.Begin()()
 	sum := sha256.Sum256(data)
 	if _, err := d.file.Write(append(data[:len(data):len(data)], sum[:]...)); err != nil {
 		return err
@@ -70,6 +72,7 @@ func (s *Store) removePreviews(key chat.FileKey) error {
 // removeStrayPreviews removes the previews of a file that has no copy here. The replica asks only for the removal of copies that it
 // knows, so these would outlast their file. If this fails, the next start tries again.
 func (s *Store) removeStrayPreviews(key chat.FileKey) {
+	defer s.IO.Begin()()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !exists(s.Path(key)) {

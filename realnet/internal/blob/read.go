@@ -14,7 +14,6 @@ import (
 	"syscall"
 
 	"parley/core/chat"
-	"parley/internal/durable"
 )
 
 // A file's SHA-256 proves nothing about a part of it, and a disk may change a copy at any time. So whoever hashes a whole file also
@@ -31,11 +30,11 @@ type Reader struct {
 
 // Open opens the copy of a file. It hashes all of it, unless it was written or hashed lately. It fails with fs.ErrNotExist or ErrDamaged.
 func (s *Store) Open(key chat.FileKey, size int64) (*Reader, error) {
-	f, err := os.Open(s.Path(key))
+	f, err := s.openFile(s.Path(key))
 	if err != nil {
 		return nil, asDamage(err)
 	}
-	blocks, err := s.sums.get(key, func() ([]uint64, error) { return hashCopy(context.Background(), f, key, size, nil) })
+	blocks, err := s.sums.get(key, func() ([]uint64, error) { return s.hashCopy(context.Background(), f, key, size, nil) })
 	if err == nil {
 		err = checkSize(f, size)
 	}
@@ -46,7 +45,17 @@ func (s *Store) Open(key chat.FileKey, size int64) (*Reader, error) {
 		_ = f.Close()
 		return nil, err
 	}
-	return &Reader{io.NewSectionReader(&checked{file: f, size: size, blocks: blocks, buffered: -1}, 0, size), f}, nil
+	return &Reader{io.NewSectionReader(&checked{store: s, file: f, size: size, blocks: blocks, buffered: -1}, 0, size), f}, nil
+}
+
+// OpenUnlessStalled is Open that fails with ErrStalled when m, which may be nil, detects a stall.
+func (s *Store) OpenUnlessStalled(m *Monitor, key chat.FileKey, size int64) (*Reader, error) {
+	return Await(m, func() (*Reader, error) { return s.Open(key, size) }, func(r *Reader) { _ = r.Close() })
+}
+
+func (s *Store) openFile(path string) (*os.File, error) {
+	defer s.BeginRead()()
+	return os.Open(path)
 }
 
 // Close closes the copy.
@@ -70,6 +79,7 @@ func asDamage(err error) error {
 
 // checked reads whole blocks, and compares them with their checksums.
 type checked struct {
+	store  *Store
 	file   *os.File
 	size   int64
 	blocks []uint64
@@ -121,6 +131,7 @@ func (c *checked) readPart(b []byte, at int64) (int, error) {
 }
 
 func (c *checked) readBlocks(b []byte, at int64) error {
+	defer c.store.BeginRead()()
 	if _, err := c.file.ReadAt(b, at); err == io.EOF {
 		return fmt.Errorf("%s: %w: it has become shorter", c.file.Name(), ErrDamaged)
 	} else if err != nil {
@@ -135,11 +146,12 @@ func (c *checked) readBlocks(b []byte, at int64) error {
 }
 
 // hashCopy gives the checksums of the blocks of a copy that is right.
-func hashCopy(ctx context.Context, f *os.File, key chat.FileKey, size int64, yield func(context.Context)) ([]uint64, error) {
+func (s *Store) hashCopy(ctx context.Context, f *os.File, key chat.FileKey, size int64,
+	yield func(context.Context)) ([]uint64, error) {
 	if err := checkSize(f, size); err != nil {
 		return nil, err
 	}
-	sum, blocks, err := digest(ctx, size, f, yield, func([]byte) error { return nil })
+	sum, blocks, err := digest(ctx, size, timedReader{s, f}, yield, func([]byte) error { return nil })
 	if errors.Is(err, ErrWrong) || (err == nil && sum != key.Sum) {
 		return nil, fmt.Errorf("%s: %w: its SHA-256 is not the one in its name", f.Name(), ErrDamaged)
 	}
@@ -152,13 +164,13 @@ func (s *Store) Verify(ctx context.Context, key chat.FileKey, size int64) error 
 }
 
 func (s *Store) verify(ctx context.Context, path string, key chat.FileKey, size int64) error {
-	f, err := os.Open(path)
+	f, err := s.openFile(path)
 	if err != nil {
 		return asDamage(err)
 	}
 	defer f.Close()
 	dropCache(f)
-	_, err = hashCopy(ctx, f, key, size, s.Yield)
+	_, err = s.hashCopy(ctx, f, key, size, s.Yield)
 	return err
 }
 
@@ -182,14 +194,14 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	now, _ := os.Stat(path)
 	replaced := now != nil && !os.SameFile(before, now)
 	if !replaced {
-		_ = os.Rename(path, path+damagedSuffix) // if it stays, readers still refuse it
+		_ = s.timed(func() error { return os.Rename(path, path+damagedSuffix) }) // if it stays, readers still refuse it
 		s.sums.forget(key)
 	}
 	s.mu.Unlock()
 	if replaced {
 		return s.Check(ctx, key, size)
 	}
-	_ = durable.SyncDir(filepath.Dir(path)) // the same
+	_ = s.syncDir(filepath.Dir(path)) // the same
 	return err
 }
 
@@ -201,7 +213,7 @@ func (s *Store) bringBack(ctx context.Context, key chat.FileKey, size int64) err
 	if err := os.Rename(path+damagedSuffix, path); err != nil {
 		return err
 	}
-	return durable.SyncDir(filepath.Dir(path))
+	return s.syncDir(filepath.Dir(path))
 }
 
 // sumCache keeps the checksums of the blocks of the files that were used last.

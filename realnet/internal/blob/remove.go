@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 
 	"parley/core/chat"
-	"parley/internal/durable"
 	"parley/realnet/internal/filelock"
 )
 
@@ -34,7 +33,7 @@ func (s *Store) Remove(key chat.FileKey) error {
 	if removed, err := s.removeUnlessHeld(key); err != nil || !removed {
 		return err
 	}
-	return ignoreMissing(durable.SyncDir(filepath.Dir(s.Path(key))))
+	return ignoreMissing(s.syncDir(filepath.Dir(s.Path(key))))
 }
 
 // HeldBack is how many removals a hold has delayed, or have failed.
@@ -63,6 +62,7 @@ func (s *Store) RemoveHeldBack() bool {
 }
 
 func (s *Store) removeUnlessHeld(key chat.FileKey) (tried bool, err error) {
+	defer s.IO.Begin()()
 	if f, err := os.Open(s.Path(key)); err == nil {
 		defer f.Close() // freeing a large file takes long, and so happens outside the locks
 	}

@@ -13,7 +13,6 @@ import (
 	"sync"
 
 	"parley/core/chat"
-	"parley/internal/durable"
 	"parley/realnet/internal/datadir"
 )
 
@@ -51,6 +50,7 @@ func (s *Store) Receive(ctx context.Context, size int64, r io.Reader) (*Draft, e
 	}
 	var written int64
 	d.Sum, d.blocks, err = digest(ctx, size, r, s.Yield, func(b []byte) error {
+		defer s.IO.Begin()()
 		if _, err := d.file.Write(b); err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ func (s *Store) Receive(ctx context.Context, size int64, r io.Reader) (*Draft, e
 		return writeBack(d.file, written)
 	})
 	if err == nil {
-		err = d.file.Sync()
+		err = s.timed(d.file.Sync)
 	}
 	if err != nil {
 		d.Discard()
@@ -75,6 +75,7 @@ func (s *Store) newDraft() (*Draft, error) {
 		return nil, err
 	}
 	path := filepath.Join(dir, s.prefix+strconv.FormatUint(s.drafts.Add(1), 10))
+	defer s.IO.Begin()()
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err
@@ -102,24 +103,27 @@ func (d *Draft) Keep(key chat.FileKey) error {
 		return err
 	}
 	s.mu.Lock()
+	end := s.IO.Begin()
 	err := os.Rename(d.path, path)
 	if err == nil {
 		d.path = ""
 		s.unhold(key)
 		_ = os.Remove(path + damagedSuffix) // mostly there is none
 	}
+	end()
 	s.mu.Unlock()
 	if err != nil {
 		return err
 	}
 	s.sums.put(key, d.blocks)
-	return durable.SyncDir(filepath.Dir(path))
+	return s.syncDir(filepath.Dir(path))
 }
 
 // Discard removes the draft, unless it was kept.
 func (d *Draft) Discard() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	defer d.store.IO.Begin()()
 	if d.path != "" {
 		_ = os.Remove(d.path) // else the next start does
 	}

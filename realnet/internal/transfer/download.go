@@ -34,6 +34,7 @@ type Download struct {
 // Source is where a Download gets its bytes.
 type Source struct {
 	Store   *blob.Store
+	Reads   *blob.Monitor     // nil: wait for a stalled disk
 	Pause   time.Duration     // see Pace
 	Fetch   func() error      // waits for a copy that this server may never have had; nil once it has
 	Repair  func() error      // reports the copy as wrong or gone, and waits for another
@@ -70,7 +71,7 @@ func (d *Download) readAt(b []byte, at int64) (n int, err error) {
 	defer d.mu.Unlock()
 	for {
 		if d.copy == nil {
-			d.copy, err = d.source.Store.Open(d.File.Key(), d.File.Size)
+			d.copy, err = d.source.Store.OpenUnlessStalled(d.source.Reads, d.File.Key(), d.File.Size)
 		}
 		if d.copy != nil && len(b) > 0 {
 			n, err = d.copy.ReadAt(b, at)
@@ -121,12 +122,14 @@ func (d *Download) Seek(offset int64, whence int) (int64, error) {
 
 // Preview gives the file's preview of a kind, and has draw make it if none is kept. kind has only letters and digits.
 func (d *Download) Preview(kind string, draw func() ([]byte, error)) ([]byte, error) {
-	if data, err := d.source.Store.Preview(d.File.Key(), kind); err == nil {
+	store := d.source.Store
+	read := func() ([]byte, error) { return store.Preview(d.File.Key(), kind) }
+	if data, err := blob.Await(d.source.Reads, read, nil); err == nil {
 		return data, nil
 	}
 	data, err := draw()
-	if err == nil && d.source.HasRoom(int64(len(data))) {
-		_ = d.source.Store.KeepPreview(d.File.Key(), kind, data) // else it is drawn again
+	if err == nil && !store.IO.Stalled() && d.source.HasRoom(int64(len(data))) {
+		store.IO.Run(func() { _ = store.KeepPreview(d.File.Key(), kind, data) }) // else it is drawn again
 	}
 	return data, err
 }

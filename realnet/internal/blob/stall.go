@@ -1,0 +1,170 @@
+package blob
+
+import (
+	"errors"
+	"io"
+	"sync"
+	"time"
+
+	"parley/internal/durable"
+)
+
+// ErrStalled says that the caller stopped waiting for a disk that does not respond.
+var ErrStalled = errors.New("this server's disk for files does not respond")
+
+const (
+	// One disk operation may take minStall, which is longer than the slowest supported fsync. After a slow operation
+	// has completed, the limit is twice its duration for slowFor, so that a disk that is always slow remains usable.
+	minStall = 7 * time.Second
+	maxStall = 30 * time.Second
+	slowFor  = time.Minute
+)
+
+// Monitor times disk operations, which cannot be interrupted, so that callers can stop waiting for them.
+// The zero value is ready to use.
+type Monitor struct {
+	mu      sync.Mutex
+	overdue int           // operations that are still running after their limit
+	stalled chan struct{} // closed while overdue > 0
+	slowest time.Duration
+	slowAt  time.Time
+}
+
+// Begin starts to time an operation. Call end when the operation has returned.
+func (m *Monitor) Begin() (end func()) {
+	began := time.Now()
+	counted := make(chan struct{})
+	late := time.AfterFunc(min(max(minStall, 2*m.Slowest()), maxStall), func() {
+		m.countOverdue(1)
+		close(counted)
+	})
+	return func() {
+		m.record(time.Since(began))
+		if !late.Stop() {
+			<-counted
+			m.countOverdue(-1)
+		}
+	}
+}
+
+func (m *Monitor) countOverdue(change int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.overdue == 0 {
+		close(m.signal())
+	}
+	m.overdue += change
+	if m.overdue == 0 {
+		m.stalled = nil
+	}
+}
+
+// signal requires m.mu.
+func (m *Monitor) signal() chan struct{} {
+	if m.stalled == nil {
+		m.stalled = make(chan struct{})
+	}
+	return m.stalled
+}
+
+func (m *Monitor) record(took time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if took >= m.slowest/2 || time.Since(m.slowAt) > slowFor {
+		m.slowest = min(took, maxStall)
+		m.slowAt = time.Now()
+	}
+}
+
+// Slowest estimates the duration of the slowest operations that have completed recently.
+func (m *Monitor) Slowest() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if time.Since(m.slowAt) > slowFor {
+		return 0
+	}
+	return m.slowest
+}
+
+// Stalled reports whether an operation is overdue. A nil Monitor is never stalled.
+func (m *Monitor) Stalled() bool {
+	if m == nil {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.overdue > 0
+}
+
+// Await returns the result of work, or ErrStalled as soon as the disk stalls. In that case work continues in the
+// background, and a successful result is passed to discard unless that is nil. With a nil Monitor, Await always waits.
+func Await[T any](m *Monitor, work func() (T, error), discard func(T)) (none T, _ error) {
+	if m == nil {
+		return work()
+	}
+	if m.Stalled() { // which bounds the number of blocked threads
+		return none, ErrStalled
+	}
+	var result T
+	var err error
+	done := m.Run(func() { result, err = work() })
+	select {
+	case <-done:
+		return result, err
+	default:
+	}
+	go func() {
+		<-done
+		if err == nil && discard != nil {
+			discard(result)
+		}
+	}()
+	return none, ErrStalled
+}
+
+// Run starts work even on a stalled disk, and waits for it until the disk stalls. done is closed when work has returned.
+func (m *Monitor) Run(work func()) (done <-chan struct{}) {
+	m.mu.Lock()
+	stalled := m.signal()
+	m.mu.Unlock()
+	returned := make(chan struct{})
+	go func() {
+		defer close(returned)
+		work()
+	}()
+	select {
+	case <-returned:
+	case <-stalled:
+	}
+	return returned
+}
+
+// BeginRead is Monitor.Begin for an operation that only reads.
+func (s *Store) BeginRead() (end func()) {
+	endRead := s.Reads.Begin()
+	endAny := s.IO.Begin()
+	return func() {
+		endRead()
+		endAny()
+	}
+}
+
+func (s *Store) timed(operation func() error) error {
+	defer s.IO.Begin()()
+	return operation()
+}
+
+func (s *Store) syncDir(dir string) error {
+	defer s.IO.Begin()()
+	return durable.SyncDir(dir)
+}
+
+type timedReader struct {
+	store *Store
+	file  io.Reader
+}
+
+func (r timedReader) Read(b []byte) (int, error) {
+	defer r.store.BeginRead()()
+	return r.file.Read(b)
+}
