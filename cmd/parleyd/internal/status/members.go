@@ -105,11 +105,13 @@ func (v *View) findLinks(replies map[uint64]*wire.StatusReply) {
 	for i := range v.Members {
 		m := &v.Members[i]
 		m.NeverHeard = m.State == "down"
-		for _, by := range v.Members {
+		m.heardByOthers = m.State == "down" && isHeard(m.ID, replies)
+		for j := range v.Members {
+			by := &v.Members[j]
 			id, _ := realnet.ParseNode(by.ID)
 			for _, said := range replies[uint64(id)].GetMembers() {
 				if realnet.NodeName(raft.ID(said.GetId())) == m.ID {
-					v.noteLink(m, &by, said)
+					v.noteLink(m, by, said)
 				}
 			}
 		}
@@ -132,7 +134,8 @@ func (v *View) noteLink(m, by *MemberView, said *wire.MemberStatus) {
 	case why == "" || said.GetTlsError() != "":
 	case m.State == "down" && said.GetLinked():
 		v.Wrong = append(v.Wrong, fmt.Sprintf("%s has a link from %s, but cannot reach it at %s (%s). If %[2]s runs, its log says what to do", by.ID, m.ID, m.Address, why))
-	case min(m.UptimeMs, by.UptimeMs) > linkWithinMs:
+	case min(m.UptimeMs, by.UptimeMs) > linkWithinMs, m.heardByOthers && by.UptimeMs > linkWithinMs:
+		by.unlinked = by.unlinked || m.ID == v.Leader
 		m.unlinked = m.unlinked || by.ID == v.Leader
 		v.Wrong = append(v.Wrong, fmt.Sprintf("%s has no link to %s: %s", by.ID, m.ID, why))
 	}

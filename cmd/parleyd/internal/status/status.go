@@ -226,7 +226,12 @@ func AskWithKeys(ctx context.Context, addresses []string, keys realnet.ClusterKe
 		}
 		addresses = next
 	}
-	v := judge(replies, append(foreign, clockProblems(clocks)...)...)
+	problems := append(foreign, clockProblems(clocks)...)
+	v := judge(replies, problems...)
+	if v.LeaderUnreachable {
+		refresh(ctx, replies, keys)
+		v = judge(replies, problems...)
+	}
 	v.noteClocks(clocks)
 	v.TLSErrors, v.Wrong = append(v.TLSErrors, refused...), append(v.Wrong, refused...)
 	return v

@@ -39,6 +39,8 @@ type View struct {
 	Level   uint32       `json:"feature_level"` // in force
 	Older   []string     `json:"older"`         // servers that do not know the newest level that another knows, or did not say so yet
 
+	LeaderUnreachable bool `json:"leader_unreachable,omitempty"` // from this machine; its followers confirm that it leads
+
 	TLSErrors []string `json:"tls_errors,omitempty"` // those of the problems that are about encryption
 
 	Files *filesView `json:"files,omitempty"`
@@ -129,7 +131,9 @@ type MemberView struct {
 
 	scheduled *scheduledView
 
-	unlinked bool // the leader has no link to it
+	heardByOthers bool // it does not respond to this machine, but another server has just heard from it
+
+	unlinked bool // it has no direct link with the leader
 	leader   uint64
 	digest   row.Digest
 	differ   bool // it leads, and knows that nobody is known to be right
@@ -165,6 +169,7 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *View {
 		}
 	}
 	v.findLeader(replies)
+	v.findUnreachableLeader(replies)
 	v.findOlder(replies)
 	v.findKeys(replies)
 	v.findLinks(replies)
@@ -318,7 +323,7 @@ func (v *View) compare() {
 func (m *MemberView) problems(leads bool) (list []problem) {
 	add := func(topic, text string) { list = append(list, problem{m.ID + " " + topic, text}) }
 	if m.State == "down" {
-		add("down", m.ID+" does not answer at "+m.Address)
+		add("down", m.ID+" does not answer at "+m.Address+cli.Either(leads, " from this machine, but a majority follows it", ""))
 	}
 	if m.isStalled() {
 		add("stalled", m.stallText())
@@ -373,7 +378,8 @@ func (v *View) margin() string {
 			continue
 		}
 		voters++
-		takesPart := m.serves() && m.State != "mending" && !m.unlinked && !m.lockedOut
+		isUnreachableLeader := v.LeaderUnreachable && m.ID == v.Leader
+		takesPart := (m.serves() || isUnreachableLeader) && m.State != "mending" && !m.unlinked && !m.lockedOut
 		if takesPart && m.Space != "full" {
 			able++
 			roomy = roomy || m.Space == "ok"
