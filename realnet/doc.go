@@ -48,7 +48,7 @@
 //
 // Peers: both ends of a link, the servers' keys and feature levels, and the last contact with a majority.
 //
-//	peers.go handshake.go accept.go keys.go peerkeys.go levels.go contact.go
+//	peers.go detour.go tunnel.go handshake.go accept.go keys.go peerkeys.go levels.go contact.go
 //
 // Members: which servers may link, and how they join and leave.
 //
@@ -69,7 +69,7 @@
 // The gateway: what the page, webhooks and the Web API need of a server, and forwarding to the leader.
 //
 //	gateway.go gateway_session.go gateway_writers.go gateway_forward.go gateway_post.go gateway_bot.go gateway_refusals.go
-//	gateway_delivery.go gateway_reached.go
+//	gateway_delivery.go gateway_reached.go gateway_wait.go session_forward.go
 //	gateway_pages.go gateway_provider.go provider_sign_ins.go passkey_advice.go
 //
 // People's files: uploads, downloads, copies between servers, and the disk or bucket that holds them.

@@ -149,7 +149,8 @@ func (c *fileConn) get(p *peer) (cc *grpc.ClientConn, err error) {
 	if p.member.Err() != nil {
 		return nil, errNoMember
 	}
-	if cc, err = dialMember(p.server.cfg.host(), to.address, to.key, p.server.keys.cert); err != nil {
+	dial := func(ctx context.Context, _ string) (net.Conn, error) { return p.connect(ctx, to, true) }
+	if cc, err = transport.DialPeer(to.address, dial); err != nil {
 		return nil, err
 	}
 	if c.cc != nil {
@@ -213,6 +214,11 @@ func (to memberTarget) connect(ctx context.Context, own tls.Certificate) (net.Co
 	if err != nil {
 		return nil, err
 	}
+	return to.secure(ctx, conn, own)
+}
+
+// secure is the TLS step of connect.
+func (to memberTarget) secure(ctx context.Context, conn net.Conn, own tls.Certificate) (net.Conn, error) {
 	return startTLS(ctx, conn, to.address, to.key, func(certs []*x509.Certificate) error {
 		if fingerprint.Of(certs[0]) != to.key {
 			return wrongKey(to.address, certs[0], to.key, "")

@@ -30,7 +30,9 @@ type Gateway struct {
 	ending  context.Context // ends when the server begins to hang up
 	running sync.WaitGroup  // the writers, and the goroutines of streams to the leader
 	writers *frameWriters
-	leader  leaderConn
+
+	sharing sync.Mutex
+	shared  *leaderStream // under sharing; nil: there has been none
 
 	refusals *refusalQueue
 }
@@ -57,7 +59,6 @@ func (s *Server) runGateway(ctx context.Context) {
 	g.running.Go(func() { g.writeRefusals(ending) })
 	s.cfg.Web(ctx, g)
 	g.writers.close()
-	g.leader.close()
 	g.running.Wait()
 }
 

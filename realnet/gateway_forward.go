@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"parley/core/chat"
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/hostport"
@@ -33,12 +33,11 @@ const (
 	sharedIdle    = time.Minute // without a command; then the shared stream ends. It is above forwardWithin, so no call still waits
 )
 
-// leaderConn is the one connection on which a gateway forwards the commands of all pages.
+// leaderConn is the one connection on which a server forwards the commands of all its clients.
 type leaderConn struct {
 	mu     sync.Mutex
 	cc     *grpc.ClientConn // to whom the last command was forwarded; nil: none was
 	dialed memberTarget
-	shared *leaderStream // nil: there has been none
 }
 
 // leaderStream is a session of this server at the leader.
@@ -76,25 +75,20 @@ func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, cal
 
 // streamTo gives the shared stream for sharedOrigin, and otherwise a new one, which the caller ends.
 func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) {
-	hello := g.Hello()
-	i := slices.IndexFunc(hello.GetMembers(), func(m *wire.Member) bool { return m.GetId() == leader })
-	if i < 0 {
-		return nil, fmt.Errorf("the address of n%d is not known yet", leader)
-	}
-	g.leader.mu.Lock()
-	defer g.leader.mu.Unlock()
-	cc, err := g.connTo(memberTarget{hello.Members[i].GetAddress(), fingerprint.From(hello.Members[i].GetKey())})
+	g.sharing.Lock()
+	defer g.sharing.Unlock()
+	cc, err := g.server.connToLeader(raft.ID(leader))
 	if err != nil {
 		return nil, err
 	}
-	if s := g.leader.shared; origin == sharedOrigin && s != nil && s.conn == cc && s.ctx.Err() == nil {
+	if s := g.shared; origin == sharedOrigin && s != nil && s.conn == cc && s.ctx.Err() == nil {
 		stillOpen := s.idle.Reset(sharedIdle)
 		if stillOpen {
 			return s, nil
 		}
 	}
 	s := &leaderStream{conn: cc, opened: make(chan struct{}), greeted: make(chan struct{}),
-		sending: make(chan struct{}, 1), ownHello: gatewayHello(hello.GetCluster()), waiting: map[uint64]chan *wire.Reply{}}
+		sending: make(chan struct{}, 1), ownHello: gatewayHello(g.server.home.Cluster[:]), waiting: map[uint64]chan *wire.Reply{}}
 	s.sending <- struct{}{}
 	s.ctx, s.end = context.WithCancel(metadata.AppendToOutgoingContext(g.ending, originHeader, origin))
 	g.running.Go(s.read)
@@ -104,18 +98,25 @@ func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) 
 	})
 	if origin == sharedOrigin {
 		s.idle = time.AfterFunc(sharedIdle, s.end)
-		g.leader.shared = s
+		g.shared = s
 	}
 	return s, nil
 }
 
-// connTo replaces the connection when the leader, its address or its key changes. The caller holds the lock.
-func (g *Gateway) connTo(to memberTarget) (*grpc.ClientConn, error) {
-	l := &g.leader
+// connToLeader replaces the connection when the leader, its address or its key changes.
+func (s *Server) connToLeader(leader raft.ID) (*grpc.ClientConn, error) {
+	p := s.roster.peer(leader)
+	if p == nil {
+		return nil, fmt.Errorf("the address of n%d is not known yet", leader)
+	}
+	to := memberTarget{p.address(), s.keys.of(leader)}
+	l := &s.toLeader
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.cc != nil && l.dialed == to {
 		return l.cc, nil
 	}
-	cc, err := transport.DialPeer(to.address, func(ctx context.Context, _ string) (net.Conn, error) { return g.dial(ctx, to) })
+	cc, err := transport.DialPeer(to.address, func(ctx context.Context, _ string) (net.Conn, error) { return p.dialLeader(ctx, to) })
 	if err != nil {
 		return nil, err
 	}
@@ -135,13 +136,13 @@ func (l *leaderConn) close() {
 	}
 }
 
-// dial shows this server's key, so that the leader believes originHeader. A leader whose key is not known gets clear text.
-func (g *Gateway) dial(ctx context.Context, to memberTarget) (net.Conn, error) {
-	ctx = g.server.onHost(ctx)
+// dialLeader shows this server's key, so that the leader believes originHeader. A leader whose key is not known gets clear text.
+func (p *peer) dialLeader(ctx context.Context, to memberTarget) (net.Conn, error) {
+	ctx = p.server.onHost(ctx)
 	if fingerprint.Known(to.key) {
-		return to.connect(ctx, g.server.keys.cert)
+		return p.connect(ctx, to, false)
 	}
-	if !hostport.IsLoopback(to.address) && !g.server.cfg.Insecure {
+	if !hostport.IsLoopback(to.address) && !p.server.cfg.Insecure {
 		return nil, &trust.TLSError{Server: to.address, Problem: trust.NoTLS}
 	}
 	conn, err := socket.Dial(ctx, to.address)
@@ -184,8 +185,7 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 			return nil, err
 		}
 		if s.hello.GetLevel() < level {
-			why := fmt.Sprintf("n%d runs an older version: upgrade it first; new features then wait for parleyd upgrade", s.hello.GetId())
-			return &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.OlderServer), Why: why}, nil
+			return olderLeader(call, s.hello.GetId()), nil
 		}
 	}
 	own := transport.Copy(call)
@@ -202,6 +202,12 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 		r.Id = call.GetId()
 	}
 	return r, err
+}
+
+// olderLeader is the reply to a call that the leader's version does not know.
+func olderLeader(call *wire.Call, leader uint64) *wire.Reply {
+	why := fmt.Sprintf("n%d runs an older version: upgrade it first; new features then wait for parleyd upgrade", leader)
+	return &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.OlderServer), Why: why}
 }
 
 // send has no error: read notices the end of the stream. If the leader takes nothing for forwardWithin, the stream ends.

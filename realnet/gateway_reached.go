@@ -48,13 +48,13 @@ func (g *Gateway) Reached(ctx context.Context) error {
 	return nil
 }
 
-// votersByLink sorts the other voters by whether links stand both ways.
+// votersByLink sorts the other voters by whether direct links stand both ways.
 func (s *Server) votersByLink() (linked, unlinked []raft.ID) {
 	members := s.roster.now()
 	for _, m := range members.Servers {
 		switch p := s.roster.peer(m.ID); {
 		case p == nil || !members.Votes(m.ID):
-		case p.main.linked.Load() != nil && p.linked.Load() > 0:
+		case p.main.directLink() != nil && p.hasDirectLinkToUs():
 			linked = append(linked, m.ID)
 		default:
 			unlinked = append(unlinked, m.ID)

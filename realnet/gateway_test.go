@@ -50,7 +50,8 @@ func TestOnlyMembersNameAnOrigin(t *testing.T) {
 // Commands, which carry secrets, are not forwarded to a server with another key than the leader's.
 func TestForwardingChecksTheKey(t *testing.T) {
 	g := startGateway(t)
-	if _, err := g.dial(t.Context(), memberTarget{g.Addr(), trust.Key{1}}); !errors.As(err, new(*trust.TLSError)) {
+	leader := &peer{server: g.server}
+	if _, err := leader.dialLeader(t.Context(), memberTarget{g.Addr(), trust.Key{1}}); !errors.As(err, new(*trust.TLSError)) {
 		t.Errorf("got %v", err)
 	}
 }

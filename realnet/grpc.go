@@ -28,15 +28,16 @@ func (s *Server) beginStream(ctx context.Context, info *tap.Info) (context.Conte
 		}
 	}
 	countStream(ctx, info)
+	s.countDetour(ctx, info.Header)
 	return ctx, nil
 }
 
 // watchedDialer dials so that it comes out, at once, when nobody is there any more: the connection
 // was refused, reset, or ended by the other side. A connection that we give up ourselves, because
 // nothing came in time, says nothing about the other; nor does a TLS handshake that fails.
-func watchedDialer(p *peer, gone func()) func(context.Context, string) (net.Conn, error) {
+func watchedDialer(p *peer, bulk bool, gone func()) func(context.Context, string) (net.Conn, error) {
 	return func(ctx context.Context, address string) (net.Conn, error) {
-		conn, err := socket.Dial(p.server.onHost(ctx), address)
+		conn, err := p.dial(ctx, address, bulk)
 		if err != nil {
 			if !errors.Is(err, context.Canceled) {
 				p.noLink(dialTrouble(err))

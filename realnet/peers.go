@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"parley/core/raft"
@@ -40,6 +41,9 @@ type peer struct {
 	tlsError atomic.Pointer[trust.TLSError] // of the last connection to it
 	why      atomic.Pointer[string]         // there is no link to it
 
+	detour   atomic.Pointer[detour] // the latest one: see activeDetour
+	detoured atomic.Int32           // how many of its links to us take a detour
+
 	twinUntil atomic.Int64 // it has just refused this server as a twin, which counts until then
 
 	quietUntil time.Duration // a server that has just joined still makes its directory
@@ -66,13 +70,14 @@ func (p *peer) address() string { return p.server.roster.address(p.id) }
 func (p *peer) start(done *sync.WaitGroup) {
 	done.Go(func() { p.main.run(p.member) })
 	done.Go(func() { p.bulk.run(p.member) })
+	done.Go(p.watchRoute)
 	done.Go(func() {
 		<-p.member.Done()
 		p.files.hangUp(nil)
 	})
 }
 
-// redial gives up the connections to an old address.
+// redial gives up the connections to an old address, or by an old route.
 func (p *peer) redial() {
 	for _, s := range []*sender{p.main, p.bulk} {
 		if hangUp := s.hangUp.Load(); hangUp != nil {
@@ -89,10 +94,13 @@ func (p *peer) noLink(why string) {
 	}
 }
 
-// trouble is why there is no link; empty: there is one, or none was tried yet.
+// trouble is why there is no direct link; empty: there is one, or none was tried yet.
 func (p *peer) trouble() string {
 	if why := p.why.Load(); why != nil && p.main.linked.Load() == nil {
 		return *why
+	}
+	if d := p.activeDetour(); d != nil {
+		return d.String()
 	}
 	return ""
 }
@@ -130,6 +138,8 @@ type sender struct {
 
 // peerLink is a link that stands.
 type peerLink struct {
+	conn    *grpc.ClientConn
+	direct  bool // conn takes no detour
 	stream  peerStream
 	waiting wire.Meter
 	sending sync.Mutex // held by who writes to stream
@@ -203,7 +213,7 @@ func (s *sender) runConn(ctx context.Context) {
 }
 
 func (s *sender) dialer() func(context.Context, string) (net.Conn, error) {
-	return watchedDialer(s.peer, func() {
+	return watchedDialer(s.peer, s.bulk, func() {
 		if !s.bulk {
 			s.peer.server.post(happening{input: replica.PeerDown{Peer: s.peer.id}})
 		}
@@ -264,6 +274,10 @@ func (s *sender) wait(ctx context.Context, pause time.Duration) {
 func (s *sender) link(ctx context.Context, cc *grpc.ClientConn) (linked bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	direct := s.peer.activeDetour() == nil // the start and the end of a detour both end the link
+	if !direct && !s.bulk {
+		ctx = metadata.AppendToOutgoingContext(ctx, detourHeader, "1")
+	}
 	stream, err := wire.NewPeersClient(cc).Link(ctx)
 	if err != nil {
 		return false, err
@@ -272,7 +286,7 @@ func (s *sender) link(ctx context.Context, cc *grpc.ClientConn) (linked bool, er
 		return false, err
 	}
 	s.drop()
-	link := &peerLink{stream: stream}
+	link := &peerLink{conn: cc, direct: direct, stream: stream}
 	s.linked.Store(link)
 	defer s.linked.Store(nil)
 	broken := make(chan error, 1)

@@ -136,6 +136,7 @@ type Server struct {
 	posts    postCounts
 	guests   *guests
 	reach    reachCheck
+	toLeader leaderConn
 	zones    timeZones
 	started  time.Time // the origin of the monotonic time the machine is given
 
@@ -396,6 +397,7 @@ func (s *Server) Serve(ctx context.Context) error {
 		}
 		hangUp()
 		helpers.Wait()
+		s.toLeader.close()
 		s.streams.Wait()
 		failed := s.store.Close()
 		l.porter.closed()

@@ -39,7 +39,8 @@ type chatSession struct {
 	out    outbox
 	socket *guestConn // nil: the session did not come through one of the server's listeners
 
-	forwarded bool // the client is another server, which passes on the commands of pages
+	forwarded bool       // the client is another server, which passes on the commands of its own clients
+	forwarder *forwarder // nil for such a server, and for a gateway's session
 
 	refused atomic.Int64 // calls of people who had too many open, since the reader looked last
 	probed  atomic.Bool  // a probe waits for its answer
@@ -339,6 +340,7 @@ func (c *chatSession) calls(list []*wire.Call) error {
 			h.keep = append(h.keep, keptSecret{call.ID, secrets})
 		}
 		h.calls[i] = call
+		c.forwarder.keep(w)
 	}
 	c.server.said(h)
 	return nil
@@ -436,7 +438,9 @@ func (c *chatSession) reply(r *replica.Reply, leader string) {
 	if r.Code == string(replica.Busy) && r.Why != "" && c.origin != sharedOrigin { // there a pause would meet everybody
 		c.refused.Add(1)
 	}
-	c.out.reply(r, leader)
+	if !c.forwarder.intercept(r, leader) {
+		c.out.reply(r, leader)
+	}
 }
 
 // cut ends the session: its client takes no answers, and others wait for the memory.

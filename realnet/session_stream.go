@@ -42,6 +42,10 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.
 		return c.turnAway(err)
 	}
 	defer leave()
+	if !c.forwarded {
+		c.forwarder = &forwarder{session: c.chatSession, calls: map[uint64]*forwardedCall{}}
+		defer c.forwarder.close()
+	}
 	c.socket.hold(-streamCost) // sessions have a limit of their own
 	defer c.socket.hold(streamCost)
 	s.streams.Go(c.read)

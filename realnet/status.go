@@ -87,7 +87,7 @@ func (l *loop) memberStatus(c *raft.Members, m raft.Server, progress []raft.Prog
 	}
 	if p := l.roster.peer(m.ID); p != nil {
 		w.LinkError, w.Met = p.trouble(), l.witness.of(m.ID).Boot != 0
-		w.Linked = p.linked.Load() > 0
+		w.Linked = p.hasDirectLinkToUs()
 		if err := p.tlsError.Load(); err != nil {
 			w.TlsError = err.Reason()
 		}

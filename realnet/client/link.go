@@ -130,6 +130,9 @@ func (l *clientLink) call(id uint64, call *replica.Call, secrets *wire.Secrets) 
 	if err != nil {
 		return err
 	}
+	if call.DSeq != 0 {
+		w.ForwardTo = uint64(l.client.forwardTo())
+	}
 	l.sent = append(l.sent, sentCall{id: id, dseq: call.DSeq})
 	w.Id = l.name(l.base + uint64(len(l.sent)))
 	l.trunk.calls = append(l.trunk.calls, w)
@@ -232,6 +235,9 @@ func (c *Client) closeLink(l *clientLink, err error) {
 	if !errors.Is(err, errRedirected) {
 		c.reach.lost(l.trunk.key.Address, err)
 	}
+	if l.trunk.hello == nil {
+		c.undialable = l.trunk.key.Address
+	}
 	s := &c.servers[l.server]
 	s.link, s.lost, s.trouble = nil, true, err
 	c.replace(l.server)
@@ -287,8 +293,11 @@ func (c *Client) answer(l *clientLink, w *wire.Reply) error {
 	c.stepFeeds(watch.Saw{Pos: r.Pos, Code: r.Code})
 	c.reach.leader = address
 	c.reach.answered(&r)
+	if call.dseq != 0 {
+		c.commandAnswered(&r, w.GetForwarded())
+	}
 	in := session.Reply{
-		ID: call.id, DSeq: call.dseq, Class: r.Class, Code: r.Code, Leader: c.leader(l, r.Leader, address),
+		ID: call.id, DSeq: call.dseq, Class: r.Class, Code: r.Code, Leader: c.redirectTarget(l, r.Leader, address),
 		Expected: r.Expected, AfterMs: r.AfterMs, Replayed: r.Replayed, Check: r.Check,
 		Pos: session.Pos{Epoch: r.Pos.Epoch, Index: uint64(r.Pos.Index)},
 	}

@@ -46,6 +46,9 @@ type clientState struct {
 	trouble error             // the last one: with a connection, or the reason that a server gave
 	reach   reach
 
+	forwarding forwarding
+	undialable string // the address of the last connection that failed before the server's hello
+
 	watcher   *watch.Machine
 	watchOut  watch.Output
 	feeds     []*Feed        // those that watcher runs

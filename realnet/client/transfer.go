@@ -29,7 +29,7 @@ const (
 	statusWithin = 2 * time.Second // doubles whenever a transfer leaves a server, so a bad line does not move it for ever
 
 	// A server that seems well, and moves no byte, is left after stuckAfter. It gets more time for a large file, which it may
-	// have to fetch, hash or pass on to the others.
+	// have to fetch, hash or pass on to the others. That time doubles like statusWithin.
 	stuckAfter          = time.Minute
 	stuckBytesPerSecond = 4 << 20
 )
@@ -209,7 +209,7 @@ var errStuck = errors.New("it answers, but the file does not move")
 // watch returns why the attempt is to end, or nil when it has. As with feeds, suspicion alone moves no transfer: the server must
 // fail twice, and another one must be well after that.
 func (a *attempt) watch(ctx context.Context) error {
-	stuck := stuckAfter + time.Duration(a.size/stuckBytesPerSecond)*time.Second
+	stuck := (stuckAfter + time.Duration(a.size/stuckBytesPerSecond)*time.Second) << min(a.left, 4)
 	within := statusWithin << min(a.left, 4)
 	for failed := 0; ; {
 		if err := a.client.pause(ctx, stalledAfter/2); err != nil {

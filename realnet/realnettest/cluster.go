@@ -20,6 +20,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/loopback"
 	"parley/realnet/wire"
 )
@@ -44,6 +45,8 @@ type Options struct {
 	MakeStore func(dir string, h *realnet.Home) error
 
 	Web func(context.Context, *realnet.Gateway) // of each server; nil: none
+
+	Network func(i int) client.Network // of the i-th server; nil: the operating system's
 
 	NoSearch bool
 
@@ -146,6 +149,9 @@ func (c *Cluster) Restart(i int) {
 		Dir: c.Dir(i), Logger: c.options.Logger, Argon: CheapArgon, Tuning: c.options.Tuning,
 		OpenStore: c.options.OpenStore, Limits: c.options.Limits, Web: c.options.Web, NoSearch: c.options.NoSearch,
 		OpenBucket: c.options.OpenBucket,
+	}
+	if c.options.Network != nil {
+		cfg.Network = c.options.Network(i)
 	}
 	if c.options.Diary != nil {
 		cfg.Diary = c.options.Diary(i)

@@ -201,6 +201,7 @@ func appendReplyJSON(b []byte, m *wire.Reply) []byte {
 	if v := m.GetEmoji(); v != nil {
 		b = append(appendEmojiListJSON(append(b, `"emoji":`...), v), ',')
 	}
+	b = append(strconv.AppendBool(append(b, `"forwarded":`...), m.GetForwarded()), ',')
 	return closeJSON(b, '}')
 }
 

@@ -39,6 +39,7 @@ declare namespace Sent {
     check?: number | `${bigint}`;
     way?: Way;
     proof?: string;
+    forwardTo?: number | `${bigint}`;
   } & OneOf<CallWhat>;
 
   type CallWhat = {
@@ -1065,6 +1066,7 @@ declare namespace Received {
     scheduled?: ScheduledList;
     userGroups?: UserGroupList;
     emoji?: EmojiList;
+    forwarded: boolean;
   };
 
   type Class =

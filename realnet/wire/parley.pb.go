@@ -1078,6 +1078,58 @@ func (PreviewKind) EnumDescriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{17}
 }
 
+type TunnelFrame struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	To            uint64                 `protobuf:"varint,1,opt,name=to,proto3" json:"to,omitempty"`
+	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TunnelFrame) Reset() {
+	*x = TunnelFrame{}
+	mi := &file_parley_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TunnelFrame) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TunnelFrame) ProtoMessage() {}
+
+func (x *TunnelFrame) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TunnelFrame.ProtoReflect.Descriptor instead.
+func (*TunnelFrame) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *TunnelFrame) GetTo() uint64 {
+	if x != nil {
+		return x.To
+	}
+	return 0
+}
+
+func (x *TunnelFrame) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
 type MeetRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Cluster       []byte                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`                    // the caller's
@@ -1090,7 +1142,7 @@ type MeetRequest struct {
 
 func (x *MeetRequest) Reset() {
 	*x = MeetRequest{}
-	mi := &file_parley_proto_msgTypes[0]
+	mi := &file_parley_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1102,7 +1154,7 @@ func (x *MeetRequest) String() string {
 func (*MeetRequest) ProtoMessage() {}
 
 func (x *MeetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[0]
+	mi := &file_parley_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1115,7 +1167,7 @@ func (x *MeetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeetRequest.ProtoReflect.Descriptor instead.
 func (*MeetRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{0}
+	return file_parley_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *MeetRequest) GetCluster() []byte {
@@ -1158,7 +1210,7 @@ type MeetReply struct {
 
 func (x *MeetReply) Reset() {
 	*x = MeetReply{}
-	mi := &file_parley_proto_msgTypes[1]
+	mi := &file_parley_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1170,7 +1222,7 @@ func (x *MeetReply) String() string {
 func (*MeetReply) ProtoMessage() {}
 
 func (x *MeetReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[1]
+	mi := &file_parley_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1183,7 +1235,7 @@ func (x *MeetReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeetReply.ProtoReflect.Descriptor instead.
 func (*MeetReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{1}
+	return file_parley_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *MeetReply) GetProof() []byte {
@@ -1228,7 +1280,7 @@ type PeerFrame struct {
 
 func (x *PeerFrame) Reset() {
 	*x = PeerFrame{}
-	mi := &file_parley_proto_msgTypes[2]
+	mi := &file_parley_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1240,7 +1292,7 @@ func (x *PeerFrame) String() string {
 func (*PeerFrame) ProtoMessage() {}
 
 func (x *PeerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[2]
+	mi := &file_parley_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1253,7 +1305,7 @@ func (x *PeerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerFrame.ProtoReflect.Descriptor instead.
 func (*PeerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{2}
+	return file_parley_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *PeerFrame) GetChallenge() *PeerChallenge {
@@ -1304,7 +1356,7 @@ type PageNote struct {
 
 func (x *PageNote) Reset() {
 	*x = PageNote{}
-	mi := &file_parley_proto_msgTypes[3]
+	mi := &file_parley_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1316,7 +1368,7 @@ func (x *PageNote) String() string {
 func (*PageNote) ProtoMessage() {}
 
 func (x *PageNote) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[3]
+	mi := &file_parley_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1329,7 +1381,7 @@ func (x *PageNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PageNote.ProtoReflect.Descriptor instead.
 func (*PageNote) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{3}
+	return file_parley_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PageNote) GetAddress() string {
@@ -1371,7 +1423,7 @@ type PeerChallenge struct {
 
 func (x *PeerChallenge) Reset() {
 	*x = PeerChallenge{}
-	mi := &file_parley_proto_msgTypes[4]
+	mi := &file_parley_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1383,7 +1435,7 @@ func (x *PeerChallenge) String() string {
 func (*PeerChallenge) ProtoMessage() {}
 
 func (x *PeerChallenge) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[4]
+	mi := &file_parley_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1396,7 +1448,7 @@ func (x *PeerChallenge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerChallenge.ProtoReflect.Descriptor instead.
 func (*PeerChallenge) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{4}
+	return file_parley_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PeerChallenge) GetNonce() []byte {
@@ -1435,7 +1487,7 @@ type PeerHello struct {
 
 func (x *PeerHello) Reset() {
 	*x = PeerHello{}
-	mi := &file_parley_proto_msgTypes[5]
+	mi := &file_parley_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1499,7 @@ func (x *PeerHello) String() string {
 func (*PeerHello) ProtoMessage() {}
 
 func (x *PeerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[5]
+	mi := &file_parley_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1512,7 @@ func (x *PeerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerHello.ProtoReflect.Descriptor instead.
 func (*PeerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{5}
+	return file_parley_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PeerHello) GetProtocol() uint32 {
@@ -1565,7 +1617,7 @@ type Roster struct {
 
 func (x *Roster) Reset() {
 	*x = Roster{}
-	mi := &file_parley_proto_msgTypes[6]
+	mi := &file_parley_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1577,7 +1629,7 @@ func (x *Roster) String() string {
 func (*Roster) ProtoMessage() {}
 
 func (x *Roster) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[6]
+	mi := &file_parley_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1590,7 +1642,7 @@ func (x *Roster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Roster.ProtoReflect.Descriptor instead.
 func (*Roster) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{6}
+	return file_parley_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Roster) GetMembers() []byte {
@@ -1618,7 +1670,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_parley_proto_msgTypes[7]
+	mi := &file_parley_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1630,7 +1682,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[7]
+	mi := &file_parley_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1643,7 +1695,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{7}
+	return file_parley_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *JoinRequest) GetCode() []byte {
@@ -1677,7 +1729,7 @@ type JoinReply struct {
 
 func (x *JoinReply) Reset() {
 	*x = JoinReply{}
-	mi := &file_parley_proto_msgTypes[8]
+	mi := &file_parley_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1689,7 +1741,7 @@ func (x *JoinReply) String() string {
 func (*JoinReply) ProtoMessage() {}
 
 func (x *JoinReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[8]
+	mi := &file_parley_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1702,7 +1754,7 @@ func (x *JoinReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinReply.ProtoReflect.Descriptor instead.
 func (*JoinReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{8}
+	return file_parley_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *JoinReply) GetBirth() string {
@@ -1740,7 +1792,7 @@ type ChangeRequest struct {
 
 func (x *ChangeRequest) Reset() {
 	*x = ChangeRequest{}
-	mi := &file_parley_proto_msgTypes[9]
+	mi := &file_parley_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1752,7 +1804,7 @@ func (x *ChangeRequest) String() string {
 func (*ChangeRequest) ProtoMessage() {}
 
 func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[9]
+	mi := &file_parley_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1765,7 +1817,7 @@ func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{9}
+	return file_parley_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ChangeRequest) GetNonce() uint64 {
@@ -1865,7 +1917,7 @@ type ChangeAnswer struct {
 
 func (x *ChangeAnswer) Reset() {
 	*x = ChangeAnswer{}
-	mi := &file_parley_proto_msgTypes[10]
+	mi := &file_parley_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1877,7 +1929,7 @@ func (x *ChangeAnswer) String() string {
 func (*ChangeAnswer) ProtoMessage() {}
 
 func (x *ChangeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[10]
+	mi := &file_parley_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1890,7 +1942,7 @@ func (x *ChangeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAnswer.ProtoReflect.Descriptor instead.
 func (*ChangeAnswer) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{10}
+	return file_parley_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ChangeAnswer) GetNonce() uint64 {
@@ -1939,7 +1991,7 @@ type PeerKey struct {
 
 func (x *PeerKey) Reset() {
 	*x = PeerKey{}
-	mi := &file_parley_proto_msgTypes[11]
+	mi := &file_parley_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1951,7 +2003,7 @@ func (x *PeerKey) String() string {
 func (*PeerKey) ProtoMessage() {}
 
 func (x *PeerKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[11]
+	mi := &file_parley_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1964,7 +2016,7 @@ func (x *PeerKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerKey.ProtoReflect.Descriptor instead.
 func (*PeerKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{11}
+	return file_parley_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PeerKey) GetKey() []byte {
@@ -1996,7 +2048,7 @@ type PeerSeen struct {
 
 func (x *PeerSeen) Reset() {
 	*x = PeerSeen{}
-	mi := &file_parley_proto_msgTypes[12]
+	mi := &file_parley_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2008,7 +2060,7 @@ func (x *PeerSeen) String() string {
 func (*PeerSeen) ProtoMessage() {}
 
 func (x *PeerSeen) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[12]
+	mi := &file_parley_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2021,7 +2073,7 @@ func (x *PeerSeen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerSeen.ProtoReflect.Descriptor instead.
 func (*PeerSeen) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{12}
+	return file_parley_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PeerSeen) GetBoot() uint64 {
@@ -2082,7 +2134,7 @@ type PeerWelcome struct {
 
 func (x *PeerWelcome) Reset() {
 	*x = PeerWelcome{}
-	mi := &file_parley_proto_msgTypes[13]
+	mi := &file_parley_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2094,7 +2146,7 @@ func (x *PeerWelcome) String() string {
 func (*PeerWelcome) ProtoMessage() {}
 
 func (x *PeerWelcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[13]
+	mi := &file_parley_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2107,7 +2159,7 @@ func (x *PeerWelcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerWelcome.ProtoReflect.Descriptor instead.
 func (*PeerWelcome) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{13}
+	return file_parley_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PeerWelcome) GetBoot() uint64 {
@@ -2189,7 +2241,7 @@ type PeerMessage struct {
 
 func (x *PeerMessage) Reset() {
 	*x = PeerMessage{}
-	mi := &file_parley_proto_msgTypes[14]
+	mi := &file_parley_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2201,7 +2253,7 @@ func (x *PeerMessage) String() string {
 func (*PeerMessage) ProtoMessage() {}
 
 func (x *PeerMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[14]
+	mi := &file_parley_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2214,7 +2266,7 @@ func (x *PeerMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMessage.ProtoReflect.Descriptor instead.
 func (*PeerMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{14}
+	return file_parley_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PeerMessage) GetFrom() uint64 {
@@ -2493,7 +2545,7 @@ type OperatorCommand struct {
 
 func (x *OperatorCommand) Reset() {
 	*x = OperatorCommand{}
-	mi := &file_parley_proto_msgTypes[15]
+	mi := &file_parley_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2505,7 +2557,7 @@ func (x *OperatorCommand) String() string {
 func (*OperatorCommand) ProtoMessage() {}
 
 func (x *OperatorCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[15]
+	mi := &file_parley_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2518,7 +2570,7 @@ func (x *OperatorCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorCommand.ProtoReflect.Descriptor instead.
 func (*OperatorCommand) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{15}
+	return file_parley_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *OperatorCommand) GetCommand() []byte {
@@ -2543,7 +2595,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_parley_proto_msgTypes[16]
+	mi := &file_parley_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2555,7 +2607,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[16]
+	mi := &file_parley_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2568,7 +2620,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{16}
+	return file_parley_proto_rawDescGZIP(), []int{17}
 }
 
 type SettingsReply struct {
@@ -2580,7 +2632,7 @@ type SettingsReply struct {
 
 func (x *SettingsReply) Reset() {
 	*x = SettingsReply{}
-	mi := &file_parley_proto_msgTypes[17]
+	mi := &file_parley_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2592,7 +2644,7 @@ func (x *SettingsReply) String() string {
 func (*SettingsReply) ProtoMessage() {}
 
 func (x *SettingsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[17]
+	mi := &file_parley_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2605,7 +2657,7 @@ func (x *SettingsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsReply.ProtoReflect.Descriptor instead.
 func (*SettingsReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{17}
+	return file_parley_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SettingsReply) GetSettings() []*Setting {
@@ -2627,7 +2679,7 @@ type Setting struct {
 
 func (x *Setting) Reset() {
 	*x = Setting{}
-	mi := &file_parley_proto_msgTypes[18]
+	mi := &file_parley_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2639,7 +2691,7 @@ func (x *Setting) String() string {
 func (*Setting) ProtoMessage() {}
 
 func (x *Setting) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[18]
+	mi := &file_parley_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2652,7 +2704,7 @@ func (x *Setting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Setting.ProtoReflect.Descriptor instead.
 func (*Setting) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{18}
+	return file_parley_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Setting) GetName() string {
@@ -2693,7 +2745,7 @@ type AccountsRequest struct {
 
 func (x *AccountsRequest) Reset() {
 	*x = AccountsRequest{}
-	mi := &file_parley_proto_msgTypes[19]
+	mi := &file_parley_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2705,7 +2757,7 @@ func (x *AccountsRequest) String() string {
 func (*AccountsRequest) ProtoMessage() {}
 
 func (x *AccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[19]
+	mi := &file_parley_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2718,7 +2770,7 @@ func (x *AccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountsRequest.ProtoReflect.Descriptor instead.
 func (*AccountsRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{19}
+	return file_parley_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AccountsRequest) GetFrom() string {
@@ -2738,7 +2790,7 @@ type AccountsReply struct {
 
 func (x *AccountsReply) Reset() {
 	*x = AccountsReply{}
-	mi := &file_parley_proto_msgTypes[20]
+	mi := &file_parley_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2750,7 +2802,7 @@ func (x *AccountsReply) String() string {
 func (*AccountsReply) ProtoMessage() {}
 
 func (x *AccountsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[20]
+	mi := &file_parley_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2763,7 +2815,7 @@ func (x *AccountsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountsReply.ProtoReflect.Descriptor instead.
 func (*AccountsReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{20}
+	return file_parley_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AccountsReply) GetAccounts() []*Account {
@@ -2820,7 +2872,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_parley_proto_msgTypes[21]
+	mi := &file_parley_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2832,7 +2884,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[21]
+	mi := &file_parley_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2845,7 +2897,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{21}
+	return file_parley_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Account) GetName() string {
@@ -3075,7 +3127,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_parley_proto_msgTypes[22]
+	mi := &file_parley_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3087,7 +3139,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[22]
+	mi := &file_parley_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3100,7 +3152,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{22}
+	return file_parley_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Missing) GetFrom() uint64 {
@@ -3122,7 +3174,7 @@ type Entries struct {
 
 func (x *Entries) Reset() {
 	*x = Entries{}
-	mi := &file_parley_proto_msgTypes[23]
+	mi := &file_parley_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3134,7 +3186,7 @@ func (x *Entries) String() string {
 func (*Entries) ProtoMessage() {}
 
 func (x *Entries) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[23]
+	mi := &file_parley_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3147,7 +3199,7 @@ func (x *Entries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entries.ProtoReflect.Descriptor instead.
 func (*Entries) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{23}
+	return file_parley_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Entries) GetFrom() uint64 {
@@ -3183,7 +3235,7 @@ type Digests struct {
 
 func (x *Digests) Reset() {
 	*x = Digests{}
-	mi := &file_parley_proto_msgTypes[24]
+	mi := &file_parley_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3195,7 +3247,7 @@ func (x *Digests) String() string {
 func (*Digests) ProtoMessage() {}
 
 func (x *Digests) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[24]
+	mi := &file_parley_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3208,7 +3260,7 @@ func (x *Digests) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Digests.ProtoReflect.Descriptor instead.
 func (*Digests) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{24}
+	return file_parley_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Digests) GetIndex() uint64 {
@@ -3243,7 +3295,7 @@ type VoterDigest struct {
 
 func (x *VoterDigest) Reset() {
 	*x = VoterDigest{}
-	mi := &file_parley_proto_msgTypes[25]
+	mi := &file_parley_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3255,7 +3307,7 @@ func (x *VoterDigest) String() string {
 func (*VoterDigest) ProtoMessage() {}
 
 func (x *VoterDigest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[25]
+	mi := &file_parley_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3268,7 +3320,7 @@ func (x *VoterDigest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoterDigest.ProtoReflect.Descriptor instead.
 func (*VoterDigest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{25}
+	return file_parley_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *VoterDigest) GetVoter() uint64 {
@@ -3303,7 +3355,7 @@ type Refill struct {
 
 func (x *Refill) Reset() {
 	*x = Refill{}
-	mi := &file_parley_proto_msgTypes[26]
+	mi := &file_parley_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3315,7 +3367,7 @@ func (x *Refill) String() string {
 func (*Refill) ProtoMessage() {}
 
 func (x *Refill) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[26]
+	mi := &file_parley_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3328,7 +3380,7 @@ func (x *Refill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refill.ProtoReflect.Descriptor instead.
 func (*Refill) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{26}
+	return file_parley_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Refill) GetAt() uint64 {
@@ -3370,7 +3422,7 @@ type RaftMessage struct {
 
 func (x *RaftMessage) Reset() {
 	*x = RaftMessage{}
-	mi := &file_parley_proto_msgTypes[27]
+	mi := &file_parley_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3382,7 +3434,7 @@ func (x *RaftMessage) String() string {
 func (*RaftMessage) ProtoMessage() {}
 
 func (x *RaftMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[27]
+	mi := &file_parley_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3395,7 +3447,7 @@ func (x *RaftMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftMessage.ProtoReflect.Descriptor instead.
 func (*RaftMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{27}
+	return file_parley_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RaftMessage) GetKind() RaftKind {
@@ -3502,7 +3554,7 @@ type RaftMark struct {
 
 func (x *RaftMark) Reset() {
 	*x = RaftMark{}
-	mi := &file_parley_proto_msgTypes[28]
+	mi := &file_parley_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3514,7 +3566,7 @@ func (x *RaftMark) String() string {
 func (*RaftMark) ProtoMessage() {}
 
 func (x *RaftMark) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[28]
+	mi := &file_parley_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3527,7 +3579,7 @@ func (x *RaftMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftMark.ProtoReflect.Descriptor instead.
 func (*RaftMark) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{28}
+	return file_parley_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RaftMark) GetIndex() uint64 {
@@ -3571,7 +3623,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_parley_proto_msgTypes[29]
+	mi := &file_parley_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3583,7 +3635,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[29]
+	mi := &file_parley_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3596,7 +3648,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{29}
+	return file_parley_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Presence) GetItems() []*HeardItem {
@@ -3639,7 +3691,7 @@ type HeardItem struct {
 
 func (x *HeardItem) Reset() {
 	*x = HeardItem{}
-	mi := &file_parley_proto_msgTypes[30]
+	mi := &file_parley_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3651,7 +3703,7 @@ func (x *HeardItem) String() string {
 func (*HeardItem) ProtoMessage() {}
 
 func (x *HeardItem) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[30]
+	mi := &file_parley_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3664,7 +3716,7 @@ func (x *HeardItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardItem.ProtoReflect.Descriptor instead.
 func (*HeardItem) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{30}
+	return file_parley_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *HeardItem) GetDevice() []byte {
@@ -3706,7 +3758,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_parley_proto_msgTypes[31]
+	mi := &file_parley_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3718,7 +3770,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[31]
+	mi := &file_parley_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3731,7 +3783,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{31}
+	return file_parley_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Mark) GetConversation() uint64 {
@@ -3765,7 +3817,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_parley_proto_msgTypes[32]
+	mi := &file_parley_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3777,7 +3829,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[32]
+	mi := &file_parley_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3790,7 +3842,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{32}
+	return file_parley_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Chunk) GetMark() *RaftMark {
@@ -3863,7 +3915,7 @@ type ChunkAck struct {
 
 func (x *ChunkAck) Reset() {
 	*x = ChunkAck{}
-	mi := &file_parley_proto_msgTypes[33]
+	mi := &file_parley_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3875,7 +3927,7 @@ func (x *ChunkAck) String() string {
 func (*ChunkAck) ProtoMessage() {}
 
 func (x *ChunkAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[33]
+	mi := &file_parley_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3888,7 +3940,7 @@ func (x *ChunkAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChunkAck.ProtoReflect.Descriptor instead.
 func (*ChunkAck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{33}
+	return file_parley_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ChunkAck) GetMark() *RaftMark {
@@ -3950,7 +4002,7 @@ type ClientFrame struct {
 
 func (x *ClientFrame) Reset() {
 	*x = ClientFrame{}
-	mi := &file_parley_proto_msgTypes[34]
+	mi := &file_parley_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3962,7 +4014,7 @@ func (x *ClientFrame) String() string {
 func (*ClientFrame) ProtoMessage() {}
 
 func (x *ClientFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[34]
+	mi := &file_parley_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3975,7 +4027,7 @@ func (x *ClientFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientFrame.ProtoReflect.Descriptor instead.
 func (*ClientFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{34}
+	return file_parley_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ClientFrame) GetHello() *ClientHello {
@@ -4038,7 +4090,7 @@ type Beats struct {
 
 func (x *Beats) Reset() {
 	*x = Beats{}
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4050,7 +4102,7 @@ func (x *Beats) String() string {
 func (*Beats) ProtoMessage() {}
 
 func (x *Beats) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4063,7 +4115,7 @@ func (x *Beats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beats.ProtoReflect.Descriptor instead.
 func (*Beats) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{35}
+	return file_parley_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Beats) GetEveryMs() uint32 {
@@ -4085,7 +4137,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4097,7 +4149,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4110,7 +4162,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{36}
+	return file_parley_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Beat) GetCurrent() bool {
@@ -4145,7 +4197,7 @@ type Screen struct {
 
 func (x *Screen) Reset() {
 	*x = Screen{}
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4157,7 +4209,7 @@ func (x *Screen) String() string {
 func (*Screen) ProtoMessage() {}
 
 func (x *Screen) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4170,7 +4222,7 @@ func (x *Screen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Screen.ProtoReflect.Descriptor instead.
 func (*Screen) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{37}
+	return file_parley_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Screen) GetConversations() []uint64 {
@@ -4193,7 +4245,7 @@ type ClientHello struct {
 
 func (x *ClientHello) Reset() {
 	*x = ClientHello{}
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4205,7 +4257,7 @@ func (x *ClientHello) String() string {
 func (*ClientHello) ProtoMessage() {}
 
 func (x *ClientHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4218,7 +4270,7 @@ func (x *ClientHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientHello.ProtoReflect.Descriptor instead.
 func (*ClientHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{38}
+	return file_parley_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ClientHello) GetProtocol() uint32 {
@@ -4266,6 +4318,7 @@ type Call struct {
 	Check       uint64                 `protobuf:"varint,12,opt,name=check,proto3" json:"check,omitempty"`                               // … that check. A cluster that went back in time answers E_OTHER_HISTORY
 	Way         Way                    `protobuf:"varint,410,opt,name=way,proto3,enum=parley.v1.Way" json:"way,omitempty"`               // what the caller shows beside a password, or in its place
 	Proof       string                 `protobuf:"bytes,411,opt,name=proof,proto3" json:"proof,omitempty"`                               // what the leader needs to check that; at most 16 KiB
+	ForwardTo   uint64                 `protobuf:"varint,980,opt,name=forward_to,json=forwardTo,proto3" json:"forward_to,omitempty"`     // commands: the client cannot reach this server, so forward to it instead of redirecting to it
 	// Types that are valid to be assigned to What:
 	//
 	//	*Call_Signup
@@ -4375,7 +4428,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4387,7 +4440,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4400,7 +4453,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{39}
+	return file_parley_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Call) GetId() uint64 {
@@ -4499,6 +4552,13 @@ func (x *Call) GetProof() string {
 		return x.Proof
 	}
 	return ""
+}
+
+func (x *Call) GetForwardTo() uint64 {
+	if x != nil {
+		return x.ForwardTo
+	}
+	return 0
 }
 
 func (x *Call) GetWhat() isCall_What {
@@ -6025,7 +6085,7 @@ type SignIn struct {
 
 func (x *SignIn) Reset() {
 	*x = SignIn{}
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6037,7 +6097,7 @@ func (x *SignIn) String() string {
 func (*SignIn) ProtoMessage() {}
 
 func (x *SignIn) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6050,7 +6110,7 @@ func (x *SignIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignIn.ProtoReflect.Descriptor instead.
 func (*SignIn) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{40}
+	return file_parley_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SignIn) GetName() string {
@@ -6089,7 +6149,7 @@ type FreshProof struct {
 
 func (x *FreshProof) Reset() {
 	*x = FreshProof{}
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6101,7 +6161,7 @@ func (x *FreshProof) String() string {
 func (*FreshProof) ProtoMessage() {}
 
 func (x *FreshProof) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6114,7 +6174,7 @@ func (x *FreshProof) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreshProof.ProtoReflect.Descriptor instead.
 func (*FreshProof) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{41}
+	return file_parley_proto_rawDescGZIP(), []int{42}
 }
 
 type LinkProvider struct {
@@ -6125,7 +6185,7 @@ type LinkProvider struct {
 
 func (x *LinkProvider) Reset() {
 	*x = LinkProvider{}
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6137,7 +6197,7 @@ func (x *LinkProvider) String() string {
 func (*LinkProvider) ProtoMessage() {}
 
 func (x *LinkProvider) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6150,7 +6210,7 @@ func (x *LinkProvider) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkProvider.ProtoReflect.Descriptor instead.
 func (*LinkProvider) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{42}
+	return file_parley_proto_rawDescGZIP(), []int{43}
 }
 
 type Unlink struct {
@@ -6162,7 +6222,7 @@ type Unlink struct {
 
 func (x *Unlink) Reset() {
 	*x = Unlink{}
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6174,7 +6234,7 @@ func (x *Unlink) String() string {
 func (*Unlink) ProtoMessage() {}
 
 func (x *Unlink) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6187,7 +6247,7 @@ func (x *Unlink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlink.ProtoReflect.Descriptor instead.
 func (*Unlink) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{43}
+	return file_parley_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Unlink) GetName() string {
@@ -6206,7 +6266,7 @@ type ApproveDevice struct {
 
 func (x *ApproveDevice) Reset() {
 	*x = ApproveDevice{}
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6218,7 +6278,7 @@ func (x *ApproveDevice) String() string {
 func (*ApproveDevice) ProtoMessage() {}
 
 func (x *ApproveDevice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6231,7 +6291,7 @@ func (x *ApproveDevice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveDevice.ProtoReflect.Descriptor instead.
 func (*ApproveDevice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{44}
+	return file_parley_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ApproveDevice) GetCode() string {
@@ -6250,7 +6310,7 @@ type CreateSinglePassword struct {
 
 func (x *CreateSinglePassword) Reset() {
 	*x = CreateSinglePassword{}
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6262,7 +6322,7 @@ func (x *CreateSinglePassword) String() string {
 func (*CreateSinglePassword) ProtoMessage() {}
 
 func (x *CreateSinglePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6275,7 +6335,7 @@ func (x *CreateSinglePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSinglePassword.ProtoReflect.Descriptor instead.
 func (*CreateSinglePassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{45}
+	return file_parley_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CreateSinglePassword) GetHash() []byte {
@@ -6293,7 +6353,7 @@ type AddFactor struct {
 
 func (x *AddFactor) Reset() {
 	*x = AddFactor{}
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6305,7 +6365,7 @@ func (x *AddFactor) String() string {
 func (*AddFactor) ProtoMessage() {}
 
 func (x *AddFactor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6318,7 +6378,7 @@ func (x *AddFactor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddFactor.ProtoReflect.Descriptor instead.
 func (*AddFactor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{46}
+	return file_parley_proto_rawDescGZIP(), []int{47}
 }
 
 type RemoveFactor struct {
@@ -6330,7 +6390,7 @@ type RemoveFactor struct {
 
 func (x *RemoveFactor) Reset() {
 	*x = RemoveFactor{}
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6342,7 +6402,7 @@ func (x *RemoveFactor) String() string {
 func (*RemoveFactor) ProtoMessage() {}
 
 func (x *RemoveFactor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6355,7 +6415,7 @@ func (x *RemoveFactor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveFactor.ProtoReflect.Descriptor instead.
 func (*RemoveFactor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{47}
+	return file_parley_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RemoveFactor) GetId() uint64 {
@@ -6374,7 +6434,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6386,7 +6446,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6399,7 +6459,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{48}
+	return file_parley_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ResetFactors) GetName() string {
@@ -6417,7 +6477,7 @@ type ListFactors struct {
 
 func (x *ListFactors) Reset() {
 	*x = ListFactors{}
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6429,7 +6489,7 @@ func (x *ListFactors) String() string {
 func (*ListFactors) ProtoMessage() {}
 
 func (x *ListFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6442,7 +6502,7 @@ func (x *ListFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFactors.ProtoReflect.Descriptor instead.
 func (*ListFactors) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{49}
+	return file_parley_proto_rawDescGZIP(), []int{50}
 }
 
 type FactorList struct {
@@ -6455,7 +6515,7 @@ type FactorList struct {
 
 func (x *FactorList) Reset() {
 	*x = FactorList{}
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6467,7 +6527,7 @@ func (x *FactorList) String() string {
 func (*FactorList) ProtoMessage() {}
 
 func (x *FactorList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6480,7 +6540,7 @@ func (x *FactorList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactorList.ProtoReflect.Descriptor instead.
 func (*FactorList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{50}
+	return file_parley_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *FactorList) GetList() []*Factor {
@@ -6512,7 +6572,7 @@ type Factor struct {
 
 func (x *Factor) Reset() {
 	*x = Factor{}
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6524,7 +6584,7 @@ func (x *Factor) String() string {
 func (*Factor) ProtoMessage() {}
 
 func (x *Factor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6537,7 +6597,7 @@ func (x *Factor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Factor.ProtoReflect.Descriptor instead.
 func (*Factor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{51}
+	return file_parley_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Factor) GetId() uint64 {
@@ -6600,7 +6660,7 @@ type Signup struct {
 
 func (x *Signup) Reset() {
 	*x = Signup{}
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6612,7 +6672,7 @@ func (x *Signup) String() string {
 func (*Signup) ProtoMessage() {}
 
 func (x *Signup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6625,7 +6685,7 @@ func (x *Signup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signup.ProtoReflect.Descriptor instead.
 func (*Signup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{52}
+	return file_parley_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Signup) GetName() string {
@@ -6660,7 +6720,7 @@ type Login struct {
 
 func (x *Login) Reset() {
 	*x = Login{}
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6672,7 +6732,7 @@ func (x *Login) String() string {
 func (*Login) ProtoMessage() {}
 
 func (x *Login) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6685,7 +6745,7 @@ func (x *Login) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Login.ProtoReflect.Descriptor instead.
 func (*Login) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{53}
+	return file_parley_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Login) GetName() string {
@@ -6717,7 +6777,7 @@ type Logout struct {
 
 func (x *Logout) Reset() {
 	*x = Logout{}
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6729,7 +6789,7 @@ func (x *Logout) String() string {
 func (*Logout) ProtoMessage() {}
 
 func (x *Logout) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6742,7 +6802,7 @@ func (x *Logout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logout.ProtoReflect.Descriptor instead.
 func (*Logout) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{54}
+	return file_parley_proto_rawDescGZIP(), []int{55}
 }
 
 type Passwd struct {
@@ -6754,7 +6814,7 @@ type Passwd struct {
 
 func (x *Passwd) Reset() {
 	*x = Passwd{}
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6766,7 +6826,7 @@ func (x *Passwd) String() string {
 func (*Passwd) ProtoMessage() {}
 
 func (x *Passwd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6779,7 +6839,7 @@ func (x *Passwd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passwd.ProtoReflect.Descriptor instead.
 func (*Passwd) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{55}
+	return file_parley_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Passwd) GetCloseOthers() bool {
@@ -6797,7 +6857,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6809,7 +6869,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6822,7 +6882,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{56}
+	return file_parley_proto_rawDescGZIP(), []int{57}
 }
 
 type Send struct {
@@ -6839,7 +6899,7 @@ type Send struct {
 
 func (x *Send) Reset() {
 	*x = Send{}
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6851,7 +6911,7 @@ func (x *Send) String() string {
 func (*Send) ProtoMessage() {}
 
 func (x *Send) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6864,7 +6924,7 @@ func (x *Send) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Send.ProtoReflect.Descriptor instead.
 func (*Send) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{57}
+	return file_parley_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Send) GetTo() string {
@@ -6917,7 +6977,7 @@ type Void struct {
 
 func (x *Void) Reset() {
 	*x = Void{}
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6929,7 +6989,7 @@ func (x *Void) String() string {
 func (*Void) ProtoMessage() {}
 
 func (x *Void) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6942,7 +7002,7 @@ func (x *Void) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Void.ProtoReflect.Descriptor instead.
 func (*Void) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{58}
+	return file_parley_proto_rawDescGZIP(), []int{59}
 }
 
 type List struct {
@@ -6956,7 +7016,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6968,7 +7028,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6981,7 +7041,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{59}
+	return file_parley_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *List) GetPrefix() string {
@@ -7023,7 +7083,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7035,7 +7095,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7048,7 +7108,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{60}
+	return file_parley_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *History) GetWith() string {
@@ -7129,7 +7189,7 @@ type Whoami struct {
 
 func (x *Whoami) Reset() {
 	*x = Whoami{}
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7141,7 +7201,7 @@ func (x *Whoami) String() string {
 func (*Whoami) ProtoMessage() {}
 
 func (x *Whoami) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7154,7 +7214,7 @@ func (x *Whoami) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Whoami.ProtoReflect.Descriptor instead.
 func (*Whoami) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{61}
+	return file_parley_proto_rawDescGZIP(), []int{62}
 }
 
 // Set changes a setting. It is for administrators, from feature level 5 on.
@@ -7168,7 +7228,7 @@ type Set struct {
 
 func (x *Set) Reset() {
 	*x = Set{}
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7180,7 +7240,7 @@ func (x *Set) String() string {
 func (*Set) ProtoMessage() {}
 
 func (x *Set) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7193,7 +7253,7 @@ func (x *Set) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Set.ProtoReflect.Descriptor instead.
 func (*Set) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{62}
+	return file_parley_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Set) GetName() string {
@@ -7235,7 +7295,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7247,7 +7307,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7260,7 +7320,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{63}
+	return file_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Search) GetWords() string {
@@ -7366,7 +7426,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7378,7 +7438,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7391,7 +7451,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{64}
+	return file_parley_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Found) GetHits() []*Hit {
@@ -7426,7 +7486,7 @@ type Hit struct {
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7438,7 +7498,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7451,7 +7511,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Hit) GetMessage() *Message {
@@ -7485,7 +7545,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7497,7 +7557,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7510,7 +7570,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Block) GetName() string {
@@ -7529,7 +7589,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7541,7 +7601,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7554,7 +7614,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Unblock) GetName() string {
@@ -7572,7 +7632,7 @@ type ListBlocked struct {
 
 func (x *ListBlocked) Reset() {
 	*x = ListBlocked{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7584,7 +7644,7 @@ func (x *ListBlocked) String() string {
 func (*ListBlocked) ProtoMessage() {}
 
 func (x *ListBlocked) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7597,7 +7657,7 @@ func (x *ListBlocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocked.ProtoReflect.Descriptor instead.
 func (*ListBlocked) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 // CreateInvite and the other commands of administrators came with feature level 4.
@@ -7614,7 +7674,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7626,7 +7686,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7639,7 +7699,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -7688,7 +7748,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7700,7 +7760,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7713,7 +7773,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SetRole) GetName() string {
@@ -7746,7 +7806,7 @@ type Suspend struct {
 
 func (x *Suspend) Reset() {
 	*x = Suspend{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7758,7 +7818,7 @@ func (x *Suspend) String() string {
 func (*Suspend) ProtoMessage() {}
 
 func (x *Suspend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7771,7 +7831,7 @@ func (x *Suspend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspend.ProtoReflect.Descriptor instead.
 func (*Suspend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Suspend) GetName() string {
@@ -7790,7 +7850,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7802,7 +7862,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7815,7 +7875,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Resume) GetName() string {
@@ -7834,7 +7894,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7846,7 +7906,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7859,7 +7919,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ResetPassword) GetName() string {
@@ -7881,7 +7941,7 @@ type CleanRooms struct {
 
 func (x *CleanRooms) Reset() {
 	*x = CleanRooms{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7893,7 +7953,7 @@ func (x *CleanRooms) String() string {
 func (*CleanRooms) ProtoMessage() {}
 
 func (x *CleanRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7906,7 +7966,7 @@ func (x *CleanRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRooms.ProtoReflect.Descriptor instead.
 func (*CleanRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *CleanRooms) GetName() string {
@@ -7939,7 +7999,7 @@ type LeaveRooms struct {
 
 func (x *LeaveRooms) Reset() {
 	*x = LeaveRooms{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7951,7 +8011,7 @@ func (x *LeaveRooms) String() string {
 func (*LeaveRooms) ProtoMessage() {}
 
 func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7964,7 +8024,7 @@ func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRooms.ProtoReflect.Descriptor instead.
 func (*LeaveRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *LeaveRooms) GetInvitedBy() string {
@@ -7984,7 +8044,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7996,7 +8056,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8009,7 +8069,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -8027,7 +8087,7 @@ type ListInvites struct {
 
 func (x *ListInvites) Reset() {
 	*x = ListInvites{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8039,7 +8099,7 @@ func (x *ListInvites) String() string {
 func (*ListInvites) ProtoMessage() {}
 
 func (x *ListInvites) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8052,7 +8112,7 @@ func (x *ListInvites) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInvites.ProtoReflect.Descriptor instead.
 func (*ListInvites) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 type InviteList struct {
@@ -8064,7 +8124,7 @@ type InviteList struct {
 
 func (x *InviteList) Reset() {
 	*x = InviteList{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8076,7 +8136,7 @@ func (x *InviteList) String() string {
 func (*InviteList) ProtoMessage() {}
 
 func (x *InviteList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8089,7 +8149,7 @@ func (x *InviteList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteList.ProtoReflect.Descriptor instead.
 func (*InviteList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *InviteList) GetOpen() []*OpenInvite {
@@ -8113,7 +8173,7 @@ type OpenInvite struct {
 
 func (x *OpenInvite) Reset() {
 	*x = OpenInvite{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8125,7 +8185,7 @@ func (x *OpenInvite) String() string {
 func (*OpenInvite) ProtoMessage() {}
 
 func (x *OpenInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8138,7 +8198,7 @@ func (x *OpenInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenInvite.ProtoReflect.Descriptor instead.
 func (*OpenInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *OpenInvite) GetHash() []byte {
@@ -8194,7 +8254,7 @@ type ListDevices struct {
 
 func (x *ListDevices) Reset() {
 	*x = ListDevices{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8206,7 +8266,7 @@ func (x *ListDevices) String() string {
 func (*ListDevices) ProtoMessage() {}
 
 func (x *ListDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8219,7 +8279,7 @@ func (x *ListDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDevices.ProtoReflect.Descriptor instead.
 func (*ListDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ListDevices) GetName() string {
@@ -8239,7 +8299,7 @@ type DeviceList struct {
 
 func (x *DeviceList) Reset() {
 	*x = DeviceList{}
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8251,7 +8311,7 @@ func (x *DeviceList) String() string {
 func (*DeviceList) ProtoMessage() {}
 
 func (x *DeviceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8264,7 +8324,7 @@ func (x *DeviceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceList.ProtoReflect.Descriptor instead.
 func (*DeviceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{81}
+	return file_parley_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *DeviceList) GetName() string {
@@ -8295,7 +8355,7 @@ type Device struct {
 
 func (x *Device) Reset() {
 	*x = Device{}
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8307,7 +8367,7 @@ func (x *Device) String() string {
 func (*Device) ProtoMessage() {}
 
 func (x *Device) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8320,7 +8380,7 @@ func (x *Device) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Device.ProtoReflect.Descriptor instead.
 func (*Device) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{82}
+	return file_parley_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Device) GetId() []byte {
@@ -8376,7 +8436,7 @@ type EndDevices struct {
 
 func (x *EndDevices) Reset() {
 	*x = EndDevices{}
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8388,7 +8448,7 @@ func (x *EndDevices) String() string {
 func (*EndDevices) ProtoMessage() {}
 
 func (x *EndDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8401,7 +8461,7 @@ func (x *EndDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndDevices.ProtoReflect.Descriptor instead.
 func (*EndDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{83}
+	return file_parley_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *EndDevices) GetName() string {
@@ -8436,7 +8496,7 @@ type CreateReset struct {
 
 func (x *CreateReset) Reset() {
 	*x = CreateReset{}
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8448,7 +8508,7 @@ func (x *CreateReset) String() string {
 func (*CreateReset) ProtoMessage() {}
 
 func (x *CreateReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8461,7 +8521,7 @@ func (x *CreateReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateReset.ProtoReflect.Descriptor instead.
 func (*CreateReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{84}
+	return file_parley_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *CreateReset) GetName() string {
@@ -8496,7 +8556,7 @@ type UseReset struct {
 
 func (x *UseReset) Reset() {
 	*x = UseReset{}
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8508,7 +8568,7 @@ func (x *UseReset) String() string {
 func (*UseReset) ProtoMessage() {}
 
 func (x *UseReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8521,7 +8581,7 @@ func (x *UseReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseReset.ProtoReflect.Descriptor instead.
 func (*UseReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{85}
+	return file_parley_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *UseReset) GetName() string {
@@ -8554,7 +8614,7 @@ type ListAllRooms struct {
 
 func (x *ListAllRooms) Reset() {
 	*x = ListAllRooms{}
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8566,7 +8626,7 @@ func (x *ListAllRooms) String() string {
 func (*ListAllRooms) ProtoMessage() {}
 
 func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8579,7 +8639,7 @@ func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRooms.ProtoReflect.Descriptor instead.
 func (*ListAllRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{86}
+	return file_parley_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ListAllRooms) GetAfter() uint64 {
@@ -8599,7 +8659,7 @@ type RoomList struct {
 
 func (x *RoomList) Reset() {
 	*x = RoomList{}
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8611,7 +8671,7 @@ func (x *RoomList) String() string {
 func (*RoomList) ProtoMessage() {}
 
 func (x *RoomList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8624,7 +8684,7 @@ func (x *RoomList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomList.ProtoReflect.Descriptor instead.
 func (*RoomList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{87}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RoomList) GetRooms() []*RoomOverview {
@@ -8657,7 +8717,7 @@ type RoomOverview struct {
 
 func (x *RoomOverview) Reset() {
 	*x = RoomOverview{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8669,7 +8729,7 @@ func (x *RoomOverview) String() string {
 func (*RoomOverview) ProtoMessage() {}
 
 func (x *RoomOverview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8682,7 +8742,7 @@ func (x *RoomOverview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomOverview.ProtoReflect.Descriptor instead.
 func (*RoomOverview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *RoomOverview) GetId() uint64 {
@@ -8753,7 +8813,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8765,7 +8825,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8778,7 +8838,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Where) GetName() string {
@@ -8809,7 +8869,7 @@ type ChangeRoom struct {
 
 func (x *ChangeRoom) Reset() {
 	*x = ChangeRoom{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8821,7 +8881,7 @@ func (x *ChangeRoom) String() string {
 func (*ChangeRoom) ProtoMessage() {}
 
 func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8834,7 +8894,7 @@ func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoom.ProtoReflect.Descriptor instead.
 func (*ChangeRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ChangeRoom) GetOp() RoomOp {
@@ -8890,7 +8950,7 @@ type Edit struct {
 
 func (x *Edit) Reset() {
 	*x = Edit{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8902,7 +8962,7 @@ func (x *Edit) String() string {
 func (*Edit) ProtoMessage() {}
 
 func (x *Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8915,7 +8975,7 @@ func (x *Edit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edit.ProtoReflect.Descriptor instead.
 func (*Edit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Edit) GetIn() *Where {
@@ -8949,7 +9009,7 @@ type Unsend struct {
 
 func (x *Unsend) Reset() {
 	*x = Unsend{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8961,7 +9021,7 @@ func (x *Unsend) String() string {
 func (*Unsend) ProtoMessage() {}
 
 func (x *Unsend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8974,7 +9034,7 @@ func (x *Unsend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsend.ProtoReflect.Descriptor instead.
 func (*Unsend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Unsend) GetIn() *Where {
@@ -9002,7 +9062,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9014,7 +9074,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9027,7 +9087,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *MarkRead) GetIn() *Where {
@@ -9063,7 +9123,7 @@ type ListConversations struct {
 
 func (x *ListConversations) Reset() {
 	*x = ListConversations{}
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9075,7 +9135,7 @@ func (x *ListConversations) String() string {
 func (*ListConversations) ProtoMessage() {}
 
 func (x *ListConversations) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9088,7 +9148,7 @@ func (x *ListConversations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversations.ProtoReflect.Descriptor instead.
 func (*ListConversations) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{94}
+	return file_parley_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ListConversations) GetOnly() *Where {
@@ -9130,7 +9190,7 @@ type ListRooms struct {
 
 func (x *ListRooms) Reset() {
 	*x = ListRooms{}
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9142,7 +9202,7 @@ func (x *ListRooms) String() string {
 func (*ListRooms) ProtoMessage() {}
 
 func (x *ListRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9155,7 +9215,7 @@ func (x *ListRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRooms.ProtoReflect.Descriptor instead.
 func (*ListRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{95}
+	return file_parley_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ListRooms) GetAfter() string {
@@ -9188,7 +9248,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9200,7 +9260,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9213,7 +9273,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{96}
+	return file_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ListMembers) GetRoom() *Where {
@@ -9256,7 +9316,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9268,7 +9328,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9281,7 +9341,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{97}
+	return file_parley_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Summary) GetId() uint64 {
@@ -9473,7 +9533,7 @@ type RoomMember struct {
 
 func (x *RoomMember) Reset() {
 	*x = RoomMember{}
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9485,7 +9545,7 @@ func (x *RoomMember) String() string {
 func (*RoomMember) ProtoMessage() {}
 
 func (x *RoomMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9498,7 +9558,7 @@ func (x *RoomMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomMember.ProtoReflect.Descriptor instead.
 func (*RoomMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{98}
+	return file_parley_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RoomMember) GetUid() uint64 {
@@ -9555,7 +9615,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9567,7 +9627,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9580,7 +9640,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{99}
+	return file_parley_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Listing) GetConversations() []*Summary {
@@ -9625,7 +9685,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9637,7 +9697,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9650,7 +9710,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{100}
+	return file_parley_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *React) GetIn() *Where {
@@ -9692,7 +9752,7 @@ type Pin struct {
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9704,7 +9764,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9717,7 +9777,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{101}
+	return file_parley_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Pin) GetIn() *Where {
@@ -9752,7 +9812,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9764,7 +9824,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9777,7 +9837,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{102}
+	return file_parley_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Follow) GetIn() *Where {
@@ -9813,7 +9873,7 @@ type MarkThread struct {
 
 func (x *MarkThread) Reset() {
 	*x = MarkThread{}
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9825,7 +9885,7 @@ func (x *MarkThread) String() string {
 func (*MarkThread) ProtoMessage() {}
 
 func (x *MarkThread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9838,7 +9898,7 @@ func (x *MarkThread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkThread.ProtoReflect.Descriptor instead.
 func (*MarkThread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{103}
+	return file_parley_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *MarkThread) GetIn() *Where {
@@ -9881,7 +9941,7 @@ type SetProfile struct {
 
 func (x *SetProfile) Reset() {
 	*x = SetProfile{}
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9893,7 +9953,7 @@ func (x *SetProfile) String() string {
 func (*SetProfile) ProtoMessage() {}
 
 func (x *SetProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9906,7 +9966,7 @@ func (x *SetProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetProfile.ProtoReflect.Descriptor instead.
 func (*SetProfile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{104}
+	return file_parley_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *SetProfile) GetParts() uint32 {
@@ -9948,7 +10008,7 @@ type ConfigureRoom struct {
 
 func (x *ConfigureRoom) Reset() {
 	*x = ConfigureRoom{}
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9960,7 +10020,7 @@ func (x *ConfigureRoom) String() string {
 func (*ConfigureRoom) ProtoMessage() {}
 
 func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9973,7 +10033,7 @@ func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigureRoom.ProtoReflect.Descriptor instead.
 func (*ConfigureRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{105}
+	return file_parley_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ConfigureRoom) GetOp() ConfigureOp {
@@ -10013,7 +10073,7 @@ type ChangeUserGroup struct {
 
 func (x *ChangeUserGroup) Reset() {
 	*x = ChangeUserGroup{}
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10025,7 +10085,7 @@ func (x *ChangeUserGroup) String() string {
 func (*ChangeUserGroup) ProtoMessage() {}
 
 func (x *ChangeUserGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10038,7 +10098,7 @@ func (x *ChangeUserGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserGroup.ProtoReflect.Descriptor instead.
 func (*ChangeUserGroup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{106}
+	return file_parley_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ChangeUserGroup) GetOp() UserGroupOp {
@@ -10100,7 +10160,7 @@ type ListUserGroups struct {
 
 func (x *ListUserGroups) Reset() {
 	*x = ListUserGroups{}
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10112,7 +10172,7 @@ func (x *ListUserGroups) String() string {
 func (*ListUserGroups) ProtoMessage() {}
 
 func (x *ListUserGroups) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10125,7 +10185,7 @@ func (x *ListUserGroups) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUserGroups.ProtoReflect.Descriptor instead.
 func (*ListUserGroups) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{107}
+	return file_parley_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ListUserGroups) GetAfter() string {
@@ -10152,7 +10212,7 @@ type UserGroupList struct {
 
 func (x *UserGroupList) Reset() {
 	*x = UserGroupList{}
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10164,7 +10224,7 @@ func (x *UserGroupList) String() string {
 func (*UserGroupList) ProtoMessage() {}
 
 func (x *UserGroupList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10177,7 +10237,7 @@ func (x *UserGroupList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGroupList.ProtoReflect.Descriptor instead.
 func (*UserGroupList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{108}
+	return file_parley_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *UserGroupList) GetList() []*UserGroup {
@@ -10212,7 +10272,7 @@ type UserGroup struct {
 
 func (x *UserGroup) Reset() {
 	*x = UserGroup{}
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10224,7 +10284,7 @@ func (x *UserGroup) String() string {
 func (*UserGroup) ProtoMessage() {}
 
 func (x *UserGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10237,7 +10297,7 @@ func (x *UserGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGroup.ProtoReflect.Descriptor instead.
 func (*UserGroup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{109}
+	return file_parley_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *UserGroup) GetId() uint64 {
@@ -10321,7 +10381,7 @@ type UserGroupMember struct {
 
 func (x *UserGroupMember) Reset() {
 	*x = UserGroupMember{}
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10333,7 +10393,7 @@ func (x *UserGroupMember) String() string {
 func (*UserGroupMember) ProtoMessage() {}
 
 func (x *UserGroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10346,7 +10406,7 @@ func (x *UserGroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGroupMember.ProtoReflect.Descriptor instead.
 func (*UserGroupMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{110}
+	return file_parley_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *UserGroupMember) GetUid() uint64 {
@@ -10382,7 +10442,7 @@ type SetRoomOption struct {
 
 func (x *SetRoomOption) Reset() {
 	*x = SetRoomOption{}
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10394,7 +10454,7 @@ func (x *SetRoomOption) String() string {
 func (*SetRoomOption) ProtoMessage() {}
 
 func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10407,7 +10467,7 @@ func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoomOption.ProtoReflect.Descriptor instead.
 func (*SetRoomOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{111}
+	return file_parley_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *SetRoomOption) GetRoom() *Where {
@@ -10441,7 +10501,7 @@ type SetChoice struct {
 
 func (x *SetChoice) Reset() {
 	*x = SetChoice{}
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10453,7 +10513,7 @@ func (x *SetChoice) String() string {
 func (*SetChoice) ProtoMessage() {}
 
 func (x *SetChoice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10466,7 +10526,7 @@ func (x *SetChoice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetChoice.ProtoReflect.Descriptor instead.
 func (*SetChoice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{112}
+	return file_parley_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *SetChoice) GetKey() string {
@@ -10491,7 +10551,7 @@ type ListChoices struct {
 
 func (x *ListChoices) Reset() {
 	*x = ListChoices{}
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10503,7 +10563,7 @@ func (x *ListChoices) String() string {
 func (*ListChoices) ProtoMessage() {}
 
 func (x *ListChoices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10516,7 +10576,7 @@ func (x *ListChoices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChoices.ProtoReflect.Descriptor instead.
 func (*ListChoices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{113}
+	return file_parley_proto_rawDescGZIP(), []int{114}
 }
 
 type ChoiceList struct {
@@ -10528,7 +10588,7 @@ type ChoiceList struct {
 
 func (x *ChoiceList) Reset() {
 	*x = ChoiceList{}
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10540,7 +10600,7 @@ func (x *ChoiceList) String() string {
 func (*ChoiceList) ProtoMessage() {}
 
 func (x *ChoiceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10553,7 +10613,7 @@ func (x *ChoiceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChoiceList.ProtoReflect.Descriptor instead.
 func (*ChoiceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{114}
+	return file_parley_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ChoiceList) GetList() []*Choice {
@@ -10573,7 +10633,7 @@ type Choice struct {
 
 func (x *Choice) Reset() {
 	*x = Choice{}
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10585,7 +10645,7 @@ func (x *Choice) String() string {
 func (*Choice) ProtoMessage() {}
 
 func (x *Choice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10598,7 +10658,7 @@ func (x *Choice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Choice.ProtoReflect.Descriptor instead.
 func (*Choice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{115}
+	return file_parley_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Choice) GetKey() string {
@@ -10628,7 +10688,7 @@ type ListMessages struct {
 
 func (x *ListMessages) Reset() {
 	*x = ListMessages{}
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10640,7 +10700,7 @@ func (x *ListMessages) String() string {
 func (*ListMessages) ProtoMessage() {}
 
 func (x *ListMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10653,7 +10713,7 @@ func (x *ListMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessages.ProtoReflect.Descriptor instead.
 func (*ListMessages) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{116}
+	return file_parley_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ListMessages) GetKind() ListKind {
@@ -10695,7 +10755,7 @@ type ListPeople struct {
 
 func (x *ListPeople) Reset() {
 	*x = ListPeople{}
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10707,7 +10767,7 @@ func (x *ListPeople) String() string {
 func (*ListPeople) ProtoMessage() {}
 
 func (x *ListPeople) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10720,7 +10780,7 @@ func (x *ListPeople) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeople.ProtoReflect.Descriptor instead.
 func (*ListPeople) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{117}
+	return file_parley_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ListPeople) GetAfter() string {
@@ -10754,7 +10814,7 @@ type People struct {
 
 func (x *People) Reset() {
 	*x = People{}
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10766,7 +10826,7 @@ func (x *People) String() string {
 func (*People) ProtoMessage() {}
 
 func (x *People) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10779,7 +10839,7 @@ func (x *People) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use People.ProtoReflect.Descriptor instead.
 func (*People) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{118}
+	return file_parley_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *People) GetList() []*Person {
@@ -10816,7 +10876,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10828,7 +10888,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10841,7 +10901,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{119}
+	return file_parley_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Person) GetUid() uint64 {
@@ -10938,7 +10998,7 @@ type Typing struct {
 
 func (x *Typing) Reset() {
 	*x = Typing{}
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10950,7 +11010,7 @@ func (x *Typing) String() string {
 func (*Typing) ProtoMessage() {}
 
 func (x *Typing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10963,7 +11023,7 @@ func (x *Typing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typing.ProtoReflect.Descriptor instead.
 func (*Typing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{120}
+	return file_parley_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Typing) GetIn() *Where {
@@ -10992,7 +11052,7 @@ type Typist struct {
 
 func (x *Typist) Reset() {
 	*x = Typist{}
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11004,7 +11064,7 @@ func (x *Typist) String() string {
 func (*Typist) ProtoMessage() {}
 
 func (x *Typist) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11017,7 +11077,7 @@ func (x *Typist) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typist.ProtoReflect.Descriptor instead.
 func (*Typist) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{121}
+	return file_parley_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Typist) GetConversation() uint64 {
@@ -11067,7 +11127,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11079,7 +11139,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11092,7 +11152,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{122}
+	return file_parley_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Activity) GetChanged() uint64 {
@@ -11177,7 +11237,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11189,7 +11249,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11202,7 +11262,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{123}
+	return file_parley_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Reaction) GetEmoji() string {
@@ -11244,7 +11304,7 @@ type ActivityChange struct {
 
 func (x *ActivityChange) Reset() {
 	*x = ActivityChange{}
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11256,7 +11316,7 @@ func (x *ActivityChange) String() string {
 func (*ActivityChange) ProtoMessage() {}
 
 func (x *ActivityChange) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11269,7 +11329,7 @@ func (x *ActivityChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityChange.ProtoReflect.Descriptor instead.
 func (*ActivityChange) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{124}
+	return file_parley_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ActivityChange) GetConversation() uint64 {
@@ -11315,7 +11375,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11327,7 +11387,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11340,7 +11400,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{125}
+	return file_parley_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -11447,7 +11507,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11459,7 +11519,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11472,7 +11532,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{126}
+	return file_parley_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -11512,7 +11572,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11524,7 +11584,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11537,7 +11597,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{127}
+	return file_parley_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -11562,7 +11622,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11574,7 +11634,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11587,7 +11647,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{128}
+	return file_parley_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -11656,7 +11716,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11668,7 +11728,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11681,7 +11741,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{129}
+	return file_parley_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -11793,7 +11853,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11805,7 +11865,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11818,7 +11878,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{130}
+	return file_parley_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -11847,7 +11907,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11859,7 +11919,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11872,7 +11932,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{131}
+	return file_parley_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Member) GetId() uint64 {
@@ -11921,7 +11981,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11933,7 +11993,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11946,7 +12006,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{132}
+	return file_parley_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -12101,13 +12161,14 @@ type Reply struct {
 	Scheduled     *ScheduledList         `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`                     // ListScheduled
 	UserGroups    *UserGroupList         `protobuf:"bytes,930,opt,name=user_groups,json=userGroups,proto3" json:"user_groups,omitempty"` // ListUserGroups
 	Emoji         *EmojiList             `protobuf:"bytes,950,opt,name=emoji,proto3" json:"emoji,omitempty"`                             // ListEmoji
+	Forwarded     bool                   `protobuf:"varint,980,opt,name=forwarded,proto3" json:"forwarded,omitempty"`                    // the reply is the leader's: see Call.forward_to
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12119,7 +12180,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12132,7 +12193,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{133}
+	return file_parley_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -12394,6 +12455,13 @@ func (x *Reply) GetEmoji() *EmojiList {
 	return nil
 }
 
+func (x *Reply) GetForwarded() bool {
+	if x != nil {
+		return x.Forwarded
+	}
+	return false
+}
+
 // Result is the answer to a command; which fields count depends on it.
 type Result struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -12421,7 +12489,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12433,7 +12501,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12446,7 +12514,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{134}
+	return file_parley_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Result) GetCode() string {
@@ -12586,7 +12654,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12598,7 +12666,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12611,7 +12679,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{135}
+	return file_parley_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Page) GetNames() []string {
@@ -12649,7 +12717,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12661,7 +12729,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12674,7 +12742,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{136}
+	return file_parley_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -12782,7 +12850,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12794,7 +12862,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12807,7 +12875,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{137}
+	return file_parley_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -12930,7 +12998,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12942,7 +13010,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12955,7 +13023,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{138}
+	return file_parley_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -13115,7 +13183,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13127,7 +13195,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13140,7 +13208,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{139}
+	return file_parley_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -13215,7 +13283,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13227,7 +13295,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13240,7 +13308,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{140}
+	return file_parley_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -13320,7 +13388,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13332,7 +13400,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13345,7 +13413,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{141}
+	return file_parley_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -13497,7 +13565,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13509,7 +13577,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13522,7 +13590,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{142}
+	return file_parley_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -13584,7 +13652,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13596,7 +13664,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13609,7 +13677,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{143}
+	return file_parley_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *StatusRequest) GetProof() []byte {
@@ -13701,7 +13769,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13713,7 +13781,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13726,7 +13794,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{144}
+	return file_parley_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -14204,7 +14272,7 @@ type DomainStatus struct {
 
 func (x *DomainStatus) Reset() {
 	*x = DomainStatus{}
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14216,7 +14284,7 @@ func (x *DomainStatus) String() string {
 func (*DomainStatus) ProtoMessage() {}
 
 func (x *DomainStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14229,7 +14297,7 @@ func (x *DomainStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainStatus.ProtoReflect.Descriptor instead.
 func (*DomainStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{145}
+	return file_parley_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *DomainStatus) GetName() string {
@@ -14283,7 +14351,7 @@ type OldName struct {
 
 func (x *OldName) Reset() {
 	*x = OldName{}
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14295,7 +14363,7 @@ func (x *OldName) String() string {
 func (*OldName) ProtoMessage() {}
 
 func (x *OldName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14308,7 +14376,7 @@ func (x *OldName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldName.ProtoReflect.Descriptor instead.
 func (*OldName) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{146}
+	return file_parley_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *OldName) GetName() string {
@@ -14361,7 +14429,7 @@ type RevokeDomainRequest struct {
 
 func (x *RevokeDomainRequest) Reset() {
 	*x = RevokeDomainRequest{}
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14373,7 +14441,7 @@ func (x *RevokeDomainRequest) String() string {
 func (*RevokeDomainRequest) ProtoMessage() {}
 
 func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14386,7 +14454,7 @@ func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainRequest.ProtoReflect.Descriptor instead.
 func (*RevokeDomainRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{147}
+	return file_parley_proto_rawDescGZIP(), []int{148}
 }
 
 type RevokeDomainReply struct {
@@ -14400,7 +14468,7 @@ type RevokeDomainReply struct {
 
 func (x *RevokeDomainReply) Reset() {
 	*x = RevokeDomainReply{}
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14412,7 +14480,7 @@ func (x *RevokeDomainReply) String() string {
 func (*RevokeDomainReply) ProtoMessage() {}
 
 func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14425,7 +14493,7 @@ func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainReply.ProtoReflect.Descriptor instead.
 func (*RevokeDomainReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{148}
+	return file_parley_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *RevokeDomainReply) GetDone() []string {
@@ -14462,7 +14530,7 @@ type DNSRecord struct {
 
 func (x *DNSRecord) Reset() {
 	*x = DNSRecord{}
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14474,7 +14542,7 @@ func (x *DNSRecord) String() string {
 func (*DNSRecord) ProtoMessage() {}
 
 func (x *DNSRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14487,7 +14555,7 @@ func (x *DNSRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DNSRecord.ProtoReflect.Descriptor instead.
 func (*DNSRecord) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{149}
+	return file_parley_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *DNSRecord) GetName() string {
@@ -14541,7 +14609,7 @@ type CertificateStatus struct {
 
 func (x *CertificateStatus) Reset() {
 	*x = CertificateStatus{}
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14553,7 +14621,7 @@ func (x *CertificateStatus) String() string {
 func (*CertificateStatus) ProtoMessage() {}
 
 func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14566,7 +14634,7 @@ func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateStatus.ProtoReflect.Descriptor instead.
 func (*CertificateStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{150}
+	return file_parley_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *CertificateStatus) GetName() string {
@@ -14629,7 +14697,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14641,7 +14709,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14654,7 +14722,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{151}
+	return file_parley_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -14693,7 +14761,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14705,7 +14773,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14718,7 +14786,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{152}
+	return file_parley_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -14825,7 +14893,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14837,7 +14905,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14850,7 +14918,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{153}
+	return file_parley_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -14889,7 +14957,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14901,7 +14969,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14914,7 +14982,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{154}
+	return file_parley_proto_rawDescGZIP(), []int{155}
 }
 
 type UpgradeRequest struct {
@@ -14925,7 +14993,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14937,7 +15005,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14950,7 +15018,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{156}
 }
 
 type UpgradeReply struct {
@@ -14962,7 +15030,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14974,7 +15042,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14987,7 +15055,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -15008,7 +15076,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15020,7 +15088,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15033,7 +15101,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -15063,7 +15131,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15075,7 +15143,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15088,7 +15156,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -15134,7 +15202,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15146,7 +15214,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15159,7 +15227,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *File) GetKey() string {
@@ -15223,7 +15291,7 @@ type Repeat struct {
 
 func (x *Repeat) Reset() {
 	*x = Repeat{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15235,7 +15303,7 @@ func (x *Repeat) String() string {
 func (*Repeat) ProtoMessage() {}
 
 func (x *Repeat) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15248,7 +15316,7 @@ func (x *Repeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repeat.ProtoReflect.Descriptor instead.
 func (*Repeat) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *Repeat) GetZone() string {
@@ -15299,7 +15367,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15311,7 +15379,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15324,7 +15392,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *Schedule) GetKind() ScheduledKind {
@@ -15418,7 +15486,7 @@ type ChangeScheduled struct {
 
 func (x *ChangeScheduled) Reset() {
 	*x = ChangeScheduled{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15430,7 +15498,7 @@ func (x *ChangeScheduled) String() string {
 func (*ChangeScheduled) ProtoMessage() {}
 
 func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15443,7 +15511,7 @@ func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeScheduled.ProtoReflect.Descriptor instead.
 func (*ChangeScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *ChangeScheduled) GetId() uint64 {
@@ -15499,7 +15567,7 @@ type ManageScheduled struct {
 
 func (x *ManageScheduled) Reset() {
 	*x = ManageScheduled{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15511,7 +15579,7 @@ func (x *ManageScheduled) String() string {
 func (*ManageScheduled) ProtoMessage() {}
 
 func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15524,7 +15592,7 @@ func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageScheduled.ProtoReflect.Descriptor instead.
 func (*ManageScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *ManageScheduled) GetId() uint64 {
@@ -15558,7 +15626,7 @@ type HoldScheduled struct {
 
 func (x *HoldScheduled) Reset() {
 	*x = HoldScheduled{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15570,7 +15638,7 @@ func (x *HoldScheduled) String() string {
 func (*HoldScheduled) ProtoMessage() {}
 
 func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15583,7 +15651,7 @@ func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldScheduled.ProtoReflect.Descriptor instead.
 func (*HoldScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *HoldScheduled) GetName() string {
@@ -15603,7 +15671,7 @@ type ListScheduled struct {
 
 func (x *ListScheduled) Reset() {
 	*x = ListScheduled{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15615,7 +15683,7 @@ func (x *ListScheduled) String() string {
 func (*ListScheduled) ProtoMessage() {}
 
 func (x *ListScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15628,7 +15696,7 @@ func (x *ListScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScheduled.ProtoReflect.Descriptor instead.
 func (*ListScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ListScheduled) GetAfter() uint64 {
@@ -15655,7 +15723,7 @@ type ScheduledList struct {
 
 func (x *ScheduledList) Reset() {
 	*x = ScheduledList{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15667,7 +15735,7 @@ func (x *ScheduledList) String() string {
 func (*ScheduledList) ProtoMessage() {}
 
 func (x *ScheduledList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15680,7 +15748,7 @@ func (x *ScheduledList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledList.ProtoReflect.Descriptor instead.
 func (*ScheduledList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *ScheduledList) GetList() []*Scheduled {
@@ -15724,7 +15792,7 @@ type Scheduled struct {
 
 func (x *Scheduled) Reset() {
 	*x = Scheduled{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15736,7 +15804,7 @@ func (x *Scheduled) String() string {
 func (*Scheduled) ProtoMessage() {}
 
 func (x *Scheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15749,7 +15817,7 @@ func (x *Scheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scheduled.ProtoReflect.Descriptor instead.
 func (*Scheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *Scheduled) GetId() uint64 {
@@ -15899,7 +15967,7 @@ type ScheduledStatus struct {
 
 func (x *ScheduledStatus) Reset() {
 	*x = ScheduledStatus{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15911,7 +15979,7 @@ func (x *ScheduledStatus) String() string {
 func (*ScheduledStatus) ProtoMessage() {}
 
 func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15924,7 +15992,7 @@ func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledStatus.ProtoReflect.Descriptor instead.
 func (*ScheduledStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ScheduledStatus) GetWaiting() int64 {
@@ -15974,7 +16042,7 @@ type ClockMessage struct {
 
 func (x *ClockMessage) Reset() {
 	*x = ClockMessage{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15986,7 +16054,7 @@ func (x *ClockMessage) String() string {
 func (*ClockMessage) ProtoMessage() {}
 
 func (x *ClockMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15999,7 +16067,7 @@ func (x *ClockMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockMessage.ProtoReflect.Descriptor instead.
 func (*ClockMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *ClockMessage) GetRound() uint64 {
@@ -16034,7 +16102,7 @@ type AddEmoji struct {
 
 func (x *AddEmoji) Reset() {
 	*x = AddEmoji{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16046,7 +16114,7 @@ func (x *AddEmoji) String() string {
 func (*AddEmoji) ProtoMessage() {}
 
 func (x *AddEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16059,7 +16127,7 @@ func (x *AddEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddEmoji.ProtoReflect.Descriptor instead.
 func (*AddEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *AddEmoji) GetName() string {
@@ -16085,7 +16153,7 @@ type RemoveEmoji struct {
 
 func (x *RemoveEmoji) Reset() {
 	*x = RemoveEmoji{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16097,7 +16165,7 @@ func (x *RemoveEmoji) String() string {
 func (*RemoveEmoji) ProtoMessage() {}
 
 func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16110,7 +16178,7 @@ func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmoji.ProtoReflect.Descriptor instead.
 func (*RemoveEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *RemoveEmoji) GetName() string {
@@ -16131,7 +16199,7 @@ type ListEmoji struct {
 
 func (x *ListEmoji) Reset() {
 	*x = ListEmoji{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16143,7 +16211,7 @@ func (x *ListEmoji) String() string {
 func (*ListEmoji) ProtoMessage() {}
 
 func (x *ListEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16156,7 +16224,7 @@ func (x *ListEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEmoji.ProtoReflect.Descriptor instead.
 func (*ListEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *ListEmoji) GetAfter() string {
@@ -16191,7 +16259,7 @@ type EmojiList struct {
 
 func (x *EmojiList) Reset() {
 	*x = EmojiList{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16203,7 +16271,7 @@ func (x *EmojiList) String() string {
 func (*EmojiList) ProtoMessage() {}
 
 func (x *EmojiList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16216,7 +16284,7 @@ func (x *EmojiList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmojiList.ProtoReflect.Descriptor instead.
 func (*EmojiList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *EmojiList) GetList() []*CustomEmoji {
@@ -16252,7 +16320,7 @@ type CustomEmoji struct {
 
 func (x *CustomEmoji) Reset() {
 	*x = CustomEmoji{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16264,7 +16332,7 @@ func (x *CustomEmoji) String() string {
 func (*CustomEmoji) ProtoMessage() {}
 
 func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16277,7 +16345,7 @@ func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CustomEmoji.ProtoReflect.Descriptor instead.
 func (*CustomEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *CustomEmoji) GetName() string {
@@ -16317,7 +16385,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16329,7 +16397,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16342,7 +16410,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -16361,7 +16429,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16373,7 +16441,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16386,7 +16454,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -16410,7 +16478,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16422,7 +16490,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16435,7 +16503,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -16491,7 +16559,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16503,7 +16571,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16516,7 +16584,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -16551,7 +16619,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16563,7 +16631,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16576,7 +16644,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -16605,7 +16673,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16617,7 +16685,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16630,7 +16698,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -16673,7 +16741,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16685,7 +16753,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16698,7 +16766,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -16732,7 +16800,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16744,7 +16812,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16757,7 +16825,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -16783,7 +16851,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16795,7 +16863,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16808,7 +16876,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -16837,7 +16905,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16849,7 +16917,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16862,7 +16930,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -16945,7 +17013,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16957,7 +17025,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16970,7 +17038,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -17018,7 +17086,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17030,7 +17098,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17043,7 +17111,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -17204,7 +17272,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17216,7 +17284,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17229,7 +17297,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -17257,7 +17325,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17269,7 +17337,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17282,7 +17350,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -17315,7 +17383,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17327,7 +17395,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17340,7 +17408,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -17359,7 +17427,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17371,7 +17439,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17384,7 +17452,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -17405,7 +17473,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17417,7 +17485,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17430,7 +17498,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -17464,7 +17532,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17476,7 +17544,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17489,7 +17557,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -17515,7 +17583,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17527,7 +17595,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17540,7 +17608,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -17558,7 +17626,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17570,7 +17638,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17583,7 +17651,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 type OutsideReply struct {
@@ -17603,7 +17671,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17615,7 +17683,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17628,7 +17696,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -17710,7 +17778,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17722,7 +17790,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17735,7 +17803,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -17804,7 +17872,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17816,7 +17884,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17829,7 +17897,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -17912,7 +17980,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17924,7 +17992,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17937,7 +18005,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -18011,7 +18079,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18023,7 +18091,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18036,7 +18104,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -18098,7 +18166,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18110,7 +18178,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18123,7 +18191,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -18150,7 +18218,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18162,7 +18230,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18175,7 +18243,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -18201,7 +18269,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18213,7 +18281,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18226,7 +18294,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -18243,7 +18311,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18255,7 +18323,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18268,7 +18336,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -18314,7 +18382,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18326,7 +18394,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18339,7 +18407,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 type ShowNotify struct {
@@ -18350,7 +18418,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18362,7 +18430,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18375,7 +18443,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -18387,7 +18455,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18399,7 +18467,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18412,7 +18480,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 type NotifyState struct {
@@ -18430,7 +18498,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18442,7 +18510,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18455,7 +18523,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -18517,7 +18585,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18529,7 +18597,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18542,7 +18610,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -18571,7 +18639,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18583,7 +18651,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18596,7 +18664,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -18643,7 +18711,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18655,7 +18723,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18668,7 +18736,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -18730,7 +18798,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18742,7 +18810,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18755,7 +18823,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -18783,7 +18851,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18795,7 +18863,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18808,7 +18876,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -18842,7 +18910,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18854,7 +18922,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18867,7 +18935,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -18894,7 +18962,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18906,7 +18974,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18919,7 +18987,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -18946,7 +19014,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18958,7 +19026,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18971,7 +19039,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 type EraseUser struct {
@@ -18984,7 +19052,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18996,7 +19064,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19009,7 +19077,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *EraseUser) GetName() string {
@@ -19037,7 +19105,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19049,7 +19117,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19062,7 +19130,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -19095,7 +19163,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19107,7 +19175,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19120,7 +19188,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -19143,7 +19211,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19155,7 +19223,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19168,7 +19236,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -19216,7 +19284,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19228,7 +19296,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19241,7 +19309,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -19272,7 +19340,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19284,7 +19352,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19297,7 +19365,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -19361,7 +19429,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19373,7 +19441,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19386,7 +19454,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -19475,7 +19543,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19487,7 +19555,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19500,7 +19568,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -19521,7 +19589,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19533,7 +19601,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19546,7 +19614,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -19583,7 +19651,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19595,7 +19663,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19608,7 +19676,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -19656,7 +19724,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19668,7 +19736,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19681,7 +19749,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -19708,7 +19776,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19720,7 +19788,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19733,7 +19801,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -19763,7 +19831,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19775,7 +19843,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19788,7 +19856,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -19848,7 +19916,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19860,7 +19928,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19873,7 +19941,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -19972,7 +20040,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19984,7 +20052,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19997,7 +20065,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -20030,7 +20098,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20042,7 +20110,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20055,7 +20123,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{231}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -20074,7 +20142,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20086,7 +20154,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20099,7 +20167,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{232}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -20118,7 +20186,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20130,7 +20198,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20143,7 +20211,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{233}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -20171,7 +20239,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20183,7 +20251,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20196,7 +20264,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{234}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -20281,7 +20349,7 @@ type SetHookOption struct {
 
 func (x *SetHookOption) Reset() {
 	*x = SetHookOption{}
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20293,7 +20361,7 @@ func (x *SetHookOption) String() string {
 func (*SetHookOption) ProtoMessage() {}
 
 func (x *SetHookOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20306,7 +20374,7 @@ func (x *SetHookOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookOption.ProtoReflect.Descriptor instead.
 func (*SetHookOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{235}
+	return file_parley_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *SetHookOption) GetId() uint64 {
@@ -20341,7 +20409,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20353,7 +20421,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20366,7 +20434,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{236}
+	return file_parley_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -20399,7 +20467,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20411,7 +20479,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20424,7 +20492,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{237}
+	return file_parley_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *Offboard) GetName() string {
@@ -20486,7 +20554,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20498,7 +20566,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20511,7 +20579,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{238}
+	return file_parley_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -20556,7 +20624,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20568,7 +20636,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20581,7 +20649,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{239}
+	return file_parley_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -20728,7 +20796,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20740,7 +20808,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20753,7 +20821,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{240}
+	return file_parley_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *CreateBot) GetName() string {
@@ -20780,7 +20848,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20792,7 +20860,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20805,7 +20873,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{241}
+	return file_parley_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -20833,7 +20901,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20845,7 +20913,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20858,7 +20926,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{242}
+	return file_parley_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -20894,7 +20962,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20906,7 +20974,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20919,7 +20987,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{243}
+	return file_parley_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -20964,7 +21032,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20976,7 +21044,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20989,7 +21057,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{244}
+	return file_parley_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -21038,7 +21106,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21050,7 +21118,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21063,7 +21131,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{245}
+	return file_parley_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -21088,7 +21156,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21100,7 +21168,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21113,7 +21181,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{246}
+	return file_parley_proto_rawDescGZIP(), []int{247}
 }
 
 type ImportSiteReply struct {
@@ -21125,7 +21193,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21137,7 +21205,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21150,7 +21218,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{247}
+	return file_parley_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -21170,7 +21238,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21182,7 +21250,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21195,7 +21263,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{248}
+	return file_parley_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -21221,7 +21289,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21233,7 +21301,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21246,7 +21314,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{249}
+	return file_parley_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -21265,7 +21333,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21277,7 +21345,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21290,7 +21358,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{250}
+	return file_parley_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -21313,7 +21381,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21325,7 +21393,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21338,7 +21406,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{251}
+	return file_parley_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -21373,7 +21441,10 @@ var File_parley_proto protoreflect.FileDescriptor
 
 const file_parley_proto_rawDesc = "" +
 	"\n" +
-	"\fparley.proto\x12\tparley.v1\"n\n" +
+	"\fparley.proto\x12\tparley.v1\"1\n" +
+	"\vTunnelFrame\x12\x0e\n" +
+	"\x02to\x18\x01 \x01(\x04R\x02to\x12\x12\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\"n\n" +
 	"\vMeetRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\fR\acluster\x12\x14\n" +
 	"\x05proof\x18\x02 \x01(\fR\x05proof\x12\x1b\n" +
@@ -21623,7 +21694,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\x870\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xa70\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -21639,7 +21710,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x06anchor\x18\v \x01(\x04R\x06anchor\x12\x14\n" +
 	"\x05check\x18\f \x01(\x04R\x05check\x12!\n" +
 	"\x03way\x18\x9a\x03 \x01(\x0e2\x0e.parley.v1.WayR\x03way\x12\x15\n" +
-	"\x05proof\x18\x9b\x03 \x01(\tR\x05proof\x12+\n" +
+	"\x05proof\x18\x9b\x03 \x01(\tR\x05proof\x12\x1e\n" +
+	"\n" +
+	"forward_to\x18\xd4\a \x01(\x04R\tforwardTo\x12+\n" +
 	"\x06signup\x18\x10 \x01(\v2\x11.parley.v1.SignupH\x00R\x06signup\x12(\n" +
 	"\x05login\x18\x11 \x01(\v2\x10.parley.v1.LoginH\x00R\x05login\x12+\n" +
 	"\x06logout\x18\x12 \x01(\v2\x11.parley.v1.LogoutH\x00R\x06logout\x12+\n" +
@@ -22218,7 +22291,7 @@ const file_parley_proto_rawDesc = "" +
 	"\rprovider_name\x18\xbf\x01 \x01(\tR\fproviderName\x12,\n" +
 	"\x11provider_required\x18\xc0\x01 \x01(\bR\x10providerRequired\x12\x1c\n" +
 	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\x12$\n" +
-	"\remoji_version\x18\xb6\a \x01(\fR\femojiVersion\"\xdd\v\n" +
+	"\remoji_version\x18\xb6\a \x01(\fR\femojiVersion\"\xfc\v\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -22260,7 +22333,8 @@ const file_parley_proto_rawDesc = "" +
 	"\tscheduled\x18\x8e\a \x01(\v2\x18.parley.v1.ScheduledListR\tscheduled\x12:\n" +
 	"\vuser_groups\x18\xa2\a \x01(\v2\x18.parley.v1.UserGroupListR\n" +
 	"userGroups\x12+\n" +
-	"\x05emoji\x18\xb6\a \x01(\v2\x14.parley.v1.EmojiListR\x05emoji\"\xcf\x03\n" +
+	"\x05emoji\x18\xb6\a \x01(\v2\x14.parley.v1.EmojiListR\x05emoji\x12\x1d\n" +
+	"\tforwarded\x18\xd4\a \x01(\bR\tforwarded\"\xcf\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1c\n" +
@@ -23160,11 +23234,12 @@ const file_parley_proto_rawDesc = "" +
 	"\x18PREVIEW_KIND_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16PREVIEW_KIND_RETENTION\x10\x01\x12\x15\n" +
 	"\x11PREVIEW_KIND_ROOM\x10\x02\x12\x18\n" +
-	"\x14PREVIEW_KIND_ACCOUNT\x10\x032\xb6\x01\n" +
+	"\x14PREVIEW_KIND_ACCOUNT\x10\x032\xf4\x01\n" +
 	"\x05Peers\x126\n" +
 	"\x04Link\x12\x14.parley.v1.PeerFrame\x1a\x14.parley.v1.PeerFrame(\x010\x01\x124\n" +
 	"\x04Join\x12\x16.parley.v1.JoinRequest\x1a\x14.parley.v1.JoinReply\x12?\n" +
-	"\tFetchFile\x12\x1b.parley.v1.FetchFileRequest\x1a\x13.parley.v1.FilePart0\x012B\n" +
+	"\tFetchFile\x12\x1b.parley.v1.FetchFileRequest\x1a\x13.parley.v1.FilePart0\x01\x12<\n" +
+	"\x06Tunnel\x12\x16.parley.v1.TunnelFrame\x1a\x16.parley.v1.TunnelFrame(\x010\x012B\n" +
 	"\n" +
 	"Succession\x124\n" +
 	"\x04Meet\x12\x16.parley.v1.MeetRequest\x1a\x14.parley.v1.MeetReply2\x81\x01\n" +
@@ -23215,7 +23290,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 18)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 252)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 253)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -23235,620 +23310,623 @@ var file_parley_proto_goTypes = []any{
 	(ScheduledOp)(0),             // 15: parley.v1.ScheduledOp
 	(NotifyLevel)(0),             // 16: parley.v1.NotifyLevel
 	(PreviewKind)(0),             // 17: parley.v1.PreviewKind
-	(*MeetRequest)(nil),          // 18: parley.v1.MeetRequest
-	(*MeetReply)(nil),            // 19: parley.v1.MeetReply
-	(*PeerFrame)(nil),            // 20: parley.v1.PeerFrame
-	(*PageNote)(nil),             // 21: parley.v1.PageNote
-	(*PeerChallenge)(nil),        // 22: parley.v1.PeerChallenge
-	(*PeerHello)(nil),            // 23: parley.v1.PeerHello
-	(*Roster)(nil),               // 24: parley.v1.Roster
-	(*JoinRequest)(nil),          // 25: parley.v1.JoinRequest
-	(*JoinReply)(nil),            // 26: parley.v1.JoinReply
-	(*ChangeRequest)(nil),        // 27: parley.v1.ChangeRequest
-	(*ChangeAnswer)(nil),         // 28: parley.v1.ChangeAnswer
-	(*PeerKey)(nil),              // 29: parley.v1.PeerKey
-	(*PeerSeen)(nil),             // 30: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),          // 31: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),          // 32: parley.v1.PeerMessage
-	(*OperatorCommand)(nil),      // 33: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil),      // 34: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),        // 35: parley.v1.SettingsReply
-	(*Setting)(nil),              // 36: parley.v1.Setting
-	(*AccountsRequest)(nil),      // 37: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),        // 38: parley.v1.AccountsReply
-	(*Account)(nil),              // 39: parley.v1.Account
-	(*Missing)(nil),              // 40: parley.v1.Missing
-	(*Entries)(nil),              // 41: parley.v1.Entries
-	(*Digests)(nil),              // 42: parley.v1.Digests
-	(*VoterDigest)(nil),          // 43: parley.v1.VoterDigest
-	(*Refill)(nil),               // 44: parley.v1.Refill
-	(*RaftMessage)(nil),          // 45: parley.v1.RaftMessage
-	(*RaftMark)(nil),             // 46: parley.v1.RaftMark
-	(*Presence)(nil),             // 47: parley.v1.Presence
-	(*HeardItem)(nil),            // 48: parley.v1.HeardItem
-	(*Mark)(nil),                 // 49: parley.v1.Mark
-	(*Chunk)(nil),                // 50: parley.v1.Chunk
-	(*ChunkAck)(nil),             // 51: parley.v1.ChunkAck
-	(*ClientFrame)(nil),          // 52: parley.v1.ClientFrame
-	(*Beats)(nil),                // 53: parley.v1.Beats
-	(*Beat)(nil),                 // 54: parley.v1.Beat
-	(*Screen)(nil),               // 55: parley.v1.Screen
-	(*ClientHello)(nil),          // 56: parley.v1.ClientHello
-	(*Call)(nil),                 // 57: parley.v1.Call
-	(*SignIn)(nil),               // 58: parley.v1.SignIn
-	(*FreshProof)(nil),           // 59: parley.v1.FreshProof
-	(*LinkProvider)(nil),         // 60: parley.v1.LinkProvider
-	(*Unlink)(nil),               // 61: parley.v1.Unlink
-	(*ApproveDevice)(nil),        // 62: parley.v1.ApproveDevice
-	(*CreateSinglePassword)(nil), // 63: parley.v1.CreateSinglePassword
-	(*AddFactor)(nil),            // 64: parley.v1.AddFactor
-	(*RemoveFactor)(nil),         // 65: parley.v1.RemoveFactor
-	(*ResetFactors)(nil),         // 66: parley.v1.ResetFactors
-	(*ListFactors)(nil),          // 67: parley.v1.ListFactors
-	(*FactorList)(nil),           // 68: parley.v1.FactorList
-	(*Factor)(nil),               // 69: parley.v1.Factor
-	(*Signup)(nil),               // 70: parley.v1.Signup
-	(*Login)(nil),                // 71: parley.v1.Login
-	(*Logout)(nil),               // 72: parley.v1.Logout
-	(*Passwd)(nil),               // 73: parley.v1.Passwd
-	(*DeleteAccount)(nil),        // 74: parley.v1.DeleteAccount
-	(*Send)(nil),                 // 75: parley.v1.Send
-	(*Void)(nil),                 // 76: parley.v1.Void
-	(*List)(nil),                 // 77: parley.v1.List
-	(*History)(nil),              // 78: parley.v1.History
-	(*Whoami)(nil),               // 79: parley.v1.Whoami
-	(*Set)(nil),                  // 80: parley.v1.Set
-	(*Search)(nil),               // 81: parley.v1.Search
-	(*Found)(nil),                // 82: parley.v1.Found
-	(*Hit)(nil),                  // 83: parley.v1.Hit
-	(*Block)(nil),                // 84: parley.v1.Block
-	(*Unblock)(nil),              // 85: parley.v1.Unblock
-	(*ListBlocked)(nil),          // 86: parley.v1.ListBlocked
-	(*CreateInvite)(nil),         // 87: parley.v1.CreateInvite
-	(*SetRole)(nil),              // 88: parley.v1.SetRole
-	(*Suspend)(nil),              // 89: parley.v1.Suspend
-	(*Resume)(nil),               // 90: parley.v1.Resume
-	(*ResetPassword)(nil),        // 91: parley.v1.ResetPassword
-	(*CleanRooms)(nil),           // 92: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),           // 93: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),         // 94: parley.v1.RevokeInvite
-	(*ListInvites)(nil),          // 95: parley.v1.ListInvites
-	(*InviteList)(nil),           // 96: parley.v1.InviteList
-	(*OpenInvite)(nil),           // 97: parley.v1.OpenInvite
-	(*ListDevices)(nil),          // 98: parley.v1.ListDevices
-	(*DeviceList)(nil),           // 99: parley.v1.DeviceList
-	(*Device)(nil),               // 100: parley.v1.Device
-	(*EndDevices)(nil),           // 101: parley.v1.EndDevices
-	(*CreateReset)(nil),          // 102: parley.v1.CreateReset
-	(*UseReset)(nil),             // 103: parley.v1.UseReset
-	(*ListAllRooms)(nil),         // 104: parley.v1.ListAllRooms
-	(*RoomList)(nil),             // 105: parley.v1.RoomList
-	(*RoomOverview)(nil),         // 106: parley.v1.RoomOverview
-	(*Where)(nil),                // 107: parley.v1.Where
-	(*ChangeRoom)(nil),           // 108: parley.v1.ChangeRoom
-	(*Edit)(nil),                 // 109: parley.v1.Edit
-	(*Unsend)(nil),               // 110: parley.v1.Unsend
-	(*MarkRead)(nil),             // 111: parley.v1.MarkRead
-	(*ListConversations)(nil),    // 112: parley.v1.ListConversations
-	(*ListRooms)(nil),            // 113: parley.v1.ListRooms
-	(*ListMembers)(nil),          // 114: parley.v1.ListMembers
-	(*Summary)(nil),              // 115: parley.v1.Summary
-	(*RoomMember)(nil),           // 116: parley.v1.RoomMember
-	(*Listing)(nil),              // 117: parley.v1.Listing
-	(*React)(nil),                // 118: parley.v1.React
-	(*Pin)(nil),                  // 119: parley.v1.Pin
-	(*Follow)(nil),               // 120: parley.v1.Follow
-	(*MarkThread)(nil),           // 121: parley.v1.MarkThread
-	(*SetProfile)(nil),           // 122: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),        // 123: parley.v1.ConfigureRoom
-	(*ChangeUserGroup)(nil),      // 124: parley.v1.ChangeUserGroup
-	(*ListUserGroups)(nil),       // 125: parley.v1.ListUserGroups
-	(*UserGroupList)(nil),        // 126: parley.v1.UserGroupList
-	(*UserGroup)(nil),            // 127: parley.v1.UserGroup
-	(*UserGroupMember)(nil),      // 128: parley.v1.UserGroupMember
-	(*SetRoomOption)(nil),        // 129: parley.v1.SetRoomOption
-	(*SetChoice)(nil),            // 130: parley.v1.SetChoice
-	(*ListChoices)(nil),          // 131: parley.v1.ListChoices
-	(*ChoiceList)(nil),           // 132: parley.v1.ChoiceList
-	(*Choice)(nil),               // 133: parley.v1.Choice
-	(*ListMessages)(nil),         // 134: parley.v1.ListMessages
-	(*ListPeople)(nil),           // 135: parley.v1.ListPeople
-	(*People)(nil),               // 136: parley.v1.People
-	(*Person)(nil),               // 137: parley.v1.Person
-	(*Typing)(nil),               // 138: parley.v1.Typing
-	(*Typist)(nil),               // 139: parley.v1.Typist
-	(*Activity)(nil),             // 140: parley.v1.Activity
-	(*Reaction)(nil),             // 141: parley.v1.Reaction
-	(*ActivityChange)(nil),       // 142: parley.v1.ActivityChange
-	(*Attach)(nil),               // 143: parley.v1.Attach
-	(*Ack)(nil),                  // 144: parley.v1.Ack
-	(*Detach)(nil),               // 145: parley.v1.Detach
-	(*ServerFrame)(nil),          // 146: parley.v1.ServerFrame
-	(*ServerHello)(nil),          // 147: parley.v1.ServerHello
-	(*Ancestor)(nil),             // 148: parley.v1.Ancestor
-	(*Member)(nil),               // 149: parley.v1.Member
-	(*Policy)(nil),               // 150: parley.v1.Policy
-	(*Reply)(nil),                // 151: parley.v1.Reply
-	(*Result)(nil),               // 152: parley.v1.Result
-	(*Page)(nil),                 // 153: parley.v1.Page
-	(*Thread)(nil),               // 154: parley.v1.Thread
-	(*Identity)(nil),             // 155: parley.v1.Identity
-	(*Message)(nil),              // 156: parley.v1.Message
-	(*Event)(nil),                // 157: parley.v1.Event
-	(*Attached)(nil),             // 158: parley.v1.Attached
-	(*Push)(nil),                 // 159: parley.v1.Push
-	(*Closing)(nil),              // 160: parley.v1.Closing
-	(*StatusRequest)(nil),        // 161: parley.v1.StatusRequest
-	(*StatusReply)(nil),          // 162: parley.v1.StatusReply
-	(*DomainStatus)(nil),         // 163: parley.v1.DomainStatus
-	(*OldName)(nil),              // 164: parley.v1.OldName
-	(*RevokeDomainRequest)(nil),  // 165: parley.v1.RevokeDomainRequest
-	(*RevokeDomainReply)(nil),    // 166: parley.v1.RevokeDomainReply
-	(*DNSRecord)(nil),            // 167: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),    // 168: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),       // 169: parley.v1.RollbackReport
-	(*MemberStatus)(nil),         // 170: parley.v1.MemberStatus
-	(*BackupStatus)(nil),         // 171: parley.v1.BackupStatus
-	(*BackupRequest)(nil),        // 172: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),       // 173: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),         // 174: parley.v1.UpgradeReply
-	(*BackupPart)(nil),           // 175: parley.v1.BackupPart
-	(*BackupHead)(nil),           // 176: parley.v1.BackupHead
-	(*File)(nil),                 // 177: parley.v1.File
-	(*Repeat)(nil),               // 178: parley.v1.Repeat
-	(*Schedule)(nil),             // 179: parley.v1.Schedule
-	(*ChangeScheduled)(nil),      // 180: parley.v1.ChangeScheduled
-	(*ManageScheduled)(nil),      // 181: parley.v1.ManageScheduled
-	(*HoldScheduled)(nil),        // 182: parley.v1.HoldScheduled
-	(*ListScheduled)(nil),        // 183: parley.v1.ListScheduled
-	(*ScheduledList)(nil),        // 184: parley.v1.ScheduledList
-	(*Scheduled)(nil),            // 185: parley.v1.Scheduled
-	(*ScheduledStatus)(nil),      // 186: parley.v1.ScheduledStatus
-	(*ClockMessage)(nil),         // 187: parley.v1.ClockMessage
-	(*AddEmoji)(nil),             // 188: parley.v1.AddEmoji
-	(*RemoveEmoji)(nil),          // 189: parley.v1.RemoveEmoji
-	(*ListEmoji)(nil),            // 190: parley.v1.ListEmoji
-	(*EmojiList)(nil),            // 191: parley.v1.EmojiList
-	(*CustomEmoji)(nil),          // 192: parley.v1.CustomEmoji
-	(*DropFile)(nil),             // 193: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 194: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 195: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 196: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 197: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 198: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 199: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 200: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 201: parley.v1.FilePart
-	(*FileReport)(nil),           // 202: parley.v1.FileReport
-	(*FileCount)(nil),            // 203: parley.v1.FileCount
-	(*FileStatus)(nil),           // 204: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 205: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 206: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 207: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 208: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 209: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 210: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 211: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 212: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 213: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 214: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 215: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 216: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 217: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 218: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 219: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 220: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 221: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 222: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 223: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 224: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 225: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 226: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 227: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 228: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 229: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 230: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 231: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 232: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 233: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 234: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 235: parley.v1.SetRetention
-	(*ListErased)(nil),           // 236: parley.v1.ListErased
-	(*ErasedList)(nil),           // 237: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 238: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 239: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 240: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 241: parley.v1.ListReports
-	(*ReportList)(nil),           // 242: parley.v1.ReportList
-	(*Report)(nil),               // 243: parley.v1.Report
-	(*ListActions)(nil),          // 244: parley.v1.ListActions
-	(*ActionList)(nil),           // 245: parley.v1.ActionList
-	(*Action)(nil),               // 246: parley.v1.Action
-	(*ErasureStatus)(nil),        // 247: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 248: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 249: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 250: parley.v1.ListHooks
-	(*HookList)(nil),             // 251: parley.v1.HookList
-	(*Hook)(nil),                 // 252: parley.v1.Hook
-	(*SetHookOption)(nil),        // 253: parley.v1.SetHookOption
-	(*TakeHook)(nil),             // 254: parley.v1.TakeHook
-	(*Offboard)(nil),             // 255: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 256: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 257: parley.v1.Belongings
-	(*CreateBot)(nil),            // 258: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 259: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 260: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 261: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 262: parley.v1.GivenUp
-	(*Relay)(nil),                // 263: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 264: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 265: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 266: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 267: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 268: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 269: parley.v1.PostCounts
+	(*TunnelFrame)(nil),          // 18: parley.v1.TunnelFrame
+	(*MeetRequest)(nil),          // 19: parley.v1.MeetRequest
+	(*MeetReply)(nil),            // 20: parley.v1.MeetReply
+	(*PeerFrame)(nil),            // 21: parley.v1.PeerFrame
+	(*PageNote)(nil),             // 22: parley.v1.PageNote
+	(*PeerChallenge)(nil),        // 23: parley.v1.PeerChallenge
+	(*PeerHello)(nil),            // 24: parley.v1.PeerHello
+	(*Roster)(nil),               // 25: parley.v1.Roster
+	(*JoinRequest)(nil),          // 26: parley.v1.JoinRequest
+	(*JoinReply)(nil),            // 27: parley.v1.JoinReply
+	(*ChangeRequest)(nil),        // 28: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),         // 29: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),              // 30: parley.v1.PeerKey
+	(*PeerSeen)(nil),             // 31: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),          // 32: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),          // 33: parley.v1.PeerMessage
+	(*OperatorCommand)(nil),      // 34: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),      // 35: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),        // 36: parley.v1.SettingsReply
+	(*Setting)(nil),              // 37: parley.v1.Setting
+	(*AccountsRequest)(nil),      // 38: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),        // 39: parley.v1.AccountsReply
+	(*Account)(nil),              // 40: parley.v1.Account
+	(*Missing)(nil),              // 41: parley.v1.Missing
+	(*Entries)(nil),              // 42: parley.v1.Entries
+	(*Digests)(nil),              // 43: parley.v1.Digests
+	(*VoterDigest)(nil),          // 44: parley.v1.VoterDigest
+	(*Refill)(nil),               // 45: parley.v1.Refill
+	(*RaftMessage)(nil),          // 46: parley.v1.RaftMessage
+	(*RaftMark)(nil),             // 47: parley.v1.RaftMark
+	(*Presence)(nil),             // 48: parley.v1.Presence
+	(*HeardItem)(nil),            // 49: parley.v1.HeardItem
+	(*Mark)(nil),                 // 50: parley.v1.Mark
+	(*Chunk)(nil),                // 51: parley.v1.Chunk
+	(*ChunkAck)(nil),             // 52: parley.v1.ChunkAck
+	(*ClientFrame)(nil),          // 53: parley.v1.ClientFrame
+	(*Beats)(nil),                // 54: parley.v1.Beats
+	(*Beat)(nil),                 // 55: parley.v1.Beat
+	(*Screen)(nil),               // 56: parley.v1.Screen
+	(*ClientHello)(nil),          // 57: parley.v1.ClientHello
+	(*Call)(nil),                 // 58: parley.v1.Call
+	(*SignIn)(nil),               // 59: parley.v1.SignIn
+	(*FreshProof)(nil),           // 60: parley.v1.FreshProof
+	(*LinkProvider)(nil),         // 61: parley.v1.LinkProvider
+	(*Unlink)(nil),               // 62: parley.v1.Unlink
+	(*ApproveDevice)(nil),        // 63: parley.v1.ApproveDevice
+	(*CreateSinglePassword)(nil), // 64: parley.v1.CreateSinglePassword
+	(*AddFactor)(nil),            // 65: parley.v1.AddFactor
+	(*RemoveFactor)(nil),         // 66: parley.v1.RemoveFactor
+	(*ResetFactors)(nil),         // 67: parley.v1.ResetFactors
+	(*ListFactors)(nil),          // 68: parley.v1.ListFactors
+	(*FactorList)(nil),           // 69: parley.v1.FactorList
+	(*Factor)(nil),               // 70: parley.v1.Factor
+	(*Signup)(nil),               // 71: parley.v1.Signup
+	(*Login)(nil),                // 72: parley.v1.Login
+	(*Logout)(nil),               // 73: parley.v1.Logout
+	(*Passwd)(nil),               // 74: parley.v1.Passwd
+	(*DeleteAccount)(nil),        // 75: parley.v1.DeleteAccount
+	(*Send)(nil),                 // 76: parley.v1.Send
+	(*Void)(nil),                 // 77: parley.v1.Void
+	(*List)(nil),                 // 78: parley.v1.List
+	(*History)(nil),              // 79: parley.v1.History
+	(*Whoami)(nil),               // 80: parley.v1.Whoami
+	(*Set)(nil),                  // 81: parley.v1.Set
+	(*Search)(nil),               // 82: parley.v1.Search
+	(*Found)(nil),                // 83: parley.v1.Found
+	(*Hit)(nil),                  // 84: parley.v1.Hit
+	(*Block)(nil),                // 85: parley.v1.Block
+	(*Unblock)(nil),              // 86: parley.v1.Unblock
+	(*ListBlocked)(nil),          // 87: parley.v1.ListBlocked
+	(*CreateInvite)(nil),         // 88: parley.v1.CreateInvite
+	(*SetRole)(nil),              // 89: parley.v1.SetRole
+	(*Suspend)(nil),              // 90: parley.v1.Suspend
+	(*Resume)(nil),               // 91: parley.v1.Resume
+	(*ResetPassword)(nil),        // 92: parley.v1.ResetPassword
+	(*CleanRooms)(nil),           // 93: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),           // 94: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),         // 95: parley.v1.RevokeInvite
+	(*ListInvites)(nil),          // 96: parley.v1.ListInvites
+	(*InviteList)(nil),           // 97: parley.v1.InviteList
+	(*OpenInvite)(nil),           // 98: parley.v1.OpenInvite
+	(*ListDevices)(nil),          // 99: parley.v1.ListDevices
+	(*DeviceList)(nil),           // 100: parley.v1.DeviceList
+	(*Device)(nil),               // 101: parley.v1.Device
+	(*EndDevices)(nil),           // 102: parley.v1.EndDevices
+	(*CreateReset)(nil),          // 103: parley.v1.CreateReset
+	(*UseReset)(nil),             // 104: parley.v1.UseReset
+	(*ListAllRooms)(nil),         // 105: parley.v1.ListAllRooms
+	(*RoomList)(nil),             // 106: parley.v1.RoomList
+	(*RoomOverview)(nil),         // 107: parley.v1.RoomOverview
+	(*Where)(nil),                // 108: parley.v1.Where
+	(*ChangeRoom)(nil),           // 109: parley.v1.ChangeRoom
+	(*Edit)(nil),                 // 110: parley.v1.Edit
+	(*Unsend)(nil),               // 111: parley.v1.Unsend
+	(*MarkRead)(nil),             // 112: parley.v1.MarkRead
+	(*ListConversations)(nil),    // 113: parley.v1.ListConversations
+	(*ListRooms)(nil),            // 114: parley.v1.ListRooms
+	(*ListMembers)(nil),          // 115: parley.v1.ListMembers
+	(*Summary)(nil),              // 116: parley.v1.Summary
+	(*RoomMember)(nil),           // 117: parley.v1.RoomMember
+	(*Listing)(nil),              // 118: parley.v1.Listing
+	(*React)(nil),                // 119: parley.v1.React
+	(*Pin)(nil),                  // 120: parley.v1.Pin
+	(*Follow)(nil),               // 121: parley.v1.Follow
+	(*MarkThread)(nil),           // 122: parley.v1.MarkThread
+	(*SetProfile)(nil),           // 123: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),        // 124: parley.v1.ConfigureRoom
+	(*ChangeUserGroup)(nil),      // 125: parley.v1.ChangeUserGroup
+	(*ListUserGroups)(nil),       // 126: parley.v1.ListUserGroups
+	(*UserGroupList)(nil),        // 127: parley.v1.UserGroupList
+	(*UserGroup)(nil),            // 128: parley.v1.UserGroup
+	(*UserGroupMember)(nil),      // 129: parley.v1.UserGroupMember
+	(*SetRoomOption)(nil),        // 130: parley.v1.SetRoomOption
+	(*SetChoice)(nil),            // 131: parley.v1.SetChoice
+	(*ListChoices)(nil),          // 132: parley.v1.ListChoices
+	(*ChoiceList)(nil),           // 133: parley.v1.ChoiceList
+	(*Choice)(nil),               // 134: parley.v1.Choice
+	(*ListMessages)(nil),         // 135: parley.v1.ListMessages
+	(*ListPeople)(nil),           // 136: parley.v1.ListPeople
+	(*People)(nil),               // 137: parley.v1.People
+	(*Person)(nil),               // 138: parley.v1.Person
+	(*Typing)(nil),               // 139: parley.v1.Typing
+	(*Typist)(nil),               // 140: parley.v1.Typist
+	(*Activity)(nil),             // 141: parley.v1.Activity
+	(*Reaction)(nil),             // 142: parley.v1.Reaction
+	(*ActivityChange)(nil),       // 143: parley.v1.ActivityChange
+	(*Attach)(nil),               // 144: parley.v1.Attach
+	(*Ack)(nil),                  // 145: parley.v1.Ack
+	(*Detach)(nil),               // 146: parley.v1.Detach
+	(*ServerFrame)(nil),          // 147: parley.v1.ServerFrame
+	(*ServerHello)(nil),          // 148: parley.v1.ServerHello
+	(*Ancestor)(nil),             // 149: parley.v1.Ancestor
+	(*Member)(nil),               // 150: parley.v1.Member
+	(*Policy)(nil),               // 151: parley.v1.Policy
+	(*Reply)(nil),                // 152: parley.v1.Reply
+	(*Result)(nil),               // 153: parley.v1.Result
+	(*Page)(nil),                 // 154: parley.v1.Page
+	(*Thread)(nil),               // 155: parley.v1.Thread
+	(*Identity)(nil),             // 156: parley.v1.Identity
+	(*Message)(nil),              // 157: parley.v1.Message
+	(*Event)(nil),                // 158: parley.v1.Event
+	(*Attached)(nil),             // 159: parley.v1.Attached
+	(*Push)(nil),                 // 160: parley.v1.Push
+	(*Closing)(nil),              // 161: parley.v1.Closing
+	(*StatusRequest)(nil),        // 162: parley.v1.StatusRequest
+	(*StatusReply)(nil),          // 163: parley.v1.StatusReply
+	(*DomainStatus)(nil),         // 164: parley.v1.DomainStatus
+	(*OldName)(nil),              // 165: parley.v1.OldName
+	(*RevokeDomainRequest)(nil),  // 166: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),    // 167: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),            // 168: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),    // 169: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),       // 170: parley.v1.RollbackReport
+	(*MemberStatus)(nil),         // 171: parley.v1.MemberStatus
+	(*BackupStatus)(nil),         // 172: parley.v1.BackupStatus
+	(*BackupRequest)(nil),        // 173: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),       // 174: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),         // 175: parley.v1.UpgradeReply
+	(*BackupPart)(nil),           // 176: parley.v1.BackupPart
+	(*BackupHead)(nil),           // 177: parley.v1.BackupHead
+	(*File)(nil),                 // 178: parley.v1.File
+	(*Repeat)(nil),               // 179: parley.v1.Repeat
+	(*Schedule)(nil),             // 180: parley.v1.Schedule
+	(*ChangeScheduled)(nil),      // 181: parley.v1.ChangeScheduled
+	(*ManageScheduled)(nil),      // 182: parley.v1.ManageScheduled
+	(*HoldScheduled)(nil),        // 183: parley.v1.HoldScheduled
+	(*ListScheduled)(nil),        // 184: parley.v1.ListScheduled
+	(*ScheduledList)(nil),        // 185: parley.v1.ScheduledList
+	(*Scheduled)(nil),            // 186: parley.v1.Scheduled
+	(*ScheduledStatus)(nil),      // 187: parley.v1.ScheduledStatus
+	(*ClockMessage)(nil),         // 188: parley.v1.ClockMessage
+	(*AddEmoji)(nil),             // 189: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),          // 190: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),            // 191: parley.v1.ListEmoji
+	(*EmojiList)(nil),            // 192: parley.v1.EmojiList
+	(*CustomEmoji)(nil),          // 193: parley.v1.CustomEmoji
+	(*DropFile)(nil),             // 194: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 195: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 196: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 197: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 198: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 199: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 200: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 201: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 202: parley.v1.FilePart
+	(*FileReport)(nil),           // 203: parley.v1.FileReport
+	(*FileCount)(nil),            // 204: parley.v1.FileCount
+	(*FileStatus)(nil),           // 205: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 206: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 207: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 208: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 209: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 210: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 211: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 212: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 213: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 214: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 215: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 216: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 217: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 218: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 219: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 220: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 221: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 222: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 223: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 224: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 225: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 226: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 227: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 228: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 229: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 230: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 231: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 232: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 233: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 234: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 235: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 236: parley.v1.SetRetention
+	(*ListErased)(nil),           // 237: parley.v1.ListErased
+	(*ErasedList)(nil),           // 238: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 239: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 240: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 241: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 242: parley.v1.ListReports
+	(*ReportList)(nil),           // 243: parley.v1.ReportList
+	(*Report)(nil),               // 244: parley.v1.Report
+	(*ListActions)(nil),          // 245: parley.v1.ListActions
+	(*ActionList)(nil),           // 246: parley.v1.ActionList
+	(*Action)(nil),               // 247: parley.v1.Action
+	(*ErasureStatus)(nil),        // 248: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 249: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 250: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 251: parley.v1.ListHooks
+	(*HookList)(nil),             // 252: parley.v1.HookList
+	(*Hook)(nil),                 // 253: parley.v1.Hook
+	(*SetHookOption)(nil),        // 254: parley.v1.SetHookOption
+	(*TakeHook)(nil),             // 255: parley.v1.TakeHook
+	(*Offboard)(nil),             // 256: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 257: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 258: parley.v1.Belongings
+	(*CreateBot)(nil),            // 259: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 260: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 261: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 262: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 263: parley.v1.GivenUp
+	(*Relay)(nil),                // 264: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 265: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 266: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 267: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 268: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 269: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 270: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
-	22,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
-	23,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
-	31,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
-	32,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
-	21,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
-	30,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
-	29,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
-	24,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
-	24,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
+	23,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
+	24,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
+	32,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
+	33,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
+	22,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
+	31,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
+	30,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
+	25,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
+	25,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
 	8,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
-	30,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	29,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
-	24,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	45,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	47,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	50,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	51,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	42,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	44,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	40,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	41,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	33,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
-	27,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
-	28,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	139, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	202, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	263, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	187, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
-	36,  // 28: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	39,  // 29: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	261, // 30: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	262, // 31: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
-	43,  // 32: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	31,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
+	30,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
+	25,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
+	46,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	48,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	51,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	52,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	43,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	45,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	41,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	42,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	34,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	28,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
+	29,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
+	140, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	203, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	264, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	188, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	37,  // 28: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	40,  // 29: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	262, // 30: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	263, // 31: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	44,  // 32: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 33: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	48,  // 34: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	49,  // 35: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	46,  // 36: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	46,  // 37: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	56,  // 38: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	57,  // 39: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	143, // 40: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	144, // 41: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	145, // 42: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	55,  // 43: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
-	53,  // 44: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
+	49,  // 34: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	50,  // 35: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	47,  // 36: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	47,  // 37: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	57,  // 38: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	58,  // 39: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	144, // 40: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	145, // 41: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	146, // 42: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	56,  // 43: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
+	54,  // 44: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
 	1,   // 45: parley.v1.Call.way:type_name -> parley.v1.Way
-	70,  // 46: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	71,  // 47: parley.v1.Call.login:type_name -> parley.v1.Login
-	72,  // 48: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	73,  // 49: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	74,  // 50: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	75,  // 51: parley.v1.Call.send:type_name -> parley.v1.Send
-	76,  // 52: parley.v1.Call.void:type_name -> parley.v1.Void
-	84,  // 53: parley.v1.Call.block:type_name -> parley.v1.Block
-	85,  // 54: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	87,  // 55: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	88,  // 56: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	89,  // 57: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	90,  // 58: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	91,  // 59: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	108, // 60: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	109, // 61: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	110, // 62: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	111, // 63: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	112, // 64: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	113, // 65: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	114, // 66: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	92,  // 67: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	93,  // 68: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	77,  // 69: parley.v1.Call.list:type_name -> parley.v1.List
-	78,  // 70: parley.v1.Call.history:type_name -> parley.v1.History
-	79,  // 71: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	86,  // 72: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	80,  // 73: parley.v1.Call.set:type_name -> parley.v1.Set
-	81,  // 74: parley.v1.Call.search:type_name -> parley.v1.Search
-	94,  // 75: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	95,  // 76: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	98,  // 77: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	101, // 78: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	102, // 79: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	103, // 80: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	58,  // 81: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
-	59,  // 82: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
-	60,  // 83: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
-	61,  // 84: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
-	62,  // 85: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
-	63,  // 86: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
-	64,  // 87: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
-	65,  // 88: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
-	66,  // 89: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
-	67,  // 90: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
-	37,  // 91: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	104, // 92: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	34,  // 93: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	118, // 94: parley.v1.Call.react:type_name -> parley.v1.React
-	119, // 95: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	120, // 96: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	121, // 97: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	122, // 98: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	123, // 99: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	134, // 100: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	135, // 101: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	138, // 102: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	129, // 103: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	130, // 104: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	131, // 105: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	193, // 106: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	194, // 107: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	188, // 108: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
-	189, // 109: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
-	190, // 110: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
-	218, // 111: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	219, // 112: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	220, // 113: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	221, // 114: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	222, // 115: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	223, // 116: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	224, // 117: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	229, // 118: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	230, // 119: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	231, // 120: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	232, // 121: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	234, // 122: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	235, // 123: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	236, // 124: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	239, // 125: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	241, // 126: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	244, // 127: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	233, // 128: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	248, // 129: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	249, // 130: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	250, // 131: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	258, // 132: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	259, // 133: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	260, // 134: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	253, // 135: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
-	255, // 136: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	254, // 137: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	256, // 138: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	179, // 139: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
-	180, // 140: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
-	181, // 141: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
-	183, // 142: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
-	182, // 143: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
-	124, // 144: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
-	125, // 145: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	69,  // 146: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	71,  // 46: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	72,  // 47: parley.v1.Call.login:type_name -> parley.v1.Login
+	73,  // 48: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	74,  // 49: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	75,  // 50: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	76,  // 51: parley.v1.Call.send:type_name -> parley.v1.Send
+	77,  // 52: parley.v1.Call.void:type_name -> parley.v1.Void
+	85,  // 53: parley.v1.Call.block:type_name -> parley.v1.Block
+	86,  // 54: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	88,  // 55: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	89,  // 56: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	90,  // 57: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	91,  // 58: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	92,  // 59: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	109, // 60: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	110, // 61: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	111, // 62: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	112, // 63: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	113, // 64: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	114, // 65: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	115, // 66: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	93,  // 67: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	94,  // 68: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	78,  // 69: parley.v1.Call.list:type_name -> parley.v1.List
+	79,  // 70: parley.v1.Call.history:type_name -> parley.v1.History
+	80,  // 71: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	87,  // 72: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	81,  // 73: parley.v1.Call.set:type_name -> parley.v1.Set
+	82,  // 74: parley.v1.Call.search:type_name -> parley.v1.Search
+	95,  // 75: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	96,  // 76: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	99,  // 77: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	102, // 78: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	103, // 79: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	104, // 80: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	59,  // 81: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
+	60,  // 82: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
+	61,  // 83: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
+	62,  // 84: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
+	63,  // 85: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
+	64,  // 86: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
+	65,  // 87: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
+	66,  // 88: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
+	67,  // 89: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
+	68,  // 90: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
+	38,  // 91: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	105, // 92: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	35,  // 93: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	119, // 94: parley.v1.Call.react:type_name -> parley.v1.React
+	120, // 95: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	121, // 96: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	122, // 97: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	123, // 98: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	124, // 99: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	135, // 100: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	136, // 101: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	139, // 102: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	130, // 103: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	131, // 104: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	132, // 105: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	194, // 106: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	195, // 107: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	189, // 108: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	190, // 109: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	191, // 110: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	219, // 111: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	220, // 112: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	221, // 113: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	222, // 114: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	223, // 115: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	224, // 116: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	225, // 117: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	230, // 118: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	231, // 119: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	232, // 120: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	233, // 121: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	235, // 122: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	236, // 123: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	237, // 124: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	240, // 125: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	242, // 126: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	245, // 127: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	234, // 128: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	249, // 129: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	250, // 130: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	251, // 131: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	259, // 132: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	260, // 133: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	261, // 134: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	254, // 135: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	256, // 136: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	255, // 137: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	257, // 138: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	180, // 139: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	181, // 140: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	182, // 141: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	184, // 142: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	183, // 143: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
+	125, // 144: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
+	126, // 145: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
+	70,  // 146: parley.v1.FactorList.list:type_name -> parley.v1.Factor
 	2,   // 147: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	83,  // 148: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	156, // 149: parley.v1.Hit.message:type_name -> parley.v1.Message
-	97,  // 150: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	100, // 151: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	106, // 152: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	84,  // 148: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	157, // 149: parley.v1.Hit.message:type_name -> parley.v1.Message
+	98,  // 150: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	101, // 151: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	107, // 152: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
 	3,   // 153: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	107, // 154: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	107, // 155: parley.v1.Edit.in:type_name -> parley.v1.Where
-	107, // 156: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	107, // 157: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	107, // 158: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	107, // 159: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	115, // 160: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	116, // 161: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	107, // 162: parley.v1.React.in:type_name -> parley.v1.Where
-	107, // 163: parley.v1.Pin.in:type_name -> parley.v1.Where
-	107, // 164: parley.v1.Follow.in:type_name -> parley.v1.Where
-	107, // 165: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	108, // 154: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	108, // 155: parley.v1.Edit.in:type_name -> parley.v1.Where
+	108, // 156: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	108, // 157: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	108, // 158: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	108, // 159: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	116, // 160: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	117, // 161: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	108, // 162: parley.v1.React.in:type_name -> parley.v1.Where
+	108, // 163: parley.v1.Pin.in:type_name -> parley.v1.Where
+	108, // 164: parley.v1.Follow.in:type_name -> parley.v1.Where
+	108, // 165: parley.v1.MarkThread.in:type_name -> parley.v1.Where
 	4,   // 166: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	107, // 167: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	108, // 167: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
 	6,   // 168: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
-	127, // 169: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
-	128, // 170: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
-	128, // 171: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
-	107, // 172: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	128, // 169: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
+	129, // 170: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
+	129, // 171: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
+	108, // 172: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
 	5,   // 173: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	133, // 174: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	134, // 174: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
 	7,   // 175: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	107, // 176: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	137, // 177: parley.v1.People.list:type_name -> parley.v1.Person
-	107, // 178: parley.v1.Typing.in:type_name -> parley.v1.Where
-	141, // 179: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	140, // 180: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	49,  // 181: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	147, // 182: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	158, // 183: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	159, // 184: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	151, // 185: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	160, // 186: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	54,  // 187: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	149, // 188: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	150, // 189: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	148, // 190: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	108, // 176: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	138, // 177: parley.v1.People.list:type_name -> parley.v1.Person
+	108, // 178: parley.v1.Typing.in:type_name -> parley.v1.Where
+	142, // 179: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	141, // 180: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	50,  // 181: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	148, // 182: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	159, // 183: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	160, // 184: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	152, // 185: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	161, // 186: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	55,  // 187: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	150, // 188: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	151, // 189: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	149, // 190: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
 	8,   // 191: parley.v1.Reply.class:type_name -> parley.v1.Class
-	152, // 192: parley.v1.Reply.result:type_name -> parley.v1.Result
-	153, // 193: parley.v1.Reply.page:type_name -> parley.v1.Page
-	154, // 194: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	155, // 195: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	82,  // 196: parley.v1.Reply.found:type_name -> parley.v1.Found
-	117, // 197: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	96,  // 198: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	99,  // 199: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	38,  // 200: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	105, // 201: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	35,  // 202: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	132, // 203: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	68,  // 204: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	136, // 205: parley.v1.Reply.people:type_name -> parley.v1.People
-	225, // 206: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	237, // 207: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	240, // 208: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	242, // 209: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	245, // 210: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	251, // 211: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	257, // 212: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	184, // 213: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
-	126, // 214: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	191, // 215: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	156, // 216: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	153, // 192: parley.v1.Reply.result:type_name -> parley.v1.Result
+	154, // 193: parley.v1.Reply.page:type_name -> parley.v1.Page
+	155, // 194: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	156, // 195: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	83,  // 196: parley.v1.Reply.found:type_name -> parley.v1.Found
+	118, // 197: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	97,  // 198: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	100, // 199: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	39,  // 200: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	106, // 201: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	36,  // 202: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	133, // 203: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	69,  // 204: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	137, // 205: parley.v1.Reply.people:type_name -> parley.v1.People
+	226, // 206: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	238, // 207: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	241, // 208: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	243, // 209: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	246, // 210: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	252, // 211: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	258, // 212: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	185, // 213: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	127, // 214: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	192, // 215: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	157, // 216: parley.v1.Thread.messages:type_name -> parley.v1.Message
 	2,   // 217: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	140, // 218: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	177, // 219: parley.v1.Message.files:type_name -> parley.v1.File
+	141, // 218: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	178, // 219: parley.v1.Message.files:type_name -> parley.v1.File
 	9,   // 220: parley.v1.Message.mention:type_name -> parley.v1.Mention
 	10,  // 221: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	157, // 222: parley.v1.Push.event:type_name -> parley.v1.Event
-	156, // 223: parley.v1.Push.message:type_name -> parley.v1.Message
-	115, // 224: parley.v1.Push.read:type_name -> parley.v1.Summary
-	142, // 225: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	139, // 226: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	158, // 222: parley.v1.Push.event:type_name -> parley.v1.Event
+	157, // 223: parley.v1.Push.message:type_name -> parley.v1.Message
+	116, // 224: parley.v1.Push.read:type_name -> parley.v1.Summary
+	143, // 225: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	140, // 226: parley.v1.Push.typist:type_name -> parley.v1.Typist
 	11,  // 227: parley.v1.Closing.why:type_name -> parley.v1.Why
 	12,  // 228: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	170, // 229: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	150, // 230: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	171, // 231: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	169, // 232: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	163, // 233: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	168, // 234: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	204, // 235: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	227, // 236: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	186, // 237: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	247, // 238: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	269, // 239: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	167, // 240: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	164, // 241: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	176, // 242: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	46,  // 243: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	171, // 229: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	151, // 230: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	172, // 231: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	170, // 232: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	164, // 233: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	169, // 234: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	205, // 235: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	228, // 236: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	187, // 237: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	248, // 238: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	270, // 239: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	168, // 240: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	165, // 241: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	177, // 242: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	47,  // 243: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
 	13,  // 244: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	178, // 245: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	179, // 245: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
 	2,   // 246: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	107, // 247: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	178, // 248: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	108, // 247: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	179, // 248: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
 	15,  // 249: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	185, // 250: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	186, // 250: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
 	13,  // 251: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
 	14,  // 252: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	178, // 253: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	179, // 253: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
 	2,   // 254: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	177, // 255: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	107, // 256: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	192, // 257: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	177, // 258: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	195, // 259: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	151, // 260: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	177, // 261: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	151, // 262: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	177, // 263: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	203, // 264: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	203, // 265: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	203, // 266: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	203, // 267: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	203, // 268: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	203, // 269: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	203, // 270: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	206, // 271: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	177, // 272: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	216, // 273: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	216, // 274: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	217, // 275: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	107, // 276: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	178, // 255: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	108, // 256: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	193, // 257: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	178, // 258: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	196, // 259: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	152, // 260: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	178, // 261: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	152, // 262: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	178, // 263: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	204, // 264: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	204, // 265: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	204, // 266: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	204, // 267: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	204, // 268: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	204, // 269: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	204, // 270: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	207, // 271: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	178, // 272: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	217, // 273: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	217, // 274: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	218, // 275: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	108, // 276: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
 	16,  // 277: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	217, // 278: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	226, // 279: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	218, // 278: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	227, // 279: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
 	16,  // 280: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	228, // 281: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	107, // 282: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	107, // 283: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	107, // 284: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	238, // 285: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	229, // 281: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	108, // 282: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	108, // 283: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	108, // 284: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	239, // 285: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
 	17,  // 286: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	203, // 287: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	243, // 288: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	83,  // 289: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	246, // 290: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	107, // 291: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	107, // 292: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	252, // 293: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	106, // 294: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	252, // 295: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	97,  // 296: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	100, // 297: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	20,  // 298: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	25,  // 299: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	200, // 300: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	18,  // 301: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	52,  // 302: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	161, // 303: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	196, // 304: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	198, // 305: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	172, // 306: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	34,  // 307: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	37,  // 308: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	95,  // 309: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	98,  // 310: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	256, // 311: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	104, // 312: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	173, // 313: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	33,  // 314: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	27,  // 315: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	207, // 316: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	208, // 317: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	210, // 318: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	212, // 319: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	165, // 320: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	214, // 321: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	239, // 322: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	264, // 323: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	268, // 324: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	266, // 325: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	196, // 326: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	198, // 327: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	20,  // 328: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	26,  // 329: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	201, // 330: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	19,  // 331: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	146, // 332: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	162, // 333: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	197, // 334: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	199, // 335: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	175, // 336: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	35,  // 337: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	38,  // 338: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	96,  // 339: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	151, // 340: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	151, // 341: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	105, // 342: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	174, // 343: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	151, // 344: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	24,  // 345: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	205, // 346: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	209, // 347: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	211, // 348: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	213, // 349: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	166, // 350: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	215, // 351: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	151, // 352: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	265, // 353: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	151, // 354: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	267, // 355: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	197, // 356: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	199, // 357: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	328, // [328:358] is the sub-list for method output_type
-	298, // [298:328] is the sub-list for method input_type
+	204, // 287: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	244, // 288: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	84,  // 289: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	247, // 290: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	108, // 291: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	108, // 292: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	253, // 293: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	107, // 294: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	253, // 295: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	98,  // 296: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	101, // 297: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	21,  // 298: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	26,  // 299: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	201, // 300: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	18,  // 301: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	19,  // 302: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	53,  // 303: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	162, // 304: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	197, // 305: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	199, // 306: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	173, // 307: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	35,  // 308: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	38,  // 309: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	96,  // 310: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	99,  // 311: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	257, // 312: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	105, // 313: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	174, // 314: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	34,  // 315: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	28,  // 316: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	208, // 317: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	209, // 318: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	211, // 319: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	213, // 320: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	166, // 321: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	215, // 322: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	240, // 323: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	265, // 324: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	269, // 325: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	267, // 326: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	197, // 327: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	199, // 328: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	21,  // 329: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	27,  // 330: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	202, // 331: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	18,  // 332: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	20,  // 333: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	147, // 334: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	163, // 335: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	198, // 336: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	200, // 337: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	176, // 338: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	36,  // 339: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	39,  // 340: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	97,  // 341: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	152, // 342: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	152, // 343: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	106, // 344: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	175, // 345: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	152, // 346: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	25,  // 347: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	206, // 348: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	210, // 349: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	212, // 350: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	214, // 351: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	167, // 352: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	216, // 353: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	152, // 354: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	266, // 355: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	152, // 356: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	268, // 357: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	198, // 358: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	200, // 359: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	329, // [329:360] is the sub-list for method output_type
+	298, // [298:329] is the sub-list for method input_type
 	298, // [298:298] is the sub-list for extension type_name
 	298, // [298:298] is the sub-list for extension extendee
 	0,   // [0:298] is the sub-list for field type_name
@@ -23859,7 +23937,7 @@ func file_parley_proto_init() {
 	if File_parley_proto != nil {
 		return
 	}
-	file_parley_proto_msgTypes[14].OneofWrappers = []any{
+	file_parley_proto_msgTypes[15].OneofWrappers = []any{
 		(*PeerMessage_Raft)(nil),
 		(*PeerMessage_Presence)(nil),
 		(*PeerMessage_Chunk)(nil),
@@ -23877,7 +23955,7 @@ func file_parley_proto_init() {
 		(*PeerMessage_Relay)(nil),
 		(*PeerMessage_Clock)(nil),
 	}
-	file_parley_proto_msgTypes[39].OneofWrappers = []any{
+	file_parley_proto_msgTypes[40].OneofWrappers = []any{
 		(*Call_Signup)(nil),
 		(*Call_Login)(nil),
 		(*Call_Logout)(nil),
@@ -23985,7 +24063,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      18,
-			NumMessages:   252,
+			NumMessages:   253,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -28,6 +28,7 @@ const (
 	Peers_Link_FullMethodName      = "/parley.v1.Peers/Link"
 	Peers_Join_FullMethodName      = "/parley.v1.Peers/Join"
 	Peers_FetchFile_FullMethodName = "/parley.v1.Peers/FetchFile"
+	Peers_Tunnel_FullMethodName    = "/parley.v1.Peers/Tunnel"
 )
 
 // PeersClient is the client API for Peers service.
@@ -47,6 +48,9 @@ type PeersClient interface {
 	Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinReply, error)
 	// FetchFile gives a member the bytes of a file that the callee holds. It has a connection of its own.
 	FetchFile(ctx context.Context, in *FetchFileRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[FilePart], error)
+	// Tunnel connects a member to another member that it cannot reach directly. The caller's first frame names the target, and the
+	// callee sends an empty frame once it has connected. All later frames carry the bytes of that connection.
+	Tunnel(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[TunnelFrame, TunnelFrame], error)
 }
 
 type peersClient struct {
@@ -99,6 +103,19 @@ func (c *peersClient) FetchFile(ctx context.Context, in *FetchFileRequest, opts 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Peers_FetchFileClient = grpc.ServerStreamingClient[FilePart]
 
+func (c *peersClient) Tunnel(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[TunnelFrame, TunnelFrame], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Peers_ServiceDesc.Streams[2], Peers_Tunnel_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[TunnelFrame, TunnelFrame]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Peers_TunnelClient = grpc.BidiStreamingClient[TunnelFrame, TunnelFrame]
+
 // PeersServer is the server API for Peers service.
 // All implementations must embed UnimplementedPeersServer
 // for forward compatibility.
@@ -116,6 +133,9 @@ type PeersServer interface {
 	Join(context.Context, *JoinRequest) (*JoinReply, error)
 	// FetchFile gives a member the bytes of a file that the callee holds. It has a connection of its own.
 	FetchFile(*FetchFileRequest, grpc.ServerStreamingServer[FilePart]) error
+	// Tunnel connects a member to another member that it cannot reach directly. The caller's first frame names the target, and the
+	// callee sends an empty frame once it has connected. All later frames carry the bytes of that connection.
+	Tunnel(grpc.BidiStreamingServer[TunnelFrame, TunnelFrame]) error
 	mustEmbedUnimplementedPeersServer()
 }
 
@@ -134,6 +154,9 @@ func (UnimplementedPeersServer) Join(context.Context, *JoinRequest) (*JoinReply,
 }
 func (UnimplementedPeersServer) FetchFile(*FetchFileRequest, grpc.ServerStreamingServer[FilePart]) error {
 	return status.Error(codes.Unimplemented, "method FetchFile not implemented")
+}
+func (UnimplementedPeersServer) Tunnel(grpc.BidiStreamingServer[TunnelFrame, TunnelFrame]) error {
+	return status.Error(codes.Unimplemented, "method Tunnel not implemented")
 }
 func (UnimplementedPeersServer) mustEmbedUnimplementedPeersServer() {}
 func (UnimplementedPeersServer) testEmbeddedByValue()               {}
@@ -192,6 +215,13 @@ func _Peers_FetchFile_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Peers_FetchFileServer = grpc.ServerStreamingServer[FilePart]
 
+func _Peers_Tunnel_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(PeersServer).Tunnel(&grpc.GenericServerStream[TunnelFrame, TunnelFrame]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Peers_TunnelServer = grpc.BidiStreamingServer[TunnelFrame, TunnelFrame]
+
 // Peers_ServiceDesc is the grpc.ServiceDesc for Peers service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -215,6 +245,12 @@ var Peers_ServiceDesc = grpc.ServiceDesc{
 			StreamName:    "FetchFile",
 			Handler:       _Peers_FetchFile_Handler,
 			ServerStreams: true,
+		},
+		{
+			StreamName:    "Tunnel",
+			Handler:       _Peers_Tunnel_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
 		},
 	},
 	Metadata: "parley.proto",

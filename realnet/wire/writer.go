@@ -156,6 +156,7 @@ func (w *writer) reply(m *Reply) {
 	if m.Emoji != nil {
 		w.rare(950, m.Emoji)
 	}
+	w.bool(980, m.Forwarded)
 	w.close(at)
 }
 
@@ -291,6 +292,7 @@ func (w *writer) call(m *Call) {
 	w.text(10, m.NewPassword)
 	w.uint(11, m.Anchor)
 	w.uint(12, m.Check)
+	w.uint(980, m.ForwardTo)
 	send := w.open(21)
 	w.text(1, what.Send.To)
 	w.uint(2, what.Send.ToUid)

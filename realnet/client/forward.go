@@ -1,0 +1,75 @@
+package client
+
+import (
+	"errors"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/realnet/trust"
+)
+
+// forwarding is the state of a client that was redirected. While connections to the leader fail, the client asks followers to
+// forward its commands (Call.forward_to), and tries the leader in the background. To core/session, such a follower is the leader.
+type forwarding struct {
+	leader  raft.ID // named by the last redirect; 0: a server has decided a command itself since then
+	address string  // at which this client dials the leader
+
+	check     *trunk // the last background connection to the leader, or nil
+	nextCheck time.Duration
+}
+
+const (
+	checkLeaderEvery = 5 * time.Second
+	checkLeaderFor   = 15 * time.Second // longer than any step of a connection may take
+)
+
+// forwardTo returns the value for Call.forward_to. A leader that has rejected this client, or that the client distrusts, is not
+// bypassed, because the user needs to see that error.
+func (c *Client) forwardTo() raft.ID {
+	f := &c.forwarding
+	if f.check != nil && f.check.hello != nil {
+		delete(c.reach.failed, f.check.key.Address)
+		f.check = nil
+	}
+	switch err := c.reach.failed[f.address]; {
+	case err == nil, errors.Is(err, ErrOlderEpoch):
+		return 0
+	case errors.As(err, new(*trust.TLSError)), errors.As(err, new(*LimitError)), errors.As(err, new(*VersionError)):
+		return 0
+	}
+	return f.leader
+}
+
+// redirectTarget is Client.leader, but returns -1 for a leader that could not be dialled a moment ago. The next attempt then goes
+// to another follower, which matters if this one is too old to forward.
+func (c *Client) redirectTarget(l *clientLink, node raft.ID, address string) int {
+	if node != 0 {
+		f := &c.forwarding
+		f.leader = node
+		f.address = address
+		if i, ok := c.nodes[node]; ok && c.placeOf(address) < 0 && address == addressIn(c.hello, node) {
+			f.address = c.servers[i].address
+		}
+		if c.forwardTo() != 0 && c.undialable == f.address && c.owner.clock() < c.owner.shunnedUntil[f.address] {
+			return -1
+		}
+	}
+	return c.leader(l, node, address)
+}
+
+// commandAnswered ends forwarding, or checks whether it is still necessary.
+func (c *Client) commandAnswered(r *replica.Reply, forwarded bool) {
+	f := &c.forwarding
+	switch {
+	case !forwarded && r.Class == session.Applied && !r.Replayed:
+		*f = forwarding{}
+	case forwarded && c.forwardTo() != 0 && c.owner.clock() >= f.nextCheck:
+		now := c.owner.clock()
+		f.nextCheck = now + checkLeaderEvery
+		f.check = c.owner.trunk(c.pool, trunkKey{c.target(f.address), c.cfg.Agent}, helloOrigin(c.hello))
+		f.check.probing.wantedUntil = now + checkLeaderFor
+		f.check.watch()
+	}
+}

@@ -1,0 +1,224 @@
+package realnet
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/transport"
+	"parley/realnet/wire"
+)
+
+// forwarder forwards the commands of a gRPC client that cannot reach the leader and has set Call.forward_to.
+//
+// A command keeps its device, secret and number, so the leader authenticates and deduplicates it as usual. Each client session has
+// its own stream to the leader, which keeps pipelined commands in order and counts against the limits of the client's address.
+// Such a stream has no forwarder at its other end, so a command is forwarded at most once. The client times out and retries as it
+// does on a direct connection.
+type forwarder struct {
+	session *chatSession
+	running sync.WaitGroup
+
+	mu       sync.Mutex
+	calls    map[uint64]*forwardedCall // without a reply, by ID
+	upstream *upstream                 // nil: there is none now
+	closed   bool
+}
+
+type forwardedCall struct {
+	call     *wire.Call
+	bytes    int // counted against Limits.Buffers
+	arrived  time.Duration
+	upstream *upstream   // nil: this server's replica has not redirected the call
+	fallback *wire.Reply // the reply if upstream ends: the redirect until the call is sent, and "unknown" afterwards
+}
+
+// upstream is a forwarder's stream to one leader.
+type upstream struct {
+	leader raft.ID
+	end    context.CancelFunc
+	more   chan struct{}    // cap 1: queue has grown
+	queue  []*forwardedCall // under the forwarder's lock
+}
+
+// forwardedCallBytes is the approximate memory of a forwardedCall, in addition to its encoded size.
+const forwardedCallBytes = 1 << 10
+
+// keep remembers a call that may have to be forwarded, before the replica gets it.
+func (f *forwarder) keep(call *wire.Call) {
+	if f == nil || call.GetForwardTo() == 0 || call.GetDseq() == 0 {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.closed || f.calls[call.GetId()] != nil || len(f.calls) >= transport.MaxOpenCalls {
+		return
+	}
+	// The original would keep its whole frame in memory.
+	c := &forwardedCall{call: transport.Copy(call), bytes: forwardedCallBytes + transport.Size(call), arrived: f.session.server.now()}
+	f.calls[call.GetId()] = c
+	f.session.socket.hold(c.bytes)
+}
+
+// intercept reports whether the leader's reply will replace r. The loop calls it, so it never waits for the network.
+func (f *forwarder) intercept(r *replica.Reply, leaderAddress string) bool {
+	if f == nil {
+		return false
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	c := f.calls[r.ID]
+	if c == nil || c.upstream != nil {
+		return false
+	}
+	if r.Code != string(replica.NotLeader) || uint64(r.Leader) != c.call.GetForwardTo() {
+		f.forget(c)
+		return false
+	}
+	c.fallback = wire.EncodeReply(r, leaderAddress)
+	c.upstream = f.upstreamTo(r.Leader)
+	c.upstream.queue = append(c.upstream.queue, c)
+	select {
+	case c.upstream.more <- struct{}{}:
+	default:
+	}
+	return true
+}
+
+// upstreamTo replaces the stream to a former leader. The caller holds the lock.
+func (f *forwarder) upstreamTo(leader raft.ID) *upstream {
+	if u := f.upstream; u != nil && u.leader == leader {
+		return u
+	} else if u != nil {
+		u.end()
+	}
+	ctx, end := context.WithCancel(metadata.AppendToOutgoingContext(f.session.ctx, originHeader, f.session.origin))
+	u := &upstream{leader: leader, end: end, more: make(chan struct{}, 1)}
+	f.upstream = u
+	f.running.Go(func() {
+		f.run(ctx, u)
+		f.abandon(u)
+	})
+	return u
+}
+
+// run passes the leader's replies to the client until the stream ends.
+func (f *forwarder) run(ctx context.Context, u *upstream) {
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	defer u.end()
+	s := f.session.server
+	if !fingerprint.Known(s.keys.of(u.leader)) { // without TLS, the leader would ignore originHeader
+		return
+	}
+	cc, err := s.connToLeader(u.leader)
+	if err != nil {
+		return
+	}
+	stream, err := wire.NewChatClient(cc).Session(ctx)
+	if err != nil {
+		return
+	}
+	_ = stream.Send(&wire.ClientFrame{Hello: gatewayHello(s.home.Cluster[:])}) // Recv reports a failure
+	first, err := stream.Recv()
+	if err != nil {
+		return
+	}
+	sending.Go(func() { f.sendQueue(u, stream, max(first.GetHello().GetLevel(), uint32(chat.Rooms))) })
+	for frame, err := stream.Recv(); err == nil; frame, err = stream.Recv() {
+		f.mu.Lock()
+		for _, r := range frame.GetReplies() {
+			if c := f.calls[r.GetId()]; c != nil && c.upstream == u {
+				r.Forwarded = true
+				f.reply(c, r)
+			}
+		}
+		f.mu.Unlock()
+		f.session.send()
+	}
+}
+
+// sendQueue sends calls in order until the stream ends or is idle. level is the newest feature level that the leader knows.
+func (f *forwarder) sendQueue(u *upstream, stream wire.Chat_SessionClient, level uint32) {
+	for {
+		select {
+		case <-u.more:
+		case <-stream.Context().Done():
+			return
+		case <-time.After(sharedIdle):
+			u.end()
+			return
+		}
+		for _, call := range f.takeQueue(u, level) {
+			_ = stream.Send(&wire.ClientFrame{Calls: []*wire.Call{call}}) // Recv reports a failure
+		}
+	}
+}
+
+func (f *forwarder) takeQueue(u *upstream, level uint32) (calls []*wire.Call) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, c := range u.queue {
+		switch {
+		case f.closed:
+		case uint32(wire.LevelOf(c.call)) > level:
+			f.reply(c, olderLeader(c.call, uint64(u.leader)))
+			f.session.out.signal()
+		default:
+			c.fallback = &wire.Reply{Id: c.call.GetId(), Class: wire.Class_CLASS_UNKNOWN, Code: string(replica.Unavailable)}
+			calls = append(calls, c.call)
+		}
+	}
+	u.queue = nil
+	return calls
+}
+
+// abandon replies to the remaining calls of a stream that has ended.
+func (f *forwarder) abandon(u *upstream) {
+	defer f.session.out.signal()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.upstream == u {
+		f.upstream = nil
+	}
+	for _, c := range f.calls {
+		if c.upstream == u {
+			f.reply(c, c.fallback)
+		}
+	}
+}
+
+// reply puts the reply to a call into the session's outbox. The caller holds the lock.
+func (f *forwarder) reply(c *forwardedCall, r *wire.Reply) {
+	f.forget(c)
+	if r.GetClass() == wire.Class_CLASS_APPLIED && r.GetCode() == "" {
+		f.session.loggedIn()
+	}
+	f.session.countForwarded(c.call, r, c.arrived)
+	f.session.out.shortReply(r)
+}
+
+func (f *forwarder) forget(c *forwardedCall) {
+	delete(f.calls, c.call.GetId())
+	f.session.socket.hold(-c.bytes)
+}
+
+// close drops all calls and waits for the forwarder's goroutines.
+func (f *forwarder) close() {
+	f.mu.Lock()
+	f.closed = true
+	for _, c := range f.calls {
+		f.forget(c)
+	}
+	if f.upstream != nil {
+		f.upstream.end()
+	}
+	f.mu.Unlock()
+	f.running.Wait()
+}
