@@ -1,0 +1,173 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/bucket"
+	"parley/cmd/internal/shell"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/core/replica"
+	"parley/core/row"
+	"parley/realnet"
+	"parley/realnet/backup"
+)
+
+// restoration is how a founder is made of a backup.
+type restoration struct {
+	setup.Founder
+	scratch      string
+	sources      []string // of files, beyond the backup's own
+	damaged      bool
+	withoutFiles bool
+}
+
+func newBackupRestore(io cli.Stdio) *cobra.Command {
+	var f restoration
+	cmd := &cobra.Command{
+		Use:   "restore FILE --name n1 --peers n1=HOST:PORT",
+		Short: "Restore a backup into a new cluster",
+		Long: `Restore a backup into the data directory of one server in a new cluster, which gets a new ID and
+secret. Restore the same backup on every server. The first server prints a token, which the others
+prompt for when you pass --cluster -.
+
+FILE can be a path, a name from parleyd backup list, an S3 URL, or - for standard input. A name
+is looked up in the data directories described in parleyd help environment.
+
+Stop the old cluster first. Its servers cannot communicate with the new cluster, so clients that
+keep using it would end up with a different history.
+
+Restoring brings back everything that was erased or deleted after the backup was created. The
+backup's retention periods apply as soon as the server starts.
+
+A scheduled backup stores its attachments in the parley-files directory next to it. Missing or
+corrupt attachments are listed, and everything else is restored.`,
+		Example: `  parleyd backup restore chat.backup --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056
+  parleyd backup restore chat.backup --name n2 --cluster -`,
+		Args: cli.OneFile,
+		RunE: func(cmd *cobra.Command, args []string) error { return restoreBackup(cmd, io, &f, args[0]) },
+	}
+	f.AddFlags(cmd)
+	cmd.Flags().StringVar(&f.Cluster, "cluster-name", "", "the cluster's `NAME` (default: the name in the backup)")
+	cmd.Flags().BoolVar(&f.damaged, "damaged", false,
+		"accept a backup whose attachment section is truncated, and restore the remaining attachments")
+	cmd.Flags().BoolVar(&f.withoutFiles, "without-files", false,
+		"skip attachments if they are in S3 or don't fit; you can add them later with parleyd files import")
+	sourcesFlag(cmd, &f.sources)
+	IdentityFlag(cmd, io)
+	cmd.Flags().StringVar(&f.scratch, "scratch", "",
+		"temporary `DIR` for a backup read from standard input or S3 (default: the system's temporary directory)")
+	return cmd
+}
+
+func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string) error {
+	if file == "-" && f.Token == "-" {
+		return cli.Usage("the backup and the token cannot both come from standard input")
+	}
+	if f.withoutFiles && len(f.sources) > 0 {
+		return cli.Usage("--files and --without-files exclude each other")
+	}
+	ctx, file := locateBackup(cmd.Context(), file)
+	cmd.SetContext(ctx)
+	return withBackup(cmd.Context(), file, f.scratch, func(b *backup.Backup) error {
+		if b.Contents == backup.CutShort && !f.damaged && !f.withoutFiles {
+			return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errCutShort), "nothing was changed. Copy it again; if there is no better one, add --damaged")
+		}
+		from, err := backupSources(cmd.Context(), file, b, f.sources)
+		defer from.close()
+		if err != nil {
+			return err
+		}
+		return f.Found(cmd, io, setup.Founding{
+			Command: "parleyd backup restore FILE --name NAME",
+			Birth: func(members []realnet.Member) (realnet.Birth, error) {
+				birth, err := b.BirthAt(cmp.Or(f.Cluster, b.Head.Name), members, time.Now())
+				if err != nil {
+					return birth, cli.Usage("--peers: %v", err)
+				}
+				return birth, nil
+			},
+			Create: func(dir string, h realnet.Home) error {
+				var files fileTally
+				var err error
+				if f.withoutFiles {
+					err = restoreWithoutFiles(cmd.Context(), b, dir, h)
+				} else {
+					files, err = restoreWithFiles(cmd.Context(), b, dir, h, from)
+				}
+				if err != nil {
+					return setup.ExplainNotMade(dir, err, "restore never touches existing data, and nothing was changed; choose another --data, or move the data away yourself")
+				}
+				fmt.Fprintf(io.Err, "restored index %d of %s\n", b.Head.Index, file)
+				reportErasedSince(io.Err, dir, b)
+				reportAccessSince(io.Err, dir, b)
+				if f.withoutFiles {
+					reportLeftOut(io.Err, dir, b)
+				}
+				reportRestored(io.Err, dir, b, files)
+				if h.Settings.BackupEverySec == 0 {
+					fmt.Fprintln(io.Err, "the backup holds no schedule: this server makes no backups until you start it once with --backups DIR")
+				}
+				reportNextBackups(cmd.Context(), io.Err, file, b)
+				if hasDomain(b) {
+					fmt.Fprintln(io.Err, "the server will serve the backup's domain on port 443. For a drill, start it with --web off")
+				}
+				if f.Token == "" && !cmd.Flags().Changed("peers") {
+					fmt.Fprintf(io.Err, "warning: without --peers the founders are %s, which only this machine reaches.\n"+
+						"For other machines remove %s, and restore again with --peers %s=HOST:PORT\n", setup.DefaultPeers, shell.Path(dir), f.Name)
+				}
+				if f.Token == "" {
+					fmt.Fprintln(io.Err, "the servers have new keys. People who use the terminal stay logged in if they run  parley join  and paste what  "+
+						cli.DirOf(dir).Command("parleyd invite --no-code")+"  prints")
+				}
+				return nil
+			},
+		})
+	})
+}
+
+// reportNextBackups says where the restored cluster's backups differ from what its operator may expect.
+func reportNextBackups(ctx context.Context, w io.Writer, file string, b *backup.Backup) {
+	if at, err := bucket.Parse(file); err == nil {
+		folder, _ := at.Split()
+		fmt.Fprintf(w, "warning: new backups do not go to this bucket. Unless this is a drill, start the server once with --backups %s\n", shell.Path(folder.String()))
+	}
+	if encryptsBackups(b) {
+		fmt.Fprintln(w, "scheduled backups will be encrypted for the keys that were set when this one was made. Leave no secret key on this machine")
+	} else if bucket.IsURL(file) || accessOf(ctx).identities != nil {
+		fmt.Fprintln(w, "warning: scheduled backups will not be encrypted, because backup-recipient was off when this one was made. Set it before they go to a bucket")
+	}
+}
+
+// reportErasedSince says what a restore undoes. The backup cannot know whether anything was erased later, so it says that always.
+func reportErasedSince(w io.Writer, dir string, b *backup.Backup) {
+	fmt.Fprintf(w, "warning: this brings back all that was erased after %s: messages that were taken back, edited or removed,\n"+
+		"deleted rooms, and erased accounts. Erase them again; see docs/operating/erasure.md\n", b.Head.Taken.Format(time.RFC3339))
+	if hasRows(b, "retention") {
+		fmt.Fprintf(w, "warning: the backup's retention takes effect as soon as the cluster starts, also if it was raised or turned off later.\n"+
+			"This shows it then: %s\n", cli.DirOf(dir).Command("parleyd retention"))
+	}
+}
+
+// reportAccessSince says who can sign in to a restored cluster, and what company sign-in lacks there.
+func reportAccessSince(w io.Writer, dir string, b *backup.Backup) {
+	fmt.Fprintf(w, "warning: whoever was shut out since then is back, with the roles, passwords, devices and tokens of that time. Repeat each\n"+
+		"offboarding, suspension, sign-out and revocation as soon as the server runs. This shows the accounts: %s\n", cli.DirOf(dir).Command("parleyd user list"))
+	if hasRows(b, "provider") {
+		fmt.Fprintf(w, "no backup has the client secret of company sign-in. Once the server runs:  %s\n", cli.DirOf(dir).Command("parleyd sso set --client-secret-file FILE"))
+	}
+}
+
+// hasDomain says that a cluster which begins with the backup serves a domain.
+func hasDomain(b *backup.Backup) bool { return hasRows(b, "domain") }
+
+func hasRows(b *backup.Backup, table string) bool {
+	return b.Rows[slices.IndexFunc(replica.Catalogue(), func(t *row.Table) bool { return t.Name == table })] > 0
+}

@@ -1,0 +1,57 @@
+package storage
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/bucket"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet/backup"
+)
+
+func newBackupVerify(io cli.Stdio) *cobra.Command {
+	var scratch string
+	var sources []string
+	cmd := &cobra.Command{
+		Use:   "verify FILE",
+		Short: "Check that a backup is intact and can be restored",
+		Long: `Check a backup by restoring it into a temporary directory and comparing the result with the
+original. The command also verifies the hash of every attachment and lists any that are missing or
+corrupt.
+
+FILE can be a path, a name from parleyd backup list, an S3 URL, or - for standard input.`,
+		Example: `  parleyd backup verify chat.backup
+  parleyd backup verify chat.backup --identity key.txt`,
+		Args: cli.OneFile,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return verifyBackup(cmd.Context(), io, args[0], scratch, sources)
+		},
+	}
+	sourcesFlag(cmd, &sources)
+	IdentityFlag(cmd, io)
+	cmd.Flags().String("data", "",
+		"look up backup names and S3 credentials ("+bucket.CredentialsFile+") in the data directory `DIR`")
+	ScratchFlag(cmd, &scratch, "next to FILE, or the system's temporary directory if that fails or with --identity")
+	return cmd
+}
+
+func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sources []string) error {
+	ctx, file = locateBackup(ctx, file)
+	places := []string{TempDir(scratch)}
+	if scratch == "" && accessOf(ctx).identities == nil { // nothing unencrypted goes beside an encrypted backup
+		places = []string{filepath.Dir(file), os.TempDir()}
+	}
+	return withBackup(ctx, file, scratch, func(b *backup.Backup) error {
+		return InScratch(ctx, ScratchRemedy, places, func(own string) error {
+			if err := trialRestore(ctx, b, own); err != nil {
+				return scratchError(err, own, roomToRestore(int64(b.Head.Size)))
+			}
+			describeBackup(io.Out, file, b)
+			reportLevel(cli.Remarks(io), b)
+			return verifyFiles(ctx, io, file, b, sources)
+		})
+	})
+}
