@@ -112,6 +112,28 @@ func TestTerminalSecondFactor(t *testing.T) {
 	r.script("laptop", exit.OK, "login ada --password-stdin", render.LoginDone)
 }
 
+// Resetting a user's 2FA holds their scheduled messages only with --hold-scheduled, and only if the reset succeeds.
+func TestResetFactorsHoldsScheduled(t *testing.T) {
+	tier.Slow(t)
+	r := newSignInRoom(t)
+	r.script("root", exit.OK, "signup root --password-stdin", "")
+	r.operate(chat.SetRole{Name: "root", Admin: true})
+	r.script("desk", exit.OK, "send root --at 2h --zone UTC pay", "")
+	r.script("root", exit.OK, "send ada --at 2h --zone UTC lunch", "")
+
+	r.script("root", exit.Refused, "user reset-factors root --password-stdin --hold-scheduled", "another administrator")
+	r.script("root", exit.OK, "later", "  scheduled  ")
+
+	r.script("root", exit.OK, "user reset-factors ada --password-stdin", "no second factor")
+	r.script("laptop", exit.OK, "login ada --password-stdin", render.LoginDone)
+	r.script("laptop", exit.OK, "later", "  scheduled  ")
+
+	r.script("root", exit.OK, "user reset-factors ada --password-stdin --hold-scheduled", "held 1 scheduled item")
+	r.script("laptop", exit.Refused, "whoami", "logged out by the administrator root")
+	r.script("laptop", exit.OK, "login ada --password-stdin", render.LoginDone)
+	r.script("laptop", exit.OK, "later", "someone else may have had access")
+}
+
 // Where a factor is required, 1|NAME adds one, and 2|NAME asks for its code. Only an operator's rescue link needs none.
 func TestLineModeSecondFactor(t *testing.T) {
 	tier.Slow(t)

@@ -91,7 +91,7 @@ func (m *shell) lookUp(ctx context.Context, a Action) input {
 		}
 	case showOutbox:
 		for _, line := range m.Link.Pending() {
-			add(render.PendingLine(line), render.PendingObject(line, "pending"))
+			add(m.Painter().OutboxLine(line), render.PendingObject(line, "pending"))
 		}
 		var unsent []profile.Unsent
 		unsent, err = m.Profile.Unsent(m.Profile.Device.UID)

@@ -144,6 +144,8 @@ type ReceiptJSON struct {
 	What  string `json:"what,omitempty"`
 	Body  string `json:"body,omitempty"`
 
+	Withdrawn bool `json:"withdrawn,omitempty"` // pending, voided: the user withdrew it, so it is never sent again
+
 	Recreated string `json:"recreated,omitempty"` // the first to this account; an earlier one of that name ended then
 	Suspended string `json:"suspended,omitempty"` // the suspended recipients, with commas between them
 
@@ -325,6 +327,7 @@ func SentObject(to string, r replica.Reply) ReceiptJSON {
 // PendingObject is a line of the outbox, in the given state.
 func PendingObject(line client.PendingLine, state string) ReceiptJSON {
 	r := ReceiptJSON{V: 1, T: "receipt", State: state, Num: line.DSeq, What: Describe(line.Command), Body: BodyOf(line.Command)}
+	r.Withdrawn = line.Withdrawn
 	if send, ok := line.Command.(chat.Send); ok {
 		r.What, r.Conv, r.Body = "send", format.Address(send.To), send.Body
 		r = r.Placed(send.ReplyTo, send.Placement)

@@ -227,6 +227,14 @@ func PendingLine(line client.PendingLine) string {
 	return text
 }
 
+// OutboxLine is PendingLine, with a marker on withdrawn messages at a terminal. Scripts use the JSON field instead.
+func (p Painter) OutboxLine(line client.PendingLine) string {
+	if p.People && line.Withdrawn {
+		return PendingLine(line) + "  (withdrawn, awaiting confirmation)"
+	}
+	return PendingLine(line)
+}
+
 // The words that line mode and single commands share. Scripts compare them byte for byte.
 const (
 	AskDelete      = "Are you sure you want to delete your account? [y]: "

@@ -25,7 +25,7 @@ func outboxCommand(a *app.App) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withOutbox(a, func(s *cluster.Session) error {
 				for _, line := range s.Link.Pending() {
-					if err := s.Show(render.PendingObject(line, "pending"), render.PendingLine(line)); err != nil {
+					if err := s.Show(render.PendingObject(line, "pending"), s.Painter().OutboxLine(line)); err != nil {
 						return err
 					}
 				}
