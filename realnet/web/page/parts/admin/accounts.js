@@ -221,6 +221,8 @@ async function confirmRestriction(name, kind, label, text, action) {
   const choice = checkbox('Revoke the tokens of these bots', 'revoke');
   const hold = el('div', { hidden: true }, holdField());
   choice.onchange = (event) => (hold.hidden = !inputOf(event).checked);
+  /** @type {Set<string>} kept for a retry, when the server no longer lists these bots */
+  const revoked = new Set();
   confirm(`${label}?`, text, label, async () => {
     await action();
     await back?.close();
@@ -228,8 +230,11 @@ async function confirmRestriction(name, kind, label, text, action) {
     if (!choice.querySelector('input')?.checked) return;
     for (const bot of (await askNow({ listBelongings: { name } })).belongings.bots) {
       await runNow({ setBotToken: { name: bot } });
-      if (hold.querySelector('input')?.checked) await holdScheduled(bot);
+      revoked.add(bot);
     }
+    // The holds come last, so that a failed hold leaves no token valid.
+    if (!hold.querySelector('input')?.checked) return;
+    for (const bot of revoked) await holdScheduled(bot);
   });
   const consequences = renderConsequences(b, kind);
   $('dialog')

@@ -300,7 +300,7 @@ export function renderTokenActions({ name, uid, hasToken }) {
       { name, title: `Give ${name} a new token?`, text: effect, label: 'Create token', style: '.primary' },
       async (holdIfChosen) => {
         await giveToken(name, set);
-        await holdIfChosen().catch(() => toast(`The scheduled messages of ${name} could not be held.`));
+        await holdIfChosen();
       },
     );
   const revoke = () =>
