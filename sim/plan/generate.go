@@ -69,6 +69,7 @@ func (k *Knobs) drawSwitches(d Dice) {
 	k.CutWithRows, k.Distant = on("cut with rows", 500_000), on("distant", 500_000)
 	k.TrackLost, k.CountQueued = on("track lost", 500_000), on("count queued", 500_000)
 	k.Adaptive = on("adaptive", 500_000)
+	k.SurveyWait = Span(200 * time.Millisecond) // production's wait would outlast the faults of a short plan
 	if on("busy", 250_000) {
 		k.BusyDelay, k.SlowSave = 4*k.Effects, Span(time.Second)
 	}

@@ -112,6 +112,8 @@ type Knobs struct {
 
 	Adaptive bool `json:"adaptive,omitempty"` // as in raft.Config, except on servers of an older release
 
+	SurveyWait Span `json:"survey_wait,omitempty"` // as in replica.Config; plans with an old-image fault use production's
+
 	BroadcastBytes int `json:"broadcast_bytes,omitempty"` // as in replica.Config. It is so low that a room of three counts as large
 
 	TakeBursts bool `json:"take_bursts,omitempty"` // as in replica.Config

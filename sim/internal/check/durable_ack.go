@@ -87,8 +87,9 @@ func (k *Checks) vote(s *view.Server, t raft.Term, to raft.ID) {
 	if hard.Term < t || (hard.Term == t && hard.Vote != to) {
 		k.fail(ofDurableAck, "n%d votes for n%d in term %d; its disk says n%d in term %d", s.ID, to, t, hard.Vote, hard.Term)
 	}
-	if first, ok := k.order.votes[ballot{s.ID, t}]; ok && first != to {
+	if first, ok := k.order.votes[ballot{s.ID, t}]; ok && first != to && !k.order.forgotten[ballot{s.ID, t}] {
 		k.fail(ofOrder, "n%d votes for n%d and n%d in term %d", s.ID, first, to, t)
 	}
 	k.order.votes[ballot{s.ID, t}] = to
+	delete(k.order.forgotten, ballot{s.ID, t})
 }

@@ -35,10 +35,13 @@ func orderChecker() Checker {
 type orderCheck struct {
 	seen  []sight            // by server
 	votes map[ballot]raft.ID // that were told to anybody
+
+	// forgotten are votes that a rollback erased. Casting one again is wrong only if it elects a second leader.
+	forgotten map[ballot]bool
 }
 
 func newOrderCheck(p *plan.Plan) orderCheck {
-	return orderCheck{seen: make([]sight, p.Machines()), votes: map[ballot]raft.ID{}}
+	return orderCheck{seen: make([]sight, p.Machines()), votes: map[ballot]raft.ID{}, forgotten: map[ballot]bool{}}
 }
 
 // sight is what was last seen of a server.
@@ -119,6 +122,9 @@ func (k *Checks) durable(s *view.Server) {
 func (k *Checks) DiskPutBack(s *view.Server) {
 	d := s.Disk.Durable()
 	was := &k.order.seen[s.ID-1]
+	for term := d.Hard.Term; term <= max(was.term, was.hard.Term); term++ {
+		k.order.forgotten[ballot{s.ID, term}] = term > d.Hard.Term || d.Hard.Vote == 0
+	}
 	*was = sight{life: was.life, hard: d.Hard, kept: d.Applied}
 }
 

@@ -75,6 +75,7 @@ func Features() []world.Feature {
 		world.Upgrades(),
 		world.UnevenOutages(),
 		emojiFeature(),
+		world.ServerRollbacks(),
 	}
 }
 

@@ -104,13 +104,6 @@ func (a atlas) holds(s *Server, i raft.Index, chain raft.Chain) bool {
 	return has(s.Disk.Durable()) || slices.ContainsFunc(s.had, has)
 }
 
-// wouldTell says that there are others, and that all have seen s in a life after the boot-th.
-func (a atlas) wouldTell(s *Server, boot uint64) bool {
-	return len(a.w.Servers) > 1 && !slices.ContainsFunc(a.w.Servers, func(o *Server) bool {
-		return o != s && o.Halted != wasRemoved && o.knows(s.ID).Boot <= boot
-	})
-}
-
 // excused says that nothing more can be asked of this cluster: it went beyond what is survived, and no
 // majority is left that has not halted, with one among them that could serve; or nobody can know whose rows are
 // right. Where members change, a plan that goes beyond is held to safety alone.

@@ -43,7 +43,7 @@ func DiskFaults() Feature {
 			disk.LoseRow(s.Disk, w.dice.Roll(diskPurpose, 1<<63|f.ID))
 		}},
 		{plan.FaultSpec{Kind: plan.LostSuffix, Aim: aServer, ByHand: true}, func(w *World, f plan.Fault) { w.goBack(f, false) }},
-		{plan.FaultSpec{Kind: plan.OldImage, Aim: aServerTold, Longest: 5 * time.Second, Chance: damageChance, Damage: true},
+		{plan.FaultSpec{Kind: plan.OldImage, Aim: anyRollback, Longest: 5 * time.Second, Chance: damageChance, Damage: true},
 			func(w *World, f plan.Fault) { w.goBack(f, true) }},
 		{plan.FaultSpec{Kind: plan.Clone, Aim: aServer, Chance: damageChance, Damage: true}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); w.mayDamage(s) {
@@ -90,12 +90,6 @@ func aServerForLong(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	}
 }
 
-// aServerTold is one whose peers know that it has lived since.
-func aServerTold(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-	aServer(r, p, f)
-	f.Arg = uint64(1 + r.UpTo(3))
-}
-
 func aServerWith(n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 	return func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 		aServer(r, p, f)
@@ -132,44 +126,6 @@ func (w *World) mayDamage(s *Server) bool {
 	ok := w.atlas.allows(s)
 	w.MarkIf(!ok, coverage.DamageForbidden, s.Name)
 	return ok
-}
-
-// goBack takes a picture of a disk now, and puts it back after the time of the fault: all of it, or all
-// but the boot number. With an Arg the replica lives on in so many other lives first, and the picture is put back only if
-// all others have seen one of them: then the first that it meets stops it. Without, nobody asks the atlas, and it may not
-// be survived.
-func (w *World) goBack(f plan.Fault, boot bool) {
-	s := w.serverOf(f)
-	then := s.Disk.Copy()
-	files := s.Files.Durable
-	was := s.Disk.Boot
-	for i := range f.Arg {
-		w.After(time.Duration(i)*time.Duration(f.For)/4, "lives on", f.ID, func() {
-			if !w.healed {
-				w.kill(s, 50*time.Millisecond)
-			}
-		})
-	}
-	w.After(time.Duration(f.For), "back", f.ID, func() {
-		tooLate := w.healed || s.Halted != ""
-		if f.Arg > 0 && (tooLate || !w.mayDamage(s) || !w.atlas.wouldTell(s, was)) {
-			return
-		}
-		w.kill(s, 50*time.Millisecond)
-		if f.Arg > 0 {
-			had := *s.Disk.Durable()
-			s.had = append(s.had, &had)
-		}
-		s.Disk.Image = then
-		s.Disk.Unsynced = nil
-		s.Files.PutBack(files)
-		s.RolledBack = true
-		if boot {
-			s.Disk.Boot = was
-			s.Disk.Lives = s.Disk.Lives[:was+1]
-		}
-		w.Checks.DiskPutBack(&s.Server)
-	})
 }
 
 // LyingDisks is the feature of the fault of canaries, which no seed draws.

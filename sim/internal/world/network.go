@@ -184,7 +184,7 @@ func (w *World) arrive(l *link, p *packet) {
 		return
 	}
 	if p.msg.Raft != nil {
-		s.knows(l.from).Hear(p.msg.Raft)
+		s.knows(l.from).hear(p.msg.Raft, w.now)
 		w.Checks.Arriving(&s.Server, p.msg.Raft, p.sent)
 	}
 	w.arrived(s, l, p)

@@ -111,6 +111,9 @@ func (w *World) Result() result.Result {
 		r.Stopped = w.dump()
 		r.Failure = nil
 	}
+	if f := r.Failure; f != nil && f.Checker == unpromised {
+		r.Failure = nil
+	}
 	return r
 }
 

@@ -52,6 +52,7 @@ type Server struct {
 	looking   bool          // its shell watches the room on the disk …
 	looks     uint64        // … and has looked so often
 	had       []*disk.Image // what its disk held each time before it was rolled back
+	rollback  rollback
 	downgrade downgrade
 	known     known         // what it has seen of its peers; it survives its own lives
 	kept      replica.Kept  // what they may have seen
@@ -206,6 +207,7 @@ func (s *Server) crash() {
 	s.Up = false
 	w.died(s)
 	s.keepContact()
+	s.forgetUnsavedSightings()
 	there := w.dice.Draw(diskPurpose, uint64(s.ID)<<16|uint64(s.Life), 0)&1 == 0
 	if w.Plan.Still {
 		there = w.still.has(s.saving, plan.Keep)
@@ -272,6 +274,7 @@ func (s *Server) step(in replica.Input) {
 	w.tape.stepped(s, in, step.Was, applied)
 	s.noteInstalls(applied)
 	s.releaseBallast()
+	s.excuseRollback(in)
 	w.Checks.Output(step)
 	if s.Out.Fatal != "" {
 		s.stopFor(s.Out.Fatal)

@@ -3,6 +3,7 @@ package world
 import (
 	"encoding/binary"
 	"slices"
+	"time"
 
 	"parley/core/raft"
 	"parley/core/replica"
@@ -10,8 +11,8 @@ import (
 )
 
 // What the shells of replicas do on both ends of a link, before anything else: they tell each other in
-// which life they are and what they have seen of the other. core/replica decides what follows. A real shell
-// writes down at once what lives it has seen, and what they promised a few seconds later; here nothing is forgotten.
+// which life they are and what they have seen of the other. core/replica decides what follows. Like a real
+// shell, this one saves the lives that it has seen immediately, and their promises up to ten seconds later.
 
 // known is what a replica's shell remembers of its peers.
 type known map[raft.ID]*sighting
@@ -24,6 +25,34 @@ type sighting struct {
 	said    said   // see versions.go
 	linked  said   // in which lives they last told each other their members …
 	address string // … and where the peer was then
+
+	saved  replica.Seen  // the promises on disk until saveAt
+	saveAt time.Duration // when all of Seen is on disk
+}
+
+const saveSightingsAfter = 10 * time.Second
+
+func (k *sighting) hear(m *raft.Message, now time.Duration) {
+	if now >= k.saveAt {
+		k.saved, k.saveAt = k.Seen, now+saveSightingsAfter
+	}
+	k.Hear(m)
+}
+
+// onDisk returns the part of the sighting that would survive a crash.
+func (k *sighting) onDisk(now time.Duration) replica.Seen {
+	seen := k.Seen
+	if now < k.saveAt {
+		seen.Term, seen.Voted, seen.In, seen.Acked = k.saved.Term, k.saved.Voted, k.saved.In, k.saved.Acked
+	}
+	return seen
+}
+
+func (s *Server) forgetUnsavedSightings() {
+	for _, o := range s.w.Servers {
+		k := s.knows(o.ID)
+		k.Seen = k.onDisk(s.w.now)
+	}
 }
 
 // opening is how a life of a store names itself.
@@ -59,6 +88,8 @@ func (s *Server) knows(peer raft.ID) *sighting {
 func (s *Server) meets(from *Server, life int, o opening) bool {
 	k := s.knows(from.ID)
 	switch {
+	case life <= from.rollback.lostIn: // no connection outlives the restore of a machine
+		return false
 	case life <= k.life:
 		if slices.Contains(k.refused, life) {
 			return false
@@ -67,10 +98,13 @@ func (s *Server) meets(from *Server, life int, o opening) bool {
 		return true
 	case !from.Up || from.Life != life:
 		return false
+	case s.Paused && from.RolledBack: // it can't shake hands, so it can't expose the rollback yet
+		return false
 	}
+	metLostLife := from.rollback.copiedIn < k.life && k.life <= from.rollback.lostIn
 	k.life = life
 	why := from.kept.Forgot(s.ID, &k.Seen, from.Disk.LifeAt(k.Boot))
-	if why == "" && from.had != nil && !s.RolledBack {
+	if why == "" && metLostLife && !s.RolledBack {
 		s.w.fail("order", "n%d runs on with a disk from the past, though n%d tells it of a life that it has forgotten", from.ID, s.ID)
 	}
 	if why == "" && k.Admits(o.boot, o.life) {

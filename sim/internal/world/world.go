@@ -281,6 +281,9 @@ func (w *World) say(who tape.Who, format string, args ...any) {
 // stopped is no checker: it ends a run where the caller asked for it.
 const stopped = "stopped"
 
+// unpromised ends a run in which something happened that the product does not claim to survive. It is not a failure.
+const unpromised = "unpromised"
+
 func (w *World) fail(checker, format string, args ...any) {
 	if w.failure == nil && !slices.Contains(w.without, checker) {
 		text := fmt.Sprintf(format, args...)

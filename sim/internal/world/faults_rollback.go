@@ -1,0 +1,184 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/disk"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// A disk rollback restores one server's directory from an earlier snapshot. It can hit any server in any role, whether
+// or not the product would notice it.
+//
+// The rolled-back server may then break a promise that it has forgotten. docs/storage.md allows that only while every
+// server that knows better is down or unreachable. In that case the run ends without a verdict. The decision uses only
+// the contents of disks and the state of processes and links.
+
+const (
+	rollbackUnproven     plan.Mark = "rolled-back server rejoined"
+	rollbackUndetectable plan.Mark = "rollback that no reachable server could detect"
+)
+
+// ServerRollbacks is the feature that combines a disk rollback with lagging and slow peers.
+func ServerRollbacks() Feature {
+	return Feature{Name: "server rollbacks", Mix: mixRollback, Marks: []plan.Mark{rollbackUnproven, rollbackUndetectable}}
+}
+
+// mixRollback adds a rollback to one plan in six. A minority misses the writes that the rollback undoes, and another
+// server may be slow or absent when the rolled-back one starts.
+func mixRollback(p *plan.Plan, r *plan.Roll) {
+	if p.Voters < 3 || r.UpTo(6) > 0 {
+		return
+	}
+	add := func(kind plan.FaultKind, on plan.Target, from, to time.Duration) {
+		id := uint64(0)
+		for _, f := range p.Faults {
+			id = max(id, f.ID)
+		}
+		p.Faults = append(p.Faults, plan.Fault{ID: id + 1, Kind: kind, On: on, At: plan.Span(from), For: plan.Span(to - from)})
+	}
+	end := time.Duration(p.Chaos) * 3 / 4
+	copied := r.Between(0, end)
+	restored := copied + r.Between(50*time.Millisecond, max(100*time.Millisecond, (end-copied)>>r.UpTo(4)))
+	victim := plan.Fault{On: plan.TheLeader}
+	if r.UpTo(3) == 0 {
+		someServer(r, p, &victim)
+	}
+	add(plan.OldImage, victim.On, copied, restored)
+	for range (p.Voters - 1) / 2 {
+		add(plan.Crash, plan.TheNext, copied, restored+r.Between(0, 200*time.Millisecond))
+	}
+	trouble := []plan.FaultKind{plan.Pause, plan.Pause, plan.Stall, plan.Stall, plan.SlowDisk, plan.Crash}
+	add(trouble[r.UpTo(len(trouble))], plan.TheNext, restored-time.Millisecond, restored+r.Between(0, 3*time.Second))
+}
+
+// anyRollback aims at any server. Half of the time, the server restarts between the snapshot and the rollback.
+func anyRollback(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	someServer(r, p, f)
+	f.Arg = uint64(max(0, r.UpTo(6)-2))
+}
+
+// rollback records what a server lost in its latest rollback.
+type rollback struct {
+	had              *disk.Image
+	copiedIn, lostIn int // the lives in which the snapshot was taken and restored
+}
+
+// goBack takes a snapshot of a disk now and restores it when the fault ends. The server restarts f.Arg times in
+// between. Unless whole is set, the records of the server's own starts and of its peers are not restored.
+func (w *World) goBack(f plan.Fault, whole bool) {
+	s := w.serverOf(f)
+	image, files, life := s.Disk.Copy(), s.Files.Durable, s.Life
+	boot, lives := s.Disk.Boot, slices.Clone(s.Disk.Lives)
+	var seen [plan.MaxMachines + 1]replica.Seen
+	for _, o := range w.Servers {
+		seen[o.ID] = s.knows(o.ID).onDisk(w.now)
+	}
+	for i := range f.Arg {
+		w.After(time.Duration(i)*time.Duration(f.For)/4, "lives on", f.ID, func() {
+			if !w.healed {
+				w.kill(s, 50*time.Millisecond)
+			}
+		})
+	}
+	w.After(time.Duration(f.For), "back", f.ID, func() {
+		generated := f.Arg > 0 || w.Plan.Knobs.SurveyWait != 0 // a handwritten plan may damage a majority
+		if generated && (w.healed || s.Halted != "" || !w.mayDamage(s)) {
+			return
+		}
+		w.kill(s, 50*time.Millisecond)
+		had := *s.Disk.Durable()
+		s.had = append(s.had, &had)
+		s.Disk.Image = image
+		s.Disk.Unsynced = nil
+		s.Files.PutBack(files)
+		s.RolledBack = true
+		if whole {
+			s.rollback = rollback{had: &had, copiedIn: life, lostIn: s.Life}
+			s.Disk.Boot, s.Disk.Lives = boot, lives
+			for _, o := range w.Servers {
+				s.knows(o.ID).Seen, s.knows(o.ID).saved = seen[o.ID], seen[o.ID]
+			}
+		}
+		w.Checks.DiskPutBack(&s.Server)
+	})
+}
+
+// excuseRollback ends the run if the server's last step broke a forgotten promise, and only unreachable servers knew.
+func (s *Server) excuseRollback(in replica.Input) {
+	if s.rollback.had == nil || s.was.ID == 0 || s.Status.Mending != "" {
+		return
+	}
+	w := s.w
+	w.MarkIf(s.was.Role.Leader == 0 && s.Status.Raft.Role.Leader != 0, rollbackUnproven, s.Name)
+	for _, knows := range s.brokenPromises(in) {
+		informed := w.those(func(o *Server) bool { return o != s && knows(o.Disk.Durable()) })
+		if informed&w.those(s.couldAsk) == 0 && (informed != 0 || s.heldOnlyCopy()) {
+			w.Mark(rollbackUndetectable, s.Name)
+			w.say(tape.Node(s.ID), "rejoins after a rollback that no reachable server could detect; the run ends here")
+			w.fail(unpromised, "")
+		}
+	}
+}
+
+// brokenPromises lists what the server's last step did that it would not have done without the rollback. Each item
+// reports whether another disk holds evidence against that action.
+func (s *Server) brokenPromises(in replica.Input) (evidence []func(*disk.Image) bool) {
+	now := &s.Status.Raft
+	term := now.Role.Term
+	newTerm := term != s.was.Role.Term
+	follows := now.Role.Leader != 0 && (newTerm || s.was.Role.Leader == 0)
+	votes := now.Vote != 0 && (newTerm || s.was.Vote == 0)
+	candidate := s.was.Last
+	if p, ok := in.(replica.Peer); ok && p.Message.Raft != nil && p.Message.Raft.Kind == raft.Vote {
+		candidate = raft.Mark{Index: p.Message.Raft.Index, Term: p.Message.Raft.LogTerm}
+	}
+	hasLaterTerm := func(d *disk.Image) bool { return d.Hard.Term > term }
+	hasOtherVote := func(d *disk.Image) bool {
+		return hasLaterTerm(d) || d.Hard.Term == term && (d.Hard.Vote != now.Vote || now.Vote == s.ID)
+	}
+	hasLongerLog := func(d *disk.Image) bool {
+		return d.LastTerm() > candidate.Term || d.LastTerm() == candidate.Term && d.Last() > candidate.Index
+	}
+	if follows && slices.ContainsFunc(s.had, hasLaterTerm) {
+		evidence = append(evidence, hasLaterTerm)
+	}
+	if votes && slices.ContainsFunc(s.had, hasOtherVote) {
+		evidence = append(evidence, hasOtherVote)
+	}
+	if votes && slices.ContainsFunc(s.had, hasLongerLog) {
+		evidence = append(evidence, hasLongerLog)
+	}
+	return evidence
+}
+
+// heldOnlyCopy reports whether the last committed entry is on no disk any more.
+func (s *Server) heldOnlyCopy() bool {
+	log := s.w.Checks.Log
+	return len(log) > 0 && !slices.ContainsFunc(s.w.Servers, func(o *Server) bool {
+		last := &log[len(log)-1]
+		e, ok := o.Disk.Entry(last.Index)
+		return ok && e.Chain == last.Chain || o.Disk.Compact.Index >= last.Index
+	})
+}
+
+// longestSilence is how long a running server may be paused or cut off and still count as reachable. It covers the
+// slowest sync and round trip of the operating envelope.
+const longestSilence = 6 * time.Second
+
+// couldAsk reports whether a voter that the server knows of was running and reachable, either since the server's start
+// or for the last second. Servers of older releases can neither ask nor respond.
+func (s *Server) couldAsk(o *Server) bool {
+	w := s.w
+	if !o.Up || s.levelsBehind() > 0 || o.levelsBehind() > 0 || !s.InForce().Votes(o.ID) {
+		return false
+	}
+	since := w.now - time.Second
+	steady := max(s.born, o.born, s.WokeAt, o.WokeAt) < since && !o.Paused &&
+		w.clear(s.ID, o.ID, since) && w.clear(o.ID, s.ID, since)
+	return steady || o.born < s.born && w.now-s.born < longestSilence
+}
