@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"io"
 	"net"
 	"sync"
 	"syscall"
@@ -14,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 
+	"parley/core/replica"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
@@ -44,6 +46,7 @@ func watchedDialer(p *peer, bulk bool, gone func()) func(context.Context, string
 			}
 			if p.tlsError.Store(nil); errors.Is(err, syscall.ECONNREFUSED) {
 				gone()
+				p.dialed(replica.DialRefused, bulk)
 			}
 			return nil, err
 		}
@@ -52,8 +55,12 @@ func watchedDialer(p *peer, bulk bool, gone func()) func(context.Context, string
 			if p.tlsError.Load() == nil && ctx.Err() == nil { // else secure has said it
 				p.noLink("something takes the connection, but TLS fails: " + dialTrouble(err))
 			}
+			if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) { // a port forwarder with no server behind it
+				p.dialed(replica.DialRefused, bulk)
+			}
 			return nil, err
 		}
+		p.dialed(replica.DialAccepted, bulk)
 		c.Conn = &watchedConn{Conn: c.Conn, gone: sync.OnceFunc(gone)}
 		return c, nil
 	}

@@ -44,6 +44,8 @@ type peer struct {
 	detour   atomic.Pointer[detour] // the latest one: see activeDetour
 	detoured atomic.Int32           // how many of its links to us take a detour
 
+	lastDial atomic.Uint32 // the replica.DialResult that the replica was last told
+
 	twinUntil atomic.Int64 // it has just refused this server as a twin, which counts until then
 
 	quietUntil time.Duration // a server that has just joined still makes its directory
@@ -289,6 +291,7 @@ func (s *sender) link(ctx context.Context, cc *grpc.ClientConn) (linked bool, er
 	link := &peerLink{conn: cc, direct: direct, stream: stream}
 	s.linked.Store(link)
 	defer s.linked.Store(nil)
+	s.peer.dialed(replica.DialLinked, s.bulk)
 	broken := make(chan error, 1)
 	var reader sync.WaitGroup
 	reader.Go(func() {

@@ -294,6 +294,7 @@ func (s *Server) recover() error {
 		cfg.Raft.EagerReads, cfg.Raft.GiveWay = true, true
 		cfg.TrackLost, cfg.CountQueued, cfg.ShortDelay = true, true, cmp.Or(cfg.ShortDelay, 100*time.Millisecond)
 		cfg.Raft.Adaptive = true
+		cfg.SurveyWait = cmp.Or(cfg.SurveyWait, replica.DefaultSurveyWait)
 		cfg.CompareRenewals = true
 		cfg.CheckResetLinks = true
 		cfg.TakeBursts = cfg.TakeBursts || !s.cfg.PaceLargeRooms && cfg.BroadcastBytes == 0

@@ -99,6 +99,9 @@ func (w *witness) meet(peer raft.ID, boot uint64, life []byte) error {
 	if err := w.admits(peer, boot, life); err != nil {
 		return err
 	}
+	if boot <= w.of(peer).Boot { // don't wait for a slow disk when there is nothing to write
+		return nil
+	}
 	w.writing.Lock()
 	defer w.writing.Unlock()
 	seen := w.copy()

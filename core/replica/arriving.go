@@ -17,6 +17,7 @@ type arriving struct {
 	waiting []Chunk       // for their turn
 	at      time.Duration // when something new of it last came
 	ackedAt time.Duration // when the sender last got an acknowledgement, or began
+	checked bool          // it may be staged: see arriving_history.go
 }
 
 // Arriving says how many bytes of a snapshot from another replica are staged, and its size. Both are 0 if none is on its way.
@@ -57,6 +58,7 @@ func (m *Machine) chunk(now time.Duration, from raft.ID, ch *Chunk, out *Output)
 		} else { // who sends it may not hear that, and others may do better
 			m.answerChunk(to, a.snap, ack, out)
 		}
+		a.checkHistory(m, out)
 		c.stage(out)
 	}
 }
@@ -122,7 +124,7 @@ func (a *arriving) add(ch *Chunk) bool {
 // stage gives the store the next piece. The first one is to learn what it has, wherever that piece belongs.
 func (c *courier) stage(out *Output) {
 	a := c.arriving
-	if c.staging || a == nil {
+	if c.staging || a == nil || !a.checked {
 		return
 	}
 	a.waiting = slices.DeleteFunc(slices.Clone(a.waiting), func(w Chunk) bool {

@@ -85,6 +85,10 @@ type Config struct {
 	// NoLegacy turns legacy settings off for all bots and webhooks while the cluster is below level chat.Everyday. The
 	// upgrade to chat.Safeguards stores the leader's choice, so all servers should have the same value.
 	NoLegacy chat.LegacySet
+
+	// SurveyWait is how long the replica waits for a silent peer after a start before it votes: see rejoin.go. Servers use
+	// DefaultSurveyWait. 0 disables the survey and the check in arriving_history.go, as in input logs before format 9.
+	SurveyWait time.Duration
 }
 
 func (c Config) withDefaults() Config {

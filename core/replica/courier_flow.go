@@ -65,7 +65,8 @@ func (m *Machine) sendProbe(now time.Duration, t *transfer, out *Output) {
 // withholdsAck reports whether the receiver ignores a probe because it is still writing a chunk, which the sender would
 // take for lost. It responds just often enough to keep the sender from giving up.
 func (m *Machine) withholdsAck(now time.Duration) bool {
-	return m.cfg.Raft.Adaptive && m.courier.staging && now < m.courier.arriving.ackedAt+longestStaging
+	a := m.courier.arriving
+	return m.cfg.Raft.Adaptive && (m.courier.staging || !a.checked) && now < a.ackedAt+longestStaging
 }
 
 // noteAck updates the flow for an acknowledgement of next bytes, before the transfer counts them.

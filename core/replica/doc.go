@@ -67,6 +67,7 @@
 //   - digests.go, scrub.go: finding wrong rows.
 //   - quarantine.go, mend.go, mend_flow.go, aside.go, sound.go: repairing the rows and the log.
 //   - witness.go, rollback.go: noticing that one server, or all, were put back to an older copy.
+//   - rejoin.go, arriving_history.go: surviving a rollback that no peer can prove, and keeping the only copy after a loss.
 //
 // # Members and versions
 //

@@ -415,6 +415,9 @@ type PeerMessage struct {
 	Relay   *Relay            // to the leader: see relay.go
 
 	Clock *ClockMessage // from the leader, and back: see clock.go
+
+	Survey  *LogSurvey    // from a restarted replica, and back: see rejoin.go
+	History *HistoryCheck // to the sender of a snapshot, and back: see arriving_history.go
 }
 
 // Presence tells the leader which devices are attached here and how far they have acknowledged, or that a feature level

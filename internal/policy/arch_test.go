@@ -61,7 +61,8 @@ var rooms = []room{
 	{name: "core/session", ours: "core/row", std: coreStd, tests: rapid},
 	{name: "core/chat", ours: "core/checksum core/row", std: coreStd, tests: rapid + " internal/mentiontest internal/refpage " + examples},
 	{name: examples, std: coreStd},
-	{name: "core/replica", ours: "core/chat core/feed core/raft core/row core/session",
+	{name: "core/replica/internal/logsurvey", ours: "core/raft", std: coreStd, tests: rapid},
+	{name: "core/replica", ours: "core/chat core/feed core/raft core/replica/internal/logsurvey core/row core/session",
 		std:   coreStd + " crypto/sha256", // of whole snapshots
 		tests: "core/replica/storagetest " + rapid},
 	{name: "core/watch", ours: machines, std: coreStd},

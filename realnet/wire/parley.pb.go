@@ -2234,6 +2234,8 @@ type PeerMessage struct {
 	//	*PeerMessage_Reserve
 	//	*PeerMessage_Relay
 	//	*PeerMessage_Clock
+	//	*PeerMessage_Survey
+	//	*PeerMessage_History
 	Part          isPeerMessage_Part `protobuf_oneof:"part"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2434,6 +2436,24 @@ func (x *PeerMessage) GetClock() *ClockMessage {
 	return nil
 }
 
+func (x *PeerMessage) GetSurvey() *LogSurvey {
+	if x != nil {
+		if x, ok := x.Part.(*PeerMessage_Survey); ok {
+			return x.Survey
+		}
+	}
+	return nil
+}
+
+func (x *PeerMessage) GetHistory() *HistoryCheck {
+	if x != nil {
+		if x, ok := x.Part.(*PeerMessage_History); ok {
+			return x.History
+		}
+	}
+	return nil
+}
+
 type isPeerMessage_Part interface {
 	isPeerMessage_Part()
 }
@@ -2502,6 +2522,14 @@ type PeerMessage_Clock struct {
 	Clock *ClockMessage `protobuf:"bytes,910,opt,name=clock,proto3,oneof"` // from the leader and back, at feature level 10
 }
 
+type PeerMessage_Survey struct {
+	Survey *LogSurvey `protobuf:"bytes,970,opt,name=survey,proto3,oneof"` // to those that know feature level 11
+}
+
+type PeerMessage_History struct {
+	History *HistoryCheck `protobuf:"bytes,971,opt,name=history,proto3,oneof"` // likewise
+}
+
 func (*PeerMessage_Raft) isPeerMessage_Part() {}
 
 func (*PeerMessage_Presence) isPeerMessage_Part() {}
@@ -2533,6 +2561,10 @@ func (*PeerMessage_Reserve) isPeerMessage_Part() {}
 func (*PeerMessage_Relay) isPeerMessage_Part() {}
 
 func (*PeerMessage_Clock) isPeerMessage_Part() {}
+
+func (*PeerMessage_Survey) isPeerMessage_Part() {}
+
+func (*PeerMessage_History) isPeerMessage_Part() {}
 
 // OperatorCommand is a command of whoever runs a server.
 type OperatorCommand struct {
@@ -16030,6 +16062,152 @@ func (x *ScheduledStatus) GetOverdueMs() int64 {
 	return 0
 }
 
+// LogSurvey asks a server to describe its log. A request contains only the id.
+type LogSurvey struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"`
+	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
+	Last          *RaftMark              `protobuf:"bytes,3,opt,name=last,proto3" json:"last,omitempty"`
+	Committed     *RaftMark              `protobuf:"bytes,4,opt,name=committed,proto3" json:"committed,omitempty"`
+	Members       []byte                 `protobuf:"bytes,5,opt,name=members,proto3" json:"members,omitempty"` // as in Chunk
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogSurvey) Reset() {
+	*x = LogSurvey{}
+	mi := &file_parley_proto_msgTypes[170]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogSurvey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogSurvey) ProtoMessage() {}
+
+func (x *LogSurvey) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[170]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogSurvey.ProtoReflect.Descriptor instead.
+func (*LogSurvey) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{170}
+}
+
+func (x *LogSurvey) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *LogSurvey) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *LogSurvey) GetLast() *RaftMark {
+	if x != nil {
+		return x.Last
+	}
+	return nil
+}
+
+func (x *LogSurvey) GetCommitted() *RaftMark {
+	if x != nil {
+		return x.Committed
+	}
+	return nil
+}
+
+func (x *LogSurvey) GetMembers() []byte {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+// HistoryCheck asks the sender of a snapshot whether its history includes an entry, or responds to that request.
+type HistoryCheck struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Entry         uint64                 `protobuf:"varint,1,opt,name=entry,proto3" json:"entry,omitempty"`
+	Sum           uint64                 `protobuf:"varint,2,opt,name=sum,proto3" json:"sum,omitempty"`
+	Response      bool                   `protobuf:"varint,3,opt,name=response,proto3" json:"response,omitempty"`
+	Missing       bool                   `protobuf:"varint,4,opt,name=missing,proto3" json:"missing,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HistoryCheck) Reset() {
+	*x = HistoryCheck{}
+	mi := &file_parley_proto_msgTypes[171]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HistoryCheck) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HistoryCheck) ProtoMessage() {}
+
+func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[171]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HistoryCheck.ProtoReflect.Descriptor instead.
+func (*HistoryCheck) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{171}
+}
+
+func (x *HistoryCheck) GetEntry() uint64 {
+	if x != nil {
+		return x.Entry
+	}
+	return 0
+}
+
+func (x *HistoryCheck) GetSum() uint64 {
+	if x != nil {
+		return x.Sum
+	}
+	return 0
+}
+
+func (x *HistoryCheck) GetResponse() bool {
+	if x != nil {
+		return x.Response
+	}
+	return false
+}
+
+func (x *HistoryCheck) GetMissing() bool {
+	if x != nil {
+		return x.Missing
+	}
+	return false
+}
+
 // ClockMessage asks a voter for its wall clock, or answers that.
 type ClockMessage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -16042,7 +16220,7 @@ type ClockMessage struct {
 
 func (x *ClockMessage) Reset() {
 	*x = ClockMessage{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16054,7 +16232,7 @@ func (x *ClockMessage) String() string {
 func (*ClockMessage) ProtoMessage() {}
 
 func (x *ClockMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16067,7 +16245,7 @@ func (x *ClockMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockMessage.ProtoReflect.Descriptor instead.
 func (*ClockMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *ClockMessage) GetRound() uint64 {
@@ -16102,7 +16280,7 @@ type AddEmoji struct {
 
 func (x *AddEmoji) Reset() {
 	*x = AddEmoji{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16114,7 +16292,7 @@ func (x *AddEmoji) String() string {
 func (*AddEmoji) ProtoMessage() {}
 
 func (x *AddEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16127,7 +16305,7 @@ func (x *AddEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddEmoji.ProtoReflect.Descriptor instead.
 func (*AddEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *AddEmoji) GetName() string {
@@ -16153,7 +16331,7 @@ type RemoveEmoji struct {
 
 func (x *RemoveEmoji) Reset() {
 	*x = RemoveEmoji{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16165,7 +16343,7 @@ func (x *RemoveEmoji) String() string {
 func (*RemoveEmoji) ProtoMessage() {}
 
 func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16178,7 +16356,7 @@ func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmoji.ProtoReflect.Descriptor instead.
 func (*RemoveEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *RemoveEmoji) GetName() string {
@@ -16199,7 +16377,7 @@ type ListEmoji struct {
 
 func (x *ListEmoji) Reset() {
 	*x = ListEmoji{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16211,7 +16389,7 @@ func (x *ListEmoji) String() string {
 func (*ListEmoji) ProtoMessage() {}
 
 func (x *ListEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16224,7 +16402,7 @@ func (x *ListEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEmoji.ProtoReflect.Descriptor instead.
 func (*ListEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *ListEmoji) GetAfter() string {
@@ -16259,7 +16437,7 @@ type EmojiList struct {
 
 func (x *EmojiList) Reset() {
 	*x = EmojiList{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16271,7 +16449,7 @@ func (x *EmojiList) String() string {
 func (*EmojiList) ProtoMessage() {}
 
 func (x *EmojiList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16284,7 +16462,7 @@ func (x *EmojiList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmojiList.ProtoReflect.Descriptor instead.
 func (*EmojiList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *EmojiList) GetList() []*CustomEmoji {
@@ -16320,7 +16498,7 @@ type CustomEmoji struct {
 
 func (x *CustomEmoji) Reset() {
 	*x = CustomEmoji{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16332,7 +16510,7 @@ func (x *CustomEmoji) String() string {
 func (*CustomEmoji) ProtoMessage() {}
 
 func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16345,7 +16523,7 @@ func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CustomEmoji.ProtoReflect.Descriptor instead.
 func (*CustomEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *CustomEmoji) GetName() string {
@@ -16385,7 +16563,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16397,7 +16575,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16410,7 +16588,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -16429,7 +16607,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16441,7 +16619,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16454,7 +16632,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -16478,7 +16656,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16490,7 +16668,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16503,7 +16681,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -16559,7 +16737,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16571,7 +16749,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16584,7 +16762,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -16619,7 +16797,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16631,7 +16809,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16644,7 +16822,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -16673,7 +16851,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16685,7 +16863,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16698,7 +16876,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -16741,7 +16919,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16753,7 +16931,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16766,7 +16944,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -16800,7 +16978,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16812,7 +16990,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16825,7 +17003,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -16851,7 +17029,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16863,7 +17041,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16876,7 +17054,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -16905,7 +17083,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16917,7 +17095,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16930,7 +17108,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -17013,7 +17191,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17025,7 +17203,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17038,7 +17216,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -17086,7 +17264,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17098,7 +17276,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17111,7 +17289,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -17272,7 +17450,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17284,7 +17462,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17297,7 +17475,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -17325,7 +17503,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17337,7 +17515,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17350,7 +17528,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -17383,7 +17561,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17395,7 +17573,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17408,7 +17586,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -17427,7 +17605,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17439,7 +17617,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17452,7 +17630,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -17473,7 +17651,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17485,7 +17663,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17498,7 +17676,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -17532,7 +17710,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17544,7 +17722,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17557,7 +17735,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -17583,7 +17761,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17595,7 +17773,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17608,7 +17786,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -17626,7 +17804,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17638,7 +17816,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17651,7 +17829,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 type OutsideReply struct {
@@ -17671,7 +17849,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17683,7 +17861,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17696,7 +17874,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -17778,7 +17956,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17790,7 +17968,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17803,7 +17981,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -17872,7 +18050,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17884,7 +18062,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17897,7 +18075,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -17980,7 +18158,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17992,7 +18170,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18005,7 +18183,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -18079,7 +18257,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18091,7 +18269,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18104,7 +18282,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -18166,7 +18344,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18178,7 +18356,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18191,7 +18369,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -18218,7 +18396,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18230,7 +18408,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18243,7 +18421,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -18269,7 +18447,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18281,7 +18459,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18294,7 +18472,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -18311,7 +18489,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18323,7 +18501,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18336,7 +18514,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -18382,7 +18560,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18394,7 +18572,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18407,7 +18585,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 type ShowNotify struct {
@@ -18418,7 +18596,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18430,7 +18608,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18443,7 +18621,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -18455,7 +18633,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18467,7 +18645,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18480,7 +18658,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 type NotifyState struct {
@@ -18498,7 +18676,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18510,7 +18688,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18523,7 +18701,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -18585,7 +18763,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18597,7 +18775,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18610,7 +18788,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -18639,7 +18817,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18651,7 +18829,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18664,7 +18842,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -18711,7 +18889,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18723,7 +18901,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18736,7 +18914,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -18798,7 +18976,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18810,7 +18988,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18823,7 +19001,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -18851,7 +19029,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18863,7 +19041,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18876,7 +19054,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -18910,7 +19088,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18922,7 +19100,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18935,7 +19113,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -18962,7 +19140,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18974,7 +19152,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18987,7 +19165,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -19014,7 +19192,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19026,7 +19204,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19039,7 +19217,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 type EraseUser struct {
@@ -19052,7 +19230,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19064,7 +19242,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19077,7 +19255,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *EraseUser) GetName() string {
@@ -19105,7 +19283,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19117,7 +19295,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19130,7 +19308,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -19163,7 +19341,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19175,7 +19353,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19188,7 +19366,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -19211,7 +19389,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19223,7 +19401,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19236,7 +19414,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -19284,7 +19462,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19296,7 +19474,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19309,7 +19487,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -19340,7 +19518,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19352,7 +19530,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19365,7 +19543,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -19429,7 +19607,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19441,7 +19619,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19454,7 +19632,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -19543,7 +19721,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19555,7 +19733,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19568,7 +19746,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -19589,7 +19767,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19601,7 +19779,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19614,7 +19792,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -19651,7 +19829,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19663,7 +19841,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19676,7 +19854,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -19724,7 +19902,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19736,7 +19914,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19749,7 +19927,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -19776,7 +19954,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19788,7 +19966,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19801,7 +19979,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -19831,7 +20009,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19843,7 +20021,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19856,7 +20034,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -19916,7 +20094,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19928,7 +20106,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19941,7 +20119,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -20040,7 +20218,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20052,7 +20230,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20065,7 +20243,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{231}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -20098,7 +20276,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20110,7 +20288,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20123,7 +20301,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{232}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -20142,7 +20320,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20154,7 +20332,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20167,7 +20345,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{233}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -20186,7 +20364,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20198,7 +20376,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20211,7 +20389,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{234}
+	return file_parley_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -20239,7 +20417,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20251,7 +20429,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20264,7 +20442,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{235}
+	return file_parley_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -20349,7 +20527,7 @@ type SetHookOption struct {
 
 func (x *SetHookOption) Reset() {
 	*x = SetHookOption{}
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20361,7 +20539,7 @@ func (x *SetHookOption) String() string {
 func (*SetHookOption) ProtoMessage() {}
 
 func (x *SetHookOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20374,7 +20552,7 @@ func (x *SetHookOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookOption.ProtoReflect.Descriptor instead.
 func (*SetHookOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{236}
+	return file_parley_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *SetHookOption) GetId() uint64 {
@@ -20409,7 +20587,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20421,7 +20599,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20434,7 +20612,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{237}
+	return file_parley_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -20467,7 +20645,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20479,7 +20657,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20492,7 +20670,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{238}
+	return file_parley_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *Offboard) GetName() string {
@@ -20554,7 +20732,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20566,7 +20744,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20579,7 +20757,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{239}
+	return file_parley_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -20624,7 +20802,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20636,7 +20814,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20649,7 +20827,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{240}
+	return file_parley_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -20796,7 +20974,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20808,7 +20986,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20821,7 +20999,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{241}
+	return file_parley_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *CreateBot) GetName() string {
@@ -20848,7 +21026,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20860,7 +21038,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20873,7 +21051,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{242}
+	return file_parley_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -20901,7 +21079,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20913,7 +21091,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20926,7 +21104,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{243}
+	return file_parley_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -20962,7 +21140,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20974,7 +21152,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20987,7 +21165,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{244}
+	return file_parley_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -21032,7 +21210,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21044,7 +21222,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21057,7 +21235,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{245}
+	return file_parley_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -21106,7 +21284,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21118,7 +21296,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21131,7 +21309,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{246}
+	return file_parley_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -21156,7 +21334,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21168,7 +21346,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21181,7 +21359,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{247}
+	return file_parley_proto_rawDescGZIP(), []int{249}
 }
 
 type ImportSiteReply struct {
@@ -21193,7 +21371,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21205,7 +21383,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21218,7 +21396,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{248}
+	return file_parley_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -21238,7 +21416,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21250,7 +21428,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21263,7 +21441,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{249}
+	return file_parley_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -21289,7 +21467,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21301,7 +21479,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21314,7 +21492,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{250}
+	return file_parley_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -21333,7 +21511,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21345,7 +21523,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21358,7 +21536,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{251}
+	return file_parley_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -21381,7 +21559,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21393,7 +21571,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21406,7 +21584,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{252}
+	return file_parley_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -21533,7 +21711,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04seen\x18\x04 \x01(\v2\x13.parley.v1.PeerSeenR\x04seen\x12\x14\n" +
 	"\x05level\x18\x05 \x01(\rR\x05level\x12$\n" +
 	"\x03key\x18\x06 \x01(\v2\x12.parley.v1.PeerKeyR\x03key\x12)\n" +
-	"\x06roster\x18P \x01(\v2\x11.parley.v1.RosterR\x06roster\"\xb0\x06\n" +
+	"\x06roster\x18P \x01(\v2\x11.parley.v1.RosterR\x06roster\"\x97\a\n" +
 	"\vPeerMessage\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\x04R\x02to\x12,\n" +
@@ -21553,7 +21731,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x05files\x18\xe6\x01 \x01(\v2\x15.parley.v1.FileReportH\x00R\x05files\x12\x1b\n" +
 	"\areserve\x18\xe7\x01 \x01(\fH\x00R\areserve\x12)\n" +
 	"\x05relay\x18\xa2\x02 \x01(\v2\x10.parley.v1.RelayH\x00R\x05relay\x120\n" +
-	"\x05clock\x18\x8e\a \x01(\v2\x17.parley.v1.ClockMessageH\x00R\x05clockB\x06\n" +
+	"\x05clock\x18\x8e\a \x01(\v2\x17.parley.v1.ClockMessageH\x00R\x05clock\x12/\n" +
+	"\x06survey\x18\xca\a \x01(\v2\x14.parley.v1.LogSurveyH\x00R\x06survey\x124\n" +
+	"\ahistory\x18\xcb\a \x01(\v2\x17.parley.v1.HistoryCheckH\x00R\ahistoryB\x06\n" +
 	"\x04part\"N\n" +
 	"\x0fOperatorCommand\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\fR\acommand\x12!\n" +
@@ -22679,7 +22859,18 @@ const file_parley_proto_rawDesc = "" +
 	"\x04held\x18\x03 \x01(\x03R\x04held\x12 \n" +
 	"\vunconfirmed\x18\x04 \x01(\bR\vunconfirmed\x12\x1d\n" +
 	"\n" +
-	"overdue_ms\x18\x05 \x01(\x03R\toverdueMs\"P\n" +
+	"overdue_ms\x18\x05 \x01(\x03R\toverdueMs\"\xa5\x01\n" +
+	"\tLogSurvey\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
+	"\x04term\x18\x02 \x01(\x04R\x04term\x12'\n" +
+	"\x04last\x18\x03 \x01(\v2\x13.parley.v1.RaftMarkR\x04last\x121\n" +
+	"\tcommitted\x18\x04 \x01(\v2\x13.parley.v1.RaftMarkR\tcommitted\x12\x18\n" +
+	"\amembers\x18\x05 \x01(\fR\amembers\"l\n" +
+	"\fHistoryCheck\x12\x14\n" +
+	"\x05entry\x18\x01 \x01(\x04R\x05entry\x12\x10\n" +
+	"\x03sum\x18\x02 \x01(\x04R\x03sum\x12\x1a\n" +
+	"\bresponse\x18\x03 \x01(\bR\bresponse\x12\x18\n" +
+	"\amissing\x18\x04 \x01(\bR\amissing\"P\n" +
 	"\fClockMessage\x12\x14\n" +
 	"\x05round\x18\x01 \x01(\x04R\x05round\x12\x12\n" +
 	"\x04date\x18\x02 \x01(\x03R\x04date\x12\x16\n" +
@@ -23290,7 +23481,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 18)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 253)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 255)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -23480,89 +23671,91 @@ var file_parley_proto_goTypes = []any{
 	(*ScheduledList)(nil),        // 185: parley.v1.ScheduledList
 	(*Scheduled)(nil),            // 186: parley.v1.Scheduled
 	(*ScheduledStatus)(nil),      // 187: parley.v1.ScheduledStatus
-	(*ClockMessage)(nil),         // 188: parley.v1.ClockMessage
-	(*AddEmoji)(nil),             // 189: parley.v1.AddEmoji
-	(*RemoveEmoji)(nil),          // 190: parley.v1.RemoveEmoji
-	(*ListEmoji)(nil),            // 191: parley.v1.ListEmoji
-	(*EmojiList)(nil),            // 192: parley.v1.EmojiList
-	(*CustomEmoji)(nil),          // 193: parley.v1.CustomEmoji
-	(*DropFile)(nil),             // 194: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 195: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 196: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 197: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 198: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 199: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 200: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 201: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 202: parley.v1.FilePart
-	(*FileReport)(nil),           // 203: parley.v1.FileReport
-	(*FileCount)(nil),            // 204: parley.v1.FileCount
-	(*FileStatus)(nil),           // 205: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 206: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 207: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 208: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 209: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 210: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 211: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 212: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 213: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 214: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 215: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 216: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 217: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 218: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 219: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 220: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 221: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 222: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 223: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 224: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 225: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 226: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 227: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 228: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 229: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 230: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 231: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 232: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 233: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 234: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 235: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 236: parley.v1.SetRetention
-	(*ListErased)(nil),           // 237: parley.v1.ListErased
-	(*ErasedList)(nil),           // 238: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 239: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 240: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 241: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 242: parley.v1.ListReports
-	(*ReportList)(nil),           // 243: parley.v1.ReportList
-	(*Report)(nil),               // 244: parley.v1.Report
-	(*ListActions)(nil),          // 245: parley.v1.ListActions
-	(*ActionList)(nil),           // 246: parley.v1.ActionList
-	(*Action)(nil),               // 247: parley.v1.Action
-	(*ErasureStatus)(nil),        // 248: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 249: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 250: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 251: parley.v1.ListHooks
-	(*HookList)(nil),             // 252: parley.v1.HookList
-	(*Hook)(nil),                 // 253: parley.v1.Hook
-	(*SetHookOption)(nil),        // 254: parley.v1.SetHookOption
-	(*TakeHook)(nil),             // 255: parley.v1.TakeHook
-	(*Offboard)(nil),             // 256: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 257: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 258: parley.v1.Belongings
-	(*CreateBot)(nil),            // 259: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 260: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 261: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 262: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 263: parley.v1.GivenUp
-	(*Relay)(nil),                // 264: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 265: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 266: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 267: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 268: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 269: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 270: parley.v1.PostCounts
+	(*LogSurvey)(nil),            // 188: parley.v1.LogSurvey
+	(*HistoryCheck)(nil),         // 189: parley.v1.HistoryCheck
+	(*ClockMessage)(nil),         // 190: parley.v1.ClockMessage
+	(*AddEmoji)(nil),             // 191: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),          // 192: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),            // 193: parley.v1.ListEmoji
+	(*EmojiList)(nil),            // 194: parley.v1.EmojiList
+	(*CustomEmoji)(nil),          // 195: parley.v1.CustomEmoji
+	(*DropFile)(nil),             // 196: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 197: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 198: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 199: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 200: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 201: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 202: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 203: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 204: parley.v1.FilePart
+	(*FileReport)(nil),           // 205: parley.v1.FileReport
+	(*FileCount)(nil),            // 206: parley.v1.FileCount
+	(*FileStatus)(nil),           // 207: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 208: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 209: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 210: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 211: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 212: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 213: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 214: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 215: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 216: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 217: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 218: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 219: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 220: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 221: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 222: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 223: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 224: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 225: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 226: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 227: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 228: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 229: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 230: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 231: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 232: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 233: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 234: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 235: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 236: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 237: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 238: parley.v1.SetRetention
+	(*ListErased)(nil),           // 239: parley.v1.ListErased
+	(*ErasedList)(nil),           // 240: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 241: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 242: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 243: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 244: parley.v1.ListReports
+	(*ReportList)(nil),           // 245: parley.v1.ReportList
+	(*Report)(nil),               // 246: parley.v1.Report
+	(*ListActions)(nil),          // 247: parley.v1.ListActions
+	(*ActionList)(nil),           // 248: parley.v1.ActionList
+	(*Action)(nil),               // 249: parley.v1.Action
+	(*ErasureStatus)(nil),        // 250: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 251: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 252: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 253: parley.v1.ListHooks
+	(*HookList)(nil),             // 254: parley.v1.HookList
+	(*Hook)(nil),                 // 255: parley.v1.Hook
+	(*SetHookOption)(nil),        // 256: parley.v1.SetHookOption
+	(*TakeHook)(nil),             // 257: parley.v1.TakeHook
+	(*Offboard)(nil),             // 258: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 259: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 260: parley.v1.Belongings
+	(*CreateBot)(nil),            // 261: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 262: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 263: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 264: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 265: parley.v1.GivenUp
+	(*Relay)(nil),                // 266: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 267: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 268: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 269: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 270: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 271: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 272: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
 	23,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -23590,346 +23783,350 @@ var file_parley_proto_depIdxs = []int32{
 	28,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	29,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
 	140, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	203, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	264, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	188, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
-	37,  // 28: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	40,  // 29: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	262, // 30: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	263, // 31: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
-	44,  // 32: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
-	0,   // 33: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	49,  // 34: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	50,  // 35: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	47,  // 36: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	47,  // 37: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	57,  // 38: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	58,  // 39: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	144, // 40: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	145, // 41: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	146, // 42: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	56,  // 43: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
-	54,  // 44: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
-	1,   // 45: parley.v1.Call.way:type_name -> parley.v1.Way
-	71,  // 46: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	72,  // 47: parley.v1.Call.login:type_name -> parley.v1.Login
-	73,  // 48: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	74,  // 49: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	75,  // 50: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	76,  // 51: parley.v1.Call.send:type_name -> parley.v1.Send
-	77,  // 52: parley.v1.Call.void:type_name -> parley.v1.Void
-	85,  // 53: parley.v1.Call.block:type_name -> parley.v1.Block
-	86,  // 54: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	88,  // 55: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	89,  // 56: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	90,  // 57: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	91,  // 58: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	92,  // 59: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	109, // 60: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	110, // 61: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	111, // 62: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	112, // 63: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	113, // 64: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	114, // 65: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	115, // 66: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	93,  // 67: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	94,  // 68: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	78,  // 69: parley.v1.Call.list:type_name -> parley.v1.List
-	79,  // 70: parley.v1.Call.history:type_name -> parley.v1.History
-	80,  // 71: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	87,  // 72: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	81,  // 73: parley.v1.Call.set:type_name -> parley.v1.Set
-	82,  // 74: parley.v1.Call.search:type_name -> parley.v1.Search
-	95,  // 75: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	96,  // 76: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	99,  // 77: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	102, // 78: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	103, // 79: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	104, // 80: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	59,  // 81: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
-	60,  // 82: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
-	61,  // 83: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
-	62,  // 84: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
-	63,  // 85: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
-	64,  // 86: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
-	65,  // 87: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
-	66,  // 88: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
-	67,  // 89: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
-	68,  // 90: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
-	38,  // 91: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	105, // 92: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	35,  // 93: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	119, // 94: parley.v1.Call.react:type_name -> parley.v1.React
-	120, // 95: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	121, // 96: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	122, // 97: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	123, // 98: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	124, // 99: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	135, // 100: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	136, // 101: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	139, // 102: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	130, // 103: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	131, // 104: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	132, // 105: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	194, // 106: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	195, // 107: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	189, // 108: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
-	190, // 109: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
-	191, // 110: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
-	219, // 111: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	220, // 112: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	221, // 113: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	222, // 114: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	223, // 115: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	224, // 116: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	225, // 117: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	230, // 118: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	231, // 119: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	232, // 120: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	233, // 121: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	235, // 122: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	236, // 123: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	237, // 124: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	240, // 125: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	242, // 126: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	245, // 127: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	234, // 128: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	249, // 129: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	250, // 130: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	251, // 131: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	259, // 132: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	260, // 133: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	261, // 134: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	254, // 135: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
-	256, // 136: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	255, // 137: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	257, // 138: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	180, // 139: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
-	181, // 140: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
-	182, // 141: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
-	184, // 142: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
-	183, // 143: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
-	125, // 144: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
-	126, // 145: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	70,  // 146: parley.v1.FactorList.list:type_name -> parley.v1.Factor
-	2,   // 147: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	84,  // 148: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	157, // 149: parley.v1.Hit.message:type_name -> parley.v1.Message
-	98,  // 150: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	101, // 151: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	107, // 152: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 153: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	108, // 154: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	108, // 155: parley.v1.Edit.in:type_name -> parley.v1.Where
-	108, // 156: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	108, // 157: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	108, // 158: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	108, // 159: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	116, // 160: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	117, // 161: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	108, // 162: parley.v1.React.in:type_name -> parley.v1.Where
-	108, // 163: parley.v1.Pin.in:type_name -> parley.v1.Where
-	108, // 164: parley.v1.Follow.in:type_name -> parley.v1.Where
-	108, // 165: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 166: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	108, // 167: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	6,   // 168: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
-	128, // 169: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
-	129, // 170: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
-	129, // 171: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
-	108, // 172: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 173: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	134, // 174: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	7,   // 175: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	108, // 176: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	138, // 177: parley.v1.People.list:type_name -> parley.v1.Person
-	108, // 178: parley.v1.Typing.in:type_name -> parley.v1.Where
-	142, // 179: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	141, // 180: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	50,  // 181: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	148, // 182: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	159, // 183: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	160, // 184: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	152, // 185: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	161, // 186: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	55,  // 187: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	150, // 188: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	151, // 189: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	149, // 190: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	8,   // 191: parley.v1.Reply.class:type_name -> parley.v1.Class
-	153, // 192: parley.v1.Reply.result:type_name -> parley.v1.Result
-	154, // 193: parley.v1.Reply.page:type_name -> parley.v1.Page
-	155, // 194: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	156, // 195: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	83,  // 196: parley.v1.Reply.found:type_name -> parley.v1.Found
-	118, // 197: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	97,  // 198: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	100, // 199: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	39,  // 200: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	106, // 201: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	36,  // 202: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	133, // 203: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	69,  // 204: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	137, // 205: parley.v1.Reply.people:type_name -> parley.v1.People
-	226, // 206: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	238, // 207: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	241, // 208: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	243, // 209: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	246, // 210: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	252, // 211: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	258, // 212: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	185, // 213: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
-	127, // 214: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	192, // 215: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	157, // 216: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 217: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	141, // 218: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	178, // 219: parley.v1.Message.files:type_name -> parley.v1.File
-	9,   // 220: parley.v1.Message.mention:type_name -> parley.v1.Mention
-	10,  // 221: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	158, // 222: parley.v1.Push.event:type_name -> parley.v1.Event
-	157, // 223: parley.v1.Push.message:type_name -> parley.v1.Message
-	116, // 224: parley.v1.Push.read:type_name -> parley.v1.Summary
-	143, // 225: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	140, // 226: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	11,  // 227: parley.v1.Closing.why:type_name -> parley.v1.Why
-	12,  // 228: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	171, // 229: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	151, // 230: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	172, // 231: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	170, // 232: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	164, // 233: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	169, // 234: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	205, // 235: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	228, // 236: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	187, // 237: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	248, // 238: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	270, // 239: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	168, // 240: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	165, // 241: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	177, // 242: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	47,  // 243: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	13,  // 244: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	179, // 245: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 246: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	108, // 247: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	179, // 248: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	15,  // 249: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	186, // 250: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	13,  // 251: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	14,  // 252: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	179, // 253: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 254: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	178, // 255: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	108, // 256: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	193, // 257: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	178, // 258: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	196, // 259: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	152, // 260: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	178, // 261: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	152, // 262: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	178, // 263: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	204, // 264: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	204, // 265: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	204, // 266: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	204, // 267: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	204, // 268: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	204, // 269: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	204, // 270: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	207, // 271: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	178, // 272: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	217, // 273: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	217, // 274: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	218, // 275: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	108, // 276: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	16,  // 277: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	218, // 278: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	227, // 279: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	16,  // 280: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	229, // 281: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	108, // 282: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	108, // 283: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	108, // 284: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	239, // 285: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	17,  // 286: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	204, // 287: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	244, // 288: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	84,  // 289: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	247, // 290: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	108, // 291: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	108, // 292: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	253, // 293: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	107, // 294: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	253, // 295: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	98,  // 296: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	101, // 297: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	21,  // 298: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	26,  // 299: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	201, // 300: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	18,  // 301: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	19,  // 302: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	53,  // 303: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	162, // 304: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	197, // 305: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	199, // 306: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	173, // 307: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	35,  // 308: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	38,  // 309: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	96,  // 310: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	99,  // 311: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	257, // 312: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	105, // 313: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	174, // 314: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	34,  // 315: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	28,  // 316: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	208, // 317: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	209, // 318: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	211, // 319: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	213, // 320: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	166, // 321: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	215, // 322: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	240, // 323: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	265, // 324: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	269, // 325: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	267, // 326: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	197, // 327: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	199, // 328: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	21,  // 329: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	27,  // 330: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	202, // 331: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	18,  // 332: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	20,  // 333: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	147, // 334: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	163, // 335: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	198, // 336: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	200, // 337: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	176, // 338: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	36,  // 339: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	39,  // 340: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	97,  // 341: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	152, // 342: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	152, // 343: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	106, // 344: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	175, // 345: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	152, // 346: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	25,  // 347: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	206, // 348: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	210, // 349: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	212, // 350: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	214, // 351: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	167, // 352: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	216, // 353: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	152, // 354: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	266, // 355: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	152, // 356: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	268, // 357: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	198, // 358: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	200, // 359: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	329, // [329:360] is the sub-list for method output_type
-	298, // [298:329] is the sub-list for method input_type
-	298, // [298:298] is the sub-list for extension type_name
-	298, // [298:298] is the sub-list for extension extendee
-	0,   // [0:298] is the sub-list for field type_name
+	205, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	266, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	190, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	188, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
+	189, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
+	37,  // 30: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	40,  // 31: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	264, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	265, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	44,  // 34: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	0,   // 35: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
+	49,  // 36: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	50,  // 37: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	47,  // 38: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	47,  // 39: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	57,  // 40: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	58,  // 41: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	144, // 42: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	145, // 43: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	146, // 44: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	56,  // 45: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
+	54,  // 46: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
+	1,   // 47: parley.v1.Call.way:type_name -> parley.v1.Way
+	71,  // 48: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	72,  // 49: parley.v1.Call.login:type_name -> parley.v1.Login
+	73,  // 50: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	74,  // 51: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	75,  // 52: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	76,  // 53: parley.v1.Call.send:type_name -> parley.v1.Send
+	77,  // 54: parley.v1.Call.void:type_name -> parley.v1.Void
+	85,  // 55: parley.v1.Call.block:type_name -> parley.v1.Block
+	86,  // 56: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	88,  // 57: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	89,  // 58: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	90,  // 59: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	91,  // 60: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	92,  // 61: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	109, // 62: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	110, // 63: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	111, // 64: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	112, // 65: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	113, // 66: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	114, // 67: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	115, // 68: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	93,  // 69: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	94,  // 70: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	78,  // 71: parley.v1.Call.list:type_name -> parley.v1.List
+	79,  // 72: parley.v1.Call.history:type_name -> parley.v1.History
+	80,  // 73: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	87,  // 74: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	81,  // 75: parley.v1.Call.set:type_name -> parley.v1.Set
+	82,  // 76: parley.v1.Call.search:type_name -> parley.v1.Search
+	95,  // 77: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	96,  // 78: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	99,  // 79: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	102, // 80: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	103, // 81: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	104, // 82: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	59,  // 83: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
+	60,  // 84: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
+	61,  // 85: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
+	62,  // 86: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
+	63,  // 87: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
+	64,  // 88: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
+	65,  // 89: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
+	66,  // 90: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
+	67,  // 91: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
+	68,  // 92: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
+	38,  // 93: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	105, // 94: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	35,  // 95: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	119, // 96: parley.v1.Call.react:type_name -> parley.v1.React
+	120, // 97: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	121, // 98: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	122, // 99: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	123, // 100: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	124, // 101: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	135, // 102: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	136, // 103: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	139, // 104: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	130, // 105: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	131, // 106: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	132, // 107: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	196, // 108: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	197, // 109: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	191, // 110: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	192, // 111: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	193, // 112: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	221, // 113: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	222, // 114: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	223, // 115: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	224, // 116: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	225, // 117: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	226, // 118: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	227, // 119: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	232, // 120: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	233, // 121: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	234, // 122: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	235, // 123: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	237, // 124: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	238, // 125: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	239, // 126: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	242, // 127: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	244, // 128: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	247, // 129: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	236, // 130: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	251, // 131: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	252, // 132: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	253, // 133: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	261, // 134: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	262, // 135: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	263, // 136: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	256, // 137: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	258, // 138: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	257, // 139: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	259, // 140: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	180, // 141: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	181, // 142: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	182, // 143: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	184, // 144: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	183, // 145: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
+	125, // 146: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
+	126, // 147: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
+	70,  // 148: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 149: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	84,  // 150: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	157, // 151: parley.v1.Hit.message:type_name -> parley.v1.Message
+	98,  // 152: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	101, // 153: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	107, // 154: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 155: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	108, // 156: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	108, // 157: parley.v1.Edit.in:type_name -> parley.v1.Where
+	108, // 158: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	108, // 159: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	108, // 160: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	108, // 161: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	116, // 162: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	117, // 163: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	108, // 164: parley.v1.React.in:type_name -> parley.v1.Where
+	108, // 165: parley.v1.Pin.in:type_name -> parley.v1.Where
+	108, // 166: parley.v1.Follow.in:type_name -> parley.v1.Where
+	108, // 167: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 168: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	108, // 169: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	6,   // 170: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
+	128, // 171: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
+	129, // 172: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
+	129, // 173: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
+	108, // 174: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 175: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	134, // 176: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	7,   // 177: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	108, // 178: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	138, // 179: parley.v1.People.list:type_name -> parley.v1.Person
+	108, // 180: parley.v1.Typing.in:type_name -> parley.v1.Where
+	142, // 181: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	141, // 182: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	50,  // 183: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	148, // 184: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	159, // 185: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	160, // 186: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	152, // 187: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	161, // 188: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	55,  // 189: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	150, // 190: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	151, // 191: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	149, // 192: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	8,   // 193: parley.v1.Reply.class:type_name -> parley.v1.Class
+	153, // 194: parley.v1.Reply.result:type_name -> parley.v1.Result
+	154, // 195: parley.v1.Reply.page:type_name -> parley.v1.Page
+	155, // 196: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	156, // 197: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	83,  // 198: parley.v1.Reply.found:type_name -> parley.v1.Found
+	118, // 199: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	97,  // 200: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	100, // 201: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	39,  // 202: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	106, // 203: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	36,  // 204: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	133, // 205: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	69,  // 206: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	137, // 207: parley.v1.Reply.people:type_name -> parley.v1.People
+	228, // 208: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	240, // 209: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	243, // 210: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	245, // 211: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	248, // 212: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	254, // 213: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	260, // 214: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	185, // 215: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	127, // 216: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	194, // 217: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	157, // 218: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 219: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	141, // 220: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	178, // 221: parley.v1.Message.files:type_name -> parley.v1.File
+	9,   // 222: parley.v1.Message.mention:type_name -> parley.v1.Mention
+	10,  // 223: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	158, // 224: parley.v1.Push.event:type_name -> parley.v1.Event
+	157, // 225: parley.v1.Push.message:type_name -> parley.v1.Message
+	116, // 226: parley.v1.Push.read:type_name -> parley.v1.Summary
+	143, // 227: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	140, // 228: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	11,  // 229: parley.v1.Closing.why:type_name -> parley.v1.Why
+	12,  // 230: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	171, // 231: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	151, // 232: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	172, // 233: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	170, // 234: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	164, // 235: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	169, // 236: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	207, // 237: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	230, // 238: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	187, // 239: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	250, // 240: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	272, // 241: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	168, // 242: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	165, // 243: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	177, // 244: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	47,  // 245: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	13,  // 246: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	179, // 247: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 248: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	108, // 249: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	179, // 250: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	15,  // 251: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	186, // 252: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	13,  // 253: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	14,  // 254: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	179, // 255: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 256: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	178, // 257: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	108, // 258: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	47,  // 259: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
+	47,  // 260: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
+	195, // 261: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	178, // 262: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	198, // 263: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	152, // 264: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	178, // 265: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	152, // 266: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	178, // 267: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	206, // 268: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	206, // 269: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	206, // 270: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	206, // 271: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	206, // 272: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	206, // 273: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	206, // 274: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	209, // 275: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	178, // 276: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	219, // 277: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	219, // 278: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	220, // 279: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	108, // 280: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	16,  // 281: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	220, // 282: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	229, // 283: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	16,  // 284: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	231, // 285: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	108, // 286: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	108, // 287: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	108, // 288: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	241, // 289: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	17,  // 290: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	206, // 291: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	246, // 292: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	84,  // 293: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	249, // 294: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	108, // 295: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	108, // 296: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	255, // 297: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	107, // 298: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	255, // 299: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	98,  // 300: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	101, // 301: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	21,  // 302: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	26,  // 303: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	203, // 304: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	18,  // 305: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	19,  // 306: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	53,  // 307: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	162, // 308: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	199, // 309: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	201, // 310: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	173, // 311: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	35,  // 312: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	38,  // 313: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	96,  // 314: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	99,  // 315: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	259, // 316: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	105, // 317: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	174, // 318: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	34,  // 319: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	28,  // 320: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	210, // 321: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	211, // 322: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	213, // 323: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	215, // 324: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	166, // 325: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	217, // 326: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	242, // 327: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	267, // 328: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	271, // 329: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	269, // 330: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	199, // 331: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	201, // 332: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	21,  // 333: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	27,  // 334: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	204, // 335: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	18,  // 336: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	20,  // 337: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	147, // 338: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	163, // 339: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	200, // 340: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	202, // 341: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	176, // 342: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	36,  // 343: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	39,  // 344: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	97,  // 345: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	152, // 346: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	152, // 347: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	106, // 348: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	175, // 349: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	152, // 350: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	25,  // 351: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	208, // 352: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	212, // 353: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	214, // 354: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	216, // 355: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	167, // 356: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	218, // 357: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	152, // 358: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	268, // 359: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	152, // 360: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	270, // 361: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	200, // 362: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	202, // 363: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	333, // [333:364] is the sub-list for method output_type
+	302, // [302:333] is the sub-list for method input_type
+	302, // [302:302] is the sub-list for extension type_name
+	302, // [302:302] is the sub-list for extension extendee
+	0,   // [0:302] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -23954,6 +24151,8 @@ func file_parley_proto_init() {
 		(*PeerMessage_Reserve)(nil),
 		(*PeerMessage_Relay)(nil),
 		(*PeerMessage_Clock)(nil),
+		(*PeerMessage_Survey)(nil),
+		(*PeerMessage_History)(nil),
 	}
 	file_parley_proto_msgTypes[40].OneofWrappers = []any{
 		(*Call_Signup)(nil),
@@ -24063,7 +24262,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      18,
-			NumMessages:   253,
+			NumMessages:   255,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -106,6 +106,10 @@ func EncodePeerIn(buffer []byte, m *replica.PeerMessage) *PeerMessage {
 		w.Part = &PeerMessage_Relay{encodeRelay(m.Relay)}
 	case m.Clock != nil:
 		w.Part = &PeerMessage_Clock{&ClockMessage{Round: m.Clock.Round, Date: m.Clock.Date, Answer: m.Clock.Answer}}
+	case m.Survey != nil:
+		w.Part = &PeerMessage_Survey{encodeLogSurvey(m.Survey)}
+	case m.History != nil:
+		w.Part = &PeerMessage_History{encodeHistoryCheck(m.History)}
 	case m.Missing != nil:
 		w.Part = &PeerMessage_Missing{&Missing{From: uint64(m.Missing.From)}}
 	case m.Entries != nil:
@@ -141,6 +145,10 @@ func DecodePeer(w *PeerMessage) (*replica.PeerMessage, error) {
 		m.Relay, err = decodeRelay(part.Relay)
 	case *PeerMessage_Clock:
 		m.Clock = &replica.ClockMessage{Round: part.Clock.GetRound(), Date: part.Clock.GetDate(), Answer: part.Clock.GetAnswer()}
+	case *PeerMessage_Survey:
+		m.Survey, err = decodeLogSurvey(part.Survey)
+	case *PeerMessage_History:
+		m.History = decodeHistoryCheck(part.History)
 	case *PeerMessage_Operator:
 		m.Operator, err = decodeOperator(part.Operator)
 	case *PeerMessage_Change:

@@ -62,6 +62,11 @@ var peerMessages = []replica.PeerMessage{
 	}}},
 	{From: 3, To: 1, Refill: &replica.Refill{At: 7, Done: true}},
 	{From: 3, To: 1, Clock: &replica.ClockMessage{Round: 4, Date: 5, Answer: true}},
+	{From: 3, To: 1, Survey: &replica.LogSurvey{ID: 7}},
+	{From: 1, To: 3, Survey: &replica.LogSurvey{ID: 7, Report: &replica.LogReport{
+		Term: 3, Last: raft.Mark{Index: 9, Term: 2}, Committed: raft.Mark{Index: 8, Term: 1},
+	}}},
+	{From: 1, To: 3, History: &replica.HistoryCheck{Entry: 8, Sum: 6, Response: true, Missing: true}},
 	{From: 3, To: 1, Typist: &replica.Typist{Conversation: 4, Root: 5, UID: 6, Name: "ada"}},
 	{From: 3, To: 1, Relay: &replica.Relay{Post: &chat.Post{Hash: hash, Key: chat.PostKey{1}, To: "#ops", Body: "down", Date: 2, Since: 3}}},
 	{From: 3, To: 1, Relay: &replica.Relay{Messages: []chat.ImportMessage{

@@ -44,6 +44,8 @@ const (
 	SnapshotSpoiled        plan.Mark = "snapshot came off the disk changed"
 	StageLost              plan.Mark = "staged snapshot lost, or found to be bad"
 	DamageForbidden        plan.Mark = "damage refused by the atlas"
+	RolledBackRejoined     plan.Mark = "rolled-back server rejoined"
+	RollbackUndetectable   plan.Mark = "rollback that no reachable server could detect"
 	PeerNotBelieved        plan.Mark = "peer with an older life not listened to"
 	BeyondExcused          plan.Mark = "no majority left, liveness excused"
 )
@@ -55,7 +57,7 @@ var diskMarks = []plan.Mark{
 	StoppedForDamage, StartedDamaged, StartedWithHoles, RotScrubbed, EntriesMissed, EntriesMended,
 	MendedBySnapshot, MendedAnotherLog,
 	RowAstray, QuarantineBegins, QuarantineEnds, ReplicasDiffer, SnapshotSpoiled, StageLost,
-	DamageForbidden, PeerNotBelieved, BeyondExcused,
+	DamageForbidden, PeerNotBelieved, BeyondExcused, RolledBackRejoined, RollbackUndetectable,
 }
 
 // watchSpace marks what a replica does because its disk fills up.

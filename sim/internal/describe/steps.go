@@ -19,6 +19,8 @@ func Input(in replica.Input) string {
 		return "" // a packet tells of its arrival itself
 	case replica.PeerDown:
 		return fmt.Sprintf("%v is gone", in.Peer)
+	case replica.Dialed:
+		return fmt.Sprintf("%v %s the connection", in.Peer, either(in.Result == replica.DialRefused, "refuses", "accepts"))
 	case replica.Stored:
 		return fmt.Sprintf("save %d is stored", in.Saved.Seq)
 	case replica.Fetched:

@@ -204,6 +204,9 @@ func checkersVerdict(r *result.Result) (word, why string) {
 	if r.Failure != nil && !failedBy(r, "history") && !failedBy(r, check.Porcupine) {
 		return "Fail", "a rule of " + r.Failure.Checker + " is broken"
 	}
+	if r.Stats.Marks[coverage.RollbackUndetectable] > 0 {
+		return "Unknown", "the run ended early, after a disk rollback that no reachable server could detect"
+	}
 	return "Pass", "no rule was broken in " + describe.Count(int(r.Stats.Events), "event")
 }
 

@@ -74,6 +74,7 @@ func plainReplicas(k *plan.Knobs) plan.Knobs {
 	plain.TrackLost = k.TrackLost
 	plain.CountQueued = k.CountQueued
 	plain.Adaptive = k.Adaptive
+	plain.SurveyWait = k.SurveyWait
 	return plain
 }
 

@@ -260,9 +260,8 @@ func TestNobodyLivesOnWhenAllHasHealed(t *testing.T) {
 	}
 }
 
-// An old copy that seeds put back is one that all others have seen more of: the first that it meets stops it, and the
-// rest goes on. Where one of them has not, nothing is put back.
-func TestAnOldImageOfASeedIsAlwaysNoticed(t *testing.T) {
+// A rolled-back server stays off even if only one peer has seen its later starts.
+func TestOneWitnessStopsAnOldImage(t *testing.T) {
 	for _, unseen := range []bool{false, true} {
 		w := underWay(t, 7, nil)
 		s := follower(w)
@@ -272,7 +271,7 @@ func TestAnOldImageOfASeedIsAlwaysNoticed(t *testing.T) {
 		}
 		w.run(w.now + 3*time.Second)
 		w.recover()
-		if w.failure != nil || unseen != (s.Halted == "") || (!unseen && !strings.Contains(s.Halted, "seen it opened")) {
+		if w.failure != nil || !strings.Contains(s.Halted, "seen it opened") {
 			t.Errorf("somebody has not seen it: %t: %v, halted: %q", unseen, w.failure, s.Halted)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/sim/internal/coverage"
 	"parley/sim/internal/disk"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
@@ -18,14 +19,9 @@ import (
 // server that knows better is down or unreachable. In that case the run ends without a verdict. The decision uses only
 // the contents of disks and the state of processes and links.
 
-const (
-	rollbackUnproven     plan.Mark = "rolled-back server rejoined"
-	rollbackUndetectable plan.Mark = "rollback that no reachable server could detect"
-)
-
 // ServerRollbacks is the feature that combines a disk rollback with lagging and slow peers.
 func ServerRollbacks() Feature {
-	return Feature{Name: "server rollbacks", Mix: mixRollback, Marks: []plan.Mark{rollbackUnproven, rollbackUndetectable}}
+	return Feature{Name: "server rollbacks", Mix: mixRollback}
 }
 
 // mixRollback adds a rollback to one plan in six. A minority misses the writes that the rollback undoes, and another
@@ -114,11 +110,11 @@ func (s *Server) excuseRollback(in replica.Input) {
 		return
 	}
 	w := s.w
-	w.MarkIf(s.was.Role.Leader == 0 && s.Status.Raft.Role.Leader != 0, rollbackUnproven, s.Name)
+	w.MarkIf(s.was.Role.Leader == 0 && s.Status.Raft.Role.Leader != 0, coverage.RolledBackRejoined, s.Name)
 	for _, knows := range s.brokenPromises(in) {
 		informed := w.those(func(o *Server) bool { return o != s && knows(o.Disk.Durable()) })
 		if informed&w.those(s.couldAsk) == 0 && (informed != 0 || s.heldOnlyCopy()) {
-			w.Mark(rollbackUndetectable, s.Name)
+			w.Mark(coverage.RollbackUndetectable, s.Name)
 			w.say(tape.Node(s.ID), "rejoins after a rollback that no reachable server could detect; the run ends here")
 			w.fail(unpromised, "")
 		}

@@ -162,6 +162,9 @@ func (w *World) await(kind result.Deadline, debt func() string) {
 			since, had = w.now, now
 		}
 		since = max(since, w.lastExportPause())
+		if w.awaitsExile() {
+			since = w.now
+		}
 		if kind == result.LeaderDeadline {
 			since = max(since, w.living.haunted)
 		}

@@ -256,6 +256,10 @@ func copyMessage(msg *replica.PeerMessage) *replica.PeerMessage {
 		c.Operator = &o
 	case msg.Typist != nil:
 		c.Typist = new(*msg.Typist)
+	case msg.Survey != nil:
+		c.Survey = new(*msg.Survey)
+	case msg.History != nil:
+		c.History = new(*msg.History)
 	case msg.Clock != nil:
 		c.Clock = new(*msg.Clock)
 	case msg.Files != nil:
@@ -312,6 +316,12 @@ func sayingOf(m *replica.PeerMessage) plan.Saying {
 		}
 	case m.Presence != nil:
 		s.Kind = "presence"
+	case m.Survey != nil && m.Survey.Report != nil:
+		s.Kind, s.Term, s.Index = "survey-reply", m.Survey.Report.Term, m.Survey.Report.Last.Index
+	case m.Survey != nil:
+		s.Kind = "survey"
+	case m.History != nil:
+		s.Kind, s.Index = "history-check", raft.Index(m.History.Entry)
 	case m.Typist != nil:
 		s.Kind = "typist"
 	case m.Files != nil:

@@ -104,6 +104,7 @@ func (s *Server) start() {
 	cfg := w.config(s)
 	s.Adaptive = cfg.Raft.Adaptive
 	cfg.StaleFor = s.staleFor()
+	cfg.SurveyWait = s.surveyWait()
 	cfg.CutOff = s.recallContact()
 	machine, err := replica.New(cfg, rec, s.clock.local(w.now))
 	if err != nil && s.upgradeIfTooOld() {
@@ -150,6 +151,9 @@ func (s *Server) start() {
 	}
 	if s.Up { // each of its first steps may be its last
 		s.take(replica.Tick{})
+	}
+	if s.Up {
+		s.dialPeers(dialResults{})
 	}
 }
 

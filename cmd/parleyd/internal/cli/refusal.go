@@ -109,7 +109,11 @@ func ExplainDataError(dir string, err error) error {
 // conflictRemedy is for a server whose log contradicts a peer's, which happens after an undetected disk rollback.
 const conflictRemedy = "this server's log conflicts with the cluster's, possibly because another server was restored " +
 	"from a disk snapshot. The cluster may have lost acknowledged messages, and this directory may hold the only " +
-	"copy. Keep this server stopped, and save its data: parleyd backup create FILE"
+	"copy. " + retrieveRemedy
+
+const retrieveRemedy = "Keep this server stopped. To retrieve the messages, copy its directory to COPY and run  " +
+	"parleyd recover --trial --advertise 127.0.0.1:5056 --data COPY  and  parleyd serve --web off --data COPY  and then, " +
+	"in another terminal:  parleyd export lost.zip --private --data COPY"
 
 // isLogConflict reports whether Raft stopped the server. The replica passes on Raft's reason only as text.
 func isLogConflict(err error) bool {

@@ -1,0 +1,206 @@
+// Package logsurvey keeps a restarted server from undoing commits that its disk has forgotten.
+//
+// # The problem
+//
+// Raft assumes that a server remembers what it saved. A server restored from a disk snapshot does not, and together with
+// a lagging follower it can outvote the only server that has the latest commits. Its peers can't always prove the
+// rollback: a leader may commit without its own disk, so a log that is too short also follows an ordinary crash.
+//
+// # The mechanism
+//
+// After every start, a server asks each peer for its term and the end of its log. It then behaves as if it had made every
+// promise that those reports allow: it adopts the highest term, does not vote in that term, and supports only candidates
+// (including itself) whose logs are as recent as each report. The survey ends once the server has caught up with a leader.
+//
+// # Why it is safe
+//
+// Every commit and every election involved a quorum. Unless this server was a quorum by itself, another member of that
+// quorum still remembers it, and that member's report stands in for the lost memory. The server need not wait for peers
+// that can't form a quorum with it, because then a member of every earlier quorum has already reported.
+//
+// # Why it is live
+//
+// The server stops waiting for a peer that refuses connections or stays silent, so a majority can start without the
+// rest. A peer with a longer log may be unable to win, so entries that it doesn't know to be committed count for a limited
+// time. Committed entries count indefinitely, because without a rollback no candidate can win without them anyway.
+package logsurvey
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+)
+
+// Interval is the time between two calls of Round.
+const Interval = 25 * time.Millisecond
+
+// These limits are multiples of the wait for a silent peer.
+const (
+	handshakeWaits = 3 // for a peer that accepted a connection: both sides sync their disks before they exchange messages
+	tailWaits      = 6 // for a peer with uncommitted entries to win an election
+)
+
+// Report describes a server's log.
+type Report struct {
+	Term      raft.Term
+	Last      raft.Mark // the last saved entry; a learner can't be elected, so it reports Committed here
+	Committed raft.Mark
+	Members   *raft.Members // the newest configuration in the log; nil for the founding one
+}
+
+// Survey is what one start of a server has learned about its peers.
+type Survey struct {
+	self  raft.ID
+	wait  time.Duration
+	peers []peer
+
+	// The clock advances by rounds, and only after the first contact with any peer. The waits therefore don't expire while
+	// this server is paused or its network is still down.
+	clock     time.Duration
+	connected bool
+	newsAt    time.Duration // when the latest peer reported for the first time
+}
+
+type peer struct {
+	id       raft.ID
+	until    time.Duration // it counts as unreachable from then on, unless it responds
+	absent   bool          // it refuses connections, or its version can't respond
+	accepted bool          // its wait has been extended for a handshake
+
+	reported        bool
+	term            raft.Term
+	last, committed raft.Mark
+	membersAt       raft.Index // the entry of its configuration, if that is newer than this server's
+}
+
+// New starts a survey that waits the given time for a silent peer.
+func New(self raft.ID, wait time.Duration) Survey { return Survey{self: self, wait: wait} }
+
+// Clone returns an independent copy.
+func (s Survey) Clone() Survey {
+	s.peers = slices.Clone(s.peers)
+	return s
+}
+
+func (s *Survey) peer(id raft.ID) *peer {
+	i := slices.IndexFunc(s.peers, func(p peer) bool { return p.id == id })
+	if i < 0 {
+		i = len(s.peers)
+		s.peers = append(s.peers, peer{id: id, until: s.clock + s.wait})
+	}
+	return &s.peers[i]
+}
+
+// Include adds the members of a configuration to the survey.
+func (s *Survey) Include(members *raft.Members) {
+	for i := range members.Servers {
+		if id := members.Servers[i].ID; id != s.self {
+			s.peer(id)
+		}
+	}
+}
+
+// Exclude drops the servers that a committed configuration has removed.
+func (s *Survey) Exclude(committed *raft.Members) {
+	s.peers = slices.DeleteFunc(s.peers, func(p peer) bool { return committed.Removed(p.id) })
+}
+
+// Connected starts the waits.
+func (s *Survey) Connected() { s.connected = true }
+
+// Absent records that a peer will not respond.
+func (s *Survey) Absent(id raft.ID) { s.peer(id).absent = true }
+
+// Accepted records that a peer's process has accepted a connection. The wait is extended only once, so that a peer in a
+// crash loop can't block elections.
+func (s *Survey) Accepted(id raft.ID) {
+	p := s.peer(id)
+	if !p.accepted && !p.reported {
+		p.until = s.clock + handshakeWaits*s.wait
+	}
+	p.absent, p.accepted = false, true
+}
+
+// Record takes a peer's report. Only the first one matters, because nothing that happened later can have been forgotten.
+// Further reports show that the peer is still reachable.
+func (s *Survey) Record(id raft.ID, r *Report, own *raft.Members) {
+	s.connected = true
+	p := s.peer(id)
+	p.absent, p.until = false, s.clock+s.wait
+	if p.reported {
+		return
+	}
+	p.reported, p.term, p.last, p.committed = true, r.Term, r.Last, r.Committed
+	if r.Members != nil && r.Members.Index > own.Index {
+		p.membersAt = r.Members.Index
+		s.Include(r.Members)
+	}
+	s.newsAt = s.clock
+	for i := range s.peers { // whatever delayed this peer may also have delayed the others
+		s.peers[i].until = max(s.peers[i].until, s.clock+s.wait)
+	}
+}
+
+// Round advances the clock and returns the peers to ask, given the end of this server's log.
+func (s *Survey) Round(own raft.Mark) (ask []raft.ID) {
+	if s.connected {
+		s.clock += Interval
+	}
+	for i := range s.peers {
+		if p := &s.peers[i]; !p.absent && !p.coveredBy(own) {
+			ask = append(ask, p.id)
+		}
+	}
+	return ask
+}
+
+// Term returns the highest reported term and a peer that reported it.
+func (s *Survey) Term() (term raft.Term, from raft.ID) {
+	for i := range s.peers {
+		if p := &s.peers[i]; p.term > term {
+			term, from = p.term, p.id
+		}
+	}
+	return term, from
+}
+
+// KnowsTerm reports whether enough peers have responded for Term to be trusted.
+func (s *Survey) KnowsTerm(members *raft.Members) bool {
+	return len(s.Objectors(raft.Mark{Term: ^raft.Term(0)}, members)) == 0
+}
+
+// Objectors returns the peers that may hold a commit that is missing from a candidate's log.
+func (s *Survey) Objectors(candidate raft.Mark, members *raft.Members) (ids []raft.ID) {
+	mayHoldMore := func(id raft.ID) bool {
+		return !slices.ContainsFunc(s.peers, func(p peer) bool { return p.id == id && p.coveredBy(candidate) })
+	}
+	outdated := slices.ContainsFunc(s.peers, func(p peer) bool { return p.membersAt > members.Index })
+	if !outdated && !members.Quorum(mayHoldMore) {
+		return nil
+	}
+	for i := range s.peers {
+		if p := &s.peers[i]; s.objects(p, candidate) {
+			ids = append(ids, p.id)
+		}
+	}
+	return ids
+}
+
+func (s *Survey) objects(p *peer, candidate raft.Mark) bool {
+	switch {
+	case before(candidate, p.committed):
+		return true
+	case p.absent || s.clock >= p.until:
+		return false
+	case !p.reported:
+		return true
+	}
+	return before(candidate, p.last) && s.clock < s.newsAt+tailWaits*s.wait
+}
+
+// coveredBy reports whether a log that ends at mark is known to be as recent as the peer's.
+func (p *peer) coveredBy(mark raft.Mark) bool { return p.reported && !before(mark, p.last) }
+
+// before orders the ends of logs as Raft's elections do.
+func before(a, b raft.Mark) bool { return a.Term < b.Term || a.Term == b.Term && a.Index < b.Index }

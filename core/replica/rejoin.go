@@ -1,0 +1,173 @@
+package replica
+
+import (
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica/internal/logsurvey"
+)
+
+// After a start, a replica takes part in Raft only as far as a survey of its peers allows. Package logsurvey explains the
+// protocol. This file exchanges its messages and applies its decisions.
+
+// DefaultSurveyWait is the Config.SurveyWait of real servers.
+const DefaultSurveyWait = 10 * time.Second
+
+// LogSurvey asks a peer to describe its log, or responds to that request.
+type LogSurvey struct {
+	ID     uint64     // identifies the start of the replica that asks
+	Report *LogReport // nil in a request; immutable
+}
+
+// LogReport contains a server's term, its last saved and committed entries, and its newest configuration.
+type LogReport = logsurvey.Report
+
+// Dialed reports the progress of the shell's attempt to connect to a peer.
+type Dialed struct {
+	Peer   raft.ID
+	Result DialResult
+}
+
+func (Dialed) isInput() {}
+
+// DialResult is how far a connection got. Timeouts are not reported.
+type DialResult uint8
+
+// The results of a dial.
+const (
+	DialRefused  DialResult = iota + 1 // no server is listening
+	DialAccepted                       // the peer's process has responded, and the handshake is starting
+	DialLinked                         // the handshake is complete, and Knows has reported the peer's version
+)
+
+// rejoining is the state of the survey. Its zero value means that there is none, or that it has ended.
+type rejoining struct {
+	active     bool
+	survey     logsurvey.Survey
+	roundAt    time.Duration
+	mayFollow  bool // no reachable peer is in a later term
+	abstaining bool // as Raft was last told
+}
+
+func newRejoining(cfg *Config) rejoining {
+	return rejoining{active: cfg.SurveyWait != 0, survey: logsurvey.New(cfg.Raft.ID, cfg.SurveyWait)}
+}
+
+// Rejoining reports whether the replica is still comparing its log with those of its peers after a start, and which
+// peers keep it from campaigning.
+func (m *Machine) Rejoining() (awaited []raft.ID, active bool) {
+	if !m.rejoin.active || m.mending != nil {
+		return nil, m.rejoin.active
+	}
+	return m.rejoin.survey.Objectors(m.raft.Status().Last, m.raft.Members()), true
+}
+
+// answersSurveys reports whether a peer understands LogSurvey and HistoryCheck. An older one would close the link.
+func (m *Machine) answersSurveys(id raft.ID) bool { return m.levels.of(id) >= chat.Safeguards }
+
+// take handles the survey's inputs. It also runs while the disk is stalled or the log is being mended.
+func (r *rejoining) take(m *Machine, in Input, out *Output) {
+	switch in := in.(type) {
+	case Dialed:
+		switch {
+		case !r.active:
+		case in.Result == DialRefused, in.Result == DialLinked && !m.answersSurveys(in.Peer):
+			r.survey.Absent(in.Peer)
+		default:
+			r.survey.Accepted(in.Peer)
+		}
+	case Peer:
+		switch p := in.Message; {
+		case p == nil || p.Survey == nil:
+		case p.Survey.Report == nil:
+			response := &LogSurvey{ID: p.Survey.ID, Report: m.logReport()}
+			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: p.From, Survey: response})
+		case r.active && m.mending == nil && p.Survey.ID == m.cfg.Raft.Seed:
+			r.survey.Record(p.From, p.Survey.Report, m.raft.Members())
+		}
+	}
+}
+
+func (m *Machine) logReport() *LogReport {
+	var r LogReport
+	if d := m.mending; d != nil {
+		r = LogReport{Term: d.rec.Raft.Hard.Term, Last: d.rec.End, Committed: d.rec.Raft.Compact, Members: d.members}
+	} else {
+		status := m.raft.Status()
+		r = LogReport{Term: status.Role.Term, Members: m.raft.Members()}
+		r.Committed, _ = m.raft.Mark(status.Commit)
+		r.Last, _ = m.raft.Mark(max(status.Saved, status.Commit))
+	}
+	if !r.Members.Votes(m.cfg.Raft.ID) {
+		r.Last = r.Committed
+	}
+	if r.Members.Index == 0 {
+		r.Members = nil
+	}
+	return &r
+}
+
+// admits reports whether Raft may see a message. Dropping one is always safe, because its sender retries.
+func (r *rejoining) admits(m *Machine, msg *raft.Message) bool {
+	if !r.active {
+		return true
+	}
+	r.survey.Connected()
+	switch msg.Kind {
+	case raft.Append:
+		return r.mayFollow
+	case raft.PreVote, raft.Vote:
+		if term, _ := r.survey.Term(); msg.Kind == raft.Vote && msg.Term <= term {
+			return false
+		}
+		candidate := raft.Mark{Index: msg.Index, Term: msg.LogTerm}
+		return r.mayFollow && len(r.survey.Objectors(candidate, m.raft.Members())) == 0
+	case raft.PreVoteReply, raft.VoteReply, raft.TimeoutNow:
+		return !r.abstaining
+	}
+	return true
+}
+
+// tend sends the requests that are due, tells Raft what the survey allows, and ends the survey when it has no more use.
+func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
+	if !r.active {
+		return
+	}
+	members, status := m.raft.Members(), m.raft.Status()
+	r.survey.Include(members)
+	r.survey.Exclude(m.raft.CommittedMembers())
+	if members.Quorum(func(id raft.ID) bool { return id == status.ID || m.levels.of(id) != 0 && !m.answersSurveys(id) }) {
+		r.survey.Connected() // a majority may never send a report
+	}
+	if now >= r.roundAt {
+		r.roundAt = now + logsurvey.Interval
+		for _, id := range r.survey.Round(status.Last) {
+			if m.answersSurveys(id) {
+				out.Sends = append(out.Sends, PeerMessage{From: status.ID, To: id, Survey: &LogSurvey{ID: m.cfg.Raft.Seed}})
+			}
+		}
+	}
+	isLearner := !members.Votes(status.ID)
+	r.mayFollow = r.mayFollow || isLearner || r.survey.KnowsTerm(members)
+	if term, from := r.survey.Term(); r.mayFollow && term > status.Role.Term {
+		// A rejected pre-vote is Raft's own way to learn a term.
+		news := raft.Message{Kind: raft.PreVoteReply, From: from, To: status.ID, Term: term, Reject: true}
+		m.stepRaft(now, raft.Received{Message: &news}, out)
+	}
+	abstain := !isLearner && len(r.survey.Objectors(status.Last, members)) > 0
+	if abstain != r.abstaining {
+		r.abstaining = abstain
+		m.stepRaft(now, raft.Abstain{On: abstain}, out)
+	}
+	if committed, _ := m.raft.Mark(status.Commit); !abstain && m.role.Leader != 0 && committed.Term == m.role.Term {
+		*r = rejoining{}
+	}
+}
+
+func (r *rejoining) deadline() time.Duration {
+	if !r.active {
+		return never
+	}
+	return r.roundAt
+}
