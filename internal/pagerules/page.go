@@ -8,8 +8,10 @@ package pagerules
 
 import "time"
 
-// answerWithin is the limit of any call.
-const answerWithin = 20 * time.Second
+const (
+	answerWithin = 20 * time.Second // the limit of any call
+	slowFor      = time.Minute      // after a call has timed out, new calls get twice the time for this long
+)
 
 // Config is fixed for the life of a Page. Servers are named by their place, from 0.
 type Config struct {
@@ -30,6 +32,7 @@ type Page struct {
 	hasSocket bool
 	online    bool // the socket has a feed
 	busySince time.Duration
+	slowUntil time.Duration
 	watch     watch   // of the socket, or of the last one
 	search    *search // nil: none is under way
 	searches  int     // ever begun
@@ -102,12 +105,20 @@ func (p *Page) Step(now time.Duration, in Input, out *Output) {
 func (p *Page) Deadline() time.Duration {
 	at := p.retryAt
 	if p.hasSocket {
-		at = min(p.watch.due(p.busySince, p.cfg.Visible), p.busySince+answerWithin)
+		at = min(p.watch.due(p.busySince, p.cfg.Visible), p.callDeadline())
 	}
 	if p.search != nil {
 		at = min(at, p.search.due())
 	}
 	return at
+}
+
+// callDeadline is when the oldest open call times out.
+func (p *Page) callDeadline() time.Duration {
+	if p.busySince < p.slowUntil {
+		return p.busySince + 2*answerWithin
+	}
+	return p.busySince + answerWithin
 }
 
 func (p *Page) tick(out *Output) {
@@ -117,7 +128,8 @@ func (p *Page) tick(out *Output) {
 	case p.now < p.Deadline():
 	case !p.hasSocket:
 		p.retry(out)
-	case p.now >= p.busySince+answerWithin:
+	case p.now >= p.callDeadline():
+		p.slowUntil = p.now + slowFor
 		p.abandon(out)
 	default:
 		p.checkSocket(out)

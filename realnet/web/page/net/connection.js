@@ -65,6 +65,8 @@ export { request } from './servers.js';
 /** @template {keyof Answers} Q @typedef {Received.Reply & Required<Pick<Received.Reply, Answers[Q]>>} AnswerTo */
 
 const ANSWER_MS = 20000;
+const SLOW_FOR_MS = 60000; // after a call has timed out, new calls get twice the time for this long
+let slowUntil = 0;
 // Messages of rooms are acknowledged after one to two times so long, or when there are so many: an acknowledgement
 // costs a server as much as an event.
 const ACK_MS = 7000;
@@ -506,7 +508,7 @@ export function call(fields) {
   if (!knowsLevel7() && (fields.send?.placement ?? fields.history?.root)) return Promise.resolve(OLDER);
   return new Promise((resolve) => {
     const id = ++lastID;
-    const late = setTimeout(abandon, ANSWER_MS, NO_ANSWER);
+    const late = setTimeout(timedOut, performance.now() < slowUntil ? 2 * ANSWER_MS : ANSWER_MS);
     /** @param {Received.Reply} reply */
     function answer(reply) {
       clearTimeout(late);
@@ -517,6 +519,11 @@ export function call(fields) {
     send({ calls: [{ ...fields, id }] });
     keepWatch();
   });
+}
+
+function timedOut() {
+  slowUntil = performance.now() + SLOW_FOR_MS;
+  abandon(NO_ANSWER);
 }
 
 /**

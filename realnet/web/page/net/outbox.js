@@ -62,7 +62,7 @@
 
 const Outbox = (() => {
   const PROBE = 2 ** 52; // no device gets this far, so a Void here is answered with the next free number
-  const REPEAT_MS = 3000; // without an answer, any tab asks again after so long
+  const REPEAT_MS = 3000; // without an answer, any tab retries after this time. It doubles with each try
   const MAX_PAUSE_MS = 10000;
   const PASSWORD_MS = 30000; // so long other tabs wait for the one that has a command's password
   const MAX_RECEIPTS = 100;
@@ -277,7 +277,8 @@ const Outbox = (() => {
    * @returns {Attempt}
    */
   function begin(box, { connection }, now, id, call) {
-    box.due = now + REPEAT_MS;
+    const retries = id ? box.lines[0].tries - 1 : 0;
+    box.due = now + Math.min(REPEAT_MS * 2 ** retries, MAX_PAUSE_MS);
     const { index = 0, check = 0 } = box.anchor?.epoch === box.epoch ? box.anchor : {};
     return {
       id,
