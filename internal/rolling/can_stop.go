@@ -114,8 +114,11 @@ func (rs Reports) trouble(id raft.ID, leader *wire.StatusReply, commit uint64) s
 	return ""
 }
 
-// hasLink says that one server has a link to another. The one that accepts a link knows best that it stands.
-func (rs Reports) hasLink(from, to raft.ID) bool { return member(rs.Of(to), from).GetLinked() }
+// hasLink reports whether one server has a direct link to another. Both must agree, because servers up to 0.6 can't tell whether an
+// incoming link is routed through a third server.
+func (rs Reports) hasLink(from, to raft.ID) bool {
+	return member(rs.Of(to), from).GetLinked() && member(rs.Of(from), to).GetLinkError() == ""
+}
 
 // linkedGroup adds candidates to a group, so that all are linked with each other. It returns nil if it cannot reach that size.
 func (rs Reports) linkedGroup(group, candidates []raft.ID, size int) []raft.ID {

@@ -65,6 +65,7 @@ func TestCanStop(t *testing.T) {
 		{3, func(rs *Reports) { member(rs.Of(1), 3).Match = 8 }, false, "n3 is behind, at entry 8 of 100"},
 		{3, func(rs *Reports) { member(rs.Of(1), 3).Linked = false }, false, "n3 has no link to n1"},
 		{3, func(rs *Reports) { member(rs.Of(3), 1).Linked = false }, false, "n1 has no link to n3"},
+		{3, func(rs *Reports) { member(rs.Of(1), 3).LinkError = "routed through n2" }, false, "n1 has no link to n3"},
 		{3, func(rs *Reports) { member(rs.Of(3), 2).Linked = false }, true, "n1 and n3 are a majority"},
 		{3, func(rs *Reports) { rs.Of(1).Diverged = true }, false, "different data"},
 		{3, func(rs *Reports) { member(rs.Of(1), 3).Leaving = true }, false, "being changed"},
