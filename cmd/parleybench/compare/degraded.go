@@ -43,7 +43,8 @@ var degradedSystems = map[string]struct{ title, peer, program string }{
 }
 
 const (
-	attemptTimeout = 15 * time.Second // several times the highest minimum
+	attemptTimeout = 15 * time.Second       // several times the highest minimum
+	stateTimeout   = 100 * time.Millisecond // etcd reports its state only between syncs
 	writePause     = 10 * time.Millisecond
 )
 
@@ -122,12 +123,15 @@ func (o *options) measureDegraded(ctx context.Context, peer string, cond conditi
 	if err := until(ctx, w.attempt); err != nil { // completes the write that the end of the warm-up interrupted
 		return r, errors.Join(err, c.said())
 	}
+	if err := w.findLeader(ctx, attemptTimeout); err != nil {
+		return r, err
+	}
 	term := w.term
 	if err := c.degrade(cond); err != nil {
 		return r, err
 	}
 	r.seconds = w.writeFor(ctx, o.duration)
-	_ = w.findLeader(ctx) // updates the term, even if there is no leader
+	_ = w.findLeader(ctx, attemptTimeout) // updates the term, even if there is no leader
 	r.elections = w.term - term
 	return r, ctx.Err()
 }
@@ -181,7 +185,9 @@ func (w *leaderWriter) writeFor(ctx context.Context, period time.Duration) (seco
 	for begin := time.Now(); ctx.Err() == nil; time.Sleep(writePause) {
 		if w.attempt(ctx) == nil {
 			seconds = append(seconds, time.Since(begin).Seconds())
-			_ = w.findLeader(ctx) // a former leader might forward the next write instead of failing it
+			if s, err := w.stateWithin(ctx, w.leader, stateTimeout); err == nil && !s.leads {
+				w.disconnect() // a former leader would forward the next write instead of failing it
+			}
 			begin = time.Now().Add(writePause)
 		}
 	}
@@ -192,7 +198,7 @@ func (w *leaderWriter) attempt(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	if w.session == nil || w.nodes[w.leader].ProcessState != nil {
-		if err := w.findLeader(ctx); err != nil {
+		if err := w.findLeader(ctx, stateTimeout); err != nil {
 			return err
 		}
 		if w.session, err = w.connect(); err != nil {
@@ -208,15 +214,13 @@ func (w *leaderWriter) attempt(ctx context.Context) (err error) {
 }
 
 // findLeader asks each running node for its own state, and disconnects from a node that no longer leads.
-func (w *leaderWriter) findLeader(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
-	defer cancel()
+func (w *leaderWriter) findLeader(ctx context.Context, timeout time.Duration) error {
 	leader := -1
 	for i, node := range w.nodes {
 		if node.ProcessState != nil {
 			continue
 		}
-		if s, err := w.state(ctx, i); err == nil && s.term >= w.term {
+		if s, err := w.stateWithin(ctx, i, timeout); err == nil && s.term >= w.term {
 			w.term = s.term
 			if s.leads {
 				leader = i
@@ -231,6 +235,12 @@ func (w *leaderWriter) findLeader(ctx context.Context) error {
 	}
 	w.leader = leader
 	return nil
+}
+
+func (c *cluster) stateWithin(ctx context.Context, node int, timeout time.Duration) (raftState, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return c.state(ctx, node)
 }
 
 func (w *leaderWriter) disconnect() {
