@@ -13,8 +13,8 @@ func (p *peer) dialed(result replica.DialResult, bulk bool) {
 // noteAwaitedPeers explains in the log why a restarted server is not voting yet.
 func (l *loop) noteAwaitedPeers() {
 	if awaited, _ := l.machine.Rejoining(); len(awaited) > 0 {
-		l.log.Warn("waiting before voting, because other servers may have messages that are missing here. Start or "+
-			"reconnect them. If they are permanently lost, restart this server to continue without those messages",
+		l.log.Warn("waiting before voting, because other servers may have messages that are missing here. If this "+
+			"lasts over a minute and they are permanently lost, restart this server to continue without those messages",
 			"servers", awaited)
 	}
 }

@@ -55,7 +55,7 @@ func (m *Machine) chunk(now time.Duration, from raft.ID, ch *Chunk, out *Output)
 		}
 		if ack := (ChunkAck{Next: a.next, By: from}); c.moving(now) {
 			m.tellArriving(now, to, a.snap, ack, out)
-		} else { // who sends it may not hear that, and others may do better
+		} else if to != 0 { // who sends it may not hear that, and others may do better
 			m.answerChunk(to, a.snap, ack, out)
 		}
 		a.checkHistory(m, out)

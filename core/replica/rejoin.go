@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -20,7 +21,8 @@ type LogSurvey struct {
 	Report *LogReport // nil in a request; immutable
 }
 
-// LogReport contains a server's term, its last saved and committed entries, and its newest configuration.
+// LogReport contains a server's term, its last saved and committed entries, its newest configuration and the peers
+// that refuse its connections.
 type LogReport = logsurvey.Report
 
 // Dialed reports the progress of the shell's attempt to connect to a peer.
@@ -41,8 +43,10 @@ const (
 	DialLinked                         // the handshake is complete, and Knows has reported the peer's version
 )
 
-// rejoining is the state of the survey. Its zero value means that there is none, or that it has ended.
+// rejoining is the state of the survey.
 type rejoining struct {
+	refusing []raft.ID // for the surveys of other servers, so it outlasts this one; immutable
+
 	active     bool
 	survey     logsurvey.Survey
 	roundAt    time.Duration
@@ -70,13 +74,7 @@ func (m *Machine) answersSurveys(id raft.ID) bool { return m.levels.of(id) >= ch
 func (r *rejoining) take(m *Machine, in Input, out *Output) {
 	switch in := in.(type) {
 	case Dialed:
-		switch {
-		case !r.active:
-		case in.Result == DialRefused, in.Result == DialLinked && !m.answersSurveys(in.Peer):
-			r.survey.Absent(in.Peer)
-		default:
-			r.survey.Accepted(in.Peer)
-		}
+		r.dialed(m, in)
 	case Peer:
 		switch p := in.Message; {
 		case p == nil || p.Survey == nil:
@@ -89,10 +87,31 @@ func (r *rejoining) take(m *Machine, in Input, out *Output) {
 	}
 }
 
+func (r *rejoining) dialed(m *Machine, in Dialed) {
+	r.refusing = slices.DeleteFunc(slices.Clone(r.refusing), func(id raft.ID) bool { return id == in.Peer })
+	if in.Result == DialRefused {
+		r.refusing = append(r.refusing, in.Peer)
+	}
+	switch {
+	case !r.active:
+	case in.Result == DialRefused:
+		r.survey.Refused(in.Peer)
+	case in.Result == DialLinked && !m.answersSurveys(in.Peer):
+		r.survey.TooOld(in.Peer)
+	default:
+		r.survey.Accepted(in.Peer)
+	}
+}
+
 func (m *Machine) logReport() *LogReport {
 	var r LogReport
 	if d := m.mending; d != nil {
 		r = LogReport{Term: d.rec.Raft.Hard.Term, Last: d.rec.End, Committed: d.rec.Raft.Compact, Members: d.members}
+		for i := range d.rec.Raft.Entries {
+			if e := &d.rec.Raft.Entries[i]; e.Index <= d.rec.Raft.Hard.Commit {
+				r.Committed = markOf(e)
+			}
+		}
 	} else {
 		status := m.raft.Status()
 		r = LogReport{Term: status.Role.Term, Members: m.raft.Members()}
@@ -105,6 +124,7 @@ func (m *Machine) logReport() *LogReport {
 	if r.Members.Index == 0 {
 		r.Members = nil
 	}
+	r.Refusing = m.rejoin.refusing
 	return &r
 }
 
@@ -149,7 +169,7 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 		}
 	}
 	isLearner := !members.Votes(status.ID)
-	r.mayFollow = r.mayFollow || isLearner || r.survey.KnowsTerm(members)
+	r.mayFollow = m.role.Leader != 0 || isLearner || r.survey.KnowsTerm(members)
 	if term, from := r.survey.Term(); r.mayFollow && term > status.Role.Term {
 		// A rejected pre-vote is Raft's own way to learn a term.
 		news := raft.Message{Kind: raft.PreVoteReply, From: from, To: status.ID, Term: term, Reject: true}
@@ -161,7 +181,7 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 		m.stepRaft(now, raft.Abstain{On: abstain}, out)
 	}
 	if committed, _ := m.raft.Mark(status.Commit); !abstain && m.role.Leader != 0 && committed.Term == m.role.Term {
-		*r = rejoining{}
+		*r = rejoining{refusing: r.refusing}
 	}
 }
 

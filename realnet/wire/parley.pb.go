@@ -16070,6 +16070,7 @@ type LogSurvey struct {
 	Last          *RaftMark              `protobuf:"bytes,3,opt,name=last,proto3" json:"last,omitempty"`
 	Committed     *RaftMark              `protobuf:"bytes,4,opt,name=committed,proto3" json:"committed,omitempty"`
 	Members       []byte                 `protobuf:"bytes,5,opt,name=members,proto3" json:"members,omitempty"` // as in Chunk
+	Refusing      []uint64               `protobuf:"varint,6,rep,packed,name=refusing,proto3" json:"refusing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -16135,6 +16136,13 @@ func (x *LogSurvey) GetCommitted() *RaftMark {
 func (x *LogSurvey) GetMembers() []byte {
 	if x != nil {
 		return x.Members
+	}
+	return nil
+}
+
+func (x *LogSurvey) GetRefusing() []uint64 {
+	if x != nil {
+		return x.Refusing
 	}
 	return nil
 }
@@ -22859,13 +22867,14 @@ const file_parley_proto_rawDesc = "" +
 	"\x04held\x18\x03 \x01(\x03R\x04held\x12 \n" +
 	"\vunconfirmed\x18\x04 \x01(\bR\vunconfirmed\x12\x1d\n" +
 	"\n" +
-	"overdue_ms\x18\x05 \x01(\x03R\toverdueMs\"\xa5\x01\n" +
+	"overdue_ms\x18\x05 \x01(\x03R\toverdueMs\"\xc1\x01\n" +
 	"\tLogSurvey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12'\n" +
 	"\x04last\x18\x03 \x01(\v2\x13.parley.v1.RaftMarkR\x04last\x121\n" +
 	"\tcommitted\x18\x04 \x01(\v2\x13.parley.v1.RaftMarkR\tcommitted\x12\x18\n" +
-	"\amembers\x18\x05 \x01(\fR\amembers\"l\n" +
+	"\amembers\x18\x05 \x01(\fR\amembers\x12\x1a\n" +
+	"\brefusing\x18\x06 \x03(\x04R\brefusing\"l\n" +
 	"\fHistoryCheck\x12\x14\n" +
 	"\x05entry\x18\x01 \x01(\x04R\x05entry\x12\x10\n" +
 	"\x03sum\x18\x02 \x01(\x04R\x03sum\x12\x1a\n" +

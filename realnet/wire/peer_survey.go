@@ -12,6 +12,9 @@ func encodeLogSurvey(s *replica.LogSurvey) *LogSurvey {
 	if r := s.Report; r != nil {
 		w.Term, w.Members = uint64(r.Term), r.Members.Encode()
 		w.Last, w.Committed = encodeRaftMark(r.Last), encodeRaftMark(r.Committed)
+		for _, id := range r.Refusing {
+			w.Refusing = append(w.Refusing, uint64(id))
+		}
 	}
 	return w
 }
@@ -25,6 +28,9 @@ func decodeLogSurvey(w *LogSurvey) (*replica.LogSurvey, error) {
 	committed, committedErr := decodeRaftMark(w.GetCommitted())
 	members, membersErr := raft.DecodeMembers(w.GetMembers())
 	s.Report = &replica.LogReport{Term: raft.Term(w.GetTerm()), Last: last, Committed: committed, Members: members}
+	for _, id := range w.GetRefusing() {
+		s.Report.Refusing = append(s.Report.Refusing, raft.ID(id))
+	}
 	return s, errors.Join(lastErr, committedErr, membersErr)
 }
 

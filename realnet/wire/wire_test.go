@@ -64,7 +64,7 @@ var peerMessages = []replica.PeerMessage{
 	{From: 3, To: 1, Clock: &replica.ClockMessage{Round: 4, Date: 5, Answer: true}},
 	{From: 3, To: 1, Survey: &replica.LogSurvey{ID: 7}},
 	{From: 1, To: 3, Survey: &replica.LogSurvey{ID: 7, Report: &replica.LogReport{
-		Term: 3, Last: raft.Mark{Index: 9, Term: 2}, Committed: raft.Mark{Index: 8, Term: 1},
+		Term: 3, Last: raft.Mark{Index: 9, Term: 2}, Committed: raft.Mark{Index: 8, Term: 1}, Refusing: []raft.ID{2},
 	}}},
 	{From: 1, To: 3, History: &replica.HistoryCheck{Entry: 8, Sum: 6, Response: true, Missing: true}},
 	{From: 3, To: 1, Typist: &replica.Typist{Conversation: 4, Root: 5, UID: 6, Name: "ada"}},

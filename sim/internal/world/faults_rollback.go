@@ -48,7 +48,7 @@ func mixRollback(p *plan.Plan, r *plan.Roll) {
 	for range (p.Voters - 1) / 2 {
 		add(plan.Crash, plan.TheNext, copied, restored+r.Between(0, 200*time.Millisecond))
 	}
-	trouble := []plan.FaultKind{plan.Pause, plan.Pause, plan.Stall, plan.Stall, plan.SlowDisk, plan.Crash}
+	trouble := []plan.FaultKind{plan.Pause, plan.Pause, plan.Stall, plan.Isolate, plan.SlowDisk, plan.Crash}
 	add(trouble[r.UpTo(len(trouble))], plan.TheNext, restored-time.Millisecond, restored+r.Between(0, 3*time.Second))
 }
 

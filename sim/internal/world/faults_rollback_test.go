@@ -32,7 +32,7 @@ func beforeRollback(t *testing.T, ofLeader bool) (w *World, holder *Server) {
 
 func TestRollbackLosesNothingWhileTheHolderRuns(t *testing.T) {
 	for _, ofLeader := range []bool{true, false} {
-		for _, kind := range []plan.FaultKind{plan.Pause, plan.Stall} {
+		for _, kind := range []plan.FaultKind{plan.Pause, plan.Stall, plan.Isolate} {
 			w, holder := beforeRollback(t, ofLeader)
 			w.strike(plan.Fault{ID: 2, Kind: kind, On: holder.Name, For: plan.Span(5 * time.Second)})
 			w.run(w.now + 6*time.Second)

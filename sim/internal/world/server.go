@@ -53,6 +53,7 @@ type Server struct {
 	looks     uint64        // … and has looked so often
 	had       []*disk.Image // what its disk held each time before it was rolled back
 	rollback  rollback
+	dials     dialResults
 	downgrade downgrade
 	known     known         // what it has seen of its peers; it survives its own lives
 	kept      replica.Kept  // what they may have seen
@@ -129,6 +130,7 @@ func (s *Server) start() {
 	s.spools = map[uint64]*replica.Held{}
 	s.exports = exportPause{}
 	s.born = w.now
+	s.dials = dialResults{}
 	s.untold = false
 	s.midway = nil
 	s.Status = replica.Status{}
@@ -153,7 +155,7 @@ func (s *Server) start() {
 		s.take(replica.Tick{})
 	}
 	if s.Up {
-		s.dialPeers(dialResults{})
+		s.keepDialling()
 	}
 }
 

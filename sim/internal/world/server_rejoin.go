@@ -1,7 +1,6 @@
 package world
 
 import (
-	"slices"
 	"time"
 
 	"parley/core/replica"
@@ -23,28 +22,41 @@ func (s *Server) surveyWait() time.Duration {
 // dialResults holds the last result of dialling each peer.
 type dialResults [plan.MaxMachines + 1]replica.DialResult
 
-// dialPeers reports new results of the shell's connection attempts, for as long as the replica is rejoining.
-// A peer that is paused or cut off produces no result.
-func (s *Server) dialPeers(last dialResults) {
+// keepDialling has all servers redial for as long as this one is rejoining. At other times the results don't matter.
+func (s *Server) keepDialling() {
 	if _, active := s.Machine.Rejoining(); !active {
 		return
 	}
+	for _, o := range s.w.Servers {
+		if o.Up && !o.Paused && o.surveyWait() != 0 {
+			o.dialPeers()
+		}
+	}
+	s.later(timing.Heartbeat, "dial", s.keepDialling)
+}
+
+// dialPeers tells the replica about new results of its connection attempts. A peer that is paused or cut off produces
+// none, except that in half of the runs a firewall rejects the connections of a rolled-back server.
+func (s *Server) dialPeers() {
 	w := s.w
 	for _, o := range w.Servers {
-		result := last[o.ID]
+		result := s.dials[o.ID]
 		switch {
-		case o == s || !s.Up || s.Paused || !w.open(s.ID, o.ID) || !w.open(o.ID, s.ID):
+		case o == s || !s.Up:
+		case !w.open(s.ID, o.ID) || !w.open(o.ID, s.ID):
+			if s.RolledBack && w.Plan.Seed%2 == 1 {
+				result = replica.DialRefused
+			}
 		case !o.Up:
 			result = replica.DialRefused
 		case !o.Paused && w.linked(s, o, s.Life, s.opening()):
 			result = replica.DialLinked
 		}
-		if result != last[o.ID] {
-			last[o.ID] = result
+		if result != s.dials[o.ID] {
+			s.dials[o.ID] = result
 			s.later(time.Millisecond, "dialed", func() { s.take(replica.Dialed{Peer: o.ID, Result: result}) })
 		}
 	}
-	s.later(timing.Heartbeat, "dial", func() { s.dialPeers(last) })
 }
 
 // awaitsExile reports whether a restarted server of the core has no leader and is waiting for a server outside the core.
@@ -55,8 +67,14 @@ func (w *World) awaitsExile() bool {
 			continue
 		}
 		awaited, _ := s.Machine.Rejoining()
-		if slices.ContainsFunc(awaited, w.exiles.holds) && w.now < max(s.born, w.living.began)+7*s.surveyWait() {
-			return true
+		for _, id := range awaited {
+			limit := 3 * s.surveyWait()
+			if o := w.server(id); o.Up && !o.Paused && w.open(s.ID, id) && w.open(id, s.ID) {
+				limit = 7 * s.surveyWait() // it responds, and may have a longer log
+			}
+			if w.exiles.holds(id) && w.now < max(s.born, w.living.began)+limit+limit*timing.MaxDriftPpm/1_000_000 {
+				return true
+			}
 		}
 	}
 	return false

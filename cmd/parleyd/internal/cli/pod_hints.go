@@ -39,8 +39,7 @@ var podHints = []struct{ pattern, instead string }{
 	// Repairs. A pod has one directory, and takes commands only while its container runs.
 	{regexp.QuoteMeta(retrieveRemedy), "Keep this pod's volume. Hold the pod, and save its data with  " +
 		"{exec} parleyd backup create - --data {data} > FILE"},
-	{`Start or reconnect them\. If they are permanently lost, restart this server`,
-		"Wait for their pods. If their volumes are permanently lost, delete this pod"},
+	{`(they are permanently lost), restart this server`, "$1, delete this pod"},
 	{regexp.QuoteMeta(damagedRemedy), "there is no other server that has what is missing. Both of these need a held pod, and keep " +
 		"the damaged store.  {exec} parleyd recover --data {data}  goes on with all that is sound. With --from NAME it restores " +
 		"one of the backups that  {exec} parleyd backup list  shows"},

@@ -20,8 +20,10 @@
 //
 // # Why it is live
 //
-// The server stops waiting for a peer that refuses connections or stays silent, so a majority can start without the
-// rest. A peer with a longer log may be unable to win, so entries that it doesn't know to be committed count for a limited
+// The server stops waiting for a peer that stays silent, so a majority can start without the rest. It doesn't wait at all
+// for a peer that refuses connections, provided that a second server confirms it: one refusal may be a broken link.
+//
+// A peer with a longer log may be unable to win, so entries that it doesn't know to be committed count for a limited
 // time. Committed entries count indefinitely, because without a rollback no candidate can win without them anyway.
 package logsurvey
 
@@ -47,6 +49,7 @@ type Report struct {
 	Last      raft.Mark // the last saved entry; a learner can't be elected, so it reports Committed here
 	Committed raft.Mark
 	Members   *raft.Members // the newest configuration in the log; nil for the founding one
+	Refusing  []raft.ID     // the peers that refused its latest connection attempt
 }
 
 // Survey is what one start of a server has learned about its peers.
@@ -65,13 +68,15 @@ type Survey struct {
 type peer struct {
 	id       raft.ID
 	until    time.Duration // it counts as unreachable from then on, unless it responds
-	absent   bool          // it refuses connections, or its version can't respond
+	refuses  bool          // connections from this server
+	tooOld   bool          // its version can't respond
 	accepted bool          // its wait has been extended for a handshake
 
 	reported        bool
 	term            raft.Term
 	last, committed raft.Mark
 	membersAt       raft.Index // the entry of its configuration, if that is newer than this server's
+	refusing        []raft.ID  // from its latest report
 }
 
 // New starts a survey that waits the given time for a silent peer.
@@ -109,8 +114,18 @@ func (s *Survey) Exclude(committed *raft.Members) {
 // Connected starts the waits.
 func (s *Survey) Connected() { s.connected = true }
 
-// Absent records that a peer will not respond.
-func (s *Survey) Absent(id raft.ID) { s.peer(id).absent = true }
+// Refused records that a peer has refused a connection.
+func (s *Survey) Refused(id raft.ID) { s.peer(id).refuses = true }
+
+// TooOld records that a peer runs a version that can't respond.
+func (s *Survey) TooOld(id raft.ID) { s.peer(id).tooOld = true }
+
+// isDown reports whether a peer refuses connections, and either a second server confirms that or none could.
+func (s *Survey) isDown(p *peer) bool {
+	couldConfirm := func(o peer) bool { return o.reported && !o.refuses }
+	confirms := func(o peer) bool { return slices.Contains(o.refusing, p.id) }
+	return p.refuses && (slices.ContainsFunc(s.peers, confirms) || !slices.ContainsFunc(s.peers, couldConfirm))
+}
 
 // Accepted records that a peer's process has accepted a connection. The wait is extended only once, so that a peer in a
 // crash loop can't block elections.
@@ -119,15 +134,15 @@ func (s *Survey) Accepted(id raft.ID) {
 	if !p.accepted && !p.reported {
 		p.until = s.clock + handshakeWaits*s.wait
 	}
-	p.absent, p.accepted = false, true
+	p.refuses, p.tooOld, p.accepted = false, false, true
 }
 
-// Record takes a peer's report. Only the first one matters, because nothing that happened later can have been forgotten.
-// Further reports show that the peer is still reachable.
+// Record takes a peer's report. Only the first one's log matters, because nothing later can have been forgotten.
+// Further reports show who is still reachable.
 func (s *Survey) Record(id raft.ID, r *Report, own *raft.Members) {
 	s.connected = true
 	p := s.peer(id)
-	p.absent, p.until = false, s.clock+s.wait
+	p.refusing, p.until = r.Refusing, s.clock+s.wait
 	if p.reported {
 		return
 	}
@@ -147,8 +162,9 @@ func (s *Survey) Round(own raft.Mark) (ask []raft.ID) {
 	if s.connected {
 		s.clock += Interval
 	}
+	needsConfirmation := slices.ContainsFunc(s.peers, func(p peer) bool { return p.refuses && !p.coveredBy(own) })
 	for i := range s.peers {
-		if p := &s.peers[i]; !p.absent && !p.coveredBy(own) {
+		if p := &s.peers[i]; !p.refuses && (needsConfirmation || !p.coveredBy(own)) {
 			ask = append(ask, p.id)
 		}
 	}
@@ -191,7 +207,7 @@ func (s *Survey) objects(p *peer, candidate raft.Mark) bool {
 	switch {
 	case before(candidate, p.committed):
 		return true
-	case p.absent || s.clock >= p.until:
+	case p.tooOld || s.isDown(p) || s.clock >= p.until:
 		return false
 	case !p.reported:
 		return true

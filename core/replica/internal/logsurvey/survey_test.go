@@ -21,8 +21,9 @@ func TestHowLongAPeerDelaysTheVote(t *testing.T) {
 		return func(s *Survey) { s.Record(2, &Report{Term: 1, Last: at(last), Committed: at(committed)}, members) }
 	}
 	silent := func(*Survey) {}
-	refuses := func(s *Survey) { s.Absent(2) }
-	reconnects := func(s *Survey) { s.Absent(2); s.Accepted(2) }
+	refuses := func(s *Survey) { s.Refused(2) }
+	stopped := func(s *Survey) { s.Refused(2); s.Record(3, &Report{Refusing: []raft.ID{2}}, members) }
+	reconnects := func(s *Survey) { s.Refused(2); s.Accepted(2) }
 	const indefinitely = 100 * wait
 	for _, c := range []struct {
 		name         string
@@ -30,12 +31,13 @@ func TestHowLongAPeerDelaysTheVote(t *testing.T) {
 		want         time.Duration
 	}{
 		{"same log", report(10, 10), silent, 0},
-		{"not running", refuses, silent, 0},
+		{"not running", stopped, silent, 0},
+		{"one link refuses", refuses, silent, wait},
 		{"silent", silent, silent, wait},
 		{"crash loop", reconnects, reconnects, 3 * wait},
 		{"longer log, then silent", report(11, 10), silent, wait},
 		{"longer log, never wins", report(11, 10), report(11, 10), 6 * wait},
-		{"more commits, then stopped", report(11, 11), refuses, indefinitely},
+		{"more commits, then stopped", report(11, 11), stopped, indefinitely},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := New(1, wait)
