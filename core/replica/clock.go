@@ -291,6 +291,7 @@ func (c *wallClock) hear(m *Machine, from raft.ID, msg *ClockMessage) {
 		r.answers = append(slices.Clip(r.answers), clockAnswer{from, msg.Date})
 		if c.pace.took == 0 && m.raft.Members().Quorum(r.hasAnswered) {
 			c.pace.took = max(m.now-r.began, 1)
+			c.pace.life = min(c.pace.life, 2*c.pace.took)
 		}
 		m.scheduler.clockRead()
 	case !r.hasAnswered(from):

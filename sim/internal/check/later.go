@@ -156,7 +156,7 @@ func (l *laterCheck) proposed(lead *view.Server, c chat.Fire, date int64) {
 // A leader that was paused, or whose disk was slow, may have taken the item up at any earlier time. Troubled also covers a new leader.
 func (l *laterCheck) shownByMajority(lead *view.Server) int64 {
 	k := l.k
-	from := k.w.Now() - readingGoodFor - k.answerLimit(&OpenCall{})
+	from := k.w.Now() - k.readingLife(lead) - k.answerLimit(&OpenCall{})
 	if lead.Troubled >= from {
 		from = 0
 	}

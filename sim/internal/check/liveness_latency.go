@@ -127,3 +127,30 @@ func (k *Checks) QuorumWait(s *view.Server) time.Duration {
 	waited := k.facts[s.ID].leading.quorum.value(k.w.LocalTime(s))
 	return min(3*waited*slowestClock/1_000_000, timing.LongestQuorumWait)
 }
+
+// clockLatency is how long voters take to report their wall clocks to a leader.
+type clockLatency struct {
+	recentDelay
+	round   uint64
+	askedAt time.Duration
+}
+
+func (k *Checks) timeClocks(step view.Step) {
+	s := step.Server
+	c := &k.facts[s.ID].leading.clocks
+	if p, ok := step.In.(replica.Peer); ok && s.Adaptive && p.Message.Clock != nil && p.Message.Clock.Round == c.round {
+		c.note(k.w.LocalTime(s), k.w.LocalTime(s)-c.askedAt)
+	}
+	for i := range s.Out.Sends {
+		if m := s.Out.Sends[i].Clock; m != nil && !m.Answer {
+			c.round = m.Round
+			c.askedAt = k.w.LocalTime(s)
+		}
+	}
+}
+
+// readingLife is how long a leader may rely on clock readings: a second, or twice as long as they took to arrive.
+func (k *Checks) readingLife(lead *view.Server) time.Duration {
+	c := &k.facts[lead.ID].leading.clocks
+	return max(readingGoodFor, 2*c.value(c.askedAt)*slowestClock/1_000_000)
+}

@@ -36,6 +36,7 @@ type leaderFacts struct {
 	quorum   recentDelay                      // of waits for a quorum
 	quorumAt time.Duration                    // when the current wait began, or earlier
 	hang     hangFacts
+	clocks   clockLatency
 
 	// Raft's clock moves only with its own inputs, so it may judge who answers as of the last one.
 	raftAt   time.Duration
@@ -66,6 +67,7 @@ func (k *Checks) hears(step view.Step) {
 	l := &k.facts[s.ID].leading
 	st := &s.Status.Raft
 	k.timeQuorum(step)
+	k.timeClocks(step)
 	if t := s.Leads(); t != 0 && t != l.term {
 		l.term = t
 		l.first = k.facts[s.ID].last + 1
