@@ -8,7 +8,8 @@ import (
 // Timeouts for disks and links that stay slow (Config.Adaptive). They affect liveness only.
 //
 // patience.go decides when a follower suspects its leader, and therefore how fast failover is. That timeout stays short, because
-// a false suspicion usually ends at the pre-vote. The timeouts in this file abort work when they expire, so they grow:
+// a false suspicion usually ends at the pre-vote (stalls are the exception).
+// The timeouts in this file abort work when they expire, so they grow:
 //
 //   - An election does not time out on a disk. A server neither campaigns nor grants a pre-vote while it saves its vote, and a
 //     candidate accepts late votes until a quorum agrees to a new term. Each failed election doubles the next round.
@@ -79,6 +80,45 @@ type delays struct {
 	rounds   pace          // of election rounds that failed, and of responses to vote requests
 	quorum   peak          // of waits for a quorum, including those that expired
 	reads    stopwatch
+	stalls   stalls
+}
+
+// stalls are gaps in a leader's heartbeats that exceed the longest patience. One gap is an outage. Repeated gaps on a link that
+// is never steady are TCP retransmissions, and suspecting the leader each time would disconnect this follower's clients.
+type stalls struct {
+	peak
+	count    int
+	steadyAt time.Duration // the stalls are forgotten then, unless another heartbeat is late
+}
+
+// timeHeartbeat takes the silence before an append.
+func (m *Machine) timeHeartbeat(from ID) {
+	silence := m.now - m.election.heard
+	m.ignoreOutage(silence)
+	s := &m.delays.stalls
+	if !m.cfg.Adaptive || from != m.termLeader || silence < m.cfg.Base {
+		return
+	}
+	if m.election.heard >= s.steadyAt {
+		*s = stalls{}
+	}
+	s.steadyAt = m.now + 2*paceWindow*m.cfg.Base
+	if silence >= mostPatience*m.cfg.Base {
+		s.count++
+		s.note(m.now, min(silence, longestQuorumWait*m.cfg.Base))
+	}
+	if s.count > 1 { // noteSilence ignores stalls
+		m.note(&m.silence, min(silence, mostPatience*m.cfg.Base))
+	}
+}
+
+// leaderPatience is how long a follower waits for a heartbeat.
+func (m *Machine) leaderPatience() time.Duration {
+	wait := m.patience(&m.silence)
+	if s := &m.delays.stalls; s.count > 1 && m.now < s.steadyAt {
+		return max(wait, min(3*s.value(m.now), longestQuorumWait*m.cfg.Base))
+	}
+	return wait
 }
 
 // voteSent starts the election round, which excludes the time that saving the vote took.
@@ -277,6 +317,8 @@ func (m *Machine) hashDelays(h *hasher) {
 	h.add(uint64(m.election.polls))
 	h.times(d.votedAt, d.roundEnd, d.rounds.longest, d.rounds.before, d.rounds.since, d.quorum.took, d.quorum.at)
 	d.reads.hash(h)
+	h.add(uint64(d.stalls.count))
+	h.times(d.stalls.took, d.stalls.at, d.stalls.steadyAt)
 	h.bools(m.leading.transfer.declined)
 	h.add(m.leading.transfer.round, uint64(m.leading.transfer.since))
 	for i := range m.leading.peers {

@@ -185,3 +185,20 @@ func TestPartitionIsNotReadLatency(t *testing.T) {
 		}
 	}
 }
+
+// A follower whose link stalls again and again stops suspecting its leader, until the link has been steady for a while.
+func TestFollowerAdaptsToRepeatedStalls(t *testing.T) {
+	w := production(3, allAdaptive)
+	for i, step := range []struct {
+		steady   time.Duration
+		suspects bool
+	}{{0, true}, {time.Second, true}, {time.Second, false}, {5 * time.Second, false}, {10 * time.Second, true}} {
+		w.run(w.now + step.steady)
+		w.cut[[2]ID{1, 3}] = true
+		w.run(w.now + 3*time.Second)
+		if suspects := w.nodes[2].m.leader == 0; suspects != step.suspects || w.fail != nil {
+			t.Errorf("stall %d: suspects the leader: %t; %v", i, suspects, w.fail)
+		}
+		clear(w.cut)
+	}
+}

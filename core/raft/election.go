@@ -31,7 +31,7 @@ type election struct {
 }
 
 // firstRound is how long to wait for the leader lost before campaigning.
-func (m *Machine) firstRound(lost ID) time.Duration { return m.patience(&m.silence) + m.turn(lost) }
+func (m *Machine) firstRound(lost ID) time.Duration { return m.leaderPatience() + m.turn(lost) }
 
 // turn staggers servers by their position among the voters without the leader lost.
 func (m *Machine) turn(lost ID) time.Duration {
@@ -56,7 +56,7 @@ func (m *Machine) shortestRound() time.Duration {
 
 // sticky says that this server has a live leader. A leader hears itself.
 func (m *Machine) sticky() bool {
-	return m.role == Leader || m.election.contact && m.now-m.election.heard < m.patience(&m.silence)
+	return m.role == Leader || m.election.contact && m.now-m.election.heard < m.leaderPatience()
 }
 
 // heed notes that leader leads this term, and was heard just now.

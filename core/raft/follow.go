@@ -37,7 +37,7 @@ func (m *Machine) appended(msg *Message, out *Output) {
 	if msg.Term > m.hard.Term {
 		m.follow(msg.Term, msg.From, out)
 	}
-	m.ignoreOutage(m.now - m.election.heard)
+	m.timeHeartbeat(msg.From)
 	if !m.heed(msg.From, out) {
 		return
 	}

@@ -211,6 +211,9 @@ func (d *degradation) fillDisks() {
 		free = softSpace - 1
 	}
 	for _, s := range w.members() {
+		if !w.files.on { // a real server always scans its attachments, and only then reports its space
+			s.listFiles()
+		}
 		s.take(replica.Disk{Free: free})
 	}
 	d.requireSteady("reads", func() string {
