@@ -308,6 +308,25 @@ func TestServerThatWasAway(t *testing.T) {
 	s.vote(2, 3, 4)
 }
 
+// Two servers that move at the same time find each other through the third.
+func TestTwoServersMoveAtOnce(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := cluster(t, 3)
+	s.level()
+	for i := range 2 {
+		realnettest.Until(t, name(i)+" to know all keys", func() bool { keys, _ := realnet.ReadKeys(s.dirs[i]); return keys.Required })
+	}
+	s.kill(2) // so that it does not lead, and cannot commit the new addresses itself
+	talk(t, s)
+	s.kill(0)
+	s.kill(1)
+	s.move(0)
+	s.move(1)
+	s.start(2)
+	s.vote(0, 1, 2)
+}
+
 // A directory that is copied while its server runs, and started elsewhere, does not displace that server.
 func TestCopyOfRunningServer(t *testing.T) {
 	tier.Slow(t)
