@@ -8,7 +8,7 @@ const (
 	AddServer     FaultKind = "add-server"     // one token, with which two spares join; with an odd Arg, one
 	ReplaceServer FaultKind = "replace-server" // a spare joins instead of a server, which runs on (Arg 0), is dead (1) or wiped (2)
 	RemoveServer  FaultKind = "remove-server"  // the next member goes too (Arg 1), or a minority is cut off (2) or out of space (3)
-	MoveServer    FaultKind = "move-server"    // a server is stopped, and comes back at another address
+	MoveServer    FaultKind = "move-server"    // a server and the next Arg servers restart at other addresses
 	LeadServer    FaultKind = "lead"           // a server is to lead; the operator gives up when the time is over
 
 	CrashInChange   FaultKind = "crash-in-change"   // a leader dies between two steps of a change

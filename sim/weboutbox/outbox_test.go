@@ -84,7 +84,7 @@ func (w *world) checkTold(l *line, done bool) error {
 		return nil
 	}
 	receiptsAreGone := (w.restore || w.rollback) && !stored
-	unnoticed := receiptsAreGone || (w.restore && w.rollback) // a restore hides a rollback that came before it
+	unnoticed := receiptsAreGone || l.hidden // see sim/docs/exemptions.md
 	switch code := codes[len(codes)-1]; {
 	case code == "E_UNKNOWN":
 		if !w.twoBoxes && !w.endDevices && !w.giveUp && !w.loseStorage {

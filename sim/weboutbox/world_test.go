@@ -126,6 +126,9 @@ type line struct {
 	text       string // as it was last corrected
 	box        goja.Value
 	told       []string // codes
+
+	rolledBackFrom int  // the position at which a rollback has lost it; 0: none
+	hidden         bool // a later restore had another entry at that position
 }
 
 // faults are what a world has beside dying tabs and a bad network.
@@ -361,10 +364,19 @@ func (w *world) restoreBackup() {
 	w.cluster = w.backup.clone()
 	w.present.Ancestors = append(w.present.Ancestors, ancestor{w.present.Epoch, len(w.cluster.log)})
 	w.present.Epoch++
+	for _, l := range w.lines {
+		l.hidden = l.hidden || (l.rolledBackFrom != 0 && l.rolledBackFrom <= len(w.cluster.log))
+	}
 }
 
 // rollBack puts the servers back to a copy. Their connections end, and the tabs load anew. Other people add so many entries at once.
 func (w *world) rollBack(entries int) {
+	for _, l := range w.lines {
+		isLine := func(a attempt) bool { return a.Id == l.id }
+		if i := slices.IndexFunc(w.cluster.log, isLine); i >= 0 && !slices.ContainsFunc(w.backup.log, isLine) {
+			l.rolledBackFrom = i + 1
+		}
+	}
 	w.cluster = w.backup.clone()
 	w.cluster.log = append(w.cluster.log, make([]attempt, entries)...)
 	w.network = nil

@@ -102,7 +102,7 @@ func (k *Checks) erasureApplied(a Applied) {
 
 // walked demands that the last walk leaves nothing of an erased account. The walk for the next account would hide that.
 func (k *Checks) walked(at raft.Index) {
-	if _, walking := k.Ledger.Chat.Sweeps(); walking || k.w.Plan().Beyond || len(k.w.WrongRows()) > 0 {
+	if _, walking := k.Ledger.Chat.Sweeps(); walking {
 		return
 	}
 	k.Looked(ofErasure)
@@ -164,8 +164,7 @@ func (k *Checks) purgeStepped(step view.Step) {
 
 // holdsLog says that a server runs, and that no fault has changed what the log has made on its disk.
 func (k *Checks) holdsLog(s *view.Server) bool {
-	intact := s.Up && !k.w.Damaged(s) && len(s.Disk.Scars) == 0 && s.Status.Quarantine == ""
-	return intact && !k.w.Plan().Beyond && len(k.w.WrongRows()) == 0
+	return s.Up && !k.w.Damaged(s) && len(s.Disk.Scars) == 0 && s.Status.Quarantine == ""
 }
 
 // shortestSearched is the length from which a text is not met by chance, as "2" is in a row that encodes numbers.
@@ -247,7 +246,7 @@ func (k *Checks) Unerased(upTo uint64) string {
 func (k *Checks) mustErase() []*view.Server {
 	halted := len(k.standing()) < len(k.w.Members())
 	return slices.DeleteFunc(k.standing(), func(s *view.Server) bool {
-		awaitsConfirmation := s.Status.Erasure.Files > 0 && (s.Status.Copy || s.Status.Aside)
+		awaitsConfirmation := s.Status.Erasure.Files > 0 && (k.RowsAreCopy(s.ID) || k.KeepsAside(s.ID))
 		return !k.holdsLog(s) || (halted && awaitsConfirmation)
 	})
 }

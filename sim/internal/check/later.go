@@ -147,7 +147,7 @@ func (l *laterCheck) proposed(lead *view.Server, c chat.Fire, date int64) {
 		k.fail(ofLater, "n%d is wrong about which scheduled items come from a backup\nit says those up to entry %d, and not %d",
 			lead.ID, c.Fork, fork)
 	}
-	if it := k.Ledger.Model.Item(c.ID); it != nil && len(k.w.WrongRows()) == 0 && it.At(c.Version).Repeats() {
+	if it := k.Ledger.Model.Item(c.ID); it != nil && it.At(c.Version).Repeats() {
 		l.checkNext(lead, it.At(c.Version).Repeat, c, date)
 	}
 }
@@ -321,7 +321,7 @@ func (l *laterCheck) followClocks() {
 // dueUnderHealthyLeader gives the first item that is due, if nothing has been wrong with the leader and a majority since a time.
 func (l *laterCheck) dueUnderHealthyLeader(since time.Duration) *chatmodel.Item {
 	k := l.k
-	if len(k.Ledger.Model.EverItems()) == 0 || len(k.w.WrongRows()) > 0 {
+	if len(k.Ledger.Model.EverItems()) == 0 {
 		return nil
 	}
 	lead, healthy := k.healthy(since)

@@ -86,7 +86,7 @@ func (k *Checks) repairing(s *view.Server, save *replica.Save) {
 	}
 	givesUpRows := save.Condemn || save.Install != nil
 	switch condemned := s.Disk.RowDamage() != ""; {
-	case save.Condemn && !condemned && len(k.w.WrongRows()) == 0 && !k.w.Plan().Beyond:
+	case save.Condemn && !condemned && len(k.w.WrongRows()) == 0:
 		k.fail(ofRepair, "n%d has its store condemn rows that are as they were saved", s.ID)
 	case s.Status.Quarantine != "" && !s.Joining() && !condemned && !givesUpRows:
 		k.fail(ofRepair, "n%d is in quarantine and does not tell its store: after a restart it would serve these rows", s.ID)

@@ -76,6 +76,7 @@ func Features() []world.Feature {
 		world.UnevenOutages(),
 		emojiFeature(),
 		world.ServerRollbacks(),
+		world.UnattendedRecovery(),
 	}
 }
 

@@ -19,7 +19,7 @@ func (w *World) epilogue() {
 	}
 	rollback := w.stats.Faults[plan.ClusterRollback] > 0
 	nothingToDo := w.backup == nil && !rollback && len(due) == 0
-	if w.failure != nil || w.Plan.Beyond || w.atlas.excused() || nothingToDo {
+	if w.failure != nil || w.atlas.excused() || nothingToDo {
 		return
 	}
 	w.dismiss()

@@ -43,9 +43,9 @@ func (w *World) RunCrowd(commands int) {
 	})
 }
 
-// withCrowd restarts a majority of the voters for a crowd, unless a server is damaged.
+// withCrowd restarts a majority of the voters for a crowd.
 func (w *World) withCrowd(deed string, run func()) {
-	if slices.ContainsFunc(w.Servers, w.atlas.damaged) {
+	if w.atlas.excused() {
 		return
 	}
 	w.announce("%s", deed)

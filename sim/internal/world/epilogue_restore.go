@@ -23,10 +23,17 @@ func Restores() Feature {
 	return Feature{Name: "restores", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.BackupRestore, Aim: aServer, Chance: 200_000, Once: true}, func(w *World, f plan.Fault) {
 			d := w.serverOf(f).Disk
-			if d.Applied == 0 || d.Trouble.Spoiled || slices.ContainsFunc(w.astray, d.Holds) {
+			if d.Applied == 0 || slices.ContainsFunc(w.astray, d.Holds) {
 				return
 			}
-			if backup, err := d.Snapshot(); err == nil {
+			corrupt := d.Trouble.Spoiled
+			switch backup, err := d.Snapshot(); {
+			case err != nil:
+			case corrupt:
+				if _, err := disk.FromBackup(backup, w.chain); err == nil {
+					w.fail("restore", "a corrupt backup is restored without an error")
+				}
+			default:
 				w.backup = backup
 				w.backUpFiles(f)
 			}

@@ -115,7 +115,7 @@ const erasureLimit = 45 * time.Second
 
 // settleErasure waits until all that is due has expired, and all that is erased has left the servers that run.
 func (w *World) settleErasure() {
-	if !w.Plan.HasErasure() || w.Plan.Beyond || w.Checks.Level() < chat.Teams {
+	if !w.Plan.HasErasure() || w.Checks.Level() < chat.Teams {
 		return
 	}
 	end := w.now + erasureLimit
@@ -128,6 +128,6 @@ func (w *World) settleErasure() {
 		w.Checks.AllErased()
 	}
 	if w.crowd == nil {
-		w.runUntil(time.Minute, func() bool { return w.converged() == "" })
+		w.mustConverge("the last purge")
 	}
 }

@@ -85,7 +85,7 @@ func (w *World) heal() {
 		s.mendDisk()
 	}
 	for _, s := range w.Servers {
-		if s.levelsBehind() > 0 {
+		if s.levelsBehind() > 0 && !w.unattended {
 			s.crash()
 		}
 		switch {

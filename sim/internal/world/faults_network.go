@@ -49,7 +49,7 @@ func NetworkFaults() Feature {
 		{plan.FaultSpec{Kind: plan.PeerReset, Aim: someScope}, (*World).resetPeers},
 
 		{plan.FaultSpec{Kind: plan.StreamReset, Aim: aClient}, func(w *World, f plan.Fault) { w.clientOf(f).HangUp() }},
-		{plan.FaultSpec{Kind: plan.ClientCut, Aim: aClient}, (*World).cutClient},
+		{plan.FaultSpec{Kind: plan.ClientCut, Aim: aClientCut}, (*World).cutClient},
 		{plan.FaultSpec{Kind: plan.ClientSlow, Aim: aClient}, func(w *World, f plan.Fault) {
 			c := w.clientOf(f)
 			c.slow++
@@ -284,7 +284,16 @@ func (w *World) resetPeers(f plan.Fault) {
 	})
 }
 
-// cutClient keeps a client from reaching some servers, but not all. An Arg names them by its bits, n1 being the lowest.
+// aClientCut takes the client completely offline in one fault of four.
+func aClientCut(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	aClient(r, p, f)
+	if f.ID%4 == 0 {
+		f.Arg = 1<<plan.MaxMachines - 1
+	}
+}
+
+// cutClient keeps a client from reaching the servers in the bits of Arg, n1 being the lowest. Without an Arg, it draws some
+// servers but not all.
 func (w *World) cutClient(f plan.Fault) {
 	c := w.clientOf(f)
 	r := w.dice.Roll(linkPurpose, 1<<61|f.ID)

@@ -76,7 +76,7 @@ const repairLimit = 75 * time.Second
 
 // finishRepairs waits for that end.
 func (w *World) finishRepairs() {
-	if w.failure != nil || w.Plan.Beyond || w.unrepaired() == "" {
+	if w.failure != nil || w.unrepaired() == "" {
 		return
 	}
 	w.Checks.Looked("repair")
@@ -85,9 +85,7 @@ func (w *World) finishRepairs() {
 			w.fail("repair", "a repair does not end in %v without faults: %s", repairLimit, w.unrepaired())
 		}
 	}
-	if !w.runUntil(time.Minute, func() bool { return w.converged() == "" }) {
-		w.fail("liveness", "after the last repair: %s", w.converged())
-	}
+	w.mustConverge("the last repair")
 }
 
 // unrepaired says what is left to do. A copy may stay aside while a member has halted, or the log is shorter than it once was.

@@ -67,7 +67,7 @@ func (w *World) giveUpFiles() {
 
 // settleFiles waits until all is in its place, and then downloads some files.
 func (w *World) settleFiles() {
-	if !w.files.on || w.failure != nil || w.Plan.Beyond {
+	if !w.files.on || w.failure != nil {
 		return
 	}
 	w.Checks.Looked("files")
@@ -85,7 +85,7 @@ func (w *World) settleFiles() {
 		}
 	}
 	w.filesWork()
-	w.runUntil(time.Minute, func() bool { return w.converged() == "" })
+	w.mustConverge("the last upload")
 }
 
 // filesWork demands that healthy members serve some files and take an upload. That is also asked of them while a minority stays broken.

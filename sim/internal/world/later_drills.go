@@ -50,7 +50,7 @@ func (w *World) awaitItems(within, limit time.Duration, since string) {
 
 // settleItems comes before the final reads, which should see every message.
 func (w *World) settleItems() {
-	if len(w.model().EverItems()) > 0 && !w.Plan.Beyond {
+	if len(w.model().EverItems()) > 0 {
 		w.awaitItems(3*time.Second, settleLimit, "all has healed")
 	}
 }

@@ -2,7 +2,6 @@ package world
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -40,9 +39,9 @@ func (w *World) awaitNotifications(limit time.Duration, except, since string) {
 
 // settleNotifications allows for the delay, a request that hangs, an old reading of the wall clock, and the pause after failures.
 func (w *World) settleNotifications() {
-	if w.push.on && w.failure == nil && !w.Plan.Beyond {
+	if w.push.on && w.failure == nil {
 		w.awaitNotifications(time.Minute+min(w.now, longestRetryPause), "", "all has healed")
-		w.runUntil(time.Minute, func() bool { return w.converged() == "" })
+		w.mustConverge("the last notification")
 	}
 }
 
@@ -65,7 +64,7 @@ const drillLimit = 6 * time.Second
 
 // drillNotifications ends a world with several troubles in turn, under conditions that are otherwise plain. So its deadlines can be short.
 func (w *World) drillNotifications() {
-	if w.model().PushKey(chatmodel.Now) == (chat.PushKey{}) || slices.ContainsFunc(w.Servers, w.atlas.damaged) {
+	if w.model().PushKey(chatmodel.Now) == (chat.PushKey{}) || w.atlas.excused() {
 		return
 	}
 	saved := w.Plan

@@ -41,7 +41,7 @@ func MemberChanges() Feature {
 			}}, func(w *World, f plan.Fault) { w.invite(f, 0, 2-int(f.Arg%2)) }},
 		{plan.FaultSpec{Kind: plan.ReplaceServer, Changes: true, Chance: 700_000, Aim: early(0, 0, 1, 2)}, (*World).replaceServer},
 		{plan.FaultSpec{Kind: plan.RemoveServer, Changes: true, Few: true, Aim: early(0, 0, 1, 1, 2, 2, 3)}, (*World).removeServer},
-		{plan.FaultSpec{Kind: plan.MoveServer, Changes: true, Aim: someServer}, (*World).moveServer},
+		{plan.FaultSpec{Kind: plan.MoveServer, Changes: true, Aim: someServersToMove}, (*World).moveServer},
 		{plan.FaultSpec{Kind: plan.LeadServer, Changes: true, Aim: aServer}, func(w *World, f plan.Fault) {
 			w.request(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{w.serverOf(f).ID}}, nil)
 		}},
@@ -70,6 +70,8 @@ type operators struct {
 	spares    int              // that were given a token
 	removing  []raft.ID        // all whose removal was asked for …
 	replacing []raft.ID        // … or whose replacement
+
+	reported map[reportedAddress]bool // looked up only
 }
 
 // changeRequest is a command that an operator repeats.
@@ -240,8 +242,20 @@ func (w *World) remove(f plan.Fault, ids ...raft.ID) {
 	}
 }
 
+// someServersToMove moves several servers together in one fault of three.
+func someServersToMove(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	someServer(r, p, f)
+	if f.ID%3 == 0 {
+		f.Arg = f.ID / 3 % uint64(p.Voters)
+	}
+}
+
 func (w *World) moveServer(f plan.Fault) {
-	if s := w.serverOf(f); s.Halted == "" && !s.Older {
+	for i := range int(min(f.Arg, uint64(len(w.Servers)-1))) + 1 {
+		s := w.Servers[(int(w.serverOf(f).ID)-1+i)%len(w.Servers)]
+		if s.Halted != "" || s.Older {
+			continue
+		}
 		w.kill(s, time.Duration(f.For))
 		s.Self.Address = fmt.Sprintf("host%d-%d:2056", s.ID, f.ID)
 		s.Moved = true

@@ -37,6 +37,7 @@ func (w *World) Live() {
 	}
 	w.run(time.Duration(w.Plan.Chaos))
 	w.outliner.phase("liveness")
+	w.recoverUnattended()
 	w.duty()
 	w.outliner.phase("convergence")
 	w.recover()
@@ -117,12 +118,17 @@ func (w *World) Result() result.Result {
 	return r
 }
 
+// excuseAfter is how long an excuse must last before the final checks are skipped. It allows for repairs and for two digest
+// comparisons, which may end the excuse.
+const excuseAfter = 12 * time.Second
+
 // recover is the phase of convergence: all heals, and everything that was promised must now happen.
 func (w *World) recover() {
 	if w.failure != nil {
 		return
 	}
 	w.heal()
+	w.runUntil(excuseAfter, func() bool { return !w.atlas.excused() })
 	w.finishChanges()
 	w.Checks.Looked("liveness")
 	if !w.awaitClients() {
@@ -344,6 +350,13 @@ func (w *World) judge(r *result.Result) *lin.History {
 		w.failure.Rule = result.Gravest(&r.Report).Rule
 	}
 	return h
+}
+
+// mustConverge fails the run unless all replicas have applied the whole log within a minute.
+func (w *World) mustConverge(after string) {
+	if !w.runUntil(time.Minute, func() bool { return w.converged() == "" }) {
+		w.fail("liveness", "after %s: %s", after, w.converged())
+	}
 }
 
 // converged says what still keeps the replicas from being equal, or nothing.

@@ -59,10 +59,43 @@ func (s *Server) retire() {
 
 // finds says that s knows where to dial another.
 func (s *Server) finds(o *Server) bool {
-	// When all heals, a server that has moved is told where its peers are, as by parleyd serve --peer.
-	toldPeers := s.Moved && s.w.healed
-	return toldPeers || s.knows(o.ID).address == o.Self.Address ||
+	isReported := s.w.operators.reported[reportedAddress{s.ID, s.Life, o.Self.Address}] && s.view.Has(o.ID)
+	return s.hasAddressOf(o) || isReported || (s.w.healed && s.peerFlag() == o)
+}
+
+// peerFlag returns the member that an operator names with parleyd serve --peer, or nil. The manual asks for that flag only if
+// all other servers have moved.
+func (s *Server) peerFlag() *Server {
+	others := slices.DeleteFunc(s.w.working(), func(o *Server) bool { return o == s })
+	if len(others) == 0 || slices.ContainsFunc(others, func(o *Server) bool { return !o.Moved && s.hasAddressOf(o) }) {
+		return nil
+	}
+	return others[0]
+}
+
+func (s *Server) hasAddressOf(o *Server) bool {
+	return s.knows(o.ID).address == o.Self.Address ||
 		(s.view.Has(o.ID) && cmp.Or(s.view.Server(o.ID).Address, machineNumber(int(o.ID)).Address) == o.Self.Address)
+}
+
+// reportedAddress is a third server's address that a server has heard in a handshake, during one of its lives.
+type reportedAddress struct {
+	to      raft.ID
+	life    int
+	address string
+}
+
+// reportAddresses tells a peer where s reaches the other servers, as in realnet/moved_peers.go.
+func (s *Server) reportAddresses(to *Server) {
+	w := s.w
+	if w.operators.reported == nil {
+		w.operators.reported = map[reportedAddress]bool{}
+	}
+	for _, o := range w.Servers {
+		if o.Moved && s.hasAddressOf(o) {
+			w.operators.reported[reportedAddress{to.ID, to.Life, o.Self.Address}] = true
+		}
+	}
 }
 
 // admitted says whether two servers have a link, as far as members, addresses and versions decide that.
@@ -86,6 +119,8 @@ func (w *World) admitted(a, b *Server) bool {
 		ba.address = a.Self.Address
 		a.learn(b.view)
 		b.learn(a.view)
+		a.reportAddresses(b)
+		b.reportAddresses(a)
 	}
 	return !apart()
 }

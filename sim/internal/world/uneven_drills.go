@@ -54,7 +54,7 @@ func (w *World) testTooOften(d *chatmodel.Device) {
 func (w *World) drillBucket() {
 	const refused = 2 // as many as a leader moves at once
 	files := slices.DeleteFunc(w.storedFiles(), func(f *chatmodel.File) bool { return !w.reachable(f) })
-	if len(files) <= refused || slices.ContainsFunc(w.Servers, w.atlas.damaged) {
+	if len(files) <= refused || w.atlas.excused() {
 		return
 	}
 	saved := w.Plan

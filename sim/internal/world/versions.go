@@ -95,11 +95,12 @@ func (s *Server) upgradeIfTooOld() bool {
 func (s *Server) installs() {
 	w := s.w
 	getsNew := w.release.upgrading || w.dice.Draw(lifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0
-	if w.healed || (s.Life > s.downgrade.after && getsNew) {
+	upgradesAll := w.healed && !w.unattended
+	if upgradesAll || (s.Life > s.downgrade.after && getsNew) {
 		s.Older = false
 		s.downgrade = downgrade{}
 	}
-	if w.keepsOldLevel() && !w.healed && s.downgrade.levels == 0 {
+	if w.keepsOldLevel() && !upgradesAll && s.downgrade.levels == 0 {
 		s.downgrade = downgrade{chat.NewestLevel - w.release.level, s.Life}
 	}
 }

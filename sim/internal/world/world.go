@@ -89,33 +89,34 @@ type World struct {
 	judgedLogNo int // that of the history which is being judged
 	moves       crowdMoves
 
-	features []Feature
-	ops      map[plan.OpKind]func(*Client, *plan.Roll, plan.Op)
-	strikes  map[plan.FaultKind]strike
-	codec    Codec             // of packets; nil: a deep copy
-	pinned   []plan.Fault      // that struck, and whom
-	skipped  map[uint64]string // why, by the id of a timed operation
-	lurking  []waitingFault
-	hunts    []hunt
-	healed   bool
-	hasRooms bool          // the plan has
-	crowd    *crowdCluster // while one is at work
-	jobs     *JobCluster   // while that interferes with jobs
-	pool     uint64        // how many identifiers callers share; 0: theirs are unique
-	astray   []row.Row     // that some replica wrote, and the log did not ask for
-	living   *living       // the second phase, while it lasts
-	exiles   exiles
-	exiled   []plan.Exile   // pinned
-	banished [][]plan.Exile // of each second phase so far
-	even     bool           // Liveness.Even of the phase that is on
-	budget   uint64         // events
-	tape     taper
-	outliner *outliner
-	still    stillness
-	until    uint64 // stop behind this event; 0: do not
-	without  []string
-	failure  *result.Failure
-	acting   *Server // its machine takes a step
+	features   []Feature
+	ops        map[plan.OpKind]func(*Client, *plan.Roll, plan.Op)
+	strikes    map[plan.FaultKind]strike
+	codec      Codec             // of packets; nil: a deep copy
+	pinned     []plan.Fault      // that struck, and whom
+	skipped    map[uint64]string // why, by the id of a timed operation
+	lurking    []waitingFault
+	hunts      []hunt
+	healed     bool
+	unattended bool          // the faults have ended, but no operator upgrades or restarts servers yet
+	hasRooms   bool          // the plan has
+	crowd      *crowdCluster // while one is at work
+	jobs       *JobCluster   // while that interferes with jobs
+	pool       uint64        // how many identifiers callers share; 0: theirs are unique
+	astray     []row.Row     // that some replica wrote, and the log did not ask for
+	living     *living       // the second phase, while it lasts
+	exiles     exiles
+	exiled     []plan.Exile   // pinned
+	banished   [][]plan.Exile // of each second phase so far
+	even       bool           // Liveness.Even of the phase that is on
+	budget     uint64         // events
+	tape       taper
+	outliner   *outliner
+	still      stillness
+	until      uint64 // stop behind this event; 0: do not
+	without    []string
+	failure    *result.Failure
+	acting     *Server // its machine takes a step
 
 	degradation *degradation // the scenario of Plan.Degraded, while it runs
 	conditions  *conditions  // its slow disks and links, while they apply
