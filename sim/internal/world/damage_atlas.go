@@ -81,14 +81,20 @@ func (a atlas) broken(s *Server) bool {
 // excuses says whether a replica has a reason to halt: a broken disk of its own or, in a plan that goes beyond, of
 // anybody's, because what a forgetful peer says contradicts what was. Wrong rows are none: who has them is refilled.
 func (a atlas) excuses(s *Server) bool {
-	return a.broken(s) || a.w.Plan.Beyond && slices.ContainsFunc(a.w.Servers, a.broken)
+	return a.broken(s) || a.mayBeContradicted()
+}
+
+// mayBeContradicted reports whether a server was rolled back in a plan that does not keep a majority intact.
+func (a atlas) mayBeContradicted() bool {
+	return a.w.Plan.Beyond && slices.ContainsFunc(a.w.Servers, func(o *Server) bool { return o.RolledBack })
 }
 
 // repairable says that only rows and entries of a disk are damaged, and that its server has always had others to fetch them from.
 func (a atlas) repairable(s *Server) bool {
 	d := s.Disk
-	alone := len(a.w.operators.removing) > 0 || slices.ContainsFunc(a.w.Checks.Configs, func(c *raft.Members) bool { return check.SoleVoter(c, s.ID) })
-	return !a.w.Plan.Beyond && !alone && !d.Wiped && d.Foreign == 0 && !s.RolledBack && d.HeadIntact() == nil
+	staying := check.GroupOf(a.w.Checks.Members().Voters...) &^ check.GroupOf(a.w.operators.removing...)
+	alone := staying&^check.GroupOf(s.ID) == 0 || slices.ContainsFunc(a.w.Checks.Configs, func(c *raft.Members) bool { return check.SoleVoter(c, s.ID) })
+	return !a.mayBeContradicted() && !alone && !d.Wiped && d.Foreign == 0 && !s.RolledBack && d.HeadIntact() == nil
 }
 
 // holds says whether the disk of s durably holds entry i, or did until it was damaged. It may be
@@ -106,10 +112,19 @@ func (a atlas) holds(s *Server, i raft.Index, chain raft.Chain) bool {
 
 // excused says that nothing more can be asked of this cluster: it went beyond what is survived, and no
 // majority is left that has not halted, with one among them that could serve; or nobody can know whose rows are
-// right. Where members change, a plan that goes beyond is held to safety alone.
+// right.
 func (a atlas) excused() bool {
 	return slices.ContainsFunc(a.w.astray, a.even) || a.stoppedByDamage() || a.stoppedForAbsent() ||
-		a.w.Plan.Beyond && (a.w.operators.active || !slices.ContainsFunc(a.w.Servers, a.couldServe) || slices.ContainsFunc(a.w.Servers, a.stopsWrites))
+		a.w.Plan.Beyond && (a.lacksMajority() || slices.ContainsFunc(a.w.Servers, a.stopsWrites))
+}
+
+// lacksMajority reports whether corruption leaves no majority that could serve. Where members change, that is assumed while
+// most voters of a current or requested configuration are corrupt.
+func (a atlas) lacksMajority() bool {
+	if a.w.operators.active {
+		return 2*a.lost(nil) >= a.fewestVoters(nil, nil)
+	}
+	return !slices.ContainsFunc(a.w.Servers, a.couldServe)
 }
 
 // stopsWrites says that a server knows of a split, and that no leader takes writes all the same. Followers pass commands on
