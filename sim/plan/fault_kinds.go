@@ -58,7 +58,7 @@ const (
 	PeerReset   FaultKind = "peer-reset"   // connections between servers break, or seem to
 
 	StreamReset FaultKind = "stream-reset" // a client's connections break
-	ClientCut   FaultKind = "client-cut"   // a client reaches only some servers
+	ClientCut   FaultKind = "client-cut"   // a client reaches only some servers, or none
 	ClientSlow  FaultKind = "client-slow"  // what a client says and hears takes long
 )
 

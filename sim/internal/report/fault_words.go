@@ -158,6 +158,7 @@ var faultFamilies = []faultFamily{
 		"rough-restores":     "The epilogue is to take devices through restores while old servers still answer.",
 		"meet-job":           "In the epilogue, commands are to interfere with a background job.",
 		"few-identifiers":    "Clients take keys and names from a small pool, so that these collide.",
+		"unattended":         "When the faults end, the cluster must recover before anyone upgrades or restarts a server.",
 		"old-values":         "People make old calls again, also with values that are used up or taken away.",
 		"one-account":        "People aim most of their commands at one account.",
 		"one-room":           "People aim most of their commands at one room.",

@@ -42,6 +42,8 @@ func linkWords(p *plan.Plan, f plan.Fault) string {
 			return fmt.Sprintf("Packets from %s do not reach %v.", f.On, other)
 		}
 		return fmt.Sprintf("The link between %s and %v is cut.", f.On, other)
+	case f.Kind == plan.MoveServer && f.Arg != 0:
+		return fmt.Sprintf("%d servers, starting with %s, restart at other addresses.", f.Arg+1, f.On)
 	case f.Kind == plan.ClientCut && f.Arg != 0:
 		var servers []string
 		for place := range p.Machines() {

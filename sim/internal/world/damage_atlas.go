@@ -78,8 +78,8 @@ func (a atlas) broken(s *Server) bool {
 	return s.Halted != "" && s.Halted != notJoined && s.Halted != wasRemoved || s.Disk.Wiped || s.Disk.Foreign != 0 || s.RolledBack || len(s.Disk.Scars) > 0
 }
 
-// excuses says whether a replica has a reason to halt: a broken disk of its own or, in a plan that goes beyond, of
-// anybody's, because what a forgetful peer says contradicts what was. Wrong rows are none: who has them is refilled.
+// excuses says whether a replica has a reason to halt: a broken disk of its own or, in a plan that goes beyond, any
+// rollback, because what a forgetful peer says contradicts what was. Wrong rows are none: who has them is refilled.
 func (a atlas) excuses(s *Server) bool {
 	return a.broken(s) || a.mayBeContradicted()
 }
@@ -119,13 +119,15 @@ func (a atlas) excused() bool {
 }
 
 // lacksMajority reports whether corruption leaves no majority that could serve. Where members change, that is assumed while
-// most voters of a current or requested configuration are corrupt.
+// half of the voters of a current or requested configuration are corrupt.
 func (a atlas) lacksMajority() bool {
 	if a.w.operators.active {
-		return 2*a.lost(nil) >= a.fewestVoters(nil, nil)
+		return a.halfIsCorrupt()
 	}
 	return !slices.ContainsFunc(a.w.Servers, a.couldServe)
 }
+
+func (a atlas) halfIsCorrupt() bool { return 2*a.lost(nil) >= a.fewestVoters(nil, nil) }
 
 // stopsWrites says that a server knows of a split, and that no leader takes writes all the same. Followers pass commands on
 // whatever they know, so a split that only they have heard of excuses nothing.

@@ -82,7 +82,8 @@ func (w *World) trial(l *plan.Liveness) {
 	if !w.Plan.Beyond && w.outnumbered() { // and only a minority can be kept down
 		w.findAll(w.condemned)
 	}
-	if w.failure != nil || w.Plan.Beyond || w.atlas.excused() { // nothing is promised
+	tooCorrupt := w.Plan.Beyond && (w.atlas.halfIsCorrupt() || w.atlas.undecided())
+	if w.failure != nil || tooCorrupt || w.atlas.excused() { // nothing is promised
 		return
 	}
 	w.banish(l.Exiles)
