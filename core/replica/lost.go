@@ -81,7 +81,7 @@ func (m *Machine) setLost(ids []raft.ID) {
 	}
 }
 
-// noteAlive counts a message that raft has just taken.
+// noteAlive counts a Raft message that has just arrived.
 func (m *Machine) noteAlive(from raft.ID) {
 	l := &m.losses
 	if !m.cfg.TrackLost {
