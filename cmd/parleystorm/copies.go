@@ -76,18 +76,18 @@ func (s *storm) damage(r *round) (end func() error, err error) {
 	}, err
 }
 
-// spoilCopies spoils one copy each of the newest files that all members hold, on the servers in turn.
+// spoilCopies spoils one copy each of the newest files on the servers in turn, but never the only copy.
 func (s *storm) spoilCopies(count int, servers ...*server) (spoiled []fileCopy, err error) {
 	for _, f := range slices.Backward(s.team.filesWith(named)) {
 		n := len(spoiled)
-		lacks := func(v *server) bool { return fileCopy{f, v}.check() != nil }
 		if n == count {
 			break
 		}
-		if !f.direct() || slices.ContainsFunc(s.members(), lacks) {
+		c := fileCopy{f, servers[n%len(servers)]}
+		hasAnother := func(v *server) bool { return v != c.at && fileCopy{f, v}.check() == nil }
+		if c.check() != nil || !slices.ContainsFunc(s.members(), hasAnother) {
 			continue
 		}
-		c := fileCopy{f, servers[n%len(servers)]}
 		if err := c.spoil(n / len(servers)); err == nil {
 			spoiled = append(spoiled, c)
 		} else if f.fate.Load() == named {

@@ -23,6 +23,7 @@ type fault struct {
 	name   string
 	begin  func(*storm, *round) (end func() error, err error)
 	outage bool  // people may get no answers while it lasts
+	mild   bool  // its victim still counts towards a majority
 	level  uint8 // the feature level that it needs
 }
 
@@ -45,12 +46,12 @@ var faults = []fault{
 	})},
 	{name: "cut-outgoing", begin: cutting(func(r *round, from, to party) bool { return r.hits(from) && (to != clients || r.clientsToo) })},
 	{name: "cut-incoming", begin: cutting(func(r *round, from, to party) bool { return r.hits(to) && (from != clients || r.clientsToo) })},
-	{name: "damage", level: chat.Teams, begin: (*storm).damage},
+	{name: "damage", mild: true, level: chat.Teams, begin: (*storm).damage},
 	{name: "replace-dead", begin: func(s *storm, r *round) (func() error, error) {
 		return s.awaitMembers, errors.Join(s.end(syscall.SIGKILL, r.victim), s.join(r.partner, r.victim))
 	}},
 	{name: "replace-running", begin: func(s *storm, r *round) (func() error, error) { return s.awaitMembers, s.join(r.partner, r.victim) }},
-	{name: addFault, begin: func(s *storm, r *round) (func() error, error) { // two, because one alone gets no vote
+	{name: addFault, mild: true, begin: func(s *storm, r *round) (func() error, error) { // two, because one alone gets no vote
 		return s.awaitMembers, errors.Join(s.join(r.victim, nil), s.join(r.partner, nil))
 	}},
 	{name: removeFault, begin: func(s *storm, r *round) (func() error, error) { return s.awaitMembers, s.remove(r.victim, r.partner) }},
@@ -98,10 +99,22 @@ type round struct {
 	client string // whose machine it hits; "": it hits servers
 
 	victim, partner *server // set when the round begins; they differ
+	keepsMajority   bool    // likewise
 	noEffect        bool
 }
 
 func (r *round) hits(p party) bool { return p == r.victim.party() }
+
+// leavesMajority reports whether a majority of that many servers keeps working throughout the round.
+func (r *round) leavesMajority(members int) bool {
+	switch {
+	case r.fault.mild:
+		return true
+	case r.fault.outage || r.all:
+		return false
+	}
+	return !r.secondKill || (members == 5 && r.fault.name != removeFault)
+}
 
 // whom names what a round hits.
 func (r *round) whom() string {
@@ -160,6 +173,7 @@ func (s *storm) play(r round) error {
 		r.victim = choose(leader)
 	}
 	r.partner = choose(r.victim)
+	r.keepsMajority = r.leavesMajority(len(s.members()))
 	what := r.fault.name + " " + r.whom()
 	s.say("%-20s leader %v, partner %v, for %v", what, leader, r.partner, r.lasts)
 	end, err := r.fault.begin(s, &r)
@@ -179,35 +193,39 @@ func (s *storm) play(r round) error {
 		s.team.keys.Store(&keys)
 	}
 	s.tellSenders()
+	return s.awaitAllProgress("after " + what)
+}
+
+// awaitAllProgress is awaitProgress that also waits for an upload and a webhook post.
+func (s *storm) awaitAllProgress(when string) error {
 	uploads := s.team.fileProgress()
 	posts := s.team.postProgress()
-	if err := s.awaitProgress("after " + what); err != nil || s.level < chat.Teams || s.files > 0 { // the drill counts its uploads
+	if err := s.awaitProgress(when); err != nil || s.level < chat.Teams || s.files > 0 { // the drill counts its uploads
 		return err
 	}
-	return s.await("progress after "+what, func() error { return errors.Join(uploads(), posts()) })
+	return s.await("progress "+when, func() error { return errors.Join(uploads(), posts()) })
 }
 
 // endure lets a fault last.
 func (s *storm) endure(r *round, other *server, what string) error {
 	until := time.Now().Add(r.lasts)
-	switch {
-	case r.fault.outage, r.all:
-	case r.secondKill:
+	restart := func() error { return nil }
+	if r.secondKill && !r.fault.outage {
 		s.say("  and kill %v", other)
-		restart, err := s.down(syscall.SIGKILL, other)
-		if err == nil {
-			err = s.outlast(r.lasts)
-		}
-		if err != nil {
-			return err
-		}
-		return restart()
-	case !r.brief:
-		if err := s.awaitProgress("during " + what); err != nil {
+		var err error
+		if restart, err = s.down(syscall.SIGKILL, other); err != nil {
 			return err
 		}
 	}
-	return s.outlast(time.Until(until))
+	if r.keepsMajority && !r.brief {
+		if err := s.awaitAllProgress("during " + what); err != nil {
+			return err
+		}
+	}
+	if err := s.outlast(time.Until(until)); err != nil {
+		return err
+	}
+	return restart()
 }
 
 // counts writes "3 edit, 5 send".

@@ -112,7 +112,11 @@ func (t *team) mayPass(err error) bool {
 	if isRefusal && refusal.Code == string(replica.NoSpace) {
 		return t.noRoom.Load()
 	}
-	return errors.As(err, new(*client.NotAppliedError))
+	failure, isTemporary := errors.AsType[*client.NotAppliedError](err)
+	if isTemporary && failure.Code == string(replica.NoSpace) {
+		return t.someDiskFull.Load()
+	}
+	return isTemporary
 }
 
 func (p *person) shareSome() bool {

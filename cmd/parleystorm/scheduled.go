@@ -55,7 +55,7 @@ type agenda struct {
 	seen        map[string]map[uint64]delivery // by text and position
 	notices     map[string][]chat.Message      // by reader
 	overdue     map[string]string              // by writer: what it still waits for at the end
-	wrongClocks bool                           // most clocks were wrong at some time, so an item may have come early
+	wrongClocks bool                           // most clocks were ahead at some time, so an item may have come early
 }
 
 // item is a scheduled message or a reminder. Only its writer changes it.
@@ -263,7 +263,7 @@ func (a *agenda) note(reader string, m *chat.Message) {
 	}
 }
 
-// excuseClocks notes that most clocks are wrong.
+// excuseClocks notes that most clocks are ahead.
 func (a *agenda) excuseClocks() {
 	a.mu.Lock()
 	defer a.mu.Unlock()

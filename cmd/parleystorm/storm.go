@@ -144,8 +144,8 @@ func (s *storm) findLevel() error {
 	})
 }
 
-// record lets the team chat while trouble runs, and writes the history.
-func (s *storm) record(trouble func() error) (err error) {
+// withRecorder writes the history while work runs, and then stops the team.
+func (s *storm) withRecorder(work func(*recording.Recorder) error) (err error) {
 	file, err := os.Create(filepath.Join(s.dir, historyName))
 	if err != nil {
 		return notRunError{err}
@@ -158,6 +158,15 @@ func (s *storm) record(trouble func() error) (err error) {
 		}
 	}()
 	recorder.Phase(lin.PhaseWhole)
+	return work(recorder)
+}
+
+// record lets the team chat while trouble runs, and writes the history.
+func (s *storm) record(trouble func() error) error {
+	return s.withRecorder(func(recorder *recording.Recorder) error { return s.chatDuring(trouble, recorder) })
+}
+
+func (s *storm) chatDuring(trouble func() error, recorder *recording.Recorder) error {
 	if s.files > 0 {
 		s.team.fileWorkload = drillWorkload(&s.team.due)
 	} else if s.level >= chat.Teams {

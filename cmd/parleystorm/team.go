@@ -53,6 +53,7 @@ type team struct {
 	done         sync.WaitGroup
 	finishing    atomic.Bool
 	noRoom       atomic.Bool // a majority of the disks is full, or was a moment ago
+	someDiskFull atomic.Bool // likewise, for any disk
 	pace         atomic.Pointer[pace]
 	promise      promise
 	writers      atomic.Int64 // people who may still give commands

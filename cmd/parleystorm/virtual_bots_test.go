@@ -65,7 +65,7 @@ func (b *bots) join(c *machines) error {
 	}
 	b.bot = socketbot.Start(c.ctx, socketbot.Config{Token: token, Transport: c.transport(botName), Fail: b.fail,
 		Servers: func() []string { return *c.team.webs.Load() },
-		Count:   b.count})
+		Count:   b.count, DiskIsFull: c.team.someDiskFull.Load})
 	b.watching.Go(b.watch)
 	b.startWorker(b.command)
 	b.startWorker(b.doChores)

@@ -23,6 +23,7 @@ type kind struct {
 	target   target
 	longest  time.Duration // 0: hours
 	planned  bool          // an operator causes it, so answers must come within plannedWithin
+	slows    bool          // a majority that needs its victim responds late
 	off      string        // the open fault that it shows. Only -faults turns it on
 }
 
@@ -30,9 +31,9 @@ type kind struct {
 type target uint8
 
 const (
-	oneServer   target = iota // another one may be killed meanwhile
-	someServers               // one, or all at once
-	theCluster                // an operator works on it
+	oneServer   target = iota
+	someServers        // one, or all at once
+	theCluster         // an operator works on it
 	oneClient
 	onePerson // with the Go client
 )
@@ -42,21 +43,22 @@ var ownKinds = []kind{
 	{fault: fault{name: "power"}, ownBegin: (*machines).powerCut, target: someServers},
 	{fault: fault{name: "disk-pause"}, ownBegin: (*machines).stallDisk, target: someServers, longest: 15 * time.Second},
 	{fault: fault{name: "disk-stall"}, ownBegin: (*machines).stallDisk, target: someServers},
-	{fault: fault{name: "disk-slow"}, ownBegin: (*machines).slowDisk, target: someServers},
+	{fault: fault{name: "disk-slow", mild: true}, slows: true, ownBegin: (*machines).slowDisk, target: someServers},
 	{fault: fault{name: "disk-full"}, ownBegin: (*machines).fillDisk, target: someServers},
 	{fault: fault{name: "disk-failing"}, ownBegin: (*machines).failDisk, target: someServers},
-	{fault: fault{name: "slow-link"}, ownBegin: (*machines).slowLink, target: someServers},
+	{fault: fault{name: "slow-link", mild: true}, slows: true, ownBegin: (*machines).slowLink, target: someServers},
 	{fault: fault{name: "new-address"}, ownBegin: (*machines).newAddress, target: someServers, longest: time.Hour},
-	{fault: fault{name: "wrong-clock"}, ownBegin: (*machines).wrongClock, target: someServers},
+	{fault: fault{name: "wrong-clock", mild: true}, ownBegin: (*machines).wrongClock, target: someServers},
 	{fault: fault{name: "restart-all"}, ownBegin: (*machines).restartAll, target: theCluster, longest: time.Second, planned: true},
 	{fault: fault{name: "rollout"}, ownBegin: (*machines).rollout, target: theCluster, longest: time.Minute, planned: true},
-	{fault: fault{name: "chores"}, ownBegin: (*machines).doChores, target: theCluster, longest: time.Second, planned: true},
+	{fault: fault{name: "chores", mild: true}, ownBegin: (*machines).doChores, target: theCluster, longest: time.Second, planned: true},
 	{fault: fault{name: "condemn"}, ownBegin: (*machines).condemn, target: oneServer, longest: time.Minute},
 	{fault: fault{name: "rot"}, ownBegin: (*machines).rot, target: oneServer, longest: time.Minute},
-	{fault: fault{name: "stuck-reader"}, ownBegin: (*machines).stuckReader, target: oneClient},
-	{fault: fault{name: "stuck-upload"}, ownBegin: (*machines).stuckUpload, target: onePerson},
-	{fault: fault{name: "sleep"}, ownBegin: (*machines).sleepingClient, target: oneClient},
-	{fault: fault{name: "unanswered-envelopes"}, ownBegin: (*machines).leaveEnvelopes},
+	{fault: fault{name: "stuck-reader", mild: true}, ownBegin: (*machines).stuckReader, target: oneClient},
+	{fault: fault{name: "stuck-upload", mild: true}, ownBegin: (*machines).stuckUpload, target: onePerson},
+	{fault: fault{name: "sleep", mild: true}, ownBegin: (*machines).sleepingClient, target: oneClient},
+	{fault: fault{name: "unanswered-envelopes", mild: true}, ownBegin: (*machines).leaveEnvelopes},
+	{fault: fault{name: degradedFault}}, // a separate run instead of a round: see drawPlans
 }
 
 // allKinds lists the faults of the storm on processes, and then those of virtual time.
@@ -144,7 +146,8 @@ func (c *machines) slowDisk(r *round) (func() error, error) {
 func (c *machines) fillDisk(r *round) (func() error, error) {
 	free := []int64{0, 0, 100 << 10, 8 << 20, 40 << 20, 100 << 20}[r.random().IntN(6)]
 	c.say("  %d KiB are left", free>>10)
-	c.team.noRoom.Store(r.all)
+	c.team.noRoom.Store(r.all || r.secondKill)
+	c.team.someDiskFull.Store(true)
 	return c.onEach(r, func(m *machine) func() bool {
 		m.diskWasBad.Store(true)
 		m.disk.SetFree(free)
@@ -199,12 +202,16 @@ func (c *machines) move(cachedFor func(asker *virtual.Machine) time.Duration, se
 
 func (c *machines) wrongClock(r *round) (func() error, error) {
 	random := r.random()
-	if r.all {
-		c.team.agenda.excuseClocks()
-	}
+	ahead := 0
 	return c.onEach(r, func(m *machine) func() bool {
 		skew := between(random, time.Second, 1000*24*time.Hour).Round(time.Second) * time.Duration(2*random.IntN(2)-1)
 		c.say("  the clock of %v is off by %v", m.server, skew)
+		if skew > 0 {
+			ahead++
+		}
+		if ahead > len(c.members())/2 {
+			c.team.agenda.excuseClocks()
+		}
 		m.clockSkew.Store(skew.Milliseconds())
 		return func() bool {
 			m.clockSkew.Store(0)

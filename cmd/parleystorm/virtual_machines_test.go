@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -54,6 +55,7 @@ type machines struct {
 
 	slowestReturn time.Duration // from a fault's end to a clean status
 
+	onPlaced func(*machine) // if set, prepares each new server's machine
 	byServer map[*server]*machine
 	parties  sync.Map // *virtual.Machine to party, for servers
 
@@ -130,6 +132,9 @@ func (c *machines) place(v *server) error {
 	c.net.Alias(domain, m.Machine)
 	c.byServer[v] = m
 	c.parties.Store(m.Machine, v.party())
+	if c.onPlaced != nil {
+		c.onPlaced(m)
+	}
 	return nil
 }
 
@@ -142,7 +147,8 @@ func (c *machines) partyOf(m *virtual.Machine) party {
 
 // serveFlags are those of the unit and of the storm on processes, with a page under the server's own name.
 func (c *machines) serveFlags(m *machine) []string {
-	flags := slices.Concat([]string{"serve"}, c.unit.Switches, strings.Fields("--share 100 --ballast 1MiB --file-grace 1s"))
+	flags := slices.Concat([]string{"serve"}, c.unit.Switches, strings.Fields("--share 100 --file-grace 1s"))
+	flags = append(flags, "--ballast", fmt.Sprint(cmp.Or(c.plan.ballast>>20, 1), "MiB"))
 	if c.plan.logsInputs {
 		flags = append(flags, "--diary", m.server.dir+".inputs")
 	}

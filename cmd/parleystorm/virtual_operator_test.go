@@ -137,9 +137,9 @@ func (c *machines) condemn(r *round) (func() error, error) {
 	})
 }
 
-// rot changes a bit of a database, behind the page with its header.
+// rot changes a bit of a database. A quarter of the changes hit the file header.
 func (c *machines) rot(r *round) (func() error, error) {
-	const firstPage = 4096
+	const headerSize = 100
 	m := c.byServer[r.victim]
 	before := r.victim.countInLog(foundDamage)
 	restart, err := c.whileStopped(r.victim, func() error {
@@ -148,7 +148,13 @@ func (c *machines) rot(r *round) (func() error, error) {
 		if err != nil {
 			return notRunError{err}
 		}
-		content[firstPage+r.random().IntN(len(content)-firstPage)] ^= 1 << (r.pick % 8)
+		random := r.random()
+		at := random.IntN(len(content))
+		if random.IntN(4) == 0 {
+			at %= headerSize
+		}
+		c.say("  bit %d of byte %d", r.pick%8, at)
+		content[at] ^= 1 << (r.pick % 8)
 		m.wasRotten.Store(true)
 		return os.WriteFile(path, content, 0o600)
 	})

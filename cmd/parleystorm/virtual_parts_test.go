@@ -3,8 +3,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -23,7 +25,7 @@ func TestPlan(t *testing.T) {
 		}
 		return text
 	}
-	drawn := map[string]bool{}
+	drawn := map[string]bool{degradedFault: len(drawPlans(1, kinds)) == 2}
 	var lengths []time.Duration
 	for seed := range uint64(500) {
 		p := drawPlan(seed, kinds)
@@ -56,12 +58,32 @@ func TestPlan(t *testing.T) {
 	}
 }
 
+// Degraded runs reach each limit of the envelope without exceeding it, and combine every onset with every incident.
+func TestConditionsCoverTheEnvelope(t *testing.T) {
+	var sync, trip time.Duration
+	var loss float64
+	bandwidth := math.MaxInt
+	pairs := map[string]bool{}
+	for seed := range uint64(300) {
+		k := drawConditions(seed)
+		sync = max(sync, slices.Min(k.syncs))
+		trip = max(trip, 2*(k.link.Delay+k.link.Jitter))
+		loss = max(loss, k.link.Loss)
+		bandwidth = min(bandwidth, cmp.Or(k.link.Bottleneck, bandwidth))
+		pairs[fmt.Sprint(k.onset, k.incident)] = true
+	}
+	if got, want := fmt.Sprint(sync, trip, loss, bandwidth, len(pairs)), "5s 1s 0.1 125000 21"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 // -faults chooses kinds, or adds them to the usual ones. A bad list names its fault.
 func TestChooseKinds(t *testing.T) {
 	usual, _ := chooseKinds("")
 	for list, want := range map[string]string{
 		"kill,power": "2 <nil>", "+kill": fmt.Sprint(len(usual), " <nil>"),
-		"rain": `0 -faults has "rain"`, "add": "0 -faults needs both",
+		"-degraded": fmt.Sprint(len(usual)-1, " <nil>"),
+		"rain":      `0 -faults has "rain"`, "add": "0 -faults needs both",
 	} {
 		kinds, err := chooseKinds(list)
 		if got := fmt.Sprint(len(kinds), " ", err); !strings.HasPrefix(got, want) {

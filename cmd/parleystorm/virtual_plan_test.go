@@ -17,6 +17,7 @@ type plan struct {
 	syncTime   time.Duration // of a disk that is well
 	purgeAfter time.Duration // a short one keeps the log short, so that servers need snapshots
 	logsInputs bool          // servers run with --diary
+	ballast    int64         // bytes; 0: 1 MiB
 	rounds     []plannedRound
 
 	// A test may have a script in place of the team and the rounds.
@@ -44,6 +45,19 @@ const (
 	night     = 9 * time.Hour
 )
 
+func isDegraded(k kind) bool { return k.name == degradedFault }
+
+// drawPlans returns a seed's runs: one with rounds of faults and one with a degraded majority, if kinds selects them.
+func drawPlans(seed uint64, kinds []kind) (plans []plan) {
+	if slices.ContainsFunc(kinds, func(k kind) bool { return !isDegraded(k) }) {
+		plans = append(plans, drawPlan(seed, kinds))
+	}
+	if slices.ContainsFunc(kinds, isDegraded) {
+		plans = append(plans, degradedPlan(drawConditions(seed)))
+	}
+	return plans
+}
+
 // drawPlan gives each of a few kinds one round or more.
 func drawPlan(seed uint64, kinds []kind) plan {
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -55,6 +69,7 @@ func drawPlan(seed uint64, kinds []kind) plan {
 	}
 	isRemove := func(k kind) bool { return k.name == removeFault }
 	drawn := slices.DeleteFunc(slices.Clone(kinds), isRemove) // it follows add
+	drawn = slices.DeleteFunc(drawn, isDegraded)
 	random.Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })
 	drawn = drawn[:min(len(drawn), 2+random.IntN(mostKinds-1))]
 	for range random.IntN(3) {
@@ -95,6 +110,9 @@ func drawRound(random *rand.Rand, k kind) plannedRound {
 	case onePerson:
 		r.client = names[random.IntN(len(names))]
 	}
+	if k.target != oneServer && k.target != theCluster && !r.all {
+		r.secondKill = r.pick%5 == 0 // another draw would change the later rounds of existing seeds
+	}
 	return r
 }
 
@@ -130,7 +148,8 @@ func between(random *rand.Rand, from, to time.Duration) time.Duration {
 	return time.Duration(d).Round(time.Duration(math.Pow(10, math.Floor(math.Log10(d))-1)))
 }
 
-// chooseKinds returns the kinds with these names, or all that are not off. A name with a plus is added to those.
+// chooseKinds returns the kinds with these names, or all that are not off. A leading plus adds the names to those,
+// and a leading minus removes them.
 func chooseKinds(list string) ([]kind, error) {
 	all := allKinds()
 	var known []string
@@ -138,6 +157,7 @@ func chooseKinds(list string) ([]kind, error) {
 		known = append(known, k.name)
 	}
 	added, withDefaults := strings.CutPrefix(list, "+")
+	added, excludes := strings.CutPrefix(added, "-")
 	wanted := strings.FieldsFunc(added, func(r rune) bool { return r == ',' })
 	for _, name := range wanted {
 		if !slices.Contains(known, name) {
@@ -149,6 +169,9 @@ func chooseKinds(list string) ([]kind, error) {
 		return nil, fmt.Errorf("-faults needs both %s and %s, or neither: one undoes the other", addFault, removeFault)
 	}
 	return slices.DeleteFunc(all, func(k kind) bool {
+		if excludes {
+			return k.off != "" || slices.Contains(wanted, k.name)
+		}
 		isDefault := withDefaults && k.off == ""
 		return !isDefault && !slices.Contains(wanted, k.name)
 	}), nil

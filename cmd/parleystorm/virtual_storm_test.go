@@ -60,11 +60,7 @@ func (c *machines) run() error {
 	if err != nil {
 		return err
 	}
-	c.team = newTeam(c.ctx, workloadAt(c.level), c.fail)
-	c.team.setPace(brisk)
-	c.team.equip = c.equip
-	c.team.hooks = c.transport("senders")
-	c.team.hooks.DisableKeepAlives = true
+	c.gatherTeam(workloadAt(c.level))
 	if err := c.record(c.followPlan); err != nil {
 		return err
 	}
@@ -75,6 +71,14 @@ func (c *machines) run() error {
 		return err
 	}
 	return c.compareStores()
+}
+
+func (c *machines) gatherTeam(workload []operation) {
+	c.team = newTeam(c.ctx, workload, c.fail)
+	c.team.setPace(brisk)
+	c.team.equip = c.equip
+	c.team.hooks = c.transport("senders")
+	c.team.hooks.DisableKeepAlives = true
 }
 
 // total writes "8 of 2 kinds".
@@ -130,7 +134,7 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 	r.fault = new(p.kind.fault)
 	r.fault.begin = func(_ *storm, r *round) (func() error, error) {
 		end, err := p.kind.beginOn(c, r)
-		return func() error { return c.endRound(r, end, p.aftershock) }, err
+		return func() error { return c.endRound(r, end, p) }, err
 	}
 	c.team.promise.give(p.answerWithin(len(c.members())), r.client)
 	if err := c.play(r); err != nil {
@@ -150,7 +154,8 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 }
 
 // endRound ends a fault. Its aftershock is a crash or a power cut of any member.
-func (c *machines) endRound(r *round, end func() error, aftershock time.Duration) error {
+func (c *machines) endRound(r *round, end func() error, p plannedRound) error {
+	aftershock := p.aftershock
 	defer func() { c.backBy = time.Now().Add(backWithin) }()
 	err := end()
 	if err != nil || aftershock == 0 {
@@ -168,7 +173,13 @@ func (c *machines) endRound(r *round, end func() error, aftershock time.Duration
 		strike = (*machines).powerCut
 		what = "loses power for a moment"
 	}
-	c.team.promise.give(0, r.client)
+	// The aftershock is like a second kill, because the round's victims may still be recovering.
+	within := time.Duration(0)
+	if !p.secondKill && (p.kind.target != theCluster || p.kind.mild) {
+		p.secondKill = true
+		within = p.answerWithin(len(members))
+	}
+	c.team.promise.give(within, r.client)
 	c.say("  and %v after its end, %v %s", aftershock, shock.victim, what)
 	end, err = strike(c, shock)
 	if err != nil {
@@ -177,11 +188,12 @@ func (c *machines) endRound(r *round, end func() error, aftershock time.Duration
 	return end()
 }
 
-// answerWithin is 0 for a round that may leave no majority.
+// answerWithin is 0 for a round that may leave no majority, or only a slow one. Degraded runs bound the latency of those.
 func (p plannedRound) answerWithin(members int) time.Duration {
-	bearsTwo := members == 5 && p.kind.name != removeFault && !strings.HasPrefix(p.kind.name, "replace")
+	p.fault = new(p.kind.fault)
+	p.fault.mild = p.kind.mild && !p.kind.slows
 	switch {
-	case p.kind.outage || p.all || (p.secondKill && !bearsTwo):
+	case !p.leavesMajority(members):
 		return 0
 	case p.kind.planned && !p.secondKill:
 		return plannedWithin
@@ -240,6 +252,7 @@ func (c *machines) awaitCleanStatus() error {
 	c.backBy = time.Time{}
 	c.team.promise.give(answerWithin, "")
 	c.team.noRoom.Store(false)
+	c.team.someDiskFull.Store(false)
 	for _, m := range c.byServer {
 		m.diskWasBad.Store(false)
 		m.hasStalled.Store(false)

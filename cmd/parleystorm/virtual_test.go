@@ -33,7 +33,7 @@ import (
 var (
 	seedFlag   = flag.String("seed", "", "run the storm of this seed in virtual time")
 	seedsFlag  = flag.String("seeds", "", "run one storm for each seed of a range, such as 1-100")
-	faultsFlag = flag.String("faults", "", "draw only these kinds, with commas. A plus before them adds them to the usual ones")
+	faultsFlag = flag.String("faults", "", "draw only these kinds, with commas. A leading + adds to the defaults, and - removes")
 	keepFlag   = flag.Bool("keep", false, "keep history, logs and data even if a storm passes")
 	stallFlag  = flag.Duration("stopped-after", 2*time.Minute, "fail if a second of virtual time takes so long in real time")
 )
@@ -72,9 +72,15 @@ func TestSeeds(t *testing.T) {
 	all := newTally()
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			result := runVirtual(t, seed, drawPlan(seed, kinds))
-			all.add(result)
-			result.report(t, len(seeds) == 1)
+			all.seeds++
+			for _, p := range drawPlans(seed, kinds) {
+				result := runVirtual(t, seed, p)
+				all.add(result)
+				result.report(t, len(seeds) == 1)
+				if t.Failed() {
+					return
+				}
+			}
 		})
 	}
 	if len(seeds) > 1 {
@@ -307,7 +313,6 @@ func newTally() *tally {
 }
 
 func (a *tally) add(o *outcome) {
-	a.seeds++
 	a.virtualTime += o.virtualTime
 	a.realTime += o.realTime
 	if o.err == nil {

@@ -116,6 +116,9 @@ func markRetryable(a Answer, err error) (Answer, error) {
 	if err == nil && slices.Contains(temporaryStatuses, a.Status) {
 		err = fmt.Errorf("the server answers %v", a)
 	}
+	if a.Status == http.StatusInsufficientStorage {
+		return a, &client.NotAppliedError{Code: string(replica.NoSpace), Cause: err}
+	}
 	if err != nil {
 		return a, &client.NotAppliedError{Code: string(replica.Unavailable), Cause: err}
 	}

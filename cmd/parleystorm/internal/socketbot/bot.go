@@ -32,6 +32,8 @@ type Config struct {
 	Transport *http.Transport
 	// Servers returns the URLs of the servers. They stand for a name that all share: any request may go to any of them.
 	Servers func() []string
+	// DiskIsFull reports whether a server has a reason to respond with 507.
+	DiskIsFull func() bool
 	// Fail gets each wrong answer. What the ledger has found is a LedgerError.
 	Fail func(error)
 	// Count gets a word for each thing that has happened, such as "socket".
@@ -155,7 +157,7 @@ func (b *Bot) dial() (socket *websocket.Conn, silence *time.Timer, _ error) {
 		return socket, silence, nil
 	}
 	b.avoid(server)
-	if response != nil && !isTemporary(response.StatusCode) {
+	if response != nil && !b.isTemporary(response.StatusCode) {
 		return nil, nil, fmt.Errorf("%s refuses a new URL for a socket: %w", server, err)
 	}
 	return nil, nil, nil

@@ -100,7 +100,7 @@ func (b *Bot) request(verb, path, contentType string, body []byte) (status int, 
 	for failures := 0; b.backOff(failures); failures++ {
 		server := b.chooseServer()
 		status, text, err = b.attempt(verb, server+path, contentType, body)
-		if err == nil && !isTemporary(status) {
+		if err == nil && !b.isTemporary(status) {
 			return status, text, nil
 		}
 		b.cfg.Count("retry")
@@ -111,10 +111,12 @@ func (b *Bot) request(verb, path, contentType string, body []byte) (status int, 
 
 // isTemporary says whether a status tells of trouble that can end by itself. Only an upload gets the last two: it has stalled, or
 // the disk is full.
-func isTemporary(status int) bool {
+func (b *Bot) isTemporary(status int) bool {
 	switch status {
-	case http.StatusServiceUnavailable, http.StatusTooManyRequests, http.StatusRequestTimeout, http.StatusInsufficientStorage:
+	case http.StatusServiceUnavailable, http.StatusTooManyRequests, http.StatusRequestTimeout:
 		return true
+	case http.StatusInsufficientStorage:
+		return b.cfg.DiskIsFull()
 	}
 	return false
 }

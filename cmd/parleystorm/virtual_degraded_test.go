@@ -1,0 +1,336 @@
+//go:build linux && (slow || nightly)
+
+package main
+
+import (
+	"cmp"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"parley/cmd/parleystorm/internal/virtual"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/client"
+	"parley/realnet/recording"
+)
+
+// degradedFault selects degraded runs in -faults.
+const degradedFault = "degraded"
+
+// degradedRun keeps a whole cluster under lasting conditions and requires progress meanwhile. It has a cluster of its own,
+// because the conditions may apply from the first start and the usual workload does not fit a thin link.
+type degradedRun struct {
+	*machines
+	conditions
+	random *rand.Rand
+	probes []*probe
+
+	lead      *server           // at the last check; nil if there was no leader
+	isSlow    atomic.Bool       // disks and links are degraded
+	isFull    bool              // all disks
+	broken    map[[2]party]bool // directions between parties
+	mendDisks []func() bool
+	catchUp   *catchUp // nil if no server is catching up
+}
+
+func degradedPlan(k conditions) plan {
+	script := func(c *machines) error {
+		d := &degradedRun{machines: c, conditions: k, random: rand.New(rand.NewPCG(k.pick, 0)), broken: map[[2]party]bool{}}
+		err := d.run()
+		if errors.As(err, new(*waitError)) {
+			return checkError{slowIsNotDown, err}
+		}
+		return err
+	}
+	p := plan{linkDelay: healthyDelay, syncTime: healthyDelay, purgeAfter: 10 * time.Second, script: script, scriptLasts: night}
+	if k.incident == disksFull {
+		p.ballast = 64 << 20 // the default
+	}
+	return p
+}
+
+func (d *degradedRun) run() error {
+	d.poll = time.Second
+	d.patience = backWithin + d.timeToStart() + d.timeToAdapt()
+	d.say("degraded %s, with %s", d.onset, d.incident)
+	if d.onset == atFirstStart {
+		d.degrade()
+	}
+	if err := d.found(initOpen); err != nil {
+		return err
+	}
+	for len(d.servers) < len(d.syncs) {
+		if err := d.join(d.servers[0], nil); err != nil {
+			return err
+		}
+	}
+	if err := d.awaitMembers(); err != nil {
+		return err
+	}
+	d.gatherTeam(nil)
+	err := d.withRecorder(func(recorder *recording.Recorder) error {
+		d.team.recorder = recorder
+		d.team.record = recorder.Observe
+		d.shape()
+		for _, step := range []func() error{d.startProbes, d.endure, d.heal, d.requireFastFailover, d.heal, d.finish} {
+			if err := step(); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	d.happened[degradedFault]++
+	d.happened[string(d.incident)]++
+	return d.compareRows()
+}
+
+// endure injects the conditions and the incident, and requires a steady cluster after each change.
+func (d *degradedRun) endure() (err error) {
+	var lagging *server
+	if d.lead, err = d.leader(); err == nil && d.incident == needsSnapshot {
+		lagging, err = d.leaveBehind()
+	}
+	if err != nil {
+		return err
+	}
+	d.degrade()
+	restarts := d.incident == allRestart || d.incident == needsSnapshot
+	d.setDNSDown(d.dnsDown && !restarts) // a new process knows no addresses
+	if d.onset != withIncident {
+		if err := d.requireSteady(d.timeToAdapt()); err != nil {
+			return err
+		}
+	}
+	if err := d.causeIncident(lagging); err != nil {
+		return err
+	}
+	adaptWithin := d.timeToAdapt()
+	if d.incident == allRestart {
+		adaptWithin += d.timeToStart()
+	}
+	if err := d.requireSteady(adaptWithin); err != nil || (!d.dnsDown && !d.cutClients) {
+		return err
+	}
+	if d.dnsDown {
+		d.setDNSDown(true)
+		d.say("all connections are reset")
+		d.shapeLinks(virtual.Link{State: virtual.Dropping}, func(_, _ *virtual.Machine) bool { return true })
+		d.net.BreakHindered()
+	}
+	if d.cutClients {
+		clear(d.broken) // the envelope has one broken link
+		d.say("the only broken link is between clients and %v", d.lead)
+		d.breakLink(clients, d.lead.party())
+	}
+	d.shape()
+	return d.requireSteady(d.timeToAdapt())
+}
+
+func (d *degradedRun) degrade() {
+	if d.isSlow.Swap(true) {
+		return
+	}
+	d.say("%v", d.conditions)
+	d.onPlaced = func(m *machine) {
+		d.mendDisks = append(d.mendDisks, m.troubleDisk(&diskTrouble{syncTime: d.syncs[m.server.id-1]}))
+	}
+	for _, m := range d.byServer {
+		d.onPlaced(m)
+	}
+	d.shape()
+}
+
+// shape applies the conditions and broken links to the network, and tells the webhook sender which servers it can reach.
+func (d *degradedRun) shape() {
+	broken := maps.Clone(d.broken)
+	isSlow := d.isSlow.Load()
+	d.net.Shape(func(from, to *virtual.Machine) virtual.Link {
+		switch a, b := d.partyOf(from), d.partyOf(to); {
+		case broken[[2]party{a, b}] && broken[[2]party{b, a}]:
+			return virtual.Link{State: virtual.Dropping}
+		case broken[[2]party{a, b}]:
+			return virtual.Link{State: virtual.Holding}
+		case isSlow && a != clients && b != clients:
+			return d.link
+		}
+		return virtual.Link{}
+	})
+	var webs []string
+	for _, v := range d.members() {
+		if d.runs(v) && !broken[[2]party{clients, v.party()}] && !broken[[2]party{v.party(), clients}] {
+			webs = append(webs, v.web)
+		}
+	}
+	if d.team != nil {
+		d.team.webs.Store(&webs)
+	}
+}
+
+// breakLink breaks one direction or both.
+func (d *degradedRun) breakLink(a, b party) {
+	directions := d.random.IntN(3)
+	d.broken[[2]party{a, b}] = directions != 0
+	d.broken[[2]party{b, a}] = directions != 1
+	d.say("  outgoing is broken: %t; incoming: %t", directions != 0, directions != 1)
+}
+
+// setDNSDown spares the browser and the webhook sender, whose lookups Parley does not control.
+func (d *degradedRun) setDNSDown(down bool) {
+	if down {
+		d.say("DNS is down")
+	}
+	for _, m := range d.byServer {
+		m.SetDNSDown(down)
+	}
+	for _, name := range names {
+		d.device(name).SetDNSDown(down)
+	}
+}
+
+func (d *degradedRun) follower() *server {
+	return oneOf(d.random, slices.DeleteFunc(d.members(), func(v *server) bool { return v == d.lead || !d.runs(v) })...)
+}
+
+func (d *degradedRun) causeIncident(lagging *server) error {
+	d.say("%s while %v leads", d.incident, d.lead)
+	switch d.incident {
+	case allRestart:
+		restart, err := d.down(syscall.SIGKILL, d.members()...)
+		return errors.Join(err, restart())
+	case linkBreaks:
+		other := d.follower()
+		d.say("  the link to %v", other)
+		d.breakLink(d.lead.party(), other.party())
+		d.shape()
+	case needsSnapshot:
+		m := d.byServer[lagging]
+		d.catchUp = &catchUp{machine: m, began: time.Now(), received: m.Received()}
+		return d.start(lagging)
+	case disksFull:
+		d.isFull = true
+		d.team.noRoom.Store(true)
+		d.team.someDiskFull.Store(true)
+		free := oneOf[int64](d.random, 0, 8<<20, 40<<20)
+		d.say("  %d MiB are left", free>>20)
+		for _, m := range d.byServer {
+			m.fill(free)
+		}
+	default:
+		return d.loseMinority()
+	}
+	return nil
+}
+
+func (d *degradedRun) loseMinority() (err error) {
+	for i := range len(d.servers) / 2 {
+		victim := d.lead
+		if i > 0 || d.incident == followerLost {
+			victim = d.follower()
+		}
+		err = errors.Join(err, d.takeDown(victim, d.incident != leaderKilled))
+	}
+	return err
+}
+
+// takeDown stops a server until heal is called.
+func (d *degradedRun) takeDown(v *server, losesPower bool) error {
+	defer d.shape()
+	d.say("  %v goes down", v)
+	if !losesPower {
+		return d.end(syscall.SIGKILL, v)
+	}
+	err := d.strike([]*server{v}, func(m *machine) { m.cutPower(d.random) })
+	return errors.Join(err, d.stopServices([]*server{v}))
+}
+
+// bulkSize is how many bytes of messages a lagging server misses.
+const bulkSize = 2 << 20
+
+// leaveBehind kills a follower, and writes until the other servers have compacted the entries that it needs.
+func (d *degradedRun) leaveBehind() (*server, error) {
+	lagging := d.follower()
+	if err := d.takeDown(lagging, false); err != nil {
+		return nil, err
+	}
+	p := d.team.people[len(names)-1]
+	var last replica.Reply
+	for range bulkSize / bulkBatch {
+		if err := d.awaitCall("long messages", func() { last = p.sendBulk() }); err != nil {
+			return nil, err
+		}
+	}
+	erase := chat.Unsend{In: chat.Where{ID: last.Result.Conversation}, Seq: last.Result.Seq} // purging it compacts the log
+	if err := d.awaitCall("a deletion", func() { p.do(erase) }); err != nil {
+		return nil, err
+	}
+	return lagging, d.await("log compaction", func() error {
+		for _, v := range slices.DeleteFunc(d.members(), func(v *server) bool { return v == lagging }) {
+			if status, err := d.statusOf(v); status.GetCompact() < uint64(last.Pos.Index) {
+				return cmp.Or(err, fmt.Errorf("%v still has the entries", v))
+			}
+		}
+		return nil
+	})
+}
+
+const bulkBatch = bulkSize / 8
+
+// sendBulk sends bulkBatch bytes and returns the last response.
+func (p *person) sendBulk() (last replica.Reply) {
+	const size = 8 << 10
+	var waits []func() replica.Reply
+	for range bulkBatch / size {
+		body := hex.EncodeToString(contentOf(p.random.Uint64(), size/2))
+		waits = append(waits, p.start(client.Request{Command: chat.Send{To: p.name, Body: body}}))
+	}
+	for _, wait := range waits {
+		if last = wait(); last.Code != "" {
+			p.failf("a long message was rejected with %s", last.Code)
+		}
+	}
+	return last
+}
+
+func (d *degradedRun) heal() (err error) {
+	d.say("all faults end")
+	for _, mend := range d.mendDisks {
+		mend()
+	}
+	d.mendDisks = nil
+	d.isSlow.Store(false)
+	d.patience = backWithin
+	clear(d.broken)
+	d.setDNSDown(false)
+	for _, m := range d.byServer {
+		m.makeRoom()
+		m.SetOff(false)
+		err = errors.Join(err, m.start())
+	}
+	d.shape()
+	return err
+}
+
+// finish stops the probes and reads all messages, so that the linearizability checker can detect a loss.
+func (d *degradedRun) finish() error {
+	d.team.finish()
+	d.team.writers.Add(int64(len(d.team.people)))
+	err := d.forEachUser("the final read", func(p *person) {
+		p.stopWriting()
+		p.readEverything()
+		p.checkPosts(p.generalAfter(0))
+	})
+	if err != nil {
+		return err
+	}
+	return d.awaitCleanStatus()
+}
