@@ -98,7 +98,7 @@
 // State: files.
 //
 // Entry points: tend, deadline, applied, installed, deposed, status, clone, summary, started, hear, jobDone, spaceMeasured,
-// reported, proposeReservation, reservationApplied, delaysChange, hasOrphans, addOrphansTo.
+// reported, isShort, proposeReservation, reservationApplied, delaysChange, hasOrphans, addOrphansTo.
 //
 // Uses: aside, comparing, raft, resigning, role, room.
 //

@@ -124,6 +124,12 @@ func (fs *files) reportOf(m *Machine, id raft.ID) *FileReport {
 	return nil
 }
 
+// isShort reports whether a peer has recently reported that its store is short of space.
+func (fs *files) isShort(m *Machine, id raft.ID) bool {
+	const lateBy = 7 * time.Second // a lossy link can delay the next report
+	return slices.ContainsFunc(fs.reports.heard, func(h heardReport) bool { return h.from == id && h.Short && m.now < h.until+lateBy })
+}
+
 // holding is what is known of a member's copy.
 type holding uint8
 
