@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -17,6 +19,7 @@ import (
 	"parley/cmd/parleystorm/internal/virtual"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/disk/platter"
 	"parley/realnet/client"
 	"parley/realnet/recording"
 )
@@ -32,12 +35,13 @@ type degradedRun struct {
 	random *rand.Rand
 	probes []*probe
 
-	lead      *server           // at the last check; nil if there was no leader
-	isSlow    atomic.Bool       // disks and links are degraded
-	isFull    bool              // all disks
-	broken    map[[2]party]bool // directions between parties
-	mendDisks []func() bool
-	catchUp   *catchUp // nil if no server is catching up
+	lead       *server           // at the last check; nil if there was no leader
+	isSlow     atomic.Bool       // disks and links are degraded
+	isFull     atomic.Bool       // all disks
+	broken     map[[2]party]bool // directions between parties
+	reroutedBy time.Time         // when a server behind a broken link must serve again
+	mendDisks  []func() bool
+	catchUp    *catchUp // nil if no server is catching up
 }
 
 func degradedPlan(k conditions) plan {
@@ -115,7 +119,7 @@ func (d *degradedRun) endure() (err error) {
 		return err
 	}
 	adaptWithin := d.timeToAdapt()
-	if d.incident == allRestart {
+	if d.incident == allRestart || d.incident == disksFull { // a failed write reopens the store
 		adaptWithin += d.timeToStart()
 	}
 	if err := d.requireSteady(adaptWithin); err != nil || (!d.dnsDown && !d.cutClients) {
@@ -211,24 +215,39 @@ func (d *degradedRun) causeIncident(lagging *server) error {
 		other := d.follower()
 		d.say("  the link to %v", other)
 		d.breakLink(d.lead.party(), other.party())
+		d.reroutedBy = time.Now().Add(d.timeToAdapt() + d.timeToReroute())
 		d.shape()
 	case needsSnapshot:
 		m := d.byServer[lagging]
 		d.catchUp = &catchUp{machine: m, began: time.Now(), received: m.Received()}
 		return d.start(lagging)
 	case disksFull:
-		d.isFull = true
+		d.isFull.Store(true)
 		d.team.noRoom.Store(true)
 		d.team.someDiskFull.Store(true)
 		free := oneOf[int64](d.random, 0, 8<<20, 40<<20)
 		d.say("  %d MiB are left", free>>20)
 		for _, m := range d.byServer {
-			m.fill(free)
+			d.fill(m, free)
 		}
 	default:
 		return d.loseMinority()
 	}
 	return nil
+}
+
+// fill leaves that many bytes free. It adds the ballast's space when the server deletes that file, which is not on the platter.
+func (d *degradedRun) fill(m *machine, free int64) {
+	m.diskWasBad.Store(true)
+	m.disk.SetFree(free)
+	d.team.done.Go(func() {
+		for d.team.people[0].sleep(healthyFailover) && d.isFull.Load() {
+			if _, err := os.Stat(filepath.Join(m.server.dir, "ballast")); err != nil {
+				m.disk.SetFree(free + d.plan.ballast)
+				return
+			}
+		}
+	})
 }
 
 func (d *degradedRun) loseMinority() (err error) {
@@ -308,11 +327,12 @@ func (d *degradedRun) heal() (err error) {
 	}
 	d.mendDisks = nil
 	d.isSlow.Store(false)
+	d.isFull.Store(false)
 	d.patience = backWithin
 	clear(d.broken)
 	d.setDNSDown(false)
 	for _, m := range d.byServer {
-		m.makeRoom()
+		m.disk.SetFree(platter.Capacity)
 		m.SetOff(false)
 		err = errors.Join(err, m.start())
 	}

@@ -152,3 +152,7 @@ func (k conditions) timeToCatchUp(bytes int) time.Duration {
 
 // timeToStart allows a new process a dozen syncs to recover its store.
 func (k conditions) timeToStart() time.Duration { return 12 * slices.Max(k.syncs) }
+
+// timeToReroute is the extra time for a server outside the connected majority to serve again. It must notice a link that still
+// acknowledges data, and then needs four handshakes of two round trips each across two hops.
+func (k conditions) timeToReroute() time.Duration { return 2*answerWithin + 16*k.roundTrip() }

@@ -34,17 +34,22 @@ func (d *degradedRun) requireSteady(adaptWithin time.Duration) error {
 	began := time.Now()
 	firstTerm := d.term
 	since := began
-	probes := slices.DeleteFunc(slices.Clone(d.probes), func(p *probe) bool { return d.isFull && !p.readOnly })
+	probes := slices.DeleteFunc(slices.Clone(d.probes), func(p *probe) bool { return d.isFull.Load() && !p.readOnly })
 	done := make([]int, len(probes))
 	for time.Since(since) < steadyFor || slices.Min(done) < steadyOperations || d.catchUp != nil {
 		if err := d.pause(max(2*time.Second, k.exchange())); err != nil {
 			return err
 		}
 		problem := d.leadershipProblem()
+		isRerouting := false
 		for i, p := range probes {
 			n, took := p.collect()
 			done[i] += n
-			if limit := p.requests * k.timeToRespond(); took > limit {
+			switch limit := p.requests * k.timeToRespond(); {
+			case took <= limit:
+			case p.pinned && time.Now().Before(d.reroutedBy):
+				isRerouting = true
+			default:
 				problem = errors.Join(problem, fmt.Errorf("%s takes %v, limit %v", p.name, took.Round(time.Millisecond), limit))
 			}
 		}
@@ -56,7 +61,7 @@ func (d *degradedRun) requireSteady(adaptWithin time.Duration) error {
 			return livenessError("%d elections in %v, limit %d", d.term-firstTerm, elapsed, k.mostElections())
 		case problem != nil && elapsed > adaptWithin:
 			return livenessError("not steady after %v: %w", elapsed, problem)
-		case problem != nil:
+		case problem != nil || isRerouting:
 			since = time.Now()
 			clear(done)
 		}

@@ -20,6 +20,7 @@ type probe struct {
 	name     string
 	requests time.Duration // how many consecutive requests the operation needs
 	readOnly bool
+	pinned   bool // it cannot move to another server
 	do       func() (succeeded bool)
 
 	mu      sync.Mutex
@@ -149,7 +150,7 @@ func (d *degradedRun) probeWebhook(p *person) error {
 			}
 		}
 	}
-	d.startProbe(p, &probe{name: "a webhook post", requests: 3, do: func() bool { return p.post(deliver) }})
+	d.startProbe(p, &probe{name: "a webhook post", requests: 3, pinned: true, do: func() bool { return p.post(deliver) }})
 	return nil
 }
 
