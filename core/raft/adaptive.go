@@ -323,6 +323,7 @@ func (m *Machine) hashDelays(h *hasher) {
 	h.add(m.leading.transfer.round, uint64(m.leading.transfer.since))
 	for i := range m.leading.peers {
 		m.leading.peers[i].latency.hash(h)
+		h.times(m.leading.peers[i].tailAt)
 		m.leading.peers[i].flow.hash(h)
 	}
 }

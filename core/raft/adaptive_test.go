@@ -118,6 +118,26 @@ func TestFullServersKeepTheirLeader(t *testing.T) {
 	}
 }
 
+// A new leader commits its no-op, and can therefore serve reads, although full followers lack the entries before it.
+func TestFullServersTakeAnInheritedTail(t *testing.T) {
+	w := production(3, allAdaptive)
+	leader := w.nodes[0]
+	w.step(w.nodes[1], Room{Full: true})
+	w.crash(w.nodes[2])
+	tail := w.propose(leader, 3).First
+	w.run(w.now + 100*time.Millisecond)
+	if tail == 0 || w.committed() >= tail {
+		t.Fatalf("entry %d should be uncommitted", tail)
+	}
+	w.crash(leader)
+	w.start(leader)
+	w.step(leader, Room{Full: true})
+	w.run(w.now + 5*time.Second)
+	if w.committed() < tail+3 || w.fail != nil {
+		t.Errorf("committed up to %d, want %d: %v", w.committed(), tail+3, w.fail)
+	}
+}
+
 // withSlowFollower returns a cluster in which n1 leads, and n2 has caught up on a disk that takes five seconds.
 func withSlowFollower() *world {
 	w := production(3, allAdaptive)

@@ -52,6 +52,7 @@ type peer struct {
 	heard  time.Duration // last answer
 	sent   time.Duration // last append
 	full   bool          // it has no room for entries
+	tailAt time.Duration // while it is full, it is sent no inherited entries before this time
 	commit Index         // told
 	round  uint64        // sent
 	echo   uint64        // the highest round that came back
@@ -196,13 +197,16 @@ func (m *Machine) pick(p *peer) []Entry {
 	if m.hard.Commit < m.leading.first && !m.Members().Votes(p.id) {
 		return nil
 	}
-	return p.takes(m.log.slice(p.next, m.appendSize(p)))
+	return m.takes(p, m.log.slice(p.next, m.appendSize(p)))
 }
 
 // sendAppend sends entries that follow p.next-1. To a peer in snapshot it names the oldest entry it
 // knows: if the peer has got that far, it will say so.
 func (m *Machine) sendAppend(p *peer, entries []Entry, out *Output) {
 	m.timeAppend(p, entries)
+	if p.full && len(entries) > 0 && m.isInherited(&entries[0], m.hard.Commit) {
+		p.tailAt = m.now + resendTailAfter*m.cfg.Base
+	}
 	prev, ok := m.log.mark(p.next - 1)
 	if !ok {
 		prev = m.log.compact

@@ -8,10 +8,20 @@ package raft
 // room. If nobody has, it goes on leading: reads need no room.
 //
 // What opens a term is taken all the same. It is small, comes once in a term, and without it no
-// leader could serve reads.
+// leader could serve reads. With Config.Adaptive, so are the uncommitted entries that the leader
+// has inherited, because its no-op cannot commit without them.
 
 // fullPatience is how many election timeouts a server without room lets those with room stand first.
 const fullPatience = 4
+
+// resendTailAfter is how many election timeouts a leader waits before it sends a full peer inherited entries again.
+// Servers up to 0.6 never take them.
+const resendTailAfter = 5
+
+// isInherited reports whether e is an uncommitted entry of an earlier term.
+func (m *Machine) isInherited(e *Entry, commit Index) bool {
+	return m.cfg.Adaptive && e.Term < m.hard.Term && e.Index > commit
+}
 
 // roomChanged takes the word of whoever watches the disk.
 func (m *Machine) roomChanged(full bool) {
@@ -19,22 +29,22 @@ func (m *Machine) roomChanged(full bool) {
 	m.following.starved = m.following.starved && full
 }
 
-// bearable is the part of entries that is taken without room: what is here already, and no-ops.
-func (m *Machine) bearable(entries []Entry) []Entry {
+// bearable is the part of entries that is taken without room: what is here already, no-ops and inherited entries.
+func (m *Machine) bearable(entries []Entry, commit Index) []Entry {
 	n := 0
-	for n < len(entries) && (entries[n].Kind == Noop || entries[n].Index <= m.log.last.Index) {
+	for n < len(entries) && (entries[n].Kind == Noop || entries[n].Index <= m.log.last.Index || m.isInherited(&entries[n], commit)) {
 		n++
 	}
 	return entries[:n]
 }
 
 // takes is the part of entries that p would take.
-func (p *peer) takes(entries []Entry) []Entry {
+func (m *Machine) takes(p *peer, entries []Entry) []Entry {
 	if !p.full {
 		return entries
 	}
 	n := 0
-	for n < len(entries) && entries[n].Kind == Noop {
+	for n < len(entries) && (entries[n].Kind == Noop || (m.now >= p.tailAt && m.isInherited(&entries[n], m.hard.Commit))) {
 		n++
 	}
 	return entries[:n]
