@@ -16,8 +16,10 @@ import (
 type reachCheck struct {
 	passed atomic.Bool
 	asking sync.Mutex // anybody may ask for the check, so only one at a time asks the other servers
+	failed int        // consecutive attempts in which no server responded; under asking
 }
 
+// askWitnessWithin doubles after each failed attempt, up to three times.
 const askWitnessWithin = 2 * time.Second
 
 // Reached returns nil once every running voter has been linked with this server both ways. A server that comes back at a new
@@ -36,10 +38,14 @@ func (g *Gateway) Reached(ctx context.Context) error {
 			return errors.New("the server is asking the others who runs")
 		}
 		defer check.asking.Unlock()
-		witnesses, err := g.askWitnesses(ctx, linked)
+		witnesses, err := g.askWitnesses(ctx, linked, askWitnessWithin<<min(check.failed, 3))
 		if err != nil {
+			if len(linked) > 0 {
+				check.failed++
+			}
 			return err
 		}
+		check.failed = 0
 		if awaited := rolling.Awaited(unlinked, witnesses); len(awaited) > 0 {
 			return fmt.Errorf("the server is not yet linked both ways with %s", rolling.Names(awaited))
 		}
@@ -64,8 +70,8 @@ func (s *Server) votersByLink() (linked, unlinked []raft.ID) {
 }
 
 // askWitnesses returns the status of those that answer. It fails if none does.
-func (g *Gateway) askWitnesses(ctx context.Context, ids []raft.ID) (rolling.Reports, error) {
-	ctx, stop := context.WithTimeout(g.server.onHost(ctx), askWitnessWithin)
+func (g *Gateway) askWitnesses(ctx context.Context, ids []raft.ID, timeout time.Duration) (rolling.Reports, error) {
+	ctx, stop := context.WithTimeout(g.server.onHost(ctx), timeout)
 	defer stop()
 	keys := g.Keys()
 	var mu sync.Mutex
