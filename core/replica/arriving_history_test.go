@@ -13,7 +13,9 @@ import (
 // busyTrio returns a cluster at the newest level that has committed and compacted some messages. Different numbers of
 // users produce different histories.
 func busyTrio(t *testing.T, users, rounds int) *trio {
-	c := newTrio(t, 1, func(cfg *replica.Config) { cfg.SurveyWait, cfg.Level = time.Second, chat.NewestLevel })
+	c := newTrio(t, 1, func(cfg *replica.Config) {
+		cfg.SurveyWait, cfg.Level, cfg.Raft.Adaptive = time.Second, chat.NewestLevel, true
+	})
 	for i := range c.machines {
 		for id := range raft.ID(3) {
 			c.step(i, replica.Knows{Member: id + 1, Level: chat.NewestLevel})
