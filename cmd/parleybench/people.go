@@ -131,6 +131,9 @@ func (d *workday) spread(ctx context.Context) error {
 		err := each(ctx, strays, func(p *person, ctx context.Context) error {
 			opening <- struct{}{}
 			defer func() { <-opening }()
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
 			return p.reopen(ctx)
 		})
 		if err != nil {
