@@ -96,7 +96,7 @@ func nonce() []byte {
 // askForMembers shakes hands with the server that the operator has named, until that has worked once.
 func (s *Server) askForMembers(ctx context.Context) {
 	for s.cfg.Peer != "" && ctx.Err() == nil {
-		err := s.introduce(ctx, s.cfg.Peer, trust.Key{})
+		err := s.introduce(ctx)
 		if err == nil {
 			return
 		}
@@ -110,15 +110,11 @@ func (s *Server) askForMembers(ctx context.Context) {
 	}
 }
 
-// introduce exchanges rosters with the server at an address. That server must have the wanted key, unless the key is zero.
-func (s *Server) introduce(ctx context.Context, address string, want trust.Key) error {
+func (s *Server) introduce(ctx context.Context) error {
 	ctx, stop := context.WithTimeout(ctx, helloWithin)
 	defer stop()
 	var id raft.ID
-	cc, hangUp, err := dialOnce(ctx, address, s.keys.cert, func(certs []*x509.Certificate) (err error) {
-		if fingerprint.Known(want) && fingerprint.Of(certs[0]) != want {
-			return fmt.Errorf("the server at %s has another key", address)
-		}
+	cc, hangUp, err := dialOnce(ctx, s.cfg.Peer, s.keys.cert, func(certs []*x509.Certificate) (err error) {
 		id, err = ParseNode(certs[0].Subject.CommonName)
 		return err
 	})

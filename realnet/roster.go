@@ -25,10 +25,9 @@ type roster struct {
 	peers   atomic.Pointer[map[raft.ID]*peer] // the map is never changed
 	changed chan struct{}                     // cap 1: there is something to write down
 
-	mu       sync.Mutex // held by who changes the roster, never while the disk works
-	dialing  bool
-	senders  sync.WaitGroup
-	reported map[raft.ID]*raft.Members // by each peer in its last handshake; see moved_peers.go
+	mu      sync.Mutex // held by who changes the roster, never while the disk works
+	dialing bool
+	senders sync.WaitGroup
 
 	writing sync.Mutex
 	written *raft.Members
@@ -39,7 +38,6 @@ var ErrRemoved = errors.New("this server was removed from its cluster")
 
 func newRoster(s *Server) *roster {
 	r := &roster{server: s, changed: make(chan struct{}, 1), written: s.home.Configuration()}
-	r.reported = map[raft.ID]*raft.Members{}
 	r.members.Store(r.written)
 	r.peers.Store(&map[raft.ID]*peer{})
 	r.set(r.written)
@@ -139,7 +137,6 @@ func (r *roster) setDialing(on bool) {
 // run dials the peers and writes down what changes, until ctx ends. It ends a server that was removed.
 func (r *roster) run(ctx context.Context) {
 	r.setDialing(true)
-	r.senders.Go(func() { r.findMovedPeers(ctx) })
 	again := time.NewTicker(keepEvery)
 	defer again.Stop()
 	for s, ended := r.server, false; !ended; {
@@ -179,16 +176,11 @@ func (r *roster) tell() *wire.Roster {
 	for i := range c.Servers {
 		c.Servers[i].Key = raft.Key(r.server.keys.of(c.Servers[i].ID))
 	}
-	if r.usesFoundingAddresses() {
-		c.Servers[c.Place(r.server.home.ID)].Address = ""
+	// Founders may have been given different ways to each other, through proxies for example. These hold until something changes.
+	if h := r.server.home; h.roster == nil && r.server.cfg.Advertise == "" && c.Index == 0 {
+		c.Servers[c.Place(h.ID)].Address = ""
 	}
 	return &wire.Roster{Members: c.Encode(), Voucher: r.server.home.voucher()}
-}
-
-// usesFoundingAddresses reports whether no member or address has changed. Until then, founders may reach each other at different
-// addresses, through proxies for example.
-func (r *roster) usesFoundingAddresses() bool {
-	return r.server.home.roster == nil && r.server.cfg.Advertise == "" && r.now().Index == 0
 }
 
 // hear takes what a server tells whose key was checked. In clear text anybody may have written it.
@@ -200,7 +192,6 @@ func (r *roster) hear(from raft.ID, key trust.Key, w *wire.Roster) error {
 	if c != nil {
 		r.adopt(c)
 		r.move(from, c.Server(from).Address)
-		r.noteReport(from, c)
 	}
 	return err
 }

@@ -308,23 +308,25 @@ func TestServerThatWasAway(t *testing.T) {
 	s.vote(2, 3, 4)
 }
 
-// Two servers that move at the same time find each other through the third.
+// Two servers that move at the same time find each other through a third.
+// With two of five down, there is no leader until they do.
 func TestTwoServersMoveAtOnce(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	s := cluster(t, 3)
+	s := cluster(t, 5)
 	s.level()
 	for i := range 2 {
 		realnettest.Until(t, name(i)+" to know all keys", func() bool { keys, _ := realnet.ReadKeys(s.dirs[i]); return keys.Required })
 	}
 	s.kill(2) // so that it does not lead, and cannot commit the new addresses itself
 	talk(t, s)
-	s.kill(0)
-	s.kill(1)
+	for _, i := range []int{0, 1, 3, 4} {
+		s.kill(i)
+	}
 	s.move(0)
 	s.move(1)
 	s.start(2)
-	s.vote(0, 1, 2)
+	realnettest.Until(t, "a leader", func() bool { return status.Ask(t.Context(), s.addresses[:3]).Leader != "" })
 }
 
 // A directory that is copied while its server runs, and started elsewhere, does not displace that server.

@@ -70,8 +70,6 @@ type operators struct {
 	spares    int              // that were given a token
 	removing  []raft.ID        // all whose removal was asked for …
 	replacing []raft.ID        // … or whose replacement
-
-	reported map[reportedAddress]bool // looked up only
 }
 
 // changeRequest is a command that an operator repeats.

@@ -59,8 +59,7 @@ func (s *Server) retire() {
 
 // finds says that s knows where to dial another.
 func (s *Server) finds(o *Server) bool {
-	isReported := s.w.operators.reported[reportedAddress{s.ID, s.Life, o.Self.Address}] && s.view.Has(o.ID)
-	return s.hasAddressOf(o) || isReported || (s.w.healed && s.peerFlag() == o)
+	return s.hasAddressOf(o) || s.findsByDetour(o) || (s.w.healed && s.peerFlag() == o)
 }
 
 // peerFlag returns the member that an operator names with parleyd serve --peer, or nil. The manual asks for that flag only if
@@ -78,24 +77,11 @@ func (s *Server) hasAddressOf(o *Server) bool {
 		(s.view.Has(o.ID) && cmp.Or(s.view.Server(o.ID).Address, machineNumber(int(o.ID)).Address) == o.Self.Address)
 }
 
-// reportedAddress is a third server's address that a server has heard in a handshake, during one of its lives.
-type reportedAddress struct {
-	to      raft.ID
-	life    int
-	address string
-}
-
-// reportAddresses tells a peer where s reaches the other servers, as in realnet/moved_peers.go.
-func (s *Server) reportAddresses(to *Server) {
-	w := s.w
-	if w.operators.reported == nil {
-		w.operators.reported = map[reportedAddress]bool{}
-	}
-	for _, o := range w.Servers {
-		if o.Moved && s.hasAddressOf(o) {
-			w.operators.reported[reportedAddress{to.ID, to.Life, o.Self.Address}] = true
-		}
-	}
+// findsByDetour reports whether a third member can connect s to a server that has moved, as in realnet/detour.go.
+func (s *Server) findsByDetour(o *Server) bool {
+	return o.Moved && s.view.Has(o.ID) && slices.ContainsFunc(s.w.working(), func(relay *Server) bool {
+		return relay.Up && !relay.Older && s.hasAddressOf(relay) && relay.hasAddressOf(o)
+	})
 }
 
 // admitted says whether two servers have a link, as far as members, addresses and versions decide that.
@@ -119,8 +105,6 @@ func (w *World) admitted(a, b *Server) bool {
 		ba.address = a.Self.Address
 		a.learn(b.view)
 		b.learn(a.view)
-		a.reportAddresses(b)
-		b.reportAddresses(a)
 	}
 	return !apart()
 }
