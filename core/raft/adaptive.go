@@ -8,7 +8,7 @@ import (
 // Timeouts for disks and links that stay slow (Config.Adaptive). They affect liveness only.
 //
 // patience.go decides when a follower suspects its leader, and therefore how fast failover is. That timeout stays short, because
-// a false suspicion usually ends at the pre-vote (stalls are the exception).
+// a false suspicion usually ends at the pre-vote (leader_link.go has the exception).
 // The timeouts in this file abort work when they expire, so they grow:
 //
 //   - An election does not time out on a disk. A server neither campaigns nor grants a pre-vote while it saves its vote, and a
@@ -81,44 +81,7 @@ type delays struct {
 	quorum   peak          // of waits for a quorum, including those that expired
 	reads    stopwatch
 	stalls   stalls
-}
-
-// stalls are gaps in a leader's heartbeats that exceed the longest patience. One gap is an outage. Repeated gaps on a link that
-// is never steady are TCP retransmissions, and suspecting the leader each time would disconnect this follower's clients.
-type stalls struct {
-	peak
-	count    int
-	steadyAt time.Duration // the stalls are forgotten then, unless another heartbeat is late
-}
-
-// timeHeartbeat takes the silence before an append.
-func (m *Machine) timeHeartbeat(from ID) {
-	silence := m.now - m.election.heard
-	m.ignoreOutage(silence)
-	s := &m.delays.stalls
-	if !m.cfg.Adaptive || from != m.termLeader || silence < m.cfg.Base {
-		return
-	}
-	if m.election.heard >= s.steadyAt {
-		*s = stalls{}
-	}
-	s.steadyAt = m.now + 2*paceWindow*m.cfg.Base
-	if silence >= mostPatience*m.cfg.Base {
-		s.count++
-		s.note(m.now, min(silence, longestQuorumWait*m.cfg.Base))
-	}
-	if s.count > 1 { // noteSilence ignores stalls
-		m.note(&m.silence, min(silence, mostPatience*m.cfg.Base))
-	}
-}
-
-// leaderPatience is how long a follower waits for a heartbeat.
-func (m *Machine) leaderPatience() time.Duration {
-	wait := m.patience(&m.silence)
-	if s := &m.delays.stalls; s.count > 1 && m.now < s.steadyAt {
-		return max(wait, min(3*s.value(m.now), longestQuorumWait*m.cfg.Base))
-	}
-	return wait
+	lag      lag
 }
 
 // voteSent starts the election round, which excludes the time that saving the vote took.
@@ -190,12 +153,16 @@ func (m *Machine) timeAppend(p *peer, entries []Entry) {
 
 // timeAck ends that measurement. A slow peer still responds to heartbeats, so a long silence means that it was unreachable.
 func (m *Machine) timeAck(p *peer, msg *Message) {
-	if silence := m.now - p.heard; p.latency.request != 0 && silence >= mostPatience*m.cfg.Base {
+	silence := m.now - p.heard
+	if p.match == 0 && silence < longestQuorumWait*m.cfg.Base { // a peer cannot respond until it has saved the new term
+		silence = 0
+	}
+	if p.latency.request != 0 && silence >= mostPatience*m.cfg.Base {
 		p.latency.since = min(p.latency.since+silence, m.now)
 	}
 	switch {
 	case p.latency.request == 0:
-	case msg.Reject || msg.Full || m.now-p.heard >= max(mostPatience*m.cfg.Base, m.grownQuorumWait()):
+	case msg.Reject || msg.Full || silence >= max(mostPatience*m.cfg.Base, m.grownQuorumWait()):
 		p.latency.cancel()
 	case uint64(msg.Index) >= p.latency.request:
 		p.latency.finish(m.now)
@@ -254,7 +221,7 @@ func (m *Machine) isSlow(p *peer) bool {
 
 // outpacedAt is when the leader's pending Save has taken so long that p would be the better leader.
 func (m *Machine) outpacedAt(p *peer) time.Duration {
-	if p.match <= m.disk.saved || !m.Members().Votes(p.id) {
+	if p.match <= m.disk.saved || p.full || !m.Members().Votes(p.id) {
 		return never
 	}
 	return m.disk.since + 3*p.latency.estimate(m.now)
@@ -317,6 +284,7 @@ func (m *Machine) hashDelays(h *hasher) {
 	h.add(uint64(m.election.polls))
 	h.times(d.votedAt, d.roundEnd, d.rounds.longest, d.rounds.before, d.rounds.since, d.quorum.took, d.quorum.at)
 	d.reads.hash(h)
+	h.add(uint64(d.lag.term), uint64(d.lag.commit), uint64(d.lag.since))
 	h.add(uint64(d.stalls.count))
 	h.times(d.stalls.took, d.stalls.at, d.stalls.steadyAt)
 	h.bools(m.leading.transfer.declined)

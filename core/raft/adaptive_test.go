@@ -222,3 +222,40 @@ func TestFollowerAdaptsToRepeatedStalls(t *testing.T) {
 		clear(w.cut)
 	}
 }
+
+// Five voters with equally slow disks recover from a split vote and keep the winner, even if the disks are full.
+func TestSlowVotersAgreeOnALeader(t *testing.T) {
+	for seed := range uint64(20) {
+		w := newWorld(seed, 5)
+		w.calm = true
+		w.production = true
+		w.adaptive = allAdaptive
+		w.fsync = time.Second
+		for _, n := range w.nodes {
+			n.sync = 3 * time.Second
+			w.start(n)
+			w.step(n, Room{Full: seed%2 == 0})
+		}
+		for _, n := range w.nodes { // the first term has no winner
+			n.m.campaign(false)
+			w.step(n, Tick{})
+		}
+		w.run(40 * time.Second)
+		if w.leader() == nil || w.savedTerm() > 2 || w.fail != nil {
+			t.Errorf("seed %d: %s %v", seed, w.roles(), w.fail)
+		}
+	}
+}
+
+// A follower notices that it gets only heartbeats because the leader cannot hear it.
+func TestUnheardFollowerIsStuck(t *testing.T) {
+	w := production(3, allAdaptive)
+	for _, cut := range []bool{true, false} {
+		w.cut[[2]ID{3, 1}] = cut
+		w.step(w.nodes[0], PeerDown{Peer: 3})
+		w.work(3 * time.Second)
+		if stuck := w.nodes[2].m.Stuck(); stuck != cut || w.nodes[1].m.Stuck() {
+			t.Errorf("cut: %t, stuck: %t", cut, stuck)
+		}
+	}
+}

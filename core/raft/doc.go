@@ -39,7 +39,8 @@
 // election.go, replication.go (leader) and follow.go (follower), read.go, transfer.go, snapshot.go, change.go
 // show one protocol each, from all sides. save.go is about durability, log.go about the log in
 // memory. check.go has what is always true of one server. patience.go and adaptive.go have the timeouts.
-// flow.go paces appends on thin links. machine.go ties them together.
+// flow.go paces appends on thin links, and leader_link.go watches the link from the follower's end.
+// machine.go ties them together.
 //
 // Every Step ends in settle, which looks at the state alone and does what follows from it: commit,
 // replicate, grant, hand out, save. An input changes the state and need not remember what might

@@ -265,6 +265,7 @@ func (m *Machine) receive(msg *Message, out *Output) {
 		m.voteAnswered(msg, out)
 	case Append:
 		m.appended(msg, out)
+		m.timeLag(msg)
 	case AppendReply:
 		m.appendAnswered(msg, out)
 	case TimeoutNow:

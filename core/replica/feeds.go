@@ -77,7 +77,7 @@ func (m *Machine) tryAttach(now time.Duration, in Attach, out *Output) bool {
 		return true
 	case m.declineLost(in, false, out):
 		return true
-	case m.role.Leader == 0 || in.Pos.Index > m.applied || m.ahead(in.Anchor, in.Pos) || m.takesNoFeeds() || m.raft.Starved():
+	case m.role.Leader == 0 || in.Pos.Index > m.applied || m.ahead(in.Anchor, in.Pos) || m.takesNoFeeds() || m.getsNoEntries():
 		return false
 	}
 	if m.sessions.Authenticate(in.Device, in.Token) != session.Known {
@@ -107,6 +107,9 @@ func (m *Machine) tryAttach(now time.Duration, in Attach, out *Output) bool {
 	return true
 }
 
+// getsNoEntries reports whether feeds here would miss what the cluster commits.
+func (m *Machine) getsNoEntries() bool { return m.raft.Starved() || m.raft.Stuck() }
+
 func (m *Machine) decline(in Attach, why Why, out *Output) {
 	out.Closings = append(out.Closings, Closing{Conn: in.Conn, Sub: in.Sub, Why: why, Pos: m.pos(m.applied)})
 }
@@ -131,7 +134,7 @@ func (m *Machine) subscribe(now time.Duration, in Attach, a chat.Attachment, aft
 // retryAttaches answers those who wait, or sends them elsewhere.
 func (m *Machine) retryAttaches(now time.Duration, out *Output) {
 	f := &m.feeds
-	if len(f.subs) > 0 && (m.role.Leader == 0 && now >= m.feedsEndAt() || m.raft.Starved()) {
+	if len(f.subs) > 0 && (m.role.Leader == 0 && now >= m.feedsEndAt() || m.getsNoEntries()) {
 		f.closeAll(m, Resume, out)
 	}
 	if len(f.waiting) == 0 {

@@ -90,7 +90,7 @@ func (k *Checks) abandonsSilent(s *view.Server, in replica.Input) {
 func (k *Checks) isOutpaced(s *view.Server, waited time.Duration) bool {
 	waited = waited * (1_000_000 - timing.MaxDriftPpm) / 1_000_000
 	for i, a := range k.facts[s.ID].leading.answers {
-		if id := raft.ID(i); a.saved > s.Status.Raft.Saved && s.InForce().Votes(id) && waited >= 3*k.ackTime(s, id) {
+		if id := raft.ID(i); a.saved > s.Status.Raft.Saved && !a.full && s.InForce().Votes(id) && waited >= 3*k.ackTime(s, id) {
 			return true
 		}
 	}

@@ -111,7 +111,11 @@ func (k *Checks) hears(step view.Step) {
 		l.heardAt = now
 	case m.Kind == raft.AppendReply && s.Leads() != 0:
 		a := &l.answers[m.From]
-		l.acks[m.From].responded(m, now, now-max(a.at, l.wonAt))
+		silence := now - max(a.at, l.wonAt)
+		if a.saved == 0 && silence < timing.LongestQuorumWait { // it had to save the term first
+			silence = 0
+		}
+		l.acks[m.From].responded(m, now, silence)
 		a.at = now
 		a.full = m.Full
 		if !m.Reject {

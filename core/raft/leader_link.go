@@ -1,0 +1,69 @@
+package raft
+
+import "time"
+
+// What a follower learns about the link to its leader, with Config.Adaptive.
+
+// stalls are gaps in a leader's heartbeats that exceed the longest patience. One gap is an outage. Repeated gaps on a link that
+// is never steady are TCP retransmissions, and suspecting the leader each time would disconnect this follower's clients.
+type stalls struct {
+	peak
+	count    int
+	steadyAt time.Duration // the stalls are forgotten then, unless another heartbeat is late
+}
+
+// timeHeartbeat takes the silence before an append.
+func (m *Machine) timeHeartbeat(from ID) {
+	silence := m.now - m.election.heard
+	m.ignoreOutage(silence)
+	s := &m.delays.stalls
+	if !m.cfg.Adaptive || from != m.termLeader || silence < m.cfg.Base {
+		return
+	}
+	if m.election.heard >= s.steadyAt {
+		*s = stalls{}
+	}
+	s.steadyAt = m.now + 2*paceWindow*m.cfg.Base
+	if silence >= mostPatience*m.cfg.Base {
+		s.count++
+		s.note(m.now, min(silence, longestQuorumWait*m.cfg.Base))
+	}
+	if s.count > 1 { // noteSilence ignores stalls
+		m.note(&m.silence, min(silence, mostPatience*m.cfg.Base))
+	}
+}
+
+// lag is a period in which a follower has committed nothing, although its leader is ahead.
+type lag struct {
+	term   Term // 0: the follower is level
+	commit Index
+	since  time.Duration
+}
+
+// timeLag follows each append.
+func (m *Machine) timeLag(msg *Message) {
+	switch l := &m.delays.lag; {
+	case !m.cfg.Adaptive || msg.Term != m.hard.Term:
+	case msg.Commit <= m.hard.Commit:
+		*l = lag{}
+	case l.term != m.hard.Term || l.commit != m.hard.Commit:
+		*l = lag{m.hard.Term, m.hard.Commit, m.now}
+	}
+}
+
+// Stuck reports whether this follower hears its leader but does not get the committed entries, for example because its
+// responses are lost.
+func (m *Machine) Stuck() bool {
+	l := &m.delays.lag
+	lasts := l.term != 0 && l.term == m.hard.Term && l.commit == m.hard.Commit
+	return lasts && m.election.heard >= l.since+mostPatience*m.cfg.Base
+}
+
+// leaderPatience is how long a follower waits for a heartbeat.
+func (m *Machine) leaderPatience() time.Duration {
+	wait := m.patience(&m.silence)
+	if s := &m.delays.stalls; s.count > 1 && m.now < s.steadyAt {
+		return max(wait, min(3*s.value(m.now), longestQuorumWait*m.cfg.Base))
+	}
+	return wait
+}
