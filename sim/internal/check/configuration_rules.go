@@ -326,9 +326,11 @@ func (k *Checks) tooOldToChange(s *view.Server, from *raft.Members, leavers []ra
 // holdChange is how long a replica waits for the leader's answer to a change, by the slowest clock.
 const holdChange = timing.HoldCalls * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
-// changeLimit lets a change wait as long as a read does on slow links.
-func changeLimit(s *view.Server) time.Duration {
-	return max(holdChange, s.Machine.Raft().ReadWait()*slowestClock/1_000_000)
+// changeLimit lets a change wait as long as a read recently could on slow links.
+func (k *Checks) changeLimit(s *view.Server) time.Duration {
+	wait := &k.facts[s.ID].leading.readWait
+	wait.note(k.w.LocalTime(s), s.Machine.Raft().ReadWait())
+	return max(holdChange, wait.value(k.w.LocalTime(s))*slowestClock/1_000_000)
 }
 
 // changesStepped looks at what a step does with a change that it has not carried out, and at the members that it gives its shell.
@@ -337,8 +339,8 @@ func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 		k.fail(ofConfiguration, "n%d has its shell link by the configuration of entry %d, which is not the newest that it knows to be committed", s.ID, given.Index)
 	}
 	for _, call := range k.Calls[s.ID] {
-		if _, change := call.Query.(replica.Change); change && k.w.Now()-max(call.came, s.WokeAt) > changeLimit(s) {
-			k.fail(ofConfiguration, "n%d leaves an operator without an answer for more than %v, and must say that the outcome is unknown", s.ID, changeLimit(s))
+		if _, change := call.Query.(replica.Change); change && k.w.Now()-max(call.came, s.WokeAt) > k.changeLimit(s) {
+			k.fail(ofConfiguration, "n%d leaves an operator without an answer for more than %v, and must say that the outcome is unknown", s.ID, k.changeLimit(s))
 		}
 	}
 	c, dateMs, _ := changeRequested(s, in)

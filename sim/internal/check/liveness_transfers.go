@@ -37,6 +37,7 @@ type leaderFacts struct {
 	quorumAt time.Duration                    // when the current wait began, or earlier
 	hang     hangFacts
 	clocks   clockLatency
+	readWait recentDelay
 
 	// Raft's clock moves only with its own inputs, so it may judge who answers as of the last one.
 	raftAt   time.Duration
