@@ -18,6 +18,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/disk"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
@@ -144,7 +145,7 @@ type peerLink struct {
 	direct  bool // conn takes no detour
 	stream  peerStream
 	waiting wire.Meter
-	sending sync.Mutex // held by who writes to stream
+	sending disk.Mutex // held during a write to stream, which can block; a sync.Mutex would stop virtual time
 }
 
 func (l *peerLink) send(f *wire.PeerFrame) error {
