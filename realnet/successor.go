@@ -22,6 +22,7 @@ import (
 	"parley/core/successor"
 	"parley/realnet/internal/contact"
 	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/socket"
 	"parley/realnet/internal/succession"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -270,14 +271,15 @@ func tellStopped(ctx context.Context, h *Home, keys *serverKeys, proof []byte) {
 	}
 }
 
-// membersWithin is how long a server waits for the other members when it is about to stop. A linked member is
-// probably running and may object, so it has meetWithin: the call takes three round trips.
-const membersWithin = 3 * time.Second
+// membersWithin is how long a server waits for the other members when it is about to stop. The call takes three round
+// trips, so a member that is linked or slow to connect to has meetWithin to object.
+const (
+	membersWithin = 3 * time.Second
+	slowDial      = membersWithin / 10
+)
 
 // meetMembers calls all other members at once, and gives those that have answered as such.
 func meetMembers(ctx context.Context, h *Home, keys *serverKeys, r *wire.MeetRequest, linked ...raft.ID) map[raft.ID]met {
-	brief, stop := context.WithTimeout(ctx, membersWithin)
-	defer stop()
 	var calls sync.WaitGroup
 	var mu sync.Mutex
 	answers := map[raft.ID]met{}
@@ -286,9 +288,16 @@ func meetMembers(ctx context.Context, h *Home, keys *serverKeys, r *wire.MeetReq
 			if m.ID == h.ID {
 				return
 			}
-			call := brief
-			if slices.Contains(linked, m.ID) {
-				call = ctx
+			call, stop := context.WithCancel(ctx)
+			defer stop()
+			if !slices.Contains(linked, m.ID) {
+				expiry := time.AfterFunc(membersWithin, stop)
+				defer expiry.Stop()
+				call = socket.WithDialTime(call, func(took time.Duration) {
+					if took >= slowDial {
+						expiry.Stop()
+					}
+				})
 			}
 			if answer := meet(call, m.Address, keys.cert, keys.of(m.ID), r); answer.cluster == h.id() {
 				mu.Lock()
@@ -414,7 +423,8 @@ func (l *lineage) askLeader(answer chan<- successor.Leader) {
 
 // askMember finds out who is at a member's address, and considers it if it is a successor.
 func (l *lineage) askMember(ctx context.Context, p *peer) successor.Met {
-	m := meet(ctx, p.address(), l.keys.cert, trust.Key{}, &wire.MeetRequest{Cluster: l.home.Cluster[:]})
+	timed := socket.WithDialTime(ctx, func(took time.Duration) { l.step(successor.Dialed{RoundTrip: took}, nil) })
+	m := meet(timed, p.address(), l.keys.cert, trust.Key{}, &wire.MeetRequest{Cluster: l.home.Cluster[:]})
 	if proof, err := succession.Verify(m.reply.GetProof()); err == nil && proof.Successor.Key == m.key {
 		l.consider(ctx, proof, true)
 	}

@@ -1,6 +1,8 @@
 package successor
 
 import (
+	"time"
+
 	"parley/core/raft"
 	"parley/core/replica"
 )
@@ -44,6 +46,9 @@ type (
 	// Leader says whether the replica knows a leader.
 	Leader struct{ Known bool }
 
+	// Dialed reports how long a member's address took to accept or refuse a connection.
+	Dialed struct{ RoundTrip time.Duration }
+
 	// Met says who is at a member's address. If that is a successor, Shown and its poll come first.
 	Met struct {
 		Member  raft.ID
@@ -66,6 +71,7 @@ type (
 
 func (Tick) isInput()   {}
 func (Leader) isInput() {}
+func (Dialed) isInput() {}
 func (Met) isInput()    {}
 func (Shown) isInput()  {}
 func (Asked) isInput()  {}

@@ -20,6 +20,10 @@ const (
 	awaitCall = time.Second
 	// … and at most so long for an address that does not answer.
 	checkWithin = 2 * time.Second
+	// On a slow network, both waits grow to callRoundTrips round trips, up to longestCall. A call takes three, and a successor
+	// may first have to finish a failed call.
+	callRoundTrips = 5
+	longestCall    = 6 * time.Second
 
 	lookEvery      = time.Second      // after that check
 	electionWithin = 10 * time.Second // a cluster without a leader may be in an ordinary election for so long
@@ -40,6 +44,8 @@ type Machine struct {
 	lookAt time.Duration
 	tick   Tick  // the last one
 	met    []Met // the last of each member
+
+	roundTrip time.Duration // the longest of any Dialed
 
 	hasLeader     bool
 	electingUntil time.Duration // 0: it has known no leader in this life
@@ -95,6 +101,8 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		if in.Known {
 			m.electingUntil = now + electionWithin
 		}
+	case Dialed:
+		m.roundTrip = max(m.roundTrip, in.RoundTrip)
 	case Met:
 		m.met = append(slices.DeleteFunc(m.met, func(old Met) bool { return old.Member == in.Member }), in)
 	case Shown:
@@ -134,9 +142,10 @@ func (m *Machine) checkIsOver(waited time.Duration) bool {
 			checked = checked || met.Status.Checked
 		}
 	}
+	call := min(callRoundTrips*m.roundTrip, longestCall)
 	allAsked := len(m.met) >= m.tick.Peers
-	heardEnough := allAsked && (present == len(m.met) || checked || waited >= awaitCall)
-	return !m.tick.Known || running || waited >= checkWithin || heardEnough
+	heardEnough := allAsked && (present == len(m.met) || checked || waited >= max(awaitCall, call))
+	return !m.tick.Known || running || waited >= max(checkWithin, call) || heardEnough
 }
 
 // wouldStop judges a proof. One that is not dismissed is judged anew when it comes again.

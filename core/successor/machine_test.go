@@ -82,3 +82,28 @@ func TestStartWaitsForItsPolls(t *testing.T) {
 		t.Errorf("after an objection: %+v", got)
 	}
 }
+
+// The startup check outlasts a call on a slow network. A frozen or stopped member on a fast network does not extend it.
+func TestStartupCheckFollowsTheRoundTrip(t *testing.T) {
+	for _, c := range []struct {
+		refused         bool
+		roundTrip, want time.Duration
+	}{
+		{false, time.Millisecond, checkWithin},
+		{true, time.Millisecond, awaitCall},
+		{false, time.Second, 5 * time.Second},
+		{true, time.Second, 5 * time.Second},
+		{false, 1900 * time.Millisecond, longestCall},
+	} {
+		m := New(Config{Self: 1})
+		tick := Tick{Peers: 1, Known: true}
+		step(m, 0, tick)
+		step(m, c.roundTrip, Dialed{c.roundTrip})
+		if c.refused {
+			step(m, c.roundTrip, Met{Member: 2})
+		}
+		if step(m, c.want-1, tick).Begin || !step(m, c.want, tick).Begin {
+			t.Errorf("%+v: the check ended at another time", c)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package socket
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"syscall"
@@ -39,11 +40,22 @@ func systemLookup(ctx context.Context, name string) (list []netip.Addr, err erro
 // as the system's resolver and ctx allow: it asks its second name server only after some seconds. If that resolver fails or
 // is slow, Dial tries the addresses that it returned last.
 func Dial(ctx context.Context, address string) (net.Conn, error) {
+	began := time.Now()
 	conn, err := dialHost(ctx, address)
+	if report, ok := ctx.Value(dialTimeKey{}).(func(time.Duration)); ok && (err == nil || errors.Is(err, syscall.ECONNREFUSED)) {
+		report(time.Since(began))
+	}
 	if t, ok := ctx.Value(timeoutKey{}).(*Timeout); ok && err == nil {
 		return watch(conn, t), nil
 	}
 	return conn, err
+}
+
+type dialTimeKey struct{}
+
+// WithDialTime makes Dial report its duration, including the lookup, if the other machine accepts or refuses the connection.
+func WithDialTime(ctx context.Context, report func(time.Duration)) context.Context {
+	return context.WithValue(ctx, dialTimeKey{}, report)
 }
 
 func dialHost(ctx context.Context, address string) (net.Conn, error) {
