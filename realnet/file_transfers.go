@@ -56,9 +56,15 @@ const (
 	leaderWithin       = 5 * time.Second  // while the replica says that it cannot answer
 	fileCallWithin     = 15 * time.Second // while it says "not yet", and the file is not moving between servers
 	operatorWithin     = 24 * time.Hour
-	slowestSpread      = 256 << 10 // bytes a second: an upload has more time for reaching the other servers
-	syncsPerUpload     = 12        // in sequence, on all servers: an upload has more time on slow disks
+	slowestSpread      = 256 << 10       // bytes a second: an upload has more time for reaching the other servers
+	syncsPerUpload     = 12              // in sequence, on all servers: an upload has more time on slow disks
+	slowestSync        = 5 * time.Second // a longer disk operation was a stall, which does not predict the next syncs
 )
+
+// storeWithin is how long a received file may take to be stored, given the slowest recent disk operation.
+func storeWithin(size int64, slowest time.Duration) time.Duration {
+	return fileCallWithin + time.Duration(size/slowestSpread)*time.Second + syncsPerUpload*min(slowest, slowestSync)
+}
 
 func (f *files) upload(ctx context.Context, c fileClient, u transfer.Upload, goAhead func() error) (chat.File, error) {
 	ctx, stop := f.untilStop(ctx)
@@ -186,7 +192,7 @@ func (f *files) awaitStored(ctx context.Context, c fileClient, u *transfer.Uploa
 	}
 	q := replica.Upload{Key: u.Key, Temp: temp, Size: u.Size, Sum: draft.Sum, Name: chat.FileName(u.Name),
 		Type: info.Type, Width: info.Width, Height: info.Height, ByOperator: c.byOperator}
-	within := fileCallWithin + time.Duration(u.Size/slowestSpread)*time.Second + syncsPerUpload*f.store.IO.Slowest()
+	within := storeWithin(u.Size, f.store.IO.Slowest())
 	r, err := f.ask(ctx, c, q, c.uploadWithin(within))
 	if err != nil {
 		return chat.File{}, err
