@@ -75,7 +75,7 @@ func (s *Server) readLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.P
 		}
 		p.heard.Store(int64(s.now()))
 		if f.GetPage() != nil {
-			s.hearPage(p.id, connOf(stream.Context()), f.GetPage())
+			s.hearPage(stream.Context(), p.id, f.GetPage())
 		}
 		if err := s.takeFrame(p, hello.GetLife(), f); err != nil {
 			s.log.Warn("a link to a peer ends", "peer", NodeName(p.id), "why", err)
@@ -85,11 +85,12 @@ func (s *Server) readLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.P
 }
 
 // hearPage takes what a peer says of its page.
-func (s *Server) hearPage(id raft.ID, c *guestConn, note *wire.PageNote) {
+func (s *Server) hearPage(stream context.Context, id raft.ID, note *wire.PageNote) {
+	c := connOf(stream)
 	if !fingerprint.Known(c.shown()) {
 		return // in clear text anybody may have written it
 	}
-	if !pages.OneMachine(c.LocalAddr(), c.RemoteAddr()) {
+	if !isLocalLink(stream, c.LocalAddr(), c.RemoteAddr()) {
 		note = pages.FromAfar(note)
 	}
 	s.pages.Hear(uint64(id), note)

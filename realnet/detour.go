@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/pages"
 	"parley/realnet/internal/socket"
 )
 
@@ -143,6 +144,11 @@ func (s *sender) directLink() *peerLink {
 
 // hasDirectLinkToUs is the counterpart of directLink for the other direction.
 func (p *peer) hasDirectLinkToUs() bool { return p.linked.Load() > p.detoured.Load() }
+
+// isLocalLink reports whether an incoming link comes from this machine. A tunnel shows only the relay's address, so it counts as remote.
+func isLocalLink(stream context.Context, local, remote net.Addr) bool {
+	return len(metadata.ValueFromIncomingContext(stream, detourHeader)) == 0 && pages.OneMachine(local, remote)
+}
 
 // countDetour counts an incoming link that has detourHeader, until its stream ends.
 func (s *Server) countDetour(stream context.Context, header metadata.MD) {

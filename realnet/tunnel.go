@@ -38,7 +38,7 @@ func (s *Server) Tunnel(stream grpc.BidiStreamingServer[wire.TunnelFrame, wire.T
 	if target == nil || target.main.directLink() == nil {
 		return status.Errorf(codes.Unavailable, "%s has no link to n%d", NodeName(s.home.ID), first.GetTo())
 	}
-	// Both hops have a watchdog, so the tunnel itself needs none.
+	// This connection and the caller's link each close when their peer stops responding, so the tunnel needs no timeout.
 	conn, err := socket.Dial(socket.WithTimeout(s.onHost(ctx), &target.timeout), target.address())
 	if err != nil {
 		return status.Error(codes.Unavailable, err.Error())
