@@ -23,6 +23,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
@@ -152,7 +153,8 @@ func startCommand(c *client.Client, cmd chat.Command, password string) <-chan cl
 func TestFollowerForwardsCommands(t *testing.T) {
 	t.Parallel()
 	var walls [3]firewall
-	c := realnettest.Start(t, realnettest.Options{Tuning: realnettest.Patient, Network: func(i int) client.Network { return &walls[i] }})
+	c := realnettest.Start(t, realnettest.Options{Tuning: realnettest.Patient, Network: func(i int) client.Network { return &walls[i] },
+		Limits: realnet.Limits{Buffers: 1 << 20}}) // so that a full pipeline exceeds the forwarding quota
 	leader := c.Leader()
 	addresses := c.Addresses()
 	bob := realnettest.NewPerson("bob", "password", addresses)

@@ -69,7 +69,7 @@
 // The gateway: what the page, webhooks and the Web API need of a server, and forwarding to the leader.
 //
 //	gateway.go gateway_session.go gateway_writers.go gateway_forward.go gateway_post.go gateway_bot.go gateway_refusals.go
-//	gateway_delivery.go gateway_reached.go gateway_wait.go session_forward.go
+//	gateway_delivery.go gateway_reached.go gateway_wait.go session_forward.go forward_quota.go
 //	gateway_pages.go gateway_provider.go provider_sign_ins.go passkey_advice.go
 //
 // People's files: uploads, downloads, copies between servers, and the disk or bucket that holds them.

@@ -27,13 +27,15 @@ import (
 // accounts by the origin of their stream.
 
 const (
-	originHeader  = "parley-origin" // of a forwarded command: the network of the client that gave it
-	sharedOrigin  = "pages"         // stands there for the shared stream
-	forwardWithin = 15 * time.Second
-	sharedIdle    = time.Minute // without a command; then the shared stream ends. It is above forwardWithin, so no call still waits
+	originHeader  = "parley-origin"  // of a forwarded command: the network of the client that gave it
+	sharedOrigin  = "pages"          // stands there for the shared stream
+	forwardWithin = 15 * time.Second // extended up to longestRequest while this server reaches a majority
+
+	// sharedIdle is how long a stream to the leader stays open without a new command. It exceeds the longest wait for a reply.
+	sharedIdle = longestRequest + forwardWithin
 )
 
-// leaderConn is the one connection on which a server forwards the commands of all its clients.
+// leaderConn is a connection on which a server forwards commands.
 type leaderConn struct {
 	mu     sync.Mutex
 	cc     *grpc.ClientConn // to whom the last command was forwarded; nil: none was
@@ -68,7 +70,7 @@ func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, cal
 	if origin != sharedOrigin {
 		defer s.end()
 	}
-	ctx, cancel := context.WithTimeout(ctx, forwardWithin)
+	ctx, cancel := g.WithClusterTimeout(ctx, forwardWithin)
 	defer cancel()
 	return s.call(ctx, call)
 }
@@ -77,7 +79,7 @@ func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, cal
 func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) {
 	g.sharing.Lock()
 	defer g.sharing.Unlock()
-	cc, err := g.server.connToLeader(raft.ID(leader))
+	cc, err := g.server.connToLeader(&g.server.gatewayConn, raft.ID(leader))
 	if err != nil {
 		return nil, err
 	}
@@ -104,13 +106,12 @@ func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) 
 }
 
 // connToLeader replaces the connection when the leader, its address or its key changes.
-func (s *Server) connToLeader(leader raft.ID) (*grpc.ClientConn, error) {
+func (s *Server) connToLeader(l *leaderConn, leader raft.ID) (*grpc.ClientConn, error) {
 	p := s.roster.peer(leader)
 	if p == nil {
 		return nil, fmt.Errorf("the address of n%d is not known yet", leader)
 	}
 	to := memberTarget{p.address(), s.keys.of(leader)}
-	l := &s.toLeader
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.cc != nil && l.dialed == to {

@@ -54,7 +54,7 @@ func (g *Gateway) Reached(ctx context.Context) error {
 	return nil
 }
 
-// votersByLink sorts the other voters by whether direct links stand both ways.
+// votersByLink groups the other voters by whether they are directly connected in both directions.
 func (s *Server) votersByLink() (linked, unlinked []raft.ID) {
 	members := s.roster.now()
 	for _, m := range members.Servers {

@@ -43,7 +43,7 @@ type outFrame struct {
 	*wire.ServerFrame
 	long   *replica.Reply
 	leader string
-	pushed int // bytes of its pushes, about
+	pushed int // approximate size of the frame's pushes, in bytes
 }
 
 func (f outFrame) encoded() *wire.ServerFrame {

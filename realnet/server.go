@@ -136,9 +136,12 @@ type Server struct {
 	posts    postCounts
 	guests   *guests
 	reach    reachCheck
-	toLeader leaderConn
 	zones    timeZones
 	started  time.Time // the origin of the monotonic time the machine is given
+
+	gatewayConn   leaderConn // for the commands of browser tabs
+	forwarderConn leaderConn // for those of gRPC clients, which must not be able to exhaust gatewayConn
+	forwardQuota  forwardQuota
 
 	emojiVersion emojiVersion
 
@@ -197,6 +200,7 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	}
 	cfg.Listen = cmp.Or(cfg.Listen, h.ListenFor(cmp.Or(cfg.Advertise, h.Address(h.ID))))
 	s := newServer(cfg, h)
+	s.loadDNSCache()
 	if err := cmp.Or(s.lineage.open(), MayServe(cfg.Dir)); err != nil {
 		return nil, err
 	}
@@ -378,6 +382,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.pauses.Run(dialing) })
 	helpers.Go(func() { s.runGateway(dialing) })
 	helpers.Go(func() { s.savePages(dialing) })
+	helpers.Go(func() { s.saveDNSCache(dialing) })
 	helpers.Go(func() { s.certs.TakeRequest(dialing) })
 	if s.admin != nil {
 		helpers.Go(func() { _ = s.admin.grpc.Serve(s.adminListener) })
@@ -398,7 +403,8 @@ func (s *Server) Serve(ctx context.Context) error {
 		}
 		hangUp()
 		helpers.Wait()
-		s.toLeader.close()
+		s.gatewayConn.close()
+		s.forwarderConn.close()
 		s.streams.Wait()
 		failed := s.store.Close()
 		l.porter.closed()

@@ -66,7 +66,7 @@ func (f *forwarder) keep(call *wire.Call) {
 	f.session.socket.hold(c.bytes)
 }
 
-// intercept reports whether the leader's reply will replace r. The loop calls it, so it never waits for the network.
+// intercept reports whether the forwarder's reply replaces r. The loop calls it, so it never waits for the network.
 func (f *forwarder) intercept(r *replica.Reply, leaderAddress string) bool {
 	if f == nil {
 		return false
@@ -81,6 +81,12 @@ func (f *forwarder) intercept(r *replica.Reply, leaderAddress string) bool {
 		f.forget(c)
 		return false
 	}
+	if !f.reserve(c, r.Leader) {
+		f.reply(c, &wire.Reply{Id: r.ID, Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.Busy), Forwarded: true,
+			AfterMs: mostPause.Milliseconds(), Why: "this server is forwarding too many commands to the leader"})
+		f.session.out.signal()
+		return true
+	}
 	c.fallback = wire.EncodeReply(r, leaderAddress)
 	c.upstream = f.upstreamTo(r.Leader)
 	c.upstream.queue = append(c.upstream.queue, c)
@@ -89,6 +95,16 @@ func (f *forwarder) intercept(r *replica.Reply, leaderAddress string) bool {
 	default:
 	}
 	return true
+}
+
+// reserve charges the quota for a call, and for a stream if the call needs a new one. The caller holds the lock.
+func (f *forwarder) reserve(c *forwardedCall, leader raft.ID) bool {
+	need := forwardLoad{bytes: c.bytes}
+	if f.upstream == nil || f.upstream.leader != leader {
+		need.streams = 1
+	}
+	s := f.session.server
+	return s.forwardQuota.reserve(f.session.origin, need, s.guests.limits.Buffers)
 }
 
 // upstreamTo replaces the stream to a former leader. The caller holds the lock.
@@ -103,6 +119,7 @@ func (f *forwarder) upstreamTo(leader raft.ID) *upstream {
 	f.upstream = u
 	f.running.Go(func() {
 		f.run(ctx, u)
+		f.session.server.forwardQuota.release(f.session.origin, forwardLoad{streams: 1})
 		f.abandon(u)
 	})
 	return u
@@ -117,7 +134,7 @@ func (f *forwarder) run(ctx context.Context, u *upstream) {
 	if !fingerprint.Known(s.keys.of(u.leader)) { // without TLS, the leader would ignore originHeader
 		return
 	}
-	cc, err := s.connToLeader(u.leader)
+	cc, err := s.connToLeader(&s.forwarderConn, u.leader)
 	if err != nil {
 		return
 	}
@@ -200,6 +217,9 @@ func (f *forwarder) reply(c *forwardedCall, r *wire.Reply) {
 	if r.GetClass() == wire.Class_CLASS_APPLIED && r.GetCode() == "" {
 		f.session.loggedIn()
 	}
+	if r.GetCode() == string(replica.Busy) && r.GetWhy() != "" {
+		f.session.refused.Add(1)
+	}
 	f.session.countForwarded(c.call, r, c.arrived)
 	f.session.out.shortReply(r)
 }
@@ -207,6 +227,9 @@ func (f *forwarder) reply(c *forwardedCall, r *wire.Reply) {
 func (f *forwarder) forget(c *forwardedCall) {
 	delete(f.calls, c.call.GetId())
 	f.session.socket.hold(-c.bytes)
+	if c.upstream != nil {
+		f.session.server.forwardQuota.release(f.session.origin, forwardLoad{bytes: c.bytes})
+	}
 }
 
 // close drops all calls and waits for the forwarder's goroutines.

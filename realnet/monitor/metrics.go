@@ -89,7 +89,7 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	}
 	for _, m := range r.GetMembers() {
 		if m.GetId() != r.GetId() {
-			put(prometheus.GaugeValue, "peer_linked", "1 if the peer is connected to this server.", one(m.GetLinked()),
+			put(prometheus.GaugeValue, "peer_linked", "1 if the peer is directly connected to this server.", one(m.GetLinked()),
 				prometheus.Labels{"peer": raft.ID(m.GetId()).String()})
 		}
 	}
@@ -106,7 +106,7 @@ func collectVoters(r *wire.StatusReply, gauge func(name, help string, value floa
 	}
 	gauge("is_voter", "1 if this server counts towards quorum.", self)
 	gauge("voters", "Servers that count towards quorum.", voters)
-	gauge("voters_linked", "Voters that are connected to this server, including itself.", linked)
+	gauge("voters_linked", "Voters that are directly connected to this server, including itself.", linked)
 }
 
 func collectFiles(f *wire.FileStatus, gauge func(name, help string, value float64)) {
@@ -124,7 +124,7 @@ func collectFiles(f *wire.FileStatus, gauge func(name, help string, value float6
 	gauge("files_given_up", "Files that an operator has marked as lost.", float64(f.GetGivenUp().GetFiles()))
 	gauge("files_no_room", "1 if this server has no disk space for more files.", one(f.GetNoRoom()))
 	gauge("files_disk_low", "1 if the separate attachment disk has less than 1 GiB and less than 20% free.", one(f.GetDiskLow()))
-	gauge("files_disk_failing", "1 if the attachment disk is not mounted or not writable.", one(f.GetDiskAway() || f.GetDiskFailing()))
+	gauge("files_disk_failing", "1 if the attachment disk is unmounted, unwritable or stalled.", one(f.GetDiskAway() || f.GetDiskFailing()))
 	if f.GetDiskFree() > 0 || f.GetDiskLow() {
 		gauge("files_disk_free_bytes", "Free space on the separate attachment disk, if there is one.", float64(f.GetDiskFree()))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 // lookupWithin is how long a dial waits for DNS before it tries the last known addresses.
 const lookupWithin = time.Second
 
-// lastKnown stores the result of each name's last successful lookup, so that a running process can reconnect during a DNS outage.
+// lastKnown stores the result of each name's last successful lookup, so that a process can reconnect during a DNS outage.
 // Callers authenticate the server, as they must for any address from DNS. The names are those of a cluster's servers, so there are few.
 type lastKnown struct {
 	byName      sync.Map
@@ -50,8 +51,32 @@ func (k *lastKnown) prefetch(address string, find lookup) {
 	}
 }
 
-// namesOf returns the equivalent of systemNames for a simulated process. Other networks have no fallback.
+// LastKnown returns the sorted last known IP addresses of the names in a list of HOST:PORT addresses.
+func LastKnown(n host.Network, addresses []string) map[string][]netip.Addr {
+	byName := map[string][]netip.Addr{}
+	for _, address := range addresses {
+		name, _, _ := net.SplitHostPort(address) // a malformed address is unknown
+		if ips, ok := namesOf(n).byName.Load(name); ok {
+			byName[name] = slices.SortedFunc(slices.Values(ips.([]netip.Addr)), netip.Addr.Compare)
+		}
+	}
+	return byName
+}
+
+// RestoreLastKnown adds an earlier process's LastKnown. This process's own lookups take precedence.
+func RestoreLastKnown(n host.Network, byName map[string][]netip.Addr) {
+	for name, ips := range byName {
+		if len(ips) > 0 && !slices.Contains(ips, netip.Addr{}) {
+			namesOf(n).byName.LoadOrStore(name, ips)
+		}
+	}
+}
+
+// namesOf returns systemNames, or its equivalent for a simulated process. Other networks have no fallback.
 func namesOf(n host.Network) *lastKnown {
+	if n == nil {
+		return &systemNames
+	}
 	process, ok := n.(simulatedProcess)
 	if !ok {
 		return new(lastKnown)
@@ -79,11 +104,40 @@ func (k *lastKnown) dial(ctx context.Context, address string, find lookup, dial 
 	return dialAny(ctx, address, result, dial)
 }
 
+// listen has the same fallback as dial. The listener keeps following the name in DNS.
+func (k *lastKnown) listen(ctx context.Context, address string, find lookup, again <-chan time.Time) (net.Listener, error) {
+	find = k.storing(find)
+	name, _, _ := net.SplitHostPort(address) // listen reports a malformed address
+	known, ok := k.byName.Load(name)
+	if !ok {
+		return listen(ctx, address, find, again)
+	}
+	result := startLookup(ctx, find, name)
+	brief, stop := context.WithTimeout(ctx, lookupWithin)
+	defer stop()
+	if _, err := result(brief, name); err != nil {
+		stored := func(context.Context, string) ([]netip.Addr, error) { return slices.Clone(known.([]netip.Addr)), nil }
+		if l, err := listen(ctx, address, firstThen(stored, find), again); !Missing(err) {
+			return l, err
+		}
+	}
+	return listen(ctx, address, firstThen(result, find), again)
+}
+
+// firstThen uses first for one lookup and later for the rest. The result is not safe for concurrent use.
+func firstThen(first, later lookup) lookup {
+	return func(ctx context.Context, name string) ([]netip.Addr, error) {
+		find := first
+		first = later
+		return find(ctx, name)
+	}
+}
+
 func (k *lastKnown) storing(find lookup) lookup {
 	return func(ctx context.Context, name string) ([]netip.Addr, error) {
 		ips, err := find(ctx, name)
 		if err == nil && len(ips) > 0 {
-			k.byName.Store(name, ips)
+			k.byName.Store(name, slices.Clone(ips))
 		}
 		return ips, err
 	}

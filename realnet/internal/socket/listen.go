@@ -21,13 +21,14 @@ import (
 const lookAgainAfter = 5 * time.Second
 
 // Listen listens at an address. For a name that means all of its addresses that this machine has, also those that either gets later.
-// ctx bounds the first lookup only.
+// ctx bounds the first lookup only. If that lookup fails or is slow, Listen tries the name's last known addresses.
 func Listen(ctx context.Context, address string) (net.Listener, error) {
 	find := systemLookup
-	if n := host.From(ctx).Network; n != nil {
+	n := host.From(ctx).Network
+	if n != nil {
 		find = n.Lookup
 	}
-	return listen(ctx, address, find, time.Tick(lookAgainAfter))
+	return namesOf(n).listen(ctx, address, find, time.Tick(lookAgainAfter))
 }
 
 // Missing says that Listen has failed for want of an address, a name or a network interface. Any of these may come later.

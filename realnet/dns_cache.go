@@ -1,0 +1,56 @@
+package realnet
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"time"
+
+	"parley/realnet/internal/datadir"
+	"parley/realnet/internal/socket"
+)
+
+// dnsCacheName is the file with the last known IP addresses of the members' host names. It lets a server listen and reach its peers
+// after a restart during a DNS outage. The server also runs if the file is missing, corrupt or unwritable.
+const dnsCacheName = "dns-cache.json"
+
+func (s *Server) loadDNSCache() {
+	var byName map[string][]netip.Addr
+	text, err := os.ReadFile(filepath.Join(s.cfg.Dir, dnsCacheName))
+	if err == nil {
+		err = json.Unmarshal(text, &byName)
+	}
+	if err == nil {
+		socket.RestoreLastKnown(s.cfg.Network, byName)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		s.log.Warn("ignoring "+dnsCacheName, "err", err)
+	}
+}
+
+// saveDNSCache rewrites the file whenever an address changes, until ctx ends.
+func (s *Server) saveDNSCache(ctx context.Context) {
+	path := filepath.Join(s.cfg.Dir, dnsCacheName)
+	saved, _ := os.ReadFile(path) // loadDNSCache has reported the error
+	for rest(ctx, lookEvery) {
+		addresses := []string{s.cfg.Listen}
+		for _, m := range s.roster.now().Servers {
+			addresses = append(addresses, s.roster.address(m.ID))
+		}
+		byName := socket.LastKnown(s.cfg.Network, addresses)
+		text, _ := json.Marshal(byName) // cannot fail for this type
+		if len(byName) == 0 || bytes.Equal(text, saved) {
+			continue
+		}
+		if err := datadir.ReplaceFile(path, text); err != nil {
+			s.log.Warn("cannot save "+dnsCacheName+", which is needed to restart during a DNS outage", "err", err)
+			rest(ctx, time.Minute)
+			continue
+		}
+		saved = text
+	}
+}
