@@ -111,7 +111,8 @@ func TestOnlyCopyCanBeRetrievedAfterARollback(t *testing.T) {
 		says(t, cli.ExitDisk, "parleyd recover --trial", "serve", "--data", c.dirs[c.holder])
 	}
 
-	dir, export := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "lost.zip")
+	dir := filepath.Join(t.TempDir(), "copy")
+	export := filepath.Join(t.TempDir(), "lost.zip")
 	copyWithCp(t, c.dirs[c.holder], dir)
 	says(t, cli.ExitOK, "", "recover", "--trial", "--advertise", realnettest.FreeAddresses(t, 1)[0], "--data", dir)
 	c.launch(c.holder, parleyd("serve", "--data", dir, "--web", "off"))

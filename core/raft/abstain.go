@@ -20,7 +20,8 @@ func (m *Machine) skipCampaign() bool {
 		return false
 	}
 	m.abstention.skipped = true
-	m.leader, m.election.contact = 0, false
+	m.leader = 0
+	m.election.contact = false
 	m.election.at = m.now + m.laterRound()
 	return true
 }

@@ -37,7 +37,8 @@ func (m *Machine) hearHistoryCheck(from raft.ID, check HistoryCheck, out *Output
 	}
 	if !check.Response {
 		if check.Entry <= uint64(m.applied) {
-			check.Response, check.Missing = true, m.chat.LacksStretch(check.Entry, check.Sum)
+			check.Response = true
+			check.Missing = m.chat.LacksStretch(check.Entry, check.Sum)
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: from, History: &check})
 		}
 		return

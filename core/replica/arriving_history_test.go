@@ -14,7 +14,9 @@ import (
 // users produce different histories.
 func busyTrio(t *testing.T, users, rounds int) *trio {
 	c := newTrio(t, 1, func(cfg *replica.Config) {
-		cfg.SurveyWait, cfg.Level, cfg.Raft.Adaptive = time.Second, chat.NewestLevel, true
+		cfg.SurveyWait = time.Second
+		cfg.Level = chat.NewestLevel
+		cfg.Raft.Adaptive = true
 	})
 	for i := range c.machines {
 		for id := range raft.ID(3) {
@@ -34,7 +36,8 @@ func TestSnapshotOfAnotherHistoryIsNotStaged(t *testing.T) {
 	for users, conflicts := range map[int]bool{2: false, 3: true} {
 		own := busyTrio(t, 2, 3)
 		ahead := busyTrio(t, users, 10)
-		holder, sender := own.machines[1], ahead.machines[0]
+		holder := own.machines[1]
+		sender := ahead.machines[0]
 		// deliver returns the output of one step, and the HistoryCheck among its messages.
 		deliver := func(m *replica.Machine, msg replica.PeerMessage) (out replica.Output, check replica.PeerMessage) {
 			m.Step(ahead.now, replica.Peer{Message: &msg}, &out)

@@ -154,10 +154,11 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 	if !r.active {
 		return
 	}
-	members, status := m.raft.Members(), m.raft.Status()
+	members := m.raft.Members()
+	status := m.raft.Status()
 	r.survey.Include(members)
 	r.survey.Exclude(m.raft.CommittedMembers())
-	if members.Quorum(func(id raft.ID) bool { return id == status.ID || m.levels.of(id) != 0 && !m.answersSurveys(id) }) {
+	if members.Quorum(func(id raft.ID) bool { return id == status.ID || (m.levels.of(id) != 0 && !m.answersSurveys(id)) }) {
 		r.survey.Connected() // a majority may never send a report
 	}
 	if now >= r.roundAt {

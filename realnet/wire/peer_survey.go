@@ -10,8 +10,10 @@ import (
 func encodeLogSurvey(s *replica.LogSurvey) *LogSurvey {
 	w := &LogSurvey{Id: s.ID}
 	if r := s.Report; r != nil {
-		w.Term, w.Members = uint64(r.Term), r.Members.Encode()
-		w.Last, w.Committed = encodeRaftMark(r.Last), encodeRaftMark(r.Committed)
+		w.Term = uint64(r.Term)
+		w.Members = r.Members.Encode()
+		w.Last = encodeRaftMark(r.Last)
+		w.Committed = encodeRaftMark(r.Committed)
 		for _, id := range r.Refusing {
 			w.Refusing = append(w.Refusing, uint64(id))
 		}

@@ -68,8 +68,11 @@ type rollback struct {
 // between. Unless whole is set, the records of the server's own starts and of its peers are not restored.
 func (w *World) goBack(f plan.Fault, whole bool) {
 	s := w.serverOf(f)
-	image, files, life := s.Disk.Copy(), s.Files.Durable, s.Life
-	boot, lives := s.Disk.Boot, slices.Clone(s.Disk.Lives)
+	image := s.Disk.Copy()
+	files := s.Files.Durable
+	life := s.Life
+	boot := s.Disk.Boot
+	lives := slices.Clone(s.Disk.Lives)
 	var seen [plan.MaxMachines + 1]replica.Seen
 	for _, o := range w.Servers {
 		seen[o.ID] = s.knows(o.ID).onDisk(w.now)
@@ -95,9 +98,11 @@ func (w *World) goBack(f plan.Fault, whole bool) {
 		s.RolledBack = true
 		if whole {
 			s.rollback = rollback{had: &had, copiedIn: life, lostIn: s.Life}
-			s.Disk.Boot, s.Disk.Lives = boot, lives
+			s.Disk.Boot = boot
+			s.Disk.Lives = lives
 			for _, o := range w.Servers {
-				s.knows(o.ID).Seen, s.knows(o.ID).saved = seen[o.ID], seen[o.ID]
+				s.knows(o.ID).Seen = seen[o.ID]
+				s.knows(o.ID).saved = seen[o.ID]
 			}
 		}
 		w.Checks.DiskPutBack(&s.Server)
@@ -135,10 +140,10 @@ func (s *Server) brokenPromises(in replica.Input) (evidence []func(*disk.Image) 
 	}
 	hasLaterTerm := func(d *disk.Image) bool { return d.Hard.Term > term }
 	hasOtherVote := func(d *disk.Image) bool {
-		return hasLaterTerm(d) || d.Hard.Term == term && (d.Hard.Vote != now.Vote || now.Vote == s.ID)
+		return hasLaterTerm(d) || (d.Hard.Term == term && (d.Hard.Vote != now.Vote || now.Vote == s.ID))
 	}
 	hasLongerLog := func(d *disk.Image) bool {
-		return d.LastTerm() > candidate.Term || d.LastTerm() == candidate.Term && d.Last() > candidate.Index
+		return d.LastTerm() > candidate.Term || (d.LastTerm() == candidate.Term && d.Last() > candidate.Index)
 	}
 	if follows && slices.ContainsFunc(s.had, hasLaterTerm) {
 		evidence = append(evidence, hasLaterTerm)
@@ -158,7 +163,7 @@ func (s *Server) heldOnlyCopy() bool {
 	return len(log) > 0 && !slices.ContainsFunc(s.w.Servers, func(o *Server) bool {
 		last := &log[len(log)-1]
 		e, ok := o.Disk.Entry(last.Index)
-		return ok && e.Chain == last.Chain || o.Disk.Compact.Index >= last.Index
+		return (ok && e.Chain == last.Chain) || o.Disk.Compact.Index >= last.Index
 	})
 }
 
@@ -176,5 +181,5 @@ func (s *Server) couldAsk(o *Server) bool {
 	since := w.now - time.Second
 	steady := max(s.born, o.born, s.WokeAt, o.WokeAt) < since && !o.Paused &&
 		w.clear(s.ID, o.ID, since) && w.clear(o.ID, s.ID, since)
-	return steady || o.born < s.born && w.now-s.born < longestSilence
+	return steady || (o.born < s.born && w.now-s.born < longestSilence)
 }

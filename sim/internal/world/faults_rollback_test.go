@@ -13,10 +13,12 @@ import (
 func beforeRollback(t *testing.T, ofLeader bool) (w *World, holder *Server) {
 	t.Helper()
 	w = underWay(t, 7, func(p *plan.Plan) {
-		p.Newest, p.Older = true, nil
+		p.Newest = true
+		p.Older = nil
 		p.Unstruck = []plan.FaultKind{plan.OldImage}
 	})
-	victim, holder := w.leader(), follower(w)
+	victim := w.leader()
+	holder := follower(w)
 	if !ofLeader {
 		victim, holder = holder, victim
 	}

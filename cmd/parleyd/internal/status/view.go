@@ -379,7 +379,8 @@ func (v *View) margin() string {
 		}
 		voters++
 		isUnreachableLeader := v.LeaderUnreachable && m.ID == v.Leader
-		takesPart := (m.serves() || isUnreachableLeader) && m.State != "mending" && !m.unlinked && !m.lockedOut
+		running := m.serves() || isUnreachableLeader
+		takesPart := running && m.State != "mending" && !m.unlinked && !m.lockedOut
 		if takesPart && m.Space != "full" {
 			able++
 			roomy = roomy || m.Space == "ok"

@@ -3,16 +3,27 @@
 package storage
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/backupcrypt"
+	"parley/cmd/internal/backupfiles"
+	"parley/cmd/internal/bucket"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/replica"
+	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/progress"
 )
 
 // BackupCommand returns parleyd backup.
@@ -50,4 +61,243 @@ func describeBackup(w io.Writer, file string, b *backup.Backup) {
 // reportLevel tells whether a backup serves for going back to an older version.
 func reportLevel(w io.Writer, b *backup.Backup) {
 	fmt.Fprintf(w, "the backup has feature level %d: to restore it, a version must know that level\n", b.Level)
+}
+
+// creation is how a backup is made.
+type creation struct {
+	file, data, scratch string
+	damaged, alone      bool
+	scheduled           bool      // serve asks
+	err                 io.Writer // standard error
+	missing             []string  // from the backup of a damaged server
+	files               fileTally // of a backup that has them inside
+
+	recipients *backupcrypt.Recipients // nil: it is not encrypted
+	written    backupfiles.Checksum    // of the encrypted backup
+}
+
+func newBackupCreate(io cli.Stdio) *cobra.Command {
+	var c creation
+	var recipients []string
+	cmd := &cobra.Command{
+		Use:   "create FILE --data DIR",
+		Short: "Create and verify a backup",
+		Long: `Create and verify a backup without interrupting the server in DIR. The backup contains every write
+that was acknowledged before it started. Pass - as FILE to write to standard output.
+
+A running server must be able to reach a majority, unless you pass --alone to read its data directly
+from disk. If the server is stopped, the command reads the data without modifying it and reports how
+recent it is.
+
+Attachments are included. Any that are missing from this server are fetched from the other servers
+or from S3. If an attachment cannot be fetched and is not already known to be lost, the command
+writes the backup without it, reports it and exits with 1.
+
+With --recipient, the backup is verified and then encrypted with age. If you lose the secret key,
+you cannot restore the backup.`,
+		Example: "  parleyd backup create chat.backup --data DIR",
+		Args:    cli.OneFile,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			c.file, c.err = args[0], io.Err
+			if cmd.Flags().Changed("recipient") {
+				if c.recipients, err = backupcrypt.ParseRecipients(strings.Join(recipients, "\n")); err != nil {
+					return cli.Usage("--recipient: %v", err)
+				}
+			}
+			return c.run(cmd.Context(), io)
+		},
+	}
+	cli.DataFlag(cmd.Flags(), &c.data, cli.ThisServer)
+	cmd.Flags().BoolVar(&c.damaged, "damaged", false,
+		"back up the intact data of a stopped, corrupt server, and list the rest in FILE.missing.txt")
+	cmd.Flags().BoolVar(&c.alone, "alone", false,
+		"back up this server's data without contacting a majority; other servers may have newer data")
+	cmd.Flags().BoolVar(&c.scheduled, "scheduled", false, "create a scheduled backup")
+	_ = cmd.Flags().MarkHidden("scheduled") // for serve
+	cmd.Flags().StringArrayVar(&recipients, "recipient", nil, "encrypt the backup with this age public `KEY` (repeatable)")
+	ScratchFlag(cmd, &c.scratch, "next to FILE, or the system's temporary directory with --recipient")
+	return cmd
+}
+
+func (c *creation) run(ctx context.Context, io cli.Stdio) error {
+	if c.data == "" {
+		return cli.Usage("backup create needs --data DIR")
+	}
+	home, err := realnet.LoadHome(c.data)
+	if err != nil {
+		return cli.ExplainDataError(c.data, err)
+	}
+	cli.OutliveBrokenPipes() // an end here would leave a copy of all data behind
+	if bucket.IsURL(c.file) {
+		return c.toBucket(ctx, io, home)
+	}
+	if c.file == "-" {
+		if cli.OnScreen(io) {
+			return cli.Fail(cli.ExitUsage, errors.New("standard output is a terminal, which would spoil the backup"), "name a file, or use a pipe. With ssh, leave out -t")
+		}
+		return InScratch(ctx, ScratchRemedy, []string{TempDir(c.scratch)}, func(own string) error {
+			if err := c.create(ctx, io, home, own, c.standardOutput(ctx, io)); err != nil {
+				return err
+			}
+			return cmp.Or(c.report(io, c.file), c.reportFiles(io))
+		})
+	}
+	if c.scheduled {
+		return c.toFolder(ctx, io, home)
+	}
+	beside, err := FolderFor(c.file)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(mustNotExist(c.file), c.mustNotExist(c.file)); err != nil {
+		return err
+	}
+	return InScratch(ctx, "choose another place for the backup", []string{beside}, func(out string) error {
+		if c.recipients == nil {
+			return c.toFile(ctx, io, home, out, out)
+		}
+		return InScratch(ctx, ScratchRemedy, []string{TempDir(c.scratch)}, func(own string) error { return c.toFile(ctx, io, home, own, out) })
+	})
+}
+
+// toFolder makes a scheduled backup, and its folder if need be. Its temporary data has the same place each time, so it removes what kill -9 has left.
+func (c *creation) toFolder(ctx context.Context, io cli.Stdio, home *realnet.Home) error {
+	dir := filepath.Dir(c.file)
+	work := filepath.Join(dir, "."+backupPrefix(home)+"work")
+	_ = os.RemoveAll(work) // if that fails, the next steps tell why
+	if err := os.MkdirAll(work, 0o700); err != nil {
+		return fmt.Errorf("cannot write in %s: %w", dir, cmp.Or(errors.Unwrap(err), err))
+	}
+	defer os.RemoveAll(work)
+	full := dir // the place that is being written to
+	create := func(own string) error {
+		return c.create(ctx, io, home, own, func(draft string, b *backup.Backup) error {
+			full = dir
+			return c.share(ctx, b, draft, work, c.sharedDirectory(dir, home, b), filepath.Base(c.file), c.publish)
+		})
+	}
+	var err error
+	if c.recipients == nil {
+		err = create(work)
+	} else {
+		full = c.data
+		err = c.inServerDirectory(create)
+	}
+	if realnet.DiskFull(err) {
+		return fmt.Errorf("%s is full: a backup needs about %s there while it is made. Make room, or delete the oldest backups", full,
+			cli.Size(RoomForCopies(c.data, 4)).Rounded())
+	}
+	return err
+}
+
+// toFile verifies a backup in the directory own, and finishes it in out, which is beside its file.
+func (c *creation) toFile(ctx context.Context, io cli.Stdio, home *realnet.Home, own, out string) error {
+	err := c.create(ctx, io, home, own, func(draft string, b *backup.Backup) (err error) {
+		if len(b.Files) > 0 || c.recipients != nil {
+			if draft, err = c.withFiles(ctx, b, draft, out); err != nil {
+				return err
+			}
+		}
+		if err := c.publish(draft); err != nil {
+			return err
+		}
+		describeBackup(io.Out, c.file, b)
+		describeFiles(io.Out, c.files)
+		return c.report(io, c.file)
+	})
+	if err != nil {
+		return err
+	}
+	return c.reportFiles(io)
+}
+
+func (c *creation) publish(draft string) error {
+	if err := Publish(draft, c.file); err != nil {
+		return fmt.Errorf("rename the finished backup: %w", err)
+	}
+	return nil
+}
+
+// create writes a backup of the rows into the directory own, verifies it, and has it delivered.
+func (c *creation) create(ctx context.Context, io cli.Stdio, home *realnet.Home, own string, deliver func(draft string, b *backup.Backup) error) error {
+	defer c.holdFiles()()
+	draft, scratch := filepath.Join(own, "backup"), cmp.Or(c.scratch, own)
+	end, err := c.write(ctx, home, draft, scratch)
+	if err != nil {
+		if at := new(fs.PathError); errors.As(err, &at) && at.Path == draft { // there is no room for the backup itself
+			scratch = own
+		}
+		return scratchError(err, scratch, RoomForCopies(c.data, 4))
+	}
+	b, done, err := openBackup(ctx, draft, draft)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := trialRestore(ctx, b, scratch); err != nil {
+		return scratchError(err, scratch, DirSize(own)+roomToRestore(int64(b.Head.Size)))
+	}
+	if err := deliver(draft, b); err != nil {
+		return err
+	}
+	reportLevel(cli.Remarks(io), b)
+	fmt.Fprint(io.Err, end)
+	c.reportEncryption(io.Err, b)
+	return nil
+}
+
+func mustNotExist(file string) error {
+	_, err := os.Lstat(file)
+	switch {
+	case err == nil:
+		return cli.Misconfigured(fmt.Errorf("%s exists", file), "backups are never written over; choose another name")
+	case !errors.Is(err, fs.ErrNotExist):
+		return err
+	}
+	return nil
+}
+
+// write has the server write its rows to a file, or reads what it holds if none runs, and says where that ends.
+func (c *creation) write(ctx context.Context, home *realnet.Home, file, scratch string) (end string, err error) {
+	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	take := func(s replica.Snapshot, from io.Reader) error {
+		if c.scheduled {
+			if err := c.mustFollowSetting(ctx); err != nil {
+				return err
+			}
+		}
+		line := progress.From(ctx)
+		defer line.Start("writing the backup", int64(s.Size), progress.Bytes)()
+		return backup.Write(f, home, s, line.Reader(from), time.Now())
+	}
+	if c.damaged {
+		return "", errors.Join(c.salvage(ctx, scratch, take), f.Sync())
+	}
+	end, err = c.fetch(ctx, home, scratch, take)
+	return end, errors.Join(err, f.Sync())
+}
+
+// standardOutput delivers a backup there, and all words to standard error.
+func (c *creation) standardOutput(ctx context.Context, std cli.Stdio) func(draft string, b *backup.Backup) error {
+	return func(draft string, b *backup.Backup) error {
+		if err := stream(ctx, std.Out, func(w io.Writer) error { return c.writeWhole(ctx, w, b, draft) }); err != nil {
+			return explainUnwritten(err)
+		}
+		describeBackup(std.Err, "standard output", b)
+		describeFiles(std.Err, c.files)
+		return nil
+	}
+}
+
+// explainUnwritten explains a failed write of a backup to standard output. err may be nil.
+func explainUnwritten(err error) error {
+	if err == nil {
+		return nil
+	}
+	return cli.Fail(cli.ExitNo, fmt.Errorf("write the backup to standard output: %w", err),
+		"what was written is not a whole backup: delete it")
 }

@@ -134,7 +134,9 @@ func (s *Survey) Accepted(id raft.ID) {
 	if !p.accepted && !p.reported {
 		p.until = s.clock + handshakeWaits*s.wait
 	}
-	p.refuses, p.tooOld, p.accepted = false, false, true
+	p.refuses = false
+	p.tooOld = false
+	p.accepted = true
 }
 
 // Record takes a peer's report. Only the first one's log matters, because nothing later can have been forgotten.
@@ -142,11 +144,15 @@ func (s *Survey) Accepted(id raft.ID) {
 func (s *Survey) Record(id raft.ID, r *Report, own *raft.Members) {
 	s.connected = true
 	p := s.peer(id)
-	p.refusing, p.until = r.Refusing, s.clock+s.wait
+	p.refusing = r.Refusing
+	p.until = s.clock + s.wait
 	if p.reported {
 		return
 	}
-	p.reported, p.term, p.last, p.committed = true, r.Term, r.Last, r.Committed
+	p.reported = true
+	p.term = r.Term
+	p.last = r.Last
+	p.committed = r.Committed
 	if r.Members != nil && r.Members.Index > own.Index {
 		p.membersAt = r.Members.Index
 		s.Include(r.Members)
@@ -175,7 +181,8 @@ func (s *Survey) Round(own raft.Mark) (ask []raft.ID) {
 func (s *Survey) Term() (term raft.Term, from raft.ID) {
 	for i := range s.peers {
 		if p := &s.peers[i]; p.term > term {
-			term, from = p.term, p.id
+			term = p.term
+			from = p.id
 		}
 	}
 	return term, from
@@ -219,4 +226,4 @@ func (s *Survey) objects(p *peer, candidate raft.Mark) bool {
 func (p *peer) coveredBy(mark raft.Mark) bool { return p.reported && !before(mark, p.last) }
 
 // before orders the ends of logs as Raft's elections do.
-func before(a, b raft.Mark) bool { return a.Term < b.Term || a.Term == b.Term && a.Index < b.Index }
+func before(a, b raft.Mark) bool { return a.Term < b.Term || (a.Term == b.Term && a.Index < b.Index) }
