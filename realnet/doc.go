@@ -52,7 +52,7 @@
 //
 // Members: which servers may link, and how they join and leave.
 //
-//	roster.go roster_file.go change.go join.go join_progress.go voucher.go
+//	roster.go roster_file.go dns_cache.go change.go join.go join_progress.go voucher.go
 //
 // Rollbacks and copies: notices a directory that was rolled back or runs twice, and a cluster that has a successor.
 //
