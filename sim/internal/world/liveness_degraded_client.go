@@ -31,7 +31,8 @@ func (d *degradation) chat() string {
 	c := d.client
 	d.w.calls++
 	send := chat.Send{To: AccountName(c.Account), Body: fmt.Sprint("slow", d.w.calls)}
-	if problem := d.call("send", d.timeToWrite(), func(done func(*replica.Reply, string)) { c.Submit(send, false, done) }); problem != "" {
+	submit := func(done func(*replica.Reply, string)) { c.Submit(send, false, done) }
+	if problem := d.call("send", d.timeToWrite(), submit); problem != "" {
 		return problem
 	}
 	due, _ := c.eventsDue()
@@ -62,9 +63,12 @@ func (d *degradation) call(what string, limit time.Duration, start func(done fun
 	began := w.now
 	problem := "no response"
 	isDone := false
-	start(func(_ *replica.Reply, code string) {
+	start(func(r *replica.Reply, code string) {
 		isDone = true
 		problem = code
+		if isLimit := code == string(chat.DailyLimit) || code == string(chat.QueueFull); isLimit && r != nil {
+			problem = "" // the plan's settings reject the message, which takes a commit too
+		}
 	})
 	w.runUntil(d.timeToAdapt(), func() bool { return isDone })
 	switch took := w.now - began; {
