@@ -14,6 +14,7 @@ import "time"
 // flow is a leader's knowledge of the link to one peer. Each probe resets it.
 type flow struct {
 	rate     uint64        // bytes per second; 0: not measured
+	ratedAt  time.Duration // when rate was last measured
 	fastest  time.Duration // the lowest latency of a receipt, which approximates the round trip
 	received Index         // entries up to here have left the link
 	receipts [receiptsPerWindow]receipt
@@ -38,10 +39,18 @@ const (
 	messageTime      = 100 * time.Millisecond // how long one append may occupy the link
 	queueTime        = 400 * time.Millisecond // how long a full window may delay a heartbeat to a nearby peer
 	longestRoundTrip = 2 * time.Second        // a slower receipt was held up by something other than distance
+	rateLifetime     = 5 * time.Second
 )
 
 func (f *flow) bytesIn(d time.Duration) uint64 {
 	return max(f.rate, lowestRate) * uint64(d) / uint64(time.Second)
+}
+
+// expireRate forgets a rate that no recent receipt has confirmed, because the link may have become slower since.
+func (f *flow) expireRate(now time.Duration) {
+	if now-f.ratedAt > rateLifetime {
+		f.rate = 0
+	}
 }
 
 // window exceeds one round trip of data, so that a higher rate can be discovered.
@@ -90,12 +99,13 @@ func (f *flow) noteEcho(now time.Duration, round uint64) {
 			f.fastest = min(took, longestRoundTrip)
 		}
 		f.received = r.last
+		f.ratedAt = now
 		f.rate = min(r.bytes*uint64(time.Second)/uint64(took), 2*r.rate, highestRate)
 	}
 }
 
 func (f *flow) hash(h *hasher) {
-	h.add(f.rate, uint64(f.fastest), uint64(f.received))
+	h.add(f.rate, uint64(f.ratedAt), uint64(f.fastest), uint64(f.received))
 	for _, r := range f.receipts[:f.awaited] {
 		h.add(r.round, uint64(r.last), uint64(r.sentAt), r.bytes, r.rate)
 	}

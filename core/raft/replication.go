@@ -168,6 +168,7 @@ func (m *Machine) replicate(out *Output) {
 				m.sendAppend(p, entries, out)
 			}
 		case stream:
+			p.flow.expireRate(m.now)
 			for p.next <= m.log.last.Index && m.log.bytes(p.match, p.next-1) < uint64(m.cfg.MaxInflight) {
 				entries := m.pick(p)
 				if len(entries) == 0 || m.isCongested(p) {

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package world
 
 import (
@@ -18,7 +20,7 @@ func beforeRollback(t *testing.T, ofLeader bool) (w *World, holder *Server) {
 		p.Unstruck = []plan.FaultKind{plan.OldImage}
 	})
 	victim := w.leader()
-	holder := follower(w)
+	holder = follower(w)
 	if !ofLeader {
 		victim, holder = holder, victim
 	}
