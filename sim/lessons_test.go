@@ -111,41 +111,41 @@ var lessonEvidence = map[string][]struct {
 	},
 	"next-leader": {
 		{"n1 is cut off for a moment", []string{"n1 is cut off", "ada sends it", "work again => - committed committed"}},
-		{"The leader answers once two", []string{"on disk at n2 and n3 => - committed disk", "acknowledgement from n2", "n2 crashes"}},
+		{"The leader responds once two", []string{"on disk at n2 and n3 => - committed disk", "acknowledgement from n2", "n2 crashes"}},
 		{"A new leader needs two", []string{"n1 asks for votes in a pre-vote, and n3 refuses => - disk committed"}},
-		{"So n1 cannot win", []string{"n2 crashes", "n3 is elected for term 2", "The log of n3 has it"}},
+		{"As a result, n1 cannot win", []string{"n2 crashes", "n3 is elected for term 2", "The log of n3 has it"}},
 		{"The majority that stores", []string{"on disk at n2 and n3", "by n1 and n3"}},
-		{"So every later leader", []string{"n3 is elected => - disk committed"}},
+		{"Every later leader", []string{"n3 is elected => - disk committed"}},
 	},
 	"leader-dies": {
-		{"The leader passes", []string{"n2, as leader", "n2 crashes", "n3 has got entry 5", "n1 has got entry 5"}},
-		{"The next leader has it, but", []string{"n1 is elected for term 2 => disk disk disk",
+		{"The leader replicates", []string{"n2, as leader", "n2 crashes", "n3 has got entry 5", "n1 has got entry 5"}},
+		{"The next leader has the message, but", []string{"n1 is elected for term 2 => disk disk disk",
 			"n1 adds an empty entry of its own, entry 6 of term 2", "n1 commits its own entry 6 of term 2 => committed disk disk"}},
 		{"ada cannot know", []string{"as its request 2", "n2 crashes", "again, to n1, still as its request 2", "acknowledgement"}},
 		{"The new leader recognizes", []string{"from n1, which recognizes the retry by its number", "feed of bob"}},
-		{"An entry of an earlier term", []string{"That commits all before it, and so entry 5 of term 1"}},
+		{"An entry from an earlier term", []string{"That commits all before it, and so entry 5 of term 1"}},
 		{"A retry keeps its number", []string{"still as its request 2", "repeats the recorded answer"}},
 	},
 	"minority-cut-off": {
 		{"The leader is cut off", []string{"n2 is elected for term 1", "n2 is cut off from the other servers"}},
 		{"It still writes", []string{"n2 is cut off", "n2, as leader", "is elected for term 2 => - disk -"}},
 		{"The majority elects", []string{"n1 is elected for term 2, by n1 and n3", "again, to n1", "acknowledgement from n1"}},
-		{"When the links return", []string{"work again", "n2 drops its uncommitted entry 5 of term 1"}},
+		{"When the network recovers", []string{"work again", "n2 drops its uncommitted entry 5 of term 1"}},
 		{"A leader without a majority", []string{"work again => committed disk committed"}},
 		{"It acknowledges nothing", []string{"lacks it, but it was not acknowledged", "ada hears that n2 is not the leader"}},
 	},
 	"power-cut": {
 		{`"Lunch?" is acknowledged`, []string{"acknowledgement", "lose power => disk disk disk", "The log of n2 has it"}},
-		{`"Yes, at noon" is still on its way`, []string{"It does not arrive", "lose power => - - -"}},
+		{`"Yes, at noon" is still in transit`, []string{"It does not arrive", "lose power => - - -"}},
 		{"It waits in bob's outbox", []string{"lose power", "restarts", "more attempts", "still as its request 2", "acknowledgement"}},
 		{"After the acknowledgement", []string{"n2 commits entry 9, which is on disk at n1, n2 and n3", "acknowledgement"}},
-		{"Before it, the sender's outbox", []string{"is elected for term 2 => - - -", "bob sends it again"}},
+		{"Until then", []string{"is elected for term 2 => - - -", "bob sends it again"}},
 	},
 	"slow-disks": {
 		{"All three servers have", []string{"disk of n1 hangs", "disk of n3 hangs", "n1 has got entry 5 => memory disk memory",
 			"n1 crashes => - disk memory", "acknowledgement"}},
-		{"Then all crash", []string{"n1 crashes", "n3 crashes", "n2 crashes", "n1 restarts", "n3 restarts => - disk -", "n2 restarts"}},
-		{"Nothing was promised", []string{"n2 crashes", "more attempts, and none has arrived", "ada sends it again",
+		{"Then all servers crash", []string{"n1 crashes", "n3 crashes", "n2 crashes", "n1 restarts", "n3 restarts => - disk -", "n2 restarts"}},
+		{"Nothing was acknowledged", []string{"n2 crashes", "more attempts, and none has arrived", "ada sends it again",
 			"it was not acknowledged", "acknowledgement from n1"}},
 		{"Only copies on disk count", []string{"n3 crashes => - disk -"}},
 		{"Had the leader counted", []string{"The log of n1 lacks it", "n2 drops its uncommitted entry 5 of term 1"}},
@@ -298,7 +298,7 @@ func TestEditedLessonLosesItsText(t *testing.T) {
 		p, err := click(lesson("next-leader"), edit, "null")
 		l := p.Lesson
 		keepsText := l.Conclusion != "" || strings.Contains(p.Plan, "cannot win")
-		if err != nil || !l.Changed || l.Title != "The next leader has it" || keepsText {
+		if err != nil || !l.Changed || l.Title != "The next leader has the message" || keepsText {
 			t.Errorf("%s: %v, %+v", edit, err, l)
 		}
 	}

@@ -105,7 +105,7 @@ export function listHops(run, chosen, goTo) {
   byId('outcome').textContent = run.passed
     ? 'No message was sent in this run.'
     : `The checker ${run.checker} has stopped the run before any message was sent. ` +
-      `parleysim play --no-checker=${run.checker} lets it go on.`;
+      `parleysim play --no-checker=${run.checker} lets the run continue.`;
   byId('hops').replaceChildren();
   if (!chosen) return;
   field('messages').value = String(run.calls.indexOf(chosen));

@@ -51,7 +51,7 @@ function showHeader(run) {
     const n = run.messages.filter((call) => call.outcome === outcome).length;
     return n ? `${n} ${outcome}` : [];
   });
-  const messages = run.underLoad ? 'not drawn in a world under load' : outcomes.join(', ') || 'none';
+  const messages = run.underLoad ? 'not drawn in a load simulation' : outcomes.join(', ') || 'none';
   const totals = `Faults: ${run.struck}. Chat messages: ${messages}.`;
   let [head, ...lines] = title ? [title, ...text] : [run.head, totals, run.note];
   if (changed) lines = [`${text[0]} ${totals}`];
@@ -91,7 +91,7 @@ export function openPorcupine(run) {
 /** @param {Run} run */
 function showSizes(run) {
   const notes = run.others.map((other) => `Another failure was found while shrinking: ${other}`);
-  if (run.still) notes.push('No packet is lost, doubled or late at random.', ...run.seen);
+  if (run.still) notes.push('No packet is dropped, duplicated or delayed at random.', ...run.seen);
   const passes = run.passes.map((pass) => [pass.Name, pass.Before, pass.After, pass.Tried]);
   byId('shrinking').hidden = !run.tried && !run.still;
   byId('sizes').replaceChildren(
