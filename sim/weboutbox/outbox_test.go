@@ -83,14 +83,13 @@ func (w *world) checkTold(l *line, done bool) error {
 		}
 		return nil
 	}
-	receiptsAreGone := (w.restore || w.rollback) && !stored
-	unnoticed := receiptsAreGone || l.hidden // see sim/docs/exemptions.md
+	receiptsAreGone := (w.restore || w.rollback) && !stored // see sim/docs/exemptions.md
 	switch code := codes[len(codes)-1]; {
 	case code == "E_UNKNOWN":
 		if !w.twoBoxes && !w.endDevices && !w.giveUp && !w.loseStorage {
 			return fmt.Errorf("%s is in doubt without a reason", l.id)
 		}
-	case code == "" && !done && !unnoticed:
+	case code == "" && !done && !receiptsAreGone:
 		return fmt.Errorf("%s is shown as sent, and is lost", l.id)
 	case code != "" && done:
 		return fmt.Errorf("%s is shown as failed (%s), and was applied", l.id, code)
@@ -182,6 +181,17 @@ func TestRollbackScripts(t *testing.T) {
 			seen.Check = w.checkAt(50)
 			w.call("rely", w.boxes[w.tabs[0].box], seen)
 		}},
+		{"a restore does not hide an earlier rollback", "newest ? anchorIn(box.epoch, newest) : null", "null", func(w *world) {
+			w.write(w.tabs[0], "kept", false)
+			w.calm()
+			w.makeBackup()
+			w.write(w.tabs[0], "lost", false)
+			w.write(w.tabs[0], "also lost", false)
+			w.calm()
+			w.rollBack(50)
+			w.makeBackup()
+			w.restoreBackup()
+		}},
 		{"a line that was first tried at a lost position is sent once", "anchorAt(box, session);", "", func(w *world) {
 			w.cluster.log = append(w.cluster.log, make([]attempt, 50)...)
 			w.write(w.tabs[0], "once", false)
@@ -228,8 +238,9 @@ func TestPagePlantedBugs(t *testing.T) {
 		{"a closed device has sent nothing", "line.tries > 0 ? 'E_UNKNOWN' : code", "code", "was applied", 4},
 		{"a restore renumbers all", "line && line.dseq > box.next", "line", "twice", 8},
 		{"a restore keeps positions", "line.after = 0;", ";", "twice", 8},
-		{"a restore takes nothing back", "at.index <= a.index", "true", "lost", 8},
-		{"a rollback takes back only the last receipt", "box.anchor = last ? { epoch: last.epoch, index: last.index, check: last.check } : null;", "box.anchor = null;", "lost", 32},
+		{"a restore takes nothing back", "if (!survived(r, session)) box.failed", "if (false) box.failed", "lost", 8},
+		{"a check is still valid after a restore", "check - (check % ENTRY_SUMS)", "check", "was applied", 8},
+		{"a rollback takes back only the last receipt", "box.anchor = last ? anchorIn(box.epoch, last) : null;", "box.anchor = null;", "lost", 32},
 		{"a text that has left is corrected", "line.tries === 0 && !line.givenUp", "!line.givenUp", "last saw", 0},
 		{"a correction changes only what is shown", "if (part) part.body = reworded(part.body);", ";", "last saw", 0},
 		{"cancelling needs no Void", "if (line.tries > 0) return giveUp(box, line, 'E_CANCELLED');", "", "was applied", 16},

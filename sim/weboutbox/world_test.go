@@ -22,7 +22,7 @@ type (
 		Epoch      int
 		Ancestors  []ancestor
 		Index      int
-		Check      uint32
+		Check      uint64
 		Connection string
 	}
 	ancestor struct{ Epoch, Index int }
@@ -31,7 +31,7 @@ type (
 		Call       struct {
 			Dseq, Through uint64
 			Epoch, Anchor int
-			Check         uint32
+			Check         uint64
 			Send          struct{ Body string } // empty: a Void
 		}
 	}
@@ -40,7 +40,7 @@ type (
 		Expected, Index uint64
 		Replayed        bool
 		Epoch           int
-		Check           uint32
+		Check           uint64
 	}
 	outcome struct{ Id, Code string }
 )
@@ -56,7 +56,7 @@ type cluster struct {
 	table  *session.Table
 	log    []attempt
 	fenced []string
-	checks []uint32 // of the log up to each entry; no two entries have the same
+	checks []uint64 // of the log up to each entry; no two entries have the same
 }
 
 func (c cluster) clone() cluster {
@@ -95,7 +95,7 @@ func (c *cluster) apply(a attempt) reply {
 }
 
 // checkAt gives the check of the log up to an entry, or 0 if there is none.
-func (w *world) checkAt(index int) uint32 {
+func (w *world) checkAt(index int) uint64 {
 	c := &w.cluster
 	for len(c.checks) < len(c.log) {
 		w.entries++
@@ -104,7 +104,16 @@ func (w *world) checkAt(index int) uint32 {
 	if index < 1 || index > len(c.checks) {
 		return 0
 	}
-	return c.checks[index-1]
+	return c.checks[index-1]<<entryBits | uint64(w.present.Epoch)
+}
+
+// entryBits is the size of the part of a check that a restore invalidates: see core/replica/rollback.go.
+const entryBits = 20
+
+// accepts reports whether an anchor belongs to the log. Its check may omit the entry part.
+func (w *world) accepts(index int, check uint64) bool {
+	want := w.checkAt(index)
+	return check == want || check == want>>entryBits<<entryBits
 }
 
 type tab struct {
@@ -126,9 +135,6 @@ type line struct {
 	text       string // as it was last corrected
 	box        goja.Value
 	told       []string // codes
-
-	rolledBackFrom int  // the position at which a rollback has lost it; 0: none
-	hidden         bool // a later restore had another entry at that position
 }
 
 // faults are what a world has beside dying tabs and a bad network.
@@ -147,7 +153,7 @@ type world struct {
 	tabs    [3]*tab
 	network []packet
 	lines   []*line
-	entries uint32 // that ever got a check
+	entries uint64 // that ever got a check
 	sockets int
 
 	corrections map[bool]int // by whether the box took them
@@ -283,7 +289,7 @@ func (w *world) deliver(i int, refusal string) {
 	a := export[attempt](w, p.sent)
 	a.Device = p.from.session.Device
 	if (a.Call.Epoch != 0 && a.Call.Epoch != w.present.Epoch) ||
-		(a.Call.Anchor != 0 && a.Call.Check != w.checkAt(a.Call.Anchor)) {
+		(a.Call.Anchor != 0 && !w.accepts(a.Call.Anchor, a.Call.Check)) {
 		refusal = "E_OTHER_HISTORY"
 	}
 	p.reply = (&reply{Class: notApplied, Code: refusal})
@@ -364,19 +370,10 @@ func (w *world) restoreBackup() {
 	w.cluster = w.backup.clone()
 	w.present.Ancestors = append(w.present.Ancestors, ancestor{w.present.Epoch, len(w.cluster.log)})
 	w.present.Epoch++
-	for _, l := range w.lines {
-		l.hidden = l.hidden || (l.rolledBackFrom != 0 && l.rolledBackFrom <= len(w.cluster.log))
-	}
 }
 
 // rollBack puts the servers back to a copy. Their connections end, and the tabs load anew. Other people add so many entries at once.
 func (w *world) rollBack(entries int) {
-	for _, l := range w.lines {
-		isLine := func(a attempt) bool { return a.Id == l.id }
-		if i := slices.IndexFunc(w.cluster.log, isLine); i >= 0 && !slices.ContainsFunc(w.backup.log, isLine) {
-			l.rolledBackFrom = i + 1
-		}
-	}
 	w.cluster = w.backup.clone()
 	w.cluster.log = append(w.cluster.log, make([]attempt, entries)...)
 	w.network = nil

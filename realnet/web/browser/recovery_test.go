@@ -68,6 +68,40 @@ func TestPageGoesOnAfterARestore(t *testing.T) {
 	}
 }
 
+// A message that was lost in a rollback is offered again, even if the cluster is restored before the browser reconnects.
+func TestRestoreDoesNotHideARollback(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	serveAgain := c.serveAlone()
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
+	ada.say("kept")
+	ada.shows("kept")
+	ada.allAnswered()
+	c.stop()
+	image := t.TempDir()
+	run(t, "cp", "-a", c.dir(1), image)
+	serveAgain()
+	ada.say("lost")
+	ada.shows("kept", "lost")
+	ada.allAnswered()
+	c.stop()
+
+	c.data = image
+	unseen := c.serveUnseen()
+	for range 20 {
+		bob.say("bob", "note")
+	}
+	restore := c.backUp()
+	unseen.stop()
+	restore()
+	serveAgain()
+	ada.sees(".failed", "older copy")
+	ada.click("Send again")
+	ada.shows("kept", "lost")
+	ada.seesNo(".failed")
+}
+
 // A restore gives the ids of uploads to other files. A message that waited in the outbox uploads its file again, and names no old
 // id. A message whose file the browser no longer has cannot be sent again.
 func TestUploadsAfterARestore(t *testing.T) {

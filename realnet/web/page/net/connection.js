@@ -557,7 +557,8 @@ export const survivalQuery = ({ epoch, index, check }) =>
  * @param {Anchor} at
  */
 export async function hasSurvived(at) {
-  if (at.epoch !== state.hello.epoch) return Outbox.survived(at, state.hello);
+  if (!Outbox.survived(at, state.hello)) return false;
+  if (at.epoch !== state.hello.epoch) at = Outbox.anchorIn(state.hello.epoch, at);
   const key = JSON.stringify(at);
   const answer =
     survivors.get(key) ??

@@ -67,6 +67,7 @@ const Outbox = (() => {
   const PASSWORD_MS = 30000; // so long other tabs wait for the one that has a command's password
   const MAX_RECEIPTS = 100;
   const MAX_TABS = 16;
+  const ENTRY_SUMS = 2 ** 20; // the low bits of a check identify its log entry: see core/replica/rollback.go
   const CLOCK_SLACK_MS = 600000; // between a device and a server
 
   // Repeating does not help against these.
@@ -87,7 +88,7 @@ const Outbox = (() => {
       left: 0, // the epoch before
       falseEpoch: false, // it lay in the future when the box first met it
       // every attempt shows it, and a cluster that went back in time refuses it
-      anchor: /** @type {Anchor | null} */ (null),
+      anchor: /** @type {Anchor & {inherited?: boolean} | null} */ (null),
       nextAnchor: /** @type {Anchor | null} */ (null), // takes its place once it has been accepted
       checked: /** @type {string[]} */ ([]), // the last connections on which the anchor was accepted
       rollbacks: 0, // how often it was refused
@@ -162,13 +163,14 @@ const Outbox = (() => {
    */
   function wentBack(box, index) {
     /** @param {Position} at */
-    const lost = (at) => at.epoch === box.epoch && at.index >= index;
+    const lost = (at) => at.index >= index;
     for (const r of box.receipts.filter(lost)) box.failed.push({ ...r, code: 'E_WENT_BACK' });
     box.receipts = box.receipts.filter((r) => !lost(r));
-    const last = box.receipts.filter((r) => r.epoch === box.epoch).pop();
-    box.anchor = last ? { epoch: last.epoch, index: last.index, check: last.check } : null;
+    const last = box.receipts.at(-1);
+    const beforeRestore = box.anchor?.inherited;
+    box.anchor = last ? anchorIn(box.epoch, last) : null;
     for (const { about } of [...box.lines, ...box.held, ...box.failed]) {
-      if (about && about.epoch === box.epoch && about.index > (last?.index ?? 0)) about.lost = true;
+      if (about && (beforeRestore || about.epoch === box.epoch) && about.index > (last?.index ?? 0)) about.lost = true;
     }
     Object.assign(box, { rollbacks: box.rollbacks + 1, checked: [], notice: 'E_WENT_BACK' });
     beginAnew(box);
@@ -201,6 +203,20 @@ const Outbox = (() => {
     for (const r of box.receipts) if (!survived(r, session)) box.failed.push({ ...r, code: 'E_RESTORED' });
     box.receipts = box.receipts.filter((r) => survived(r, session));
     for (const line of box.failed) detach(line, session);
+    // The backup may have been taken after a rollback, with other entries at the surviving positions.
+    const newest = box.anchor && survived(box.anchor, session) ? box.anchor : box.receipts.at(-1);
+    Object.assign(box, { anchor: newest ? anchorIn(box.epoch, newest) : null, checked: [] });
+  }
+
+  /**
+   * anchorIn converts a position to an anchor that the cluster of an epoch can verify. A restore starts a new hash
+   * chain, so a check from an earlier epoch keeps only the part that is verified against the restored state.
+   * @param {number} epoch @param {Anchor & {inherited?: boolean}} at
+   */
+  function anchorIn(epoch, at) {
+    const { index, check = 0 } = at;
+    const inherited = at.inherited || at.epoch !== epoch;
+    return { epoch, index, check: inherited ? check - (check % ENTRY_SUMS) : check, inherited };
   }
 
   /** @param {Position} at @param {Pick<Session, 'epoch' | 'ancestors'>} session */
@@ -546,6 +562,7 @@ const Outbox = (() => {
     connected,
     supersedes,
     survived,
+    anchorIn,
     historyOf,
     rely,
     add,
