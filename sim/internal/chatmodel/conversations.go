@@ -399,6 +399,9 @@ func (m *Model) rewrite(e *Entry, msg *Message, edit Edit) chat.Result {
 	m.metIf(v.HasImported(msg.Seq, Now), coverage.ImportedChanged)
 	msg.Edits = append(msg.Edits, edit)
 	v.edited = cmp.Or(v.edited, m.at.Index)
+	if m.at.Level < chat.Teams && m.Level() >= chat.Teams { // an edit proposed before the upgrade leaves the old text
+		m.requestWalk()
+	}
 	if unsend && m.at.Level >= chat.Teams {
 		s := m.subjectOf(e, msg)
 		s.reactions = nil

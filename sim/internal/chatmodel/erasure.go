@@ -171,6 +171,7 @@ func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
 func (m *Model) eraseAccount(a *Account) {
 	m.observer.Met(cmp.Or(when(a.until == m.at.Index, coverage.AccountErased), coverage.DeletedAccountErased))
 	a.erased = m.at.Index
+	m.requestWalk()
 	m.setToken(a.program, chat.InviteHash{})
 	for _, v := range m.conversations {
 		for _, msg := range filter(v.Messages, func(msg *Message) bool { return m.ownerOf(msg) == a }) {
@@ -213,9 +214,27 @@ func (m *Model) sweepText(msg *Message) {
 	m.metIf(m.removeFiles(func(f *File) bool { return f.Message == msg }) > 0, coverage.FileErased)
 }
 
-// blankErased follows a step of a walk. Whether that belongs to the present walk changes no answer, so the model takes core's word.
+// Walking reports whether the sweep that blanks erased texts is running.
+func (m *Model) Walking() bool { return m.walkBegan != 0 }
+
+// requestWalk starts that sweep. All requests that arrive during a walk share one further walk.
+func (m *Model) requestWalk() {
+	m.walkAgain = m.Walking()
+	m.walkBegan = cmp.Or(m.walkBegan, m.at.Index)
+}
+
+// blankErased follows a step of a walk. A step of any other walk than the current one has no effect.
 func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
-	for _, b := range when(got.Swept, c.Messages) {
+	current := m.Walking() && c.Walk == m.walkBegan
+	if got.Swept != current {
+		m.broken(ofErasure, "a sweep step must apply exactly if its walk is running", "entry", m.entryText(m.at.Index),
+			"got", fmt.Sprint(got.Swept), "expected", fmt.Sprint(current))
+	}
+	if current && c.Done == (chat.Cursor{}) {
+		m.walkBegan = when(m.walkAgain, m.at.Index)
+		m.walkAgain = false
+	}
+	for _, b := range when(current, c.Messages) {
 		switch msg := m.MessageOf(b.Message.Index); {
 		case !b.Text || msg.Seq <= m.Conversation(msg.Conversation).Erased(Now):
 		case m.ownerOf(msg).Erased(Now):

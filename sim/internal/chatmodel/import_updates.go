@@ -104,7 +104,7 @@ func (m *Model) takeStep(e *Entry, c chat.ImportMessage, got *chat.Outcome) (cod
 		return chat.Retry
 	case m.HasApplied(&c, Now):
 		return chat.OK
-	case c.Late.Step != uint64(len(u.steps))+1, got.Result.Code == chat.Retry: // see importMessage
+	case c.Late.Step != uint64(len(u.steps))+1, m.Walking():
 		return chat.Retry
 	case c.Late.Amends:
 		code = m.amend(v, c)

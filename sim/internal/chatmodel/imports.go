@@ -176,7 +176,6 @@ func (m *Model) isLabel(uid chat.UID) bool {
 	return m.Account(uid).IsProgram() && m.Account(uid).neverLived()
 }
 
-// importMessage takes core's word that a sweep is under way. The importer has a deadline, so that is no excuse for ever.
 func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome) chat.Code {
 	v := m.Conversation(c.Conversation)
 	author := cmp.Or(m.Account(c.Author), &Account{})
@@ -196,7 +195,7 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 		return chat.OK
 	case !v.Importing(Now):
 		return chat.NotAllowed
-	case c.Seq != v.Last()+1, got.Result.Code == chat.Retry:
+	case c.Seq != v.Last()+1, m.Walking():
 		return chat.Retry
 	case c.Root != 0 && (c.OpensThread || c.Notice || c.Quote != 0), v.partners[0] != 0 && c.Notice:
 		return chat.BadImport

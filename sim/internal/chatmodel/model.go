@@ -58,6 +58,8 @@ type Model struct {
 	issuer        past[string]
 	hasRules      past[bool] // the provider admits only some domains or groups
 	userGroups    []*UserGroup
+	walkBegan     uint64 // the entry that started the running sweep of erased texts, or 0
+	walkAgain     bool   // another such sweep must follow
 
 	entries []*entry // by index, from 1; nil: it has no command
 
@@ -449,6 +451,10 @@ func (m *Model) Level() uint8 { return m.level.now() }
 func (m *Model) raise(level uint8) {
 	if m.Level() < chat.Rooms && level >= chat.Rooms {
 		m.beginRooms()
+	}
+	edited := func(v *Conversation) bool { return v.edited != 0 }
+	if m.Level() < chat.Teams && level >= chat.Teams && first(m.conversations, edited) != nil {
+		m.requestWalk()
 	}
 	if m.Level() < chat.Everyday && level >= chat.Everyday {
 		m.keepLegacy(level)

@@ -179,3 +179,27 @@ func TestOlderServerReadsNoRoom(t *testing.T) {
 		}
 	}
 }
+
+// The model tracks sweeps independently, and reports a step that core wrongly applies or ignores.
+func TestModelTracksSweeps(t *testing.T) {
+	for _, planted := range []int{-1, 0, 1, 2} {
+		l := inPrivateRoom()
+		// Entry 7 starts a walk. The walk for bob starts when the first one ends, at entry 9.
+		l.run(chat.DeviceID{}, chat.ByOperator{Seq: 1, Command: chat.EraseUser{UID: 2, Name: "ann"}}, nil)
+		l.run(chat.DeviceID{}, chat.ByOperator{Seq: 2, Command: chat.EraseUser{UID: 3, Name: "bob"}}, nil)
+		for i, walk := range []uint64{7, 7, 9} {
+			if !l.model.Walking() {
+				t.Fatalf("no sweep is running before step %d: %s", i, l.failure)
+			}
+			l.run(chat.DeviceID{}, chat.BlankErased{Walk: walk}, func(out *chat.Outcome) { out.Swept = out.Swept != (i == planted) })
+		}
+		if l.model.Walking() {
+			t.Error("the sweep is still running after its last step")
+		}
+		if planted < 0 {
+			l.want(t)
+		} else {
+			l.want(t, "a sweep step must apply")
+		}
+	}
+}

@@ -83,6 +83,9 @@ func (k *Checks) erasureApplied(a Applied) {
 	if _, step := a.Command.(chat.BlankErased); step {
 		k.walked(a.Entry.Index)
 	}
+	if _, walking := k.Ledger.Chat.Sweeps(); walking != k.Ledger.Model.Walking() {
+		k.fail(ofErasure, "a sweep starts or ends at the wrong entry\nrunning after entry %d: %t", a.Entry.Index, walking)
+	}
 	if !a.Outcome.ErasedChanged {
 		return
 	}
@@ -102,7 +105,7 @@ func (k *Checks) erasureApplied(a Applied) {
 
 // walked demands that the last walk leaves nothing of an erased account. The walk for the next account would hide that.
 func (k *Checks) walked(at raft.Index) {
-	if _, walking := k.Ledger.Chat.Sweeps(); walking {
+	if k.Ledger.Model.Walking() {
 		return
 	}
 	k.Looked(ofErasure)
@@ -230,7 +233,7 @@ func (k *Checks) Unerased(upTo uint64) string {
 			return fmt.Sprintf("a message does not expire\nit is %d of conversation %d, with a retention of %v", next+1, v.ID, keep)
 		}
 	}
-	if _, walking := k.Ledger.Chat.Sweeps(); walking {
+	if k.Ledger.Model.Walking() {
 		return "the sweep that blanks texts does not end"
 	}
 	last := raft.Index(min(k.Ledger.Chat.LastErasure(), upTo))

@@ -46,7 +46,7 @@ func (k *Checks) importApplied(a Applied) {
 		if c.Late.Update != 0 {
 			k.stepApplied(a, c)
 		} else if m.MessageOf(index) != nil {
-			if _, walking := k.Ledger.Chat.Sweeps(); walking {
+			if k.Ledger.Model.Walking() {
 				k.fail(ofImports, "a message is imported while the sweep for an erased account goes on\nit is entry %d", index)
 			}
 			call := describe.Call(c)
@@ -72,7 +72,7 @@ func (k *Checks) stepApplied(a Applied, c chat.ImportMessage) {
 	if m.HasApplied(&c, index-1) {
 		return
 	}
-	if _, walking := k.Ledger.Chat.Sweeps(); walking {
+	if k.Ledger.Model.Walking() {
 		k.fail(ofImports, "a step of an update is taken while the sweep for an erased account goes on\nit is entry %d", index)
 	}
 	msg := m.Conversation(c.Conversation).ImportedMessages()[c.Seq-1]
