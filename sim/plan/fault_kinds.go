@@ -135,6 +135,8 @@ const BackupRestore FaultKind = "backup-restore"
 //
 // The checker "restore" knows which devices have seen a lost entry. Such a device is served nothing until it was told, and its feed
 // never goes on behind a lost event: it would skip the new events that have those numbers. No other device is told.
+//
+// With Arg 1, the disks are copied under load, so their logs can differ and end with uncommitted entries.
 const ClusterRollback FaultKind = "cluster-rollback"
 
 // Die is a death at an exact moment. Its Arg is the Remains of the save in flight. Seeds leave both to the dice.

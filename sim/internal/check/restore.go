@@ -62,7 +62,9 @@ func (k *Checks) Founded() {
 func (k *Checks) RolledBack(to raft.Index) {
 	configs := k.Configs
 	contact := k.contact
+	book := k.book // the copies may contain uncommitted entries
 	k.Rewind(to, k.Log[to-1].Chain)
+	k.book = book
 	k.Configs = configs
 	k.contact = contact
 	maps.DeleteFunc(k.once.messages, func(_ string, key int64) bool { return key>>16 > int64(to) }) // they may be sent again

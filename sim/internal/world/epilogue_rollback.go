@@ -16,8 +16,14 @@ import (
 // Rollbacks is the feature of a whole cluster that is put back to older copies.
 func Rollbacks() Feature {
 	return Feature{Name: "rollbacks", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.ClusterRollback, Aim: aServer, Chance: 100_000, Once: true}, func(*World, plan.Fault) {}},
+		{plan.FaultSpec{Kind: plan.ClusterRollback, Aim: idleOrBusy, Chance: 100_000, Once: true}, func(*World, plan.Fault) {}},
 	}}
+}
+
+// idleOrBusy has half of the rollbacks copy the disks under load.
+func idleOrBusy(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	aServer(r, p, f)
+	f.Arg = f.ID % 2
 }
 
 // machineImage is what a snapshot has of a server.
@@ -63,16 +69,23 @@ func (w *World) rollBackAll() {
 		}
 		return
 	}
+	r := w.Roll("rollback", 0)
+	w.Clients = w.Clients[:w.Plan.Clients]
+	for _, c := range w.Clients {
+		c.comeBack(r, 0)
+	}
+	busy := slices.ContainsFunc(w.Plan.Faults, func(f plan.Fault) bool { return f.Kind == plan.ClusterRollback && f.Arg == 1 })
+	if busy {
+		w.run(w.now + r.Between(0, 500*time.Millisecond))
+		w.runUntil(time.Second, func() bool {
+			return slices.ContainsFunc(w.standing(), func(s *Server) bool { return int(s.Disk.Last()) > len(w.Checks.Log) })
+		})
+	}
 	at := raft.Index(len(w.Checks.Log))
 	w.announce("all disks are copied at entry %d", at)
 	var images []machineImage
 	for _, s := range w.Servers {
 		images = append(images, s.snapshot())
-	}
-	r := w.Roll("rollback", 0)
-	w.Clients = w.Clients[:w.Plan.Clients]
-	for _, c := range w.Clients {
-		c.comeBack(r, 0)
 	}
 	w.run(w.now + r.Between(200*time.Millisecond, 2*time.Second))
 	if w.failure != nil {
@@ -82,6 +95,7 @@ func (w *World) rollBackAll() {
 	w.dismiss()
 	w.shutDown()
 	w.announce("all servers are put back to their copies: entries %d to %d are lost", at+1, len(w.Checks.Log))
+	abandoned := slices.Clone(w.Checks.Log)
 	w.replaceLog(func() { w.Checks.RolledBack(at) })
 	w.files.forgetHistory()
 	w.astray = nil
@@ -94,6 +108,14 @@ func (w *World) rollBackAll() {
 		s.putBack(images[i])
 	}
 	w.restartAll()
+	if busy { // the election decides which of the uncommitted entries survive
+		if !w.calm() {
+			return
+		}
+		for int(at) < min(len(abandoned), len(w.Checks.Log)) && abandoned[at].Chain == w.Checks.Log[at].Chain {
+			at++
+		}
+	}
 	for _, c := range w.Clients {
 		c.ofLostHistory = lostKnowledge{outbox: c.box.History.Anchor.Index > uint64(at), feed: c.Placed && c.seen.Index > uint64(at),
 			any: max(c.box.Pos.Index, c.feedAnchor.Index) > uint64(at)}
