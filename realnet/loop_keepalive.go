@@ -22,9 +22,10 @@ type loopKeepalive struct {
 	send  func(replica.PeerMessage) // must not block
 
 	mu     sync.Mutex
-	timer  *time.Timer
+	armed  bool // a call of resend is scheduled
 	busy   bool
-	role   raft.Role // in which latest was sent
+	began  time.Duration // the current round
+	role   raft.Role     // in which latest was sent
 	latest []sentMessage
 }
 
@@ -46,10 +47,15 @@ func (k *loopKeepalive) beginRound() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.busy = true
-	if k.timer == nil {
-		k.timer = time.AfterFunc(k.every, k.resend)
-	} else {
-		k.timer.Reset(k.every)
+	k.began = k.now()
+	k.arm(k.every)
+}
+
+// arm schedules resend. The timer outlasts rounds, because resetting it thousands of times a second is expensive.
+func (k *loopKeepalive) arm(after time.Duration) {
+	if !k.armed {
+		k.armed = true
+		time.AfterFunc(after, k.resend)
 	}
 }
 
@@ -57,10 +63,7 @@ func (k *loopKeepalive) beginRound() {
 func (k *loopKeepalive) endRound() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.busy {
-		k.busy = false
-		k.timer.Stop()
-	}
+	k.busy = false
 }
 
 // sendAll sends the machine's messages and remembers those that can be resent.
@@ -98,13 +101,18 @@ func (k *loopKeepalive) remember(m raft.Message) {
 func (k *loopKeepalive) resend() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	k.armed = false
 	if !k.busy {
+		return
+	}
+	if early := k.began + k.every - k.now(); early > 0 {
+		k.arm(early)
 		return
 	}
 	for _, s := range k.latest {
 		if k.now()-s.at < k.limit {
 			k.send(replica.PeerMessage{From: s.From, To: s.To, Raft: &s.Message})
-			k.timer.Reset(k.every)
+			k.arm(k.every)
 		}
 	}
 }
