@@ -50,7 +50,7 @@ func (m *Machine) appended(msg *Message, out *Output) {
 	}
 	entries := msg.Entries
 	if m.full {
-		entries = m.bearable(entries, msg.Commit)
+		entries = m.bearable(entries)
 		f.starved = msg.Commit > m.log.last.Index+Index(len(entries))
 	}
 	if !m.accept(msg, entries, out) {

@@ -205,7 +205,7 @@ func (m *Machine) pick(p *peer) []Entry {
 // knows: if the peer has got that far, it will say so.
 func (m *Machine) sendAppend(p *peer, entries []Entry, out *Output) {
 	m.timeAppend(p, entries)
-	if p.full && len(entries) > 0 && m.isInherited(&entries[0], m.hard.Commit) {
+	if p.full && len(entries) > 0 && m.isInherited(&entries[0]) {
 		p.tailAt = m.now + resendTailAfter*m.cfg.Base
 	}
 	prev, ok := m.log.mark(p.next - 1)
@@ -244,6 +244,9 @@ func (m *Machine) appendAnswered(msg *Message, out *Output) {
 	}
 	if msg.Index > m.log.last.Index {
 		return // nobody can have saved what we never wrote
+	}
+	if msg.Index > p.match {
+		p.tailAt = 0
 	}
 	p.match = max(p.match, msg.Index)
 	switch {

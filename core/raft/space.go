@@ -8,8 +8,8 @@ package raft
 // room. If nobody has, it goes on leading: reads need no room.
 //
 // What opens a term is taken all the same. It is small, comes once in a term, and without it no
-// leader could serve reads. With Config.Adaptive, so are the uncommitted entries that the leader
-// has inherited, because its no-op cannot commit without them.
+// leader could serve reads. With Config.Adaptive, so are the entries that the leader has inherited,
+// because its no-op cannot commit without them. The leader limits how many of those it sends.
 
 // fullPatience is how many election timeouts a server without room lets those with room stand first.
 const fullPatience = 4
@@ -18,9 +18,21 @@ const fullPatience = 4
 // Servers up to 0.6 never take them.
 const resendTailAfter = 5
 
-// isInherited reports whether e is an uncommitted entry of an earlier term.
-func (m *Machine) isInherited(e *Entry, commit Index) bool {
-	return m.cfg.Adaptive && e.Term < m.hard.Term && e.Index > commit
+// maxBacklog is how many bytes of committed entries a new leader may send to a full peer. The entries and their rows
+// must fit into the space that remains when a disk counts as full, which is normally 16 MiB.
+const maxBacklog = 2 << 20
+
+// isInherited reports whether e is an entry of an earlier term.
+func (m *Machine) isInherited(e *Entry) bool { return m.cfg.Adaptive && e.Term < m.hard.Term }
+
+// sendsInherited reports whether the full peer p is due inherited entries. A peer that filled up before the others also
+// lacks committed entries, and gets those only if the no-op cannot commit otherwise.
+func (m *Machine) sendsInherited(p *peer) bool {
+	if m.now < p.tailAt || m.hard.Commit >= m.leading.first {
+		return false
+	}
+	backlog := m.log.bytes(p.next-1, m.hard.Commit)
+	return backlog == 0 || (backlog <= maxBacklog && !m.hasQuorumWithRoom())
 }
 
 // roomChanged takes the word of whoever watches the disk.
@@ -30,9 +42,9 @@ func (m *Machine) roomChanged(full bool) {
 }
 
 // bearable is the part of entries that is taken without room: what is here already, no-ops and inherited entries.
-func (m *Machine) bearable(entries []Entry, commit Index) []Entry {
+func (m *Machine) bearable(entries []Entry) []Entry {
 	n := 0
-	for n < len(entries) && (entries[n].Kind == Noop || entries[n].Index <= m.log.last.Index || m.isInherited(&entries[n], commit)) {
+	for n < len(entries) && (entries[n].Kind == Noop || entries[n].Index <= m.log.last.Index || m.isInherited(&entries[n])) {
 		n++
 	}
 	return entries[:n]
@@ -43,8 +55,9 @@ func (m *Machine) takes(p *peer, entries []Entry) []Entry {
 	if !p.full {
 		return entries
 	}
+	inheritedToo := m.sendsInherited(p)
 	n := 0
-	for n < len(entries) && (entries[n].Kind == Noop || (m.now >= p.tailAt && m.isInherited(&entries[n], m.hard.Commit))) {
+	for n < len(entries) && (entries[n].Kind == Noop || (inheritedToo && m.isInherited(&entries[n]))) {
 		n++
 	}
 	return entries[:n]
@@ -57,10 +70,15 @@ func (m *Machine) roomy() bool {
 	for i := range m.leading.peers {
 		full = full || m.leading.peers[i].full
 	}
-	return !m.full && (!full || m.Members().Quorum(func(id ID) bool {
+	return !m.full && (!full || m.hasQuorumWithRoom())
+}
+
+// hasQuorumWithRoom reports whether this leader and the live peers that are not full form a quorum.
+func (m *Machine) hasQuorumWithRoom() bool {
+	return m.Members().Quorum(func(id ID) bool {
 		p := m.peer(id)
 		return id == m.cfg.ID || !p.full && m.alive(p)
-	}))
+	})
 }
 
 // Starved says that this server has no room for what its leader has committed: what is known here
