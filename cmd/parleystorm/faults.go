@@ -25,6 +25,9 @@ type fault struct {
 	outage bool  // people may get no answers while it lasts
 	mild   bool  // its victim still counts towards a majority
 	level  uint8 // the feature level that it needs
+
+	// beginSecond injects a round's second fault; nil: a kill.
+	beginSecond func(r *round, other *server) (end func() error, err error)
 }
 
 const (
@@ -85,13 +88,13 @@ func cutting(blocks func(r *round, from, to party) bool) func(*storm, *round) (f
 
 // round is one fault with all that the seed chooses about it. The seed names servers by role, because who leads is up to them.
 type round struct {
-	fault      *fault
-	lasts      time.Duration // at least
-	leader     bool          // the victim is the leader
-	pick       uint64        // chooses the other servers
-	secondKill bool          // another server is down meanwhile, so there may be no majority
-	clientsToo bool          // a one-way cut also hits clients
-	reset      bool          // a cut ends by breaking its connections. Otherwise their bytes arrive late
+	fault       *fault
+	lasts       time.Duration // at least
+	leader      bool          // the victim is the leader
+	pick        uint64        // chooses the other servers
+	secondFault bool          // another server fails meanwhile, so there may be no majority
+	clientsToo  bool          // a one-way cut also hits clients
+	reset       bool          // a cut ends by breaking its connections. Otherwise their bytes arrive late
 
 	// Only in virtual time:
 	all    bool   // it hits every server
@@ -113,7 +116,7 @@ func (r *round) leavesMajority(members int) bool {
 	case r.fault.outage || r.all:
 		return false
 	}
-	return !r.secondKill || (members == 5 && r.fault.name != removeFault)
+	return !r.secondFault || (members == 5 && r.fault.name != removeFault)
 }
 
 // whom names what a round hits.
@@ -131,7 +134,7 @@ func schedule(seed uint64, kinds []*fault) iter.Seq[round] {
 		for pass := 0; ; pass++ {
 			for _, f := range shuffled(random, kinds) {
 				r := round{fault: f, lasts: 100*time.Millisecond + time.Duration(random.Int64N(2000))*time.Millisecond, leader: random.IntN(3) > 0,
-					pick: random.Uint64(), secondKill: random.IntN(4) == 0, clientsToo: random.IntN(2) == 0, reset: random.IntN(2) == 0}
+					pick: random.Uint64(), secondFault: random.IntN(4) == 0, clientsToo: random.IntN(2) == 0, reset: random.IntN(2) == 0}
 				if pass > 0 && random.IntN(10) == 0 {
 					r.lasts += 13 * time.Second // keepalive gives connections up, and leaders stop keeping their log for the absent
 				}
@@ -209,11 +212,10 @@ func (s *storm) awaitAllProgress(when string) error {
 // endure lets a fault last.
 func (s *storm) endure(r *round, other *server, what string) error {
 	until := time.Now().Add(r.lasts)
-	restart := func() error { return nil }
-	if r.secondKill && !r.fault.outage {
-		s.say("  and kill %v", other)
+	endSecond := func() error { return nil }
+	if r.secondFault && !r.fault.outage {
 		var err error
-		if restart, err = s.down(syscall.SIGKILL, other); err != nil {
+		if endSecond, err = s.beginSecondFault(r, other); err != nil {
 			return err
 		}
 	}
@@ -225,7 +227,15 @@ func (s *storm) endure(r *round, other *server, what string) error {
 	if err := s.outlast(time.Until(until)); err != nil {
 		return err
 	}
-	return restart()
+	return endSecond()
+}
+
+func (s *storm) beginSecondFault(r *round, other *server) (end func() error, err error) {
+	if r.fault.beginSecond != nil {
+		return r.fault.beginSecond(r, other)
+	}
+	s.say("  and kill %v", other)
+	return s.down(syscall.SIGKILL, other)
 }
 
 // counts writes "3 edit, 5 send".

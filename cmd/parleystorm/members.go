@@ -51,6 +51,9 @@ func (s *storm) found(begin func(first *server) []string) error {
 	if err := s.start(first); err != nil {
 		return err
 	}
+	if _, err := s.leader(); err != nil {
+		return err
+	}
 	for range 2 {
 		if err := s.join(first, nil); err != nil {
 			return err
@@ -66,10 +69,11 @@ const (
 )
 
 // operate repeats a command of parleyd for a server's directory until it works: on a busy machine a server may seem to be down.
+// With noRetries, the first error fails the run.
 func (s *storm) operate(at *server, stdin string, args ...string) (stdout string, err error) {
 	err = s.await("parleyd "+args[0]+" to work", func() (err error) {
 		stdout, err = s.parleydAt(at, stdin, slices.Concat(args, []string{"--data", at.dir})...)
-		if code := exitCodeOf(err); code == parleydPanic || code == parleydBug {
+		if code := exitCodeOf(err); code == parleydPanic || code == parleydBug || (err != nil && s.noRetries) {
 			s.fail(err)
 		}
 		return err

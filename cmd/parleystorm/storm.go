@@ -35,6 +35,8 @@ type storm struct {
 	poll  time.Duration // between two looks at what the storm waits for
 	// backBy is when all waits after a fault fail, whatever the patience; zero: there is no such time. Only virtual time has one.
 	backBy time.Time
+	// noRetries requires operator commands to succeed at the first attempt.
+	noRetries bool
 
 	servers  []*server // all that there ever were, by id
 	team     *team

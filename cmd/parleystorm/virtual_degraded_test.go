@@ -108,8 +108,7 @@ func (d *degradedRun) endure() (err error) {
 		return err
 	}
 	d.degrade()
-	restarts := d.incident == allRestart || d.incident == needsSnapshot
-	d.setDNSDown(d.dnsDown && !restarts) // a new process knows no addresses
+	d.setDNSDown(d.dnsDown)
 	if d.onset != withIncident {
 		if err := d.requireSteady(d.timeToAdapt()); err != nil {
 			return err
@@ -126,7 +125,6 @@ func (d *degradedRun) endure() (err error) {
 		return err
 	}
 	if d.dnsDown {
-		d.setDNSDown(true)
 		d.say("all connections are reset")
 		d.shapeLinks(virtual.Link{State: virtual.Dropping}, func(_, _ *virtual.Machine) bool { return true })
 		d.net.BreakHindered()
@@ -222,18 +220,39 @@ func (d *degradedRun) causeIncident(lagging *server) error {
 		d.catchUp = &catchUp{machine: m, began: time.Now(), received: m.Received()}
 		return d.start(lagging)
 	case disksFull:
-		d.isFull.Store(true)
-		d.team.noRoom.Store(true)
-		d.team.someDiskFull.Store(true)
-		free := oneOf[int64](d.random, 0, 8<<20, 40<<20)
-		d.say("  %d MiB are left", free>>20)
-		for _, m := range d.byServer {
-			d.fill(m, free)
-		}
+		return d.fillDisks()
 	default:
 		return d.loseMinority()
 	}
 	return nil
+}
+
+// fillDisks fills all disks. In half of the runs, one follower fills up first and misses some commits, and then the largest
+// possible minority of the other servers dies, including the leader.
+func (d *degradedRun) fillDisks() (err error) {
+	d.isFull.Store(true)
+	d.team.someDiskFull.Store(true)
+	free := oneOf[int64](d.random, 0, 8<<20, 40<<20)
+	d.say("  %d MiB are left", free>>20)
+	rest := d.members()
+	var victims []*server
+	if d.random.IntN(2) == 0 {
+		first := d.follower()
+		d.say("  %v fills up first", first)
+		d.fill(d.byServer[first], free)
+		err = d.pause(answerWithin + 2*d.timeToRespond())
+		others := slices.DeleteFunc(rest, func(v *server) bool { return v == first || v == d.lead })
+		rest = append([]*server{d.lead}, others...)
+		victims = rest[:len(d.servers)/2]
+	}
+	d.team.noRoom.Store(true)
+	for _, v := range rest {
+		d.fill(d.byServer[v], free)
+	}
+	for _, v := range victims {
+		err = errors.Join(err, d.takeDown(v, false))
+	}
+	return err
 }
 
 // fill leaves that many bytes free. It adds the ballast's space when the server deletes that file, which is not on the platter.

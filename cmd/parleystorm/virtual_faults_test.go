@@ -146,7 +146,7 @@ func (c *machines) slowDisk(r *round) (func() error, error) {
 func (c *machines) fillDisk(r *round) (func() error, error) {
 	free := []int64{0, 0, 100 << 10, 8 << 20, 40 << 20, 100 << 20}[r.random().IntN(6)]
 	c.say("  %d KiB are left", free>>10)
-	c.team.noRoom.Store(r.all || r.secondKill)
+	c.team.noRoom.Store(!r.keepsMajority)
 	c.team.someDiskFull.Store(true)
 	return c.onEach(r, func(m *machine) func() bool {
 		m.diskWasBad.Store(true)

@@ -135,6 +135,8 @@ func (d *degradedRun) requireFastFailover() error {
 	if err := d.pause(time.Minute); err != nil {
 		return err
 	}
+	d.team.noRoom.Store(false)
+	d.team.someDiskFull.Store(false)
 	old, err := d.leader()
 	if err != nil {
 		return err

@@ -26,6 +26,7 @@ func TestPlan(t *testing.T) {
 		return text
 	}
 	drawn := map[string]bool{degradedFault: len(drawPlans(1, kinds)) == 2}
+	overlaps := map[string]bool{}
 	var lengths []time.Duration
 	for seed := range uint64(500) {
 		p := drawPlan(seed, kinds)
@@ -40,6 +41,9 @@ func TestPlan(t *testing.T) {
 				t.Errorf("seed %d has the plan\n%s", seed, describe(p))
 			}
 			drawn[r.kind.name] = true
+			if r.overlap != nil {
+				overlaps[r.overlap.name] = true
+			}
 			lengths = append(lengths, r.lasts)
 		}
 	}
@@ -47,6 +51,9 @@ func TestPlan(t *testing.T) {
 		if drawn[k.name] != (k.off == "") {
 			t.Errorf("%s is drawn: %t; it is off because of %q", k.name, drawn[k.name], k.off)
 		}
+	}
+	if len(overlaps) != len(overlapping) {
+		t.Errorf("second faults are %v, want %v", overlaps, overlapping)
 	}
 	for _, seed := range fixedSeeds {
 		if length := drawPlan(seed, kinds).length(); length > 5*time.Minute {

@@ -29,6 +29,7 @@ type plan struct {
 type plannedRound struct {
 	round
 	kind       kind
+	overlap    *kind         // the second fault, unless that is a kill
 	aftershock time.Duration // a server crashes so long after the fault's end, while the cluster recovers; 0: none does
 }
 
@@ -89,6 +90,9 @@ func drawPlan(seed uint64, kinds []kind) plan {
 		remove := kinds[slices.IndexFunc(kinds, isRemove)]
 		p.rounds = append(p.rounds, drawRound(random, remove))
 	}
+	for i := range p.rounds {
+		p.rounds[i].drawOverlap(kinds)
+	}
 	return p
 }
 
@@ -102,7 +106,7 @@ func drawRound(random *rand.Rand, k kind) plannedRound {
 	r.brief = r.lasts < 3*answerWithin
 	switch k.target {
 	case oneServer:
-		r.secondKill = random.IntN(5) == 0
+		r.secondFault = random.IntN(5) == 0
 	case someServers:
 		r.all = random.IntN(3) == 0
 	case oneClient:
@@ -111,7 +115,7 @@ func drawRound(random *rand.Rand, k kind) plannedRound {
 		r.client = names[random.IntN(len(names))]
 	}
 	if k.target != oneServer && k.target != theCluster && !r.all {
-		r.secondKill = r.pick%5 == 0 // another draw would change the later rounds of existing seeds
+		r.secondFault = r.pick%5 == 0 // another draw would change the later rounds of existing seeds
 	}
 	return r
 }

@@ -53,6 +53,7 @@ func (c *machines) run() error {
 	c.began = time.Now()
 	c.patience = backWithin
 	c.poll = 250 * time.Millisecond
+	c.noRetries = true
 	if err := c.found(initOpen); err != nil {
 		return err
 	}
@@ -136,6 +137,9 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 		end, err := p.kind.beginOn(c, r)
 		return func() error { return c.endRound(r, end, p) }, err
 	}
+	if p.overlap != nil {
+		r.fault.beginSecond = func(r *round, other *server) (func() error, error) { return c.beginOverlap(p.overlap, r, other) }
+	}
 	c.team.promise.give(p.answerWithin(len(c.members())), r.client)
 	if err := c.play(r); err != nil {
 		return err
@@ -175,8 +179,8 @@ func (c *machines) endRound(r *round, end func() error, p plannedRound) error {
 	}
 	// The aftershock is like a second kill, because the round's victims may still be recovering.
 	within := time.Duration(0)
-	if !p.secondKill && (p.kind.target != theCluster || p.kind.mild) {
-		p.secondKill = true
+	if !p.secondFault && (p.kind.target != theCluster || p.kind.mild) {
+		p.secondFault = true
 		within = p.answerWithin(len(members))
 	}
 	c.team.promise.give(within, r.client)
@@ -195,7 +199,7 @@ func (p plannedRound) answerWithin(members int) time.Duration {
 	switch {
 	case !p.leavesMajority(members):
 		return 0
-	case p.kind.planned && !p.secondKill:
+	case p.kind.planned && !p.secondFault:
 		return plannedWithin
 	}
 	return answerWithin
