@@ -68,6 +68,12 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			k.w = changing{k.w}
 			k.intersect()
 		}},
+		{"a change waits too long on fast links", "configuration", "leaves an operator without an answer", func(k *Checks) {
+			s := *aFollower(k)
+			s.WokeAt = k.w.Now() - 3*holdChange
+			k.Calls[s.ID] = append(k.Calls[s.ID], &OpenCall{Call: replica.Call{Query: replica.Change{}}, came: s.WokeAt})
+			k.changesStepped(&s, replica.Tick{})
+		}},
 		{"a leader reads without its followers", "freshness", "no quorum has followed it", func(k *Checks) {
 			k.quorumBehind(k.w.Leader(), "a read", k.w.Now())
 		}},

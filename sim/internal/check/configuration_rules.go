@@ -326,11 +326,9 @@ func (k *Checks) tooOldToChange(s *view.Server, from *raft.Members, leavers []ra
 // holdChange is how long a replica waits for the leader's answer to a change, by the slowest clock.
 const holdChange = timing.HoldCalls * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
-// changeLimit lets a change wait as long as a read recently could on slow links.
+// changeLimit lets a change wait three times as long as the measured delays could make a read take.
 func (k *Checks) changeLimit(s *view.Server) time.Duration {
-	wait := &k.facts[s.ID].leading.readWait
-	wait.note(k.w.LocalTime(s), s.Machine.Raft().ReadWait())
-	return max(holdChange, wait.value(k.w.LocalTime(s))*slowestClock/1_000_000)
+	return max(holdChange, min(3*k.readTime(s)*slowestClock/1_000_000, timing.LongestReadWait))
 }
 
 // changesStepped looks at what a step does with a change that it has not carried out, and at the members that it gives its shell.

@@ -45,6 +45,7 @@ type asking struct {
 // Arriving is called when a message of raft reaches a server, with the time at which it was sent. An answer of a later term
 // proves nothing, and must not replace those that a paused leader will take before it.
 func (k *Checks) Arriving(s *view.Server, m *raft.Message, sent time.Duration) {
+	k.timeTransit(m, sent)
 	was := &k.facts[s.ID].reads.followed[m.From]
 	isNewer := m.Term > was.term || (m.Term == was.term && sent > was.at)
 	if showsTerm(m) && m.Term <= s.Status.Raft.Role.Term && isNewer {

@@ -154,3 +154,52 @@ func (k *Checks) readingLife(lead *view.Server) time.Duration {
 	c := &k.facts[lead.ID].leading.clocks
 	return max(readingGoodFor, 2*c.value(c.askedAt)*slowestClock/1_000_000)
 }
+
+// readLatency holds the delays that a linearizable read on one server has to wait for.
+type readLatency struct {
+	roundTrip recentDelay   // of its requests for a read index
+	transit   recentDelay   // of its appends and their responses, on the simulator's clock
+	settling  recentDelay   // until its term is saved, has a known leader and, on that leader, has a committed entry
+	since     time.Duration // when that wait began
+	unsettled bool
+}
+
+func (k *Checks) timeTransit(m *raft.Message, sent time.Duration) {
+	switch now := k.w.Now(); m.Kind {
+	case raft.Append:
+		k.facts[m.From].leading.reads.transit.note(now, now-sent)
+	case raft.AppendReply:
+		k.facts[m.To].leading.reads.transit.note(now, now-sent)
+	}
+}
+
+func (k *Checks) timeReads(step view.Step) {
+	s := step.Server
+	l := &k.facts[s.ID].leading
+	r := &l.reads
+	now := k.w.LocalTime(s)
+	if m := raftMessage(step); m != nil && m.Kind == raft.ReadIndexReply && !m.Reject {
+		if asked, ok := k.questions[question{s.ID, m.ReadID, false}]; ok {
+			r.roundTrip.note(now, k.w.Now()-asked.at)
+		}
+	}
+	role := s.Status.Raft.Role
+	if !r.unsettled || role.Term != step.Was.Role.Term {
+		r.since = now
+	}
+	r.settling.note(now, now-r.since)
+	awaitsCommit := role.Kind == raft.Leader && (l.term != role.Term || s.Status.Raft.Commit < l.first)
+	r.unsettled = role.Leader == 0 || s.Disk.Hard.Term < role.Term || awaitsCommit
+}
+
+// readTime is how long a recent read can have taken, including a heartbeat's wait for the previous read. It is 0 for a
+// server with fixed timeouts.
+func (k *Checks) readTime(s *view.Server) time.Duration {
+	if !s.Adaptive {
+		return 0
+	}
+	l := &k.facts[s.ID].leading
+	now := k.w.LocalTime(s)
+	asLeader := l.quorum.value(now) + 2*l.reads.transit.value(k.w.Now())
+	return timing.Heartbeat + l.reads.settling.value(now) + max(l.reads.roundTrip.value(now), asLeader)
+}

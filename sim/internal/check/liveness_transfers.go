@@ -37,7 +37,7 @@ type leaderFacts struct {
 	quorumAt time.Duration                    // when the current wait began, or earlier
 	hang     hangFacts
 	clocks   clockLatency
-	readWait recentDelay
+	reads    readLatency
 
 	// Raft's clock moves only with its own inputs, so it may judge who answers as of the last one.
 	raftAt   time.Duration
@@ -69,6 +69,7 @@ func (k *Checks) hears(step view.Step) {
 	st := &s.Status.Raft
 	k.timeQuorum(step)
 	k.timeClocks(step)
+	k.timeReads(step)
 	if t := s.Leads(); t != 0 && t != l.term {
 		l.term = t
 		l.first = k.facts[s.ID].last + 1

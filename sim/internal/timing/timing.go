@@ -21,6 +21,7 @@ const (
 // The limits of adaptive timeouts (core/raft/adaptive.go), by the slowest clock.
 const (
 	LongestQuorumWait = 32 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
+	LongestReadWait   = 64 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
 	LongestSaveWait   = 75 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
 	SlowPeriodMemory  = time.Minute
 )
