@@ -54,7 +54,7 @@
 // notifications and erasure up to date.
 //
 //	send.go edit.go thread.go feed.go block.go unread.go own_count.go mention.go mention_list.go mention_shared.go
-//	mention_disarm.go mention_told.go
+//	mention_disarm.go mention_told.go key_copy.go
 //
 // User groups: names for several accounts, and whom their mentions reach. They may use accounts and rooms.
 //

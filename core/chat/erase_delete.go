@@ -60,10 +60,10 @@ func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
 		ranges = append(ranges, messageNoteRange(c.id, p.From, p.To))
 	}
 	if p.Walk == 0 && s.level >= Continuity {
-		ranges = append(ranges, LayoutRange(c.id, p.From, p.To))
+		ranges = append(ranges, WithKeyCopies(LayoutRange(c.id, p.From, p.To), s.level)...)
 	}
 	if p.Walk == 0 && s.level >= Everyday {
-		ranges = append(ranges, MentionRange(c.id, p.From, p.To))
+		ranges = append(ranges, WithKeyCopies(MentionRange(c.id, p.From, p.To), s.level)...)
 	}
 	if p.Walk == 0 {
 		ranges = append(ranges,
@@ -91,7 +91,7 @@ type RowKey struct {
 var sweptTables = []*row.Table{
 	messageTable, editTable, editedTable, editLogTable, removalTable, referenceTable,
 	activityTable, activityKeyTable, pinTable, followedTable, replyTable, runTable, mentionTable,
-	messageNoteTable, sharedMentionTable, layoutTable, mentionedTable,
+	messageNoteTable, sharedMentionTable, layoutTable, mentionedTable, layoutKeyTable, mentionedKeyTable,
 }
 
 // stepRows is about how many rows one step deletes. All replicas write them at once, and others' messages wait meanwhile.
@@ -129,6 +129,7 @@ func (c DeleteErased) apply(s *State, x execution) {
 			continue
 		}
 		s.deleteRow(sweptTables[k.Table], k.Key, x.out)
+		sweepCounterpart(s, k, x.out)
 		if sweptTables[k.Table] == messageTable {
 			s.removeFilesOf(k.Key[0]>>placeBits, x.out)
 		}
@@ -286,7 +287,7 @@ func (d *doomed) addOthers(r row.Row) error {
 		for _, listed := range append(a.activity.listRows(&d.messages[a.Seq-first]), r, a.keyRow()) {
 			d.addRow(a.Message, listed)
 		}
-	case messageNoteTable, layoutTable, mentionedTable:
+	case messageNoteTable, layoutTable, mentionedTable, layoutKeyTable, mentionedKeyTable:
 		d.addRow(uint64(r.Values[2].Int), r)
 	case runTable:
 		if last := max(uint64(r.Values[2].Int), first) - first; last < uint64(len(d.messages)) {

@@ -108,6 +108,9 @@ func keepMentions(at Stamp, msg *Message, accounts []uint64, groups groupMention
 	}
 	out.Mentions = t
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: t.row()})
+	if len(groups) > 0 {
+		groupMentionKeys.put(at, msg, out)
+	}
 }
 
 // keepRoomMentions is keepMentions for a room, if the text needs a row. changes are sorted by uid.
@@ -153,6 +156,7 @@ func (t *StoredMentions) add(uid UID, out *Outcome) {
 func dropMentions(s *State, msg *Message, out *Outcome) {
 	if s.level >= Everyday && out.Mentions == nil {
 		s.deleteRow(mentionedTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
+		groupMentionKeys.drop(s, msg, out)
 	}
 }
 

@@ -40,12 +40,14 @@ func keepLayout(x execution, attachmentsLine uint64) {
 	r := numberRow(layoutTable,
 		uint64(msg.Conversation), msg.Seq, msg.Index, uint64(msg.Author), x.at.Index, attachmentsLine)
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: r})
+	layoutKeys.put(x.at, msg, x.out)
 }
 
 // dropLayout is for a message that loses its text.
 func (s *State) dropLayout(msg *Message, out *Outcome) {
 	if s.level >= Continuity && s.IsProgram(msg.Author) {
 		s.deleteRow(layoutTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
+		layoutKeys.drop(s, msg, out)
 	}
 }
 

@@ -133,7 +133,8 @@ func (g *generator) subjectOf(r row.Row, messages []ExportedMessage) *ExportedMe
 		index = n(2)
 	case replyTable:
 		index = n(3)
-	case editTable, editedTable, removalTable, activityTable, activityKeyTable, pinTable, messageNoteTable, layoutTable, mentionedTable:
+	case editTable, editedTable, removalTable, activityTable, activityKeyTable, pinTable, messageNoteTable, layoutTable, mentionedTable,
+		layoutKeyTable, mentionedKeyTable:
 		seq = n(1)
 	case runTable:
 		seq = n(2)
@@ -174,7 +175,7 @@ func (g *generator) sweep(deleted map[*row.Table]bool) {
 		if msg == nil && g.isUntracedEdit(r) {
 			continue
 		}
-		goesWithText := slices.Contains([]*row.Table{pinTable, layoutTable, mentionedTable}, r.Table)
+		goesWithText := slices.Contains([]*row.Table{pinTable, layoutTable, mentionedTable, layoutKeyTable, mentionedKeyTable}, r.Table)
 		isOfEdit := r.Table == editTable || r.Table == editedTable
 		blanked := msg != nil && msg.AuthorErased && (goesWithText || isOfEdit)
 		if !blanked || goesWithText {
@@ -201,7 +202,9 @@ func TestNoRowKeepsWhatIsErased(t *testing.T) {
 		g.internal(g.leader.expiries())
 		g.sweep(deleted)
 	})
-	deleted[layoutTable] = true // few posts succeed here: TestLayoutIsErased
+	deleted[layoutTable] = true    // few posts succeed here: TestLayoutIsErased
+	deleted[layoutKeyTable] = true // TestKeyCopiesAreErased covers both
+	deleted[mentionedKeyTable] = true
 	for _, table := range append(slices.Clone(sweptTables), threadTable) {
 		equal(t, "a row of "+table.Name+" was swept", deleted[table], table != sharedMentionTable) // that needs many people: TestSharedMentionIsSwept
 	}

@@ -39,6 +39,7 @@ var tables = []*table{
 	standingState,
 	scheduledState, confirmationState,
 	userGroupState, mentionedState,
+	layoutKeys.state(), groupMentionKeys.state(),
 }
 
 // Tables lists the row kinds of the chat.

@@ -22,7 +22,7 @@ func (q FindAttachments) answer(m *Machine, a asking) {
 	f := a.fetch
 	f.call = new(*a.call)
 	f.step = readsLayout
-	m.fetch(f, []row.Range{chat.LayoutRange(q.Conversation, q.Seq, q.Seq)}, a.out)
+	m.fetch(f, chat.WithKeyCopies(chat.LayoutRange(q.Conversation, q.Seq, q.Seq), m.chat.Level()), a.out)
 }
 
 // layoutFetched answers for the present position, so it checks the caller's rights now.
@@ -38,6 +38,10 @@ func (*relays) layoutFetched(m *Machine, f fetch, rows []row.Row, out *Output) {
 	layout := chat.Layout{}
 	in, code := m.chat.Find(uid, chat.Where{ID: q.Conversation})
 	if code == chat.OK && q.Seq >= in.First && len(rows) > 0 {
+		if err := chat.CheckKeyCopy(rows); err != nil {
+			m.stop("read message %d of conversation %d: %v; verify the store", q.Seq, q.Conversation, err)
+			return
+		}
 		layout = chat.LayoutOf(rows[0])
 	}
 	r := Reply{Class: session.Applied, Pos: m.pos(m.applied)}

@@ -213,7 +213,7 @@ func (w *waiting) takeActivity(bytes string) {
 func (m *Machine) lookUp(w *waiting, out *Output) {
 	for l := &w.lookup; l.seq != 0 && l.read.id == 0 && m.fatal == ""; {
 		if l.mentioning != nil { // an edit may have deleted the row, so the store's answer is brought up to the present
-			l.read = m.startRead([]row.Range{chat.MentionRange(l.conversation, l.seq, l.seq)}, out)
+			l.read = m.startRead(chat.WithKeyCopies(chat.MentionRange(l.conversation, l.seq, l.seq), m.chat.Level()), out)
 			return
 		}
 		ranges := []row.Range{chat.ThreadRange(l.conversation, l.seq, l.seq)}

@@ -109,6 +109,9 @@ func (w *waiting) needsUserGroups(msg *chat.Message, s *chat.State) bool {
 
 // takeUserGroups reads the answer to a chat.MentionRange for the command's message.
 func (w *waiting) takeUserGroups(rows []row.Row, s *chat.State) error {
+	if err := chat.CheckKeyCopy(rows); err != nil {
+		return err
+	}
 	list, _, err := chat.MentionsOf(rows)
 	if len(list) > 0 {
 		w.evidence.UserGroups = list[0].UserGroups()

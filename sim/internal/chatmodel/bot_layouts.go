@@ -10,14 +10,18 @@ import (
 
 // Where the attachments begin in the texts that bots have posted.
 
-type layout struct{ written, line uint64 }
+type layout struct {
+	written, line uint64
+	hasKeyCopy    bool
+}
 
 // noteLayout is for a post that has succeeded with a result.
 func (m *Model) noteLayout(c chat.Post, r chat.Result) {
 	switch Carried(c).(type) {
 	case nil, chat.Send, chat.Edit:
 		if c.AttachmentsLine != 0 {
-			m.Conversation(r.Conversation).numbered(r.Seq).layout.set(m.at.Index, layout{m.at.Index, c.AttachmentsLine})
+			l := layout{m.at.Index, c.AttachmentsLine, m.at.Level >= chat.Safeguards}
+			m.Conversation(r.Conversation).numbered(r.Seq).layout.set(m.at.Index, l)
 		}
 	}
 }
@@ -36,9 +40,11 @@ func (s *Server) foundAttachments(bot *Account, c Call, r *replica.Reply) {
 	v, code := m.Find(bot, chat.Where{ID: q.Conversation}, pos)
 	if code == chat.OK && v.FirstFor(bot, pos) <= q.Seq && q.Seq <= v.lastAt(pos) {
 		msg := v.numbered(q.Seq)
-		lost := r.Result == want && slices.Contains(s.lostDuring(c, "message_layout", uint64(v.ID)), msg.Index)
-		switch known := msg.layout.at(pos); {
-		case msg.Author != bot.UID, msg.At(pos).Body == "", lost:
+		known := msg.layout.at(pos)
+		lacks := func(table string) bool { return slices.Contains(s.lostDuring(c, table, uint64(v.ID)), msg.Index) }
+		lostWithoutTrace := lacks("message_layout") && (!known.hasKeyCopy || lacks("message_layout_key"))
+		switch {
+		case msg.Author != bot.UID, msg.At(pos).Body == "", r.Result == want && lostWithoutTrace:
 		case known.written > q.Written:
 			want.Code = chat.Retry
 		case known.written == q.Written:

@@ -79,6 +79,9 @@ type Message struct {
 
 	mentioned    []*mentionedText
 	mentionsLost bool // a fault has taken the row of these from some server's disk
+
+	// groupsLackKeyCopy is set if it mentioned a user group below level Safeguards, or a fault has removed that row's key copy.
+	groupsLackKeyCopy bool
 }
 
 // Edit is an edit, or with an empty Body the loss of the text.

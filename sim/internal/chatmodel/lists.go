@@ -183,6 +183,8 @@ type loss struct {
 func (s *Server) Lost(table string, owner, entry uint64) {
 	if msg := s.model.MessageOf(entry); msg != nil && table == "mentioned" {
 		msg.mentionsLost = true
+	} else if msg != nil && table == "mentioned_key" {
+		msg.groupsLackKeyCopy = true
 	}
 	s.losses = slices.DeleteFunc(s.losses, func(l loss) bool { return l == loss{table, owner, entry, l.until} })
 	s.losses = append(s.losses, loss{table, owner, entry, s.applied})

@@ -79,7 +79,7 @@ func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []g
 // from when on the leader could have known.
 func (m *Model) groupsRead(msg *Message, versions []Edit) []groupMention {
 	read := m.evidence.UserGroups
-	if read == "" && msg.mentionsLost {
+	if read == "" && msg.mentionsLost && msg.groupsLackKeyCopy {
 		return nil
 	}
 	for i, version := range slices.Backward(versions) {
@@ -114,6 +114,9 @@ func (m *Model) tellMentioned(v *Conversation, msg *Message, accounts []*Account
 	t := &mentionedText{written: m.at.Index, accounts: accounts}
 	for _, g := range groups {
 		t.groups = append(t.groups, groupMention{g.name, filter(g.reached, func(a *Account) bool { return slices.Contains(accounts, a) })})
+	}
+	if len(groups) > 0 && m.at.Level < chat.Safeguards {
+		msg.groupsLackKeyCopy = true
 	}
 	msg.mentioned = append(msg.mentioned, t)
 	m.want.mentioned = t

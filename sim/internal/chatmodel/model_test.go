@@ -37,7 +37,8 @@ var (
 // run lets spoil, unless it is nil, change what core has made of the command.
 func (l *log) run(by chat.DeviceID, cmd chat.Command, spoil func(*chat.Outcome)) {
 	l.last++
-	e := chatmodel.Entry{Stamp: chat.Stamp{Index: l.last, Level: chat.Teams}, Command: cmd, Numbered: by != chat.DeviceID{}, Device: by}
+	at := chat.Stamp{Index: l.last, Level: max(chat.Teams, l.state.Level())}
+	e := chatmodel.Entry{Stamp: at, Command: cmd, Numbered: by != chat.DeviceID{}, Device: by}
 	e.Evidence.Activity = l.activity
 	e.Show = l.state.Activity
 	var out chat.Outcome

@@ -1,0 +1,94 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// Most messages have no layout and mention no user group, so a missing row looks normal. From level Safeguards on, a
+// second table repeats the keys of those rows. A key without its row is corruption. A row without its key is valid,
+// because it may have been written at an earlier level.
+
+// keyCopy is a table that repeats the first three columns of another: conversation, seq and message.
+type keyCopy struct{ keys, of *row.Table }
+
+var (
+	keyCopyColumns    = numberColumns("conversation", "seq", "message")
+	layoutKeyTable    = &row.Table{Name: "message_layout_key", Key: 2, Later: true, Columns: keyCopyColumns}
+	mentionedKeyTable = &row.Table{Name: "mentioned_key", Key: 2, Later: true, Columns: keyCopyColumns}
+
+	layoutKeys       = keyCopy{layoutKeyTable, layoutTable}
+	groupMentionKeys = keyCopy{mentionedKeyTable, mentionedTable}
+	keyCopies        = []keyCopy{layoutKeys, groupMentionKeys}
+)
+
+func (c keyCopy) state() *table {
+	return &table{Table: c.keys, forget: outlivesAccounts, salvage: c.salvage}
+}
+
+// salvage keeps the keys of the salvaged rows. Any other key would stop the recovered cluster.
+func (c keyCopy) salvage(m *mender, keys []row.Row) {
+	salvaged := map[rowKey]bool{}
+	for _, r := range m.cold {
+		if r.Table == c.of {
+			salvaged[keyOf(r)] = true
+		}
+	}
+	m.keepStanding(slices.DeleteFunc(slices.Clone(keys), func(r row.Row) bool { return !salvaged[keyOf(r)] }), 2)
+	if len(keys) > 0 {
+		m.s.level = max(m.s.level, Safeguards)
+	}
+}
+
+func (c keyCopy) put(at Stamp, msg *Message, out *Outcome) {
+	if at.Level >= Safeguards {
+		key := numberRow(c.keys, uint64(msg.Conversation), msg.Seq, msg.Index)
+		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: key})
+	}
+}
+
+func (c keyCopy) drop(s *State, msg *Message, out *Outcome) {
+	if s.level >= Safeguards {
+		s.deleteRow(c.keys, rowKey{uint64(msg.Conversation), msg.Seq}, out)
+	}
+}
+
+// sweepCounterpart deletes the key of a swept row, or the row of a swept key, in case the leader has lost it.
+func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
+	if s.level < Safeguards {
+		return
+	}
+	for _, c := range keyCopies {
+		switch sweptTables[swept.Table] {
+		case c.of:
+			s.deleteRow(c.keys, swept.Key, out)
+		case c.keys:
+			s.deleteRow(c.of, swept.Key, out)
+		}
+	}
+}
+
+// WithKeyCopies returns a LayoutRange or MentionRange, followed by the range of its keys if the feature level has them.
+func WithKeyCopies(r row.Range, level uint8) []row.Range {
+	if level < Safeguards {
+		return []row.Range{r}
+	}
+	keys := r
+	keys.Table = mentionedKeyTable
+	if r.Table == layoutTable {
+		keys.Table = layoutKeyTable
+	}
+	return []row.Range{r, keys}
+}
+
+// CheckKeyCopy returns an error if the rows that WithKeyCopies selects for one message are a key without its row.
+func CheckKeyCopy(rows []row.Row) error {
+	for _, c := range keyCopies {
+		if len(rows) == 1 && rows[0].Table == c.keys {
+			return fmt.Errorf("its row in table %s is missing", c.of.Name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,34 @@
+//go:build slow || nightly
+
+package chatmodel_test
+
+import (
+	"testing"
+
+	"parley/core/chat"
+	"parley/sim/internal/chatmodel"
+)
+
+// A leader may overlook a lost group mention only if no key copy reveals the loss.
+func TestLostGroupMentionMustBeDetected(t *testing.T) {
+	for _, c := range []struct {
+		level      uint8
+		lost, want []string
+	}{
+		{chat.Everyday, []string{"mentioned"}, nil},
+		{chat.Safeguards, []string{"mentioned", "mentioned_key"}, nil},
+		{chat.Safeguards, []string{"mentioned"}, []string{"other user groups than its message has had"}},
+	} {
+		l := inPrivateRoom()
+		l.run(chat.DeviceID{}, chat.Raise{Level: c.level}, nil)
+		l.said = chat.Message{} // the next command takes no evidence
+		create := chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", People: "bob"}
+		l.run(chat.DeviceID{}, chat.ByOperator{Seq: 1, Command: create}, nil)
+		l.run(ann, chat.Send{To: "#ops", Body: "@oncall helo"}, nil)
+		for _, table := range c.lost {
+			l.model.Watch("n1", false, chatmodel.Acknowledgements{}).Lost(table, uint64(l.said.Conversation), l.last)
+		}
+		l.run(ann, chat.Edit{In: ops, Seq: l.said.Seq, Body: "@oncall hello"}, nil)
+		l.want(t, c.want...)
+	}
+}
