@@ -113,7 +113,7 @@ const conflictRemedy = "this server's log conflicts with the cluster's, possibly
 
 const retrieveRemedy = "Keep this server stopped. To retrieve the messages, copy its directory to COPY and run  " +
 	"parleyd recover --trial --advertise 127.0.0.1:5056 --data COPY  and  parleyd serve --web off --data COPY  and then, " +
-	"in another terminal:  parleyd export lost.zip --private --data COPY"
+	"in another terminal:  parleyd export FILE --private --data COPY"
 
 // isLogConflict reports whether Raft stopped the server. The replica passes on Raft's reason only as text.
 func isLogConflict(err error) bool {
