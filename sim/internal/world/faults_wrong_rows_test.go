@@ -100,12 +100,12 @@ func TestASnapshotDoesNotOutvoteWhoIsRight(t *testing.T) {
 	for i, voters := range []int{3, 5, 3, 5} {
 		w := underWay(t, 6, func(p *plan.Plan) { p.Voters, p.Knobs.KeepEntries = voters, 1 })
 		lead, late := w.leader(), follower(w)
+		w.strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: lead.Name})
 		late.crash()
 		last := late.Disk.Last()
 		if !w.runUntil(10*time.Second, func() bool { return lead.Disk.Compact.Index > last }) {
 			t.Fatal("the log is not cut")
 		}
-		w.strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: lead.Name})
 		late.start()
 		if !w.runUntil(10*time.Second, func() bool { return w.atlas.spread(w.astray[0]) == 2 }) {
 			t.Fatalf("%d voters: the row has not spread; %v", voters, w.failure)
