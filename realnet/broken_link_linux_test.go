@@ -96,7 +96,8 @@ func TestDetourAroundABrokenLink(t *testing.T) {
 		sent := ada.Say(t, "bob", "hello")
 		reader := dial(t, addresses[follower])
 		c.Until("a linearizable read at the follower", func() bool {
-			r, _, err := reader.Ask(patient(t), replica.Call{Device: ada.Device, Query: replica.Whoami{}}, wire.Secrets{Device: ada.Secrets.Device})
+			r, _, err := reader.Ask(patient(t), replica.Call{Device: ada.Device, Query: replica.Whoami{}},
+				wire.Secrets{Device: ada.Secrets.Device})
 			return err == nil && r.Code == "" && r.Pos.Index >= sent.Pos.Index
 		})
 		if seen(to, from).GetLinked() {

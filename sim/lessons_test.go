@@ -144,7 +144,8 @@ var lessonEvidence = map[string][]struct {
 	"slow-disks": {
 		{"All three servers have", []string{"disk of n1 hangs", "disk of n3 hangs", "n1 has got entry 5 => memory disk memory",
 			"n1 crashes => - disk memory", "acknowledgement"}},
-		{"Then all servers crash", []string{"n1 crashes", "n3 crashes", "n2 crashes", "n1 restarts", "n3 restarts => - disk -", "n2 restarts"}},
+		{"Then all servers crash",
+			[]string{"n1 crashes", "n3 crashes", "n2 crashes", "n1 restarts", "n3 restarts => - disk -", "n2 restarts"}},
 		{"Nothing was acknowledged", []string{"n2 crashes", "more attempts, and none has arrived", "ada sends it again",
 			"it was not acknowledged", "acknowledgement from n1"}},
 		{"Only copies on disk count", []string{"n3 crashes => - disk -"}},

@@ -6,12 +6,10 @@ import (
 	"archive/zip"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
@@ -53,7 +51,7 @@ func rollBackLeader(t *testing.T) rolledBackLeader {
 	s.kill(c.laggard)
 	snapshot := filepath.Join(t.TempDir(), "snapshot")
 	s.signal(leader, syscall.SIGSTOP)
-	copyWithCp(t, s.dirs[leader], snapshot)
+	copyRunning(t, s.dirs[leader], snapshot)
 	s.signal(leader, syscall.SIGCONT)
 	for _, body := range messagesAfterSnapshot {
 		_, err = ada.Do(patient(t), chat.Send{To: "ada", Body: body})
@@ -65,21 +63,17 @@ func rollBackLeader(t *testing.T) rolledBackLeader {
 	return c
 }
 
-func copyWithCp(t *testing.T, from, to string) {
-	t.Helper()
-	if out, err := exec.Command("cp", "-a", from, to).CombinedOutput(); err != nil {
-		t.Fatalf("cp: %v\n%s", err, out)
-	}
-}
-
 func TestRolledBackLeaderWaitsForASlowPeer(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	c := rollBackLeader(t)
+	logged := c.running[c.restored].Log.Len()
 	c.signal(c.holder, syscall.SIGSTOP)
 	c.start(c.restored)
 	c.start(c.laggard)
-	time.Sleep(3 * time.Second) // many election timeouts
+	realnettest.Until(t, "the restored server to report its wait", func() bool {
+		return strings.Contains(c.running[c.restored].Log.String()[logged:], "waiting before voting")
+	})
 	c.signal(c.holder, syscall.SIGCONT)
 	r, err := c.ada.Ask(patient(t), replica.History{With: "ada", Limit: 10}, false)
 	if err != nil || r.Thread == nil || len(r.Thread.Messages) != len(messagesAfterSnapshot) {
@@ -113,7 +107,7 @@ func TestOnlyCopyCanBeRetrievedAfterARollback(t *testing.T) {
 
 	dir := filepath.Join(t.TempDir(), "copy")
 	export := filepath.Join(t.TempDir(), "lost.zip")
-	copyWithCp(t, c.dirs[c.holder], dir)
+	copyRunning(t, c.dirs[c.holder], dir)
 	says(t, cli.ExitOK, "", "recover", "--trial", "--advertise", realnettest.FreeAddresses(t, 1)[0], "--data", dir)
 	c.launch(c.holder, parleyd("serve", "--data", dir, "--web", "off"))
 	realnettest.Until(t, "the export", func() bool {

@@ -25,7 +25,8 @@ func Check(t testing.TB, path, command, generated string, rewrite bool) {
 	if !found {
 		t.Fatalf("%s lacks the line %s", path, marker)
 	}
-	want := fmt.Sprintf("\n%s\n\n---\n\nThis reference is generated from the code. To regenerate it, run `%s`.\n", strings.TrimSpace(generated), command)
+	want := fmt.Sprintf("\n%s\n\n---\n\nThis reference is generated from the code. To regenerate it, run `%s`.\n",
+		strings.TrimSpace(generated), command)
 	switch {
 	case got == want:
 	case !rewrite:

@@ -39,7 +39,8 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	gauge("accounts", "Accounts in the cluster.", float64(r.GetAccounts()))
 	gauge("sessions", "Open client sessions on this server.", float64(r.GetSessions()))
 	gauge("feeds", "Devices receiving messages from this server.", float64(r.GetFeeds()))
-	counter("wrong_passwords_total", "Wrong passwords, bot tokens and reset codes that this server rejected as leader.", r.GetWrongPasswords())
+	counter("wrong_passwords_total",
+		"Wrong passwords, bot tokens and reset codes that this server rejected as leader.", r.GetWrongPasswords())
 	counter("refused_guesses_total", "Authentication attempts rejected without a check after too many failures.", r.GetRefusedGuesses())
 	counter("saves_total", "Transactions that this server has synced to its disk.", r.GetSaves())
 	gauge("save_p99_seconds", "99th percentile of disk sync time over the last minute, or the latest sync time if idle.",
@@ -53,7 +54,8 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	gauge("diverged", "1 if writes have stopped because servers hold different data.", one(r.GetDiverged()))
 	if b := r.GetBackups(); b != nil {
 		gauge("backup_interval_seconds", "The interval between this server's automatic backups.", float64(b.GetEveryMs())/1e3)
-		gauge("backup_failed", "1 if the last backup failed or was lost, or its destination is missing or unresponsive.", one(b.GetError() != ""))
+		gauge("backup_failed",
+			"1 if the last backup failed or was lost, or its destination is missing or unresponsive.", one(b.GetError() != ""))
 		if b.GetAgeMs() >= 0 {
 			gauge("backup_age_seconds", "Time since the last good backup.", float64(b.GetAgeMs())/1e3)
 		}
@@ -80,11 +82,13 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 		name := prometheus.Labels{"name": c.GetName()}
 		put(prometheus.GaugeValue, "certificate_expiry_timestamp_seconds", "When the HTTPS certificate expires, or 0 if there is none yet.",
 			float64(c.GetNotAfterMs())/1e3, name)
-		put(prometheus.GaugeValue, "certificate_lifetime_seconds", "The length of the certificate's validity period.", float64(c.GetNotAfterMs()-c.GetNotBeforeMs())/1e3, name)
+		put(prometheus.GaugeValue, "certificate_lifetime_seconds",
+			"The length of the certificate's validity period.", float64(c.GetNotAfterMs()-c.GetNotBeforeMs())/1e3, name)
 		put(prometheus.GaugeValue, "certificate_order_failed", "1 if the last certificate order failed.", one(c.GetError() != ""), name)
 	}
 	for _, old := range r.GetDomain().GetOldNames() {
-		put(prometheus.GaugeValue, "certificate_old_name_in_use", "1 if a previous domain is still in use and its certificate expires within 14 days.",
+		put(prometheus.GaugeValue, "certificate_old_name_in_use",
+			"1 if a previous domain is still in use and its certificate expires within 14 days.",
 			one(old.GetUrgent()), prometheus.Labels{"name": old.GetName()})
 	}
 	for _, m := range r.GetMembers() {
@@ -129,7 +133,8 @@ func collectFiles(f *wire.FileStatus, gauge func(name, help string, value float6
 		gauge("files_disk_free_bytes", "Free space on the separate attachment disk, if there is one.", float64(f.GetDiskFree()))
 	}
 	if f.GetQuota() > 0 {
-		gauge("files_quota_used_ratio", "The fraction of file-quota-cluster in use, if a quota is set.", float64(all.GetBytes())/float64(f.GetQuota()))
+		gauge("files_quota_used_ratio", "The fraction of file-quota-cluster in use, if a quota is set.",
+			float64(all.GetBytes())/float64(f.GetQuota()))
 	}
 	gauge("files_change_waits", "1 on the leader while a membership change is waiting for files.", one(f.GetChangeWaits() != ""))
 	gauge("bucket_failing", "1 if this server's last request to the attachment bucket failed.", one(f.GetBucketError() != ""))
@@ -137,15 +142,18 @@ func collectFiles(f *wire.FileStatus, gauge func(name, help string, value float6
 		count("files_held", "Files stored on this server's disk.", f.GetHeld().GetFiles(), f.GetHeld().GetBytes())
 		count("files_lacking", "Files that are missing from this server.", f.GetLacking().GetFiles(), f.GetLacking().GetBytes())
 		gauge("files_damaged", "Files whose copy on this server is corrupt.", float64(f.GetDamaged()))
-		gauge("files_stalled_seconds", "How long this server has made no progress in fetching missing files.", float64(f.GetLackingForMs())/1e3)
+		gauge("files_stalled_seconds",
+			"How long this server has made no progress in fetching missing files.", float64(f.GetLackingForMs())/1e3)
 	}
 }
 
 func collectErasure(e *wire.ErasureStatus, gauge func(name, help string, value float64)) {
 	gauge("erasure_last_index", "The index of the last applied log entry that erased data.", float64(e.GetLast()))
 	gauge("erasure_purged_index", "The log index up to which this server has purged its database and search index.", float64(e.GetPurged()))
-	gauge("erasure_waiting_seconds", "How long the oldest erasure has been waiting for a purge on this server.", float64(e.GetWaitingMs())/1e3)
-	gauge("erasure_sweeping_seconds", "How long there has been a continuous backlog of erased rows to delete.", float64(e.GetSweepingMs())/1e3)
+	gauge("erasure_waiting_seconds",
+		"How long the oldest erasure has been waiting for a purge on this server.", float64(e.GetWaitingMs())/1e3)
+	gauge("erasure_sweeping_seconds",
+		"How long there has been a continuous backlog of erased rows to delete.", float64(e.GetSweepingMs())/1e3)
 	gauge("erasure_messages_left", "Erased messages whose rows have not been deleted yet.", float64(e.GetToDelete()))
 	gauge("erasure_files_left", "Erased or abandoned files that this server has not deleted yet.", float64(e.GetFiles()))
 	gauge("retention_seconds", "The cluster's retention period, or 0 if messages are kept forever.", float64(e.GetRetentionSec()))
@@ -167,15 +175,19 @@ func collectPush(p *wire.WebPushStatus, put func(kind prometheus.ValueType, name
 		counter = prometheus.CounterValue
 	)
 	put(gauge, "push_off", "1 if an operator has turned Web Push off.", one(p.GetOff()), nil)
-	put(gauge, "push_unconfirmed", "1 if push notifications are paused until you run parleyd confirm-restore.", one(p.GetUnconfirmed()), nil)
-	put(gauge, "push_waiting", "Unread messages with undelivered push notifications, counted once per account.", float64(p.GetWaiting()), nil)
+	put(gauge, "push_unconfirmed",
+		"1 if push notifications are paused until you run parleyd confirm-restore.", one(p.GetUnconfirmed()), nil)
+	put(gauge, "push_waiting", "Unread messages with undelivered push notifications, counted once per account.",
+		float64(p.GetWaiting()), nil)
 	for _, s := range p.GetServices() {
 		service := prometheus.Labels{"service": s.GetName()}
 		put(gauge, "push_subscriptions", "Devices subscribed through the push service.", float64(s.GetSubscriptions()), service)
-		put(gauge, "push_failing_seconds", "Time between the first and latest consecutive failed requests to the push service.", float64(s.GetFailingForMs())/1e3, service)
+		put(gauge, "push_failing_seconds", "Time between the first and latest consecutive failed requests to the push service.",
+			float64(s.GetFailingForMs())/1e3, service)
 		for outcome, n := range map[string]uint64{"accepted": s.GetAccepted(), "gone": s.GetGone(), "failed": s.GetFailed()} {
 			put(counter, "push_requests_total",
-				"Requests from this server to the push service. The outcome is accepted, gone (subscription expired) or failed.", float64(n),
+				"Requests from this server to the push service. The outcome is accepted, gone (subscription expired) or failed.",
+				float64(n),
 				prometheus.Labels{"service": s.GetName(), "outcome": outcome})
 		}
 	}

@@ -338,7 +338,8 @@ func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 	}
 	for _, call := range k.Calls[s.ID] {
 		if _, change := call.Query.(replica.Change); change && k.w.Now()-max(call.came, s.WokeAt) > k.changeLimit(s) {
-			k.fail(ofConfiguration, "n%d leaves an operator without an answer for more than %v, and must say that the outcome is unknown", s.ID, k.changeLimit(s))
+			k.fail(ofConfiguration, "n%d leaves an operator without an answer for more than %v, and must say that the outcome is unknown",
+				s.ID, k.changeLimit(s))
 		}
 	}
 	c, dateMs, _ := changeRequested(s, in)

@@ -93,7 +93,8 @@ func (a atlas) mayBeContradicted() bool {
 func (a atlas) repairable(s *Server) bool {
 	d := s.Disk
 	staying := check.GroupOf(a.w.Checks.Members().Voters...) &^ check.GroupOf(a.w.operators.removing...)
-	alone := staying&^check.GroupOf(s.ID) == 0 || slices.ContainsFunc(a.w.Checks.Configs, func(c *raft.Members) bool { return check.SoleVoter(c, s.ID) })
+	alone := staying&^check.GroupOf(s.ID) == 0 ||
+		slices.ContainsFunc(a.w.Checks.Configs, func(c *raft.Members) bool { return check.SoleVoter(c, s.ID) })
 	return !a.mayBeContradicted() && !alone && !d.Wiped && d.Foreign == 0 && !s.RolledBack && d.HeadIntact() == nil
 }
 
