@@ -15,7 +15,7 @@ type forwardLoad struct{ streams, bytes int }
 
 const (
 	maxForwardStreams = 1024
-	forwardShares     = 4 // forwarders get one such share of --buffers, and each origin gets one share of the forwarders' limits
+	forwardShares     = 4 // forwarders may use a quarter of --buffers, and each origin a quarter of their limits
 )
 
 // reserve adds need if it fits. The last call may exceed the byte limit, so that no call is too large to be forwarded.

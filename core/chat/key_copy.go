@@ -72,15 +72,14 @@ func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
 
 // WithKeyCopies returns a LayoutRange or MentionRange, followed by the range of its keys if the feature level has them.
 func WithKeyCopies(r row.Range, level uint8) []row.Range {
-	if level < Safeguards {
-		return []row.Range{r}
+	for _, c := range keyCopies {
+		if level >= Safeguards && c.of == r.Table {
+			keys := r
+			keys.Table = c.keys
+			return []row.Range{r, keys}
+		}
 	}
-	keys := r
-	keys.Table = mentionedKeyTable
-	if r.Table == layoutTable {
-		keys.Table = layoutKeyTable
-	}
-	return []row.Range{r, keys}
+	return []row.Range{r}
 }
 
 // CheckKeyCopy returns an error if the rows that WithKeyCopies selects for one message are a key without its row.

@@ -53,6 +53,15 @@ func (f *flow) expireRate(now time.Duration) {
 	}
 }
 
+// receiptThreshold is how much data in transit needs a receipt. It drops before the rate expires, so that steady traffic
+// keeps the rate measured.
+func (f *flow) receiptThreshold(now time.Duration) uint64 {
+	if now-f.ratedAt > rateLifetime/2 {
+		return uint64(lowestRate * messageTime / time.Second)
+	}
+	return f.bytesIn(messageTime)
+}
+
 // window exceeds one round trip of data, so that a higher rate can be discovered.
 func (f *flow) window() uint64 { return f.bytesIn(f.fastest*3/2 + queueTime) }
 
@@ -78,7 +87,7 @@ func (m *Machine) requestReceipt(p *peer, last Index) {
 	f := &p.flow
 	bytes := m.inTransit(p, last)
 	switch {
-	case !m.cfg.Adaptive || f.awaited == len(f.receipts) || bytes < f.bytesIn(messageTime):
+	case !m.cfg.Adaptive || f.awaited == len(f.receipts) || bytes < f.receiptThreshold(m.now):
 	case f.awaited > 0 && m.log.bytes(f.receipts[f.awaited-1].last, last) < f.window()/receiptsPerWindow:
 	default:
 		m.leading.round++

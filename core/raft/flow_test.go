@@ -19,3 +19,19 @@ func TestWindowShrinksWhenTheRateIsStale(t *testing.T) {
 		t.Errorf("the window is still %d bytes after an idle minute", f.window())
 	}
 }
+
+func TestSteadyTrafficKeepsItsWindow(t *testing.T) {
+	const inTransit, roundTrip = 160 << 10, 40 * time.Millisecond
+	f := flow{rate: 4 << 20}
+	for now := time.Duration(0); now < time.Minute; now += roundTrip {
+		f.expireRate(now)
+		if f.window() < inTransit {
+			t.Fatalf("after %v, the window is %d bytes", now, f.window())
+		}
+		if inTransit >= f.receiptThreshold(now) {
+			f.receipts[0] = receipt{sentAt: now, bytes: inTransit, rate: f.rate}
+			f.awaited = 1
+			f.noteEcho(now+roundTrip, 0)
+		}
+	}
+}

@@ -35,12 +35,12 @@ func (m *Machine) timeHeartbeat(from ID) {
 
 // lag is a period in which a follower has committed nothing, although its leader is ahead.
 type lag struct {
-	term   Term // 0: the follower is level
+	term   Term // 0: the follower has caught up
 	commit Index
 	since  time.Duration
 }
 
-// timeLag follows each append.
+// timeLag starts or ends the lag period after each append.
 func (m *Machine) timeLag(msg *Message) {
 	switch l := &m.delays.lag; {
 	case !m.cfg.Adaptive || msg.Term != m.hard.Term:
