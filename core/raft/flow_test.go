@@ -21,7 +21,8 @@ func TestWindowShrinksWhenTheRateIsStale(t *testing.T) {
 }
 
 func TestSteadyTrafficKeepsItsWindow(t *testing.T) {
-	const inTransit, roundTrip = 160 << 10, 40 * time.Millisecond
+	const inTransit = 160 << 10
+	const roundTrip = 40 * time.Millisecond
 	f := flow{rate: 4 << 20}
 	for now := time.Duration(0); now < time.Minute; now += roundTrip {
 		f.expireRate(now)

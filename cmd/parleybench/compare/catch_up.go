@@ -56,21 +56,17 @@ func (o *options) catchUps(ctx context.Context, dir string) (string, error) {
 			fmt.Fprintf(os.Stderr, "%s: all have all messages after %.2f s\n", name, s)
 		}
 	}
-	return o.catchUpTable(seconds), nil
-}
-
-func (o *options) catchUpTable(seconds map[string][]float64) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s. From the kill until all of %s people have all messages:\n\n",
 		machine(), gauge.Thousands(float64(o.people)))
-	b.WriteString(killsHeader("| | kills", "median", o.rounds))
+	b.WriteString("| | kills | median | worst |\n| --- | ---: | ---: | ---: |\n")
 	for _, name := range o.systems {
 		system := chatSystems[name]
 		all := seconds[name]
 		title := fmt.Sprintf(system.title, o.versions[system.program])
-		fmt.Fprintf(&b, "| %s | %s |\n", title, killsCells("%.1f s", all))
+		fmt.Fprintf(&b, "| %s | %d | %.1f s | %.1f s |\n", title, len(all), median(all), slices.Max(all))
 	}
-	return b.String()
+	return b.String(), nil
 }
 
 func (o *options) catchUpParley(ctx context.Context, _ string) (seconds float64, err error) {

@@ -63,17 +63,6 @@ func TestCells(t *testing.T) {
 	}
 }
 
-// A single sample is not presented as a median.
-func TestCatchUpTable(t *testing.T) {
-	for want, seconds := range map[string][]float64{"| 1 | 1.4 s |\n": {1.4}, "| 3 | 2.0 s | 5.0 s |\n": {5, 1, 2}} {
-		o := &options{systems: []string{"parley"}, rounds: len(seconds)}
-		text := o.catchUpTable(map[string][]float64{"parley": seconds})
-		if !strings.HasSuffix(text, want) || strings.Contains(text, "median") != (len(seconds) > 1) {
-			t.Errorf("%v:\n%s", seconds, text)
-		}
-	}
-}
-
 // The first write includes the election, so the median excludes it. A system that stops committing has no median.
 func TestDegradedCells(t *testing.T) {
 	for want, seconds := range map[string][]float64{

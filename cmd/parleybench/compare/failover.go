@@ -16,7 +16,7 @@ import (
 // before to the first after, for one client that knows all nodes and tries again at once.
 func (o *options) failovers(ctx context.Context, dir string) (string, error) {
 	var b strings.Builder
-	b.WriteString(killsHeader("| leader killed with `kill -9` | times", "median pause", o.kills))
+	b.WriteString("| leader killed with `kill -9` | times | median pause | worst |\n| --- | ---: | ---: | ---: |\n")
 	for _, system := range o.systems {
 		measure := o.killPeers
 		if system == "parley" {
@@ -26,24 +26,9 @@ func (o *options) failovers(ctx context.Context, dir string) (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", system, err)
 		}
-		fmt.Fprintf(&b, "| %s | %s |\n", o.title(system), killsCells("%.0f ms", pauses))
+		fmt.Fprintf(&b, "| %s | %d | %.0f ms | %.0f ms |\n", o.title(system), len(pauses), median(pauses), slices.Max(pauses))
 	}
 	return b.String(), nil
-}
-
-// killsHeader begins a table of killsCells. A single sample has no median or worst value.
-func killsHeader(firstColumns, medianColumn string, kills int) string {
-	if kills == 1 {
-		return firstColumns + " | single sample |\n| --- | ---: | ---: |\n"
-	}
-	return firstColumns + " | " + medianColumn + " | worst |\n| --- | ---: | ---: | ---: |\n"
-}
-
-func killsCells(format string, samples []float64) string {
-	if len(samples) == 1 {
-		return fmt.Sprintf("1 | "+format, samples[0])
-	}
-	return fmt.Sprintf("%d | "+format+" | "+format, len(samples), median(samples), slices.Max(samples))
 }
 
 func (o *options) killOurs(ctx context.Context, _, _ string) (pauses []float64, err error) {

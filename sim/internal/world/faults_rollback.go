@@ -167,9 +167,9 @@ func (s *Server) heldOnlyCopy() bool {
 	})
 }
 
-// longestSilence is how long a running server may be paused or cut off and still count as reachable. It covers the
-// slowest sync and round trip of the operating envelope.
-const longestSilence = 6 * time.Second
+// longestSilence is how long a running server may be paused or cut off and still count as reachable. It is the
+// documented ten seconds, less an allowance for clock drift.
+const longestSilence = 9400 * time.Millisecond
 
 // couldAsk reports whether a voter that the server knows of was running and reachable, either since the server's start
 // or for the last second. Servers of older releases can neither ask nor respond.
