@@ -1,10 +1,11 @@
 //go:build linux
 
-// Command parleystorm tests real servers under faults. It builds parleyd and runs a cluster on loopback, each server behind a
-// proxy. People chat through the real client while servers are killed, frozen, cut off, replaced and added. Then the judge
-// decides what the people saw, and the servers' rows and files are compared. See cmd/parleystorm/README.md.
+// Command parleystorm is a chaos test for real servers. It builds parleyd and runs a cluster on loopback, with each
+// server behind a proxy. Simulated users chat through the real client while servers are killed, frozen, partitioned,
+// replaced and added. Afterwards, the linearizability checker verifies what the users observed, and the servers' rows
+// and files are compared. See cmd/parleystorm/README.md.
 //
-// A feature joins the storm with one entry in workload.go, and a fault with one in faults.go.
+// To cover a new feature, add an entry to workload.go. To inject a new fault, add an entry to faults.go.
 package main
 
 import (

@@ -1,5 +1,5 @@
-// Package backupcrypt encrypts backups and their files with age, and reads the keys for that. As in age, a recipient is a public key,
-// and an identity is its secret key. No error repeats a key, because people mix the two up.
+// Package backupcrypt encrypts backups and their attachments with age, and parses age keys. As in age, a recipient is a
+// public key and an identity is the matching secret key. Errors never include a key, because users confuse the two.
 package backupcrypt
 
 import (

@@ -1,5 +1,5 @@
-// Package backupfiles moves the files that people have sent between servers, backups and buckets, and checks each by its SHA-256.
-// It also keeps the folder of files that scheduled backups share.
+// Package backupfiles copies attachments between servers, backups and buckets, and verifies the SHA-256 of each file.
+// It also manages the attachment folder that scheduled backups share.
 package backupfiles
 
 import (

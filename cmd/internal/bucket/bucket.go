@@ -1,5 +1,5 @@
-// Package bucket keeps objects in a folder of an S3 bucket, at any service that speaks the protocol. It talks only to the
-// service that the URL names. No error holds credentials.
+// Package bucket stores objects under a prefix in a bucket of any S3-compatible service. It connects only to the
+// service named in the URL, and its errors never contain credentials.
 package bucket
 
 import (

@@ -1,5 +1,5 @@
-// Package departure says what becomes of an account's rooms, webhooks, bots, invites and devices, for parley and parleyd. Its lines are
-// safe for terminals.
+// Package departure describes what happens to an account's rooms, webhooks, bots, invites and devices when the account
+// is offboarded or otherwise loses access. Both parley and parleyd use it. Its output is safe to print to a terminal.
 package departure
 
 import (

@@ -1,5 +1,5 @@
-// Package exitcode has the exit codes of parleyd, for the program itself and for those that run it.
-// parleyd help exit-codes explains them.
+// Package exitcode defines parleyd's exit codes, for parleyd itself and for programs that run it. They are documented
+// in "parleyd help exit-codes".
 package exitcode
 
 // The exit codes.

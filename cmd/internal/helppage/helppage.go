@@ -1,5 +1,5 @@
-// Package helppage turns the help of parley or parleyd into its page of docs/reference, and finds what the help leaves out.
-// Only tests import it.
+// Package helppage generates the pages in docs/reference for parley and parleyd from their help text, and reports
+// anything that the help leaves undocumented. Only tests import it.
 package helppage
 
 import (

@@ -1,4 +1,5 @@
-// Package hinttest checks the commands that hints and the manual name against the programs, and takes them out of a printed hint.
+// Package hinttest checks that the commands mentioned in hints and in the manual are valid for parley and parleyd. It
+// also extracts a command from a printed hint so that a test can run it.
 package hinttest
 
 import (

@@ -1,4 +1,4 @@
-// Package invites lists open invites, and finds the one that a person names, for parley and parleyd.
+// Package invites lists open invites and looks them up by ID, invite string or link, for parley and parleyd.
 package invites
 
 import (

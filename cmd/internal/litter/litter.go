@@ -1,5 +1,6 @@
-// Package litter knows the files that operating systems, file servers, editors and version control put among people's own.
-// It goes by a list, because not every hidden file is litter: iCloud leaves .NAME.icloud in place of a file that it has taken away.
+// Package litter recognises the junk files that operating systems, file servers, editors and version control leave
+// among a user's files. It uses an explicit list because some hidden files matter: for example, iCloud leaves a
+// .NAME.icloud placeholder for a file that it has offloaded.
 package litter
 
 import (

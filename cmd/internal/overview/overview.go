@@ -1,4 +1,5 @@
-// Package overview describes devices, accounts, rooms and erasures, for parley and parleyd. Lines are safe for terminals, and their columns line up.
+// Package overview formats devices, accounts, rooms and erasures for parley and parleyd. Its output has aligned columns
+// and is safe to print to a terminal.
 package overview
 
 import (

@@ -1,4 +1,4 @@
-// Package place is where backups and their files are kept: a directory, or a bucket.
+// Package place abstracts the storage for backups and their attachments, which is either a directory or a bucket.
 package place
 
 import (

@@ -1,4 +1,4 @@
-// Package safename makes names of files out of names that other people chose.
+// Package safename converts untrusted names into safe file names.
 package safename
 
 import (

@@ -1,4 +1,4 @@
-// Package shell writes the parts of a command that a person copies into a POSIX shell.
+// Package shell quotes arguments for commands that users copy into a POSIX shell.
 package shell
 
 import (

@@ -1,11 +1,13 @@
-// Package slackarchive reads the files and records of a Slack export, from a zip or a folder. It unpacks nothing, trusts nothing,
-// and knows nothing of clusters: package slackimport decides what the records become.
+// Package slackarchive reads the files and records of a Slack export from a zip file or a directory. It treats the
+// export as untrusted and never extracts it to disk. It is independent of the cluster: package slackimport decides how
+// the records are imported.
 //
-// It accepts a byte-order mark, CRLF, UTF-16, and a folder around the export. It also accepts names in either Unicode normal form or
-// in a Windows code page, fields of unexpected types, and messages that are filed under the wrong day.
+// The reader tolerates byte-order marks, CRLF, UTF-16 and an extra directory around the export. It also accepts file
+// names in either Unicode normalization form or in a Windows code page, fields of unexpected types, and messages filed
+// under the wrong day.
 //
-// It ignores what systems, editors and version control leave in a folder, such as __MACOSX, Thumbs.db, NAME:Zone.Identifier, NAME~
-// and .git. A file that a message has under such a name is still found.
+// Junk left by operating systems, editors and version control, such as __MACOSX, Thumbs.db, NAME:Zone.Identifier, NAME~
+// and .git, is ignored. An attachment with such a name is still found if a message refers to it.
 package slackarchive
 
 import (

@@ -1,8 +1,9 @@
-// Package slackexport writes conversations as a zip in the format of Slack's exports, for parleyd export and parley export.
-// docs/reference/import.md describes the result.
+// Package slackexport writes conversations to a zip file in Slack's export format, for parleyd export and parley
+// export. docs/reference/import.md describes the output.
 //
-// A thread's first message lists its replies, so each conversation is read twice: from the caller into a temporary file, and from
-// there into the zip. Memory holds a few numbers for each message of that conversation, and the zip's table of contents.
+// Because the first message of a thread lists its replies, each conversation takes two passes: from the caller into a
+// temporary file, and from that file into the zip. Only the zip's central directory and a few numbers per message of
+// the current conversation are kept in memory.
 package slackexport
 
 import (

@@ -1,11 +1,13 @@
-// Package slackimport brings a Slack export into a cluster, for parleyd import. docs/reference/import.md describes the result.
+// Package slackimport imports a Slack export into a cluster, for parleyd import. docs/reference/import.md describes the
+// result.
 //
-// Read is the first pass: it checks all files, and keeps an index of the messages without their texts. Import makes a plan from
-// that index and from what the cluster has, and reads the messages again in the order of their dates. The importer keeps no state
-// of its own. The same export and the same cluster give the same plan, so a second run goes on where the first one ended.
+// Read is the first pass: it validates all files and builds an index of the messages without their text. Import
+// computes a plan from that index and the cluster's current contents, then reads the messages again in chronological
+// order. The importer stores no state of its own. The plan depends only on the export and the cluster, so a second run
+// resumes where the first stopped.
 //
-// From level 8 on, a conversation that is there already is compared with the export (compare.go), and gets what it lacks. Each
-// run ends with such a comparison, which gives the report its numbers.
+// From feature level 8, a conversation that already exists is compared with the export (compare.go), and anything
+// missing is added. Every run ends with the same comparison, which provides the numbers in the report.
 package slackimport
 
 import (

@@ -1,5 +1,6 @@
-// Package slacktest writes Slack exports for tests and benchmarks. Each has every oddity that real ones are known to have (oddities.go),
-// and as many ordinary messages as are asked for (ordinary.go). It shares no code with the importer.
+// Package slacktest generates Slack exports for tests and benchmarks. Each export contains every known quirk of real
+// exports (oddities.go) and the requested number of ordinary messages (ordinary.go). It shares no code with the
+// importer.
 package slacktest
 
 import (

@@ -1,5 +1,6 @@
-// Package textio reads text as it comes from pipes, terminals and files, by one rule for parley and parleyd. It never waits for
-// more than a line. Package textfile is for a small file that is read whole.
+// Package textio decodes text from pipes, terminals and files, so that parley and parleyd treat encodings and line
+// endings the same way. It never waits for more than one line of input. To read a small file in full, use package
+// textfile.
 package textio
 
 import (

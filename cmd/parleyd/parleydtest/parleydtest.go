@@ -1,7 +1,8 @@
 //go:build slow || nightly
 
-// Package parleydtest lets the storm in virtual time run parleyd inside its own process. Go allows only packages below
-// cmd/parleyd to import that program's commands, so this one cannot be internal. It exists only in builds of the slow tests.
+// Package parleydtest lets the virtual-time chaos test run parleyd in-process. It bridges to cmd/parleyd/internal,
+// which only packages under cmd/parleyd may import, so it cannot be internal itself. It is built only with the slow or
+// nightly tag.
 package parleydtest
 
 import (

@@ -1,4 +1,5 @@
-// Package app is one run of parley: its streams, its settings, the servers that it may ask, and how it ends.
+// Package app holds the context of one parley invocation: its standard streams, its settings, the servers that it may
+// contact, and its signal and exit handling.
 package app
 
 import (

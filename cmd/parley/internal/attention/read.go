@@ -1,8 +1,10 @@
-// Package attention has the terminal's rules for what is read (read.go) and for what waits (signs.go), and reads the account's
-// stars, closed conversations and saved messages (choices.go). Line mode, parley tui and the single commands all go by them.
+// Package attention implements the terminal client's rules for when a message counts as read (read.go) and which unread
+// indicators to show (signs.go). It also reads the account's stars, closed conversations and saved messages
+// (choices.go). Line mode, parley tui and the one-shot commands all use it.
 //
-// The page has the same rules in chat/read_marks.js and chat/signs.js. The table of package attentiontest tests all three.
-// Nothing here does I/O or reads a clock: package cluster asks the servers for the facts.
+// The web app implements the same rules in chat/read_marks.js and chat/signs.js, and the test cases in package
+// attentiontest cover all three clients. This package does no I/O and reads no clock: package cluster fetches its
+// inputs from the servers.
 package attention
 
 import (

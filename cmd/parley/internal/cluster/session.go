@@ -1,5 +1,6 @@
-// Package cluster talks to the servers for one profile. A Session logs in, has commands decided and asks queries; a
-// Reader takes the feed into the inbox. Single commands and line mode share both.
+// Package cluster communicates with the servers on behalf of one terminal profile. A Session signs in, submits commands
+// and runs queries, and a Reader copies the feed into the inbox. Both are shared by the one-shot commands and line
+// mode.
 package cluster
 
 import (

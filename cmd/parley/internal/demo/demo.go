@@ -1,5 +1,6 @@
-// Package demo is parley demo: three servers, two people, kill -9 of the leader, and the proof that nothing was lost.
-// Each step prints one line with what it measured; the first that does not hold ends the demo.
+// Package demo implements parley demo, which starts three servers and two users, kills the leader with SIGKILL and
+// verifies that nothing was lost. Each step prints one line with its measurements, and the demo stops at the first step
+// that fails.
 package demo
 
 import (

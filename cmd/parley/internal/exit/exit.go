@@ -1,4 +1,4 @@
-// Package exit has the exit codes of parley, and the help page that explains them.
+// Package exit defines parley's exit codes and the help page that documents them.
 package exit
 
 // The exit codes, as in the manual. Scripts rely on them.

@@ -1,4 +1,4 @@
-// Package format says how names, times and counts are written.
+// Package format formats names, times and counts for display.
 package format
 
 import (

@@ -1,7 +1,8 @@
-// Package geotag removes from a photo or a video where it was taken, as the page's parts/upload/location.js does.
+// Package geotag strips location metadata from photos and videos, as parts/upload/location.js does in the web app.
 //
-// It overwrites those bytes where they stand. So pixels and orientation stay, and so do the offsets by which HEIC and
-// motion photos find their parts. These parts have metadata of their own, so it searches all of a picture.
+// The location is overwritten in place, which preserves the pixels, the orientation, and the offsets that HEIC files
+// and motion photos use to locate their embedded parts. Those parts have their own metadata, so the whole image file is
+// searched.
 package geotag
 
 import (

@@ -1,10 +1,12 @@
-// Package hideterm hides TERM while the other packages are initialized.
+// Package hideterm hides the TERM environment variable while other packages are initialized.
 //
-// Lip Gloss detects colours in its initialization: it reads terminfo, and inside tmux it runs "tmux info". Every
-// command of parley would pay for that, and nothing uses the result. Without TERM it does neither.
+// Lip Gloss detects colour support during initialization by reading terminfo and, inside tmux, running "tmux info".
+// That would slow down every parley command, although nothing uses the result. Without TERM, Lip Gloss skips both
+// steps.
 //
-// Go initializes the packages whose imports are ready in the order of their paths. This one imports only syscall, so
-// it comes before time, and so before os and Lip Gloss. TestOtherCommandsDoNotProbeTheTerminal checks that.
+// Among the packages whose imports are ready, Go initializes the one with the first import path. This package imports
+// only syscall, so it is initialized before time, and therefore before os and Lip Gloss.
+// TestOtherCommandsDoNotProbeTheTerminal verifies this.
 package hideterm
 
 import "syscall"

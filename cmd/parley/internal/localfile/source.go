@@ -1,5 +1,5 @@
-// Package localfile is this machine's side of sending and downloading files: it opens what is to be uploaded, and saves what was
-// downloaded under a name that can do no harm.
+// Package localfile handles the local files involved in uploads and downloads. It opens files for upload and saves
+// downloads under safe names.
 package localfile
 
 import (

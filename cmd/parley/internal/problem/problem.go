@@ -1,4 +1,4 @@
-// Package problem turns every failure into a sentence, a hint and an exit code.
+// Package problem converts any error into a user-facing message, a hint and an exit code.
 package problem
 
 import (

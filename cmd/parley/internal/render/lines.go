@@ -1,4 +1,4 @@
-// Package render turns events, results and commands into lines for people and JSON for programs.
+// Package render formats events, results and commands as human-readable lines or as JSON.
 package render
 
 import (

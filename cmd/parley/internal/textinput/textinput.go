@@ -1,4 +1,4 @@
-// Package textinput reads text with textio, and refuses what is no text.
+// Package textinput reads input with package textio and rejects anything that is not valid text.
 package textinput
 
 import (

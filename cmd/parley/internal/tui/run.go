@@ -1,7 +1,7 @@
-// Package tui is parley tui, the client that fills the terminal. It is only a view: line mode's shell reads the feed,
-// keeps the outbox and does the verbs (linemode.Screen), and the servers count what is unread.
+// Package tui implements parley tui, the full-screen terminal client. It is only a view: line mode reads the feed,
+// manages the outbox and executes commands (linemode.Screen), and the servers compute the unread counts.
 //
-// Begin with model.go. The model does no I/O and reads no clock, so tests give it a backend in memory.
+// Start with model.go. The model does no I/O and reads no clock, so tests run it against an in-memory backend.
 package tui
 
 import (

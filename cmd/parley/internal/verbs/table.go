@@ -1,5 +1,6 @@
-// Package verbs has all that parley can be told to do. table.go has one row for each verb; each other file holds one
-// feature, with its single commands, its verbs for line mode, and the jobs that both share.
+// Package verbs implements all of parley's commands. table.go assembles the command table, which has one row per verb.
+// Each of the other files implements one feature: its one-shot commands, its line-mode verbs and the operations that
+// they share. Some features also define their table rows in their own file.
 package verbs
 
 import (

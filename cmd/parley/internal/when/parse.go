@@ -1,5 +1,5 @@
-// Package when reads the times that people type, such as "in 20 minutes" or "every mon 9:00", and writes what it understood.
-// The page has the same grammar, and the table in internal/whentest tests both.
+// Package when parses times that users type, such as "in 20 minutes" or "every mon 9:00", and formats the result for
+// confirmation. The web app implements the same grammar, and the test cases in internal/whentest cover both.
 package when
 
 import (

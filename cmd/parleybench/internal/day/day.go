@@ -1,5 +1,6 @@
-// Package day is the model of a working day: who is in which room, when messages are due, and how their deliveries are counted.
-// It knows no chat system, so parleybench people and compare put the same load on Parley and on others.
+// Package day models the workload of a working day: room membership, when messages are sent, and how deliveries are
+// counted. It is independent of any chat system, so "parleybench people" and the command in cmd/parleybench/compare
+// apply the same load to Parley and to other systems.
 package day
 
 import (

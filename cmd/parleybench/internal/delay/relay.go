@@ -1,4 +1,4 @@
-// Package delay puts a distance between servers on one machine.
+// Package delay adds network latency between servers that run on the same machine.
 package delay
 
 import (

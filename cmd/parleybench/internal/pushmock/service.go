@@ -1,5 +1,6 @@
-// Package pushmock is the push service of the benchmarks: HTTPS with HTTP/2 on loopback. While time is measured it only notes
-// each request, and afterwards it decrypts them. So it takes little of the processors that it shares with the sender.
+// Package pushmock is a mock push service for benchmarks, served over HTTPS and HTTP/2 on loopback. It only records
+// requests during the measurement and decrypts them afterwards, to minimise its use of the CPUs that it shares with the
+// sender.
 package pushmock
 
 import (

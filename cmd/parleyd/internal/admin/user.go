@@ -1,4 +1,5 @@
-// Package admin has the commands that change a running cluster: its accounts, invites, rooms, settings, members and feature level.
+// Package admin implements the commands that manage a running cluster's accounts, invites, rooms, settings, membership
+// and feature level.
 package admin
 
 import (

@@ -1,5 +1,5 @@
-// Package cli has what all commands of parleyd share: exit codes, hints and prompts, the search for a server's directory, and
-// calls to the server that runs there.
+// Package cli contains the code shared by all parleyd commands: exit codes, hints, prompts, locating the data
+// directory, and calling the server that runs in it.
 package cli
 
 import (

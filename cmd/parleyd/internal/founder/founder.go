@@ -1,4 +1,5 @@
-// Package founder is the shell of internal/founding. It runs in a directory that holds no server, until that holds one.
+// Package founder performs the I/O for the cluster bootstrap state machine in internal/founding. It runs in an
+// uninitialized data directory until that directory contains a server.
 package founder
 
 import (

@@ -1,4 +1,5 @@
-// Package program is parleyd without its process: the tree of its commands, and how one is run.
+// Package program defines parleyd's command tree and runs a command from it. It is separate from package main so that
+// parleyd can also run inside another process.
 package program
 
 import (

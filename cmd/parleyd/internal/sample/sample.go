@@ -1,7 +1,8 @@
-// Package sample fills a new cluster with a made-up team, for parleyd dev --sample.
+// Package sample populates a new cluster with a fictional team, for parleyd dev --sample.
 //
-// The past days are an import, which needs no passwords and can give messages their dates. An import mentions nobody, so a few people
-// then sign in and write this morning's messages (morning.go). The names and the past are in texts.go.
+// The history is loaded as an import, which needs no passwords and can backdate messages. Imported messages don't
+// mention anyone, so a few users then sign in and send this morning's messages (morning.go). The names and the history
+// are in texts.go.
 package sample
 
 import (

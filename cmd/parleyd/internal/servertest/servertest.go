@@ -1,5 +1,5 @@
-// Package servertest has what the tests of several packages of parleyd give to a server: a bucket, a certificate, and an
-// address that is missing. Only tests import it.
+// Package servertest provides fixtures shared by the tests of several parleyd packages: a bucket, a certificate and an
+// unavailable address. Only tests import it.
 package servertest
 
 import (

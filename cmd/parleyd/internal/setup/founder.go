@@ -1,5 +1,5 @@
-// Package setup has what the commands share that make or configure a server: founding a cluster, tokens for joining, and
-// remembered flags. It also has parleyd domain.
+// Package setup contains the code shared by the commands that create or configure a server: cluster bootstrap, join
+// tokens and remembered flags. It also implements parleyd domain.
 package setup
 
 import (

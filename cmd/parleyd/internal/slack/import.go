@@ -1,4 +1,5 @@
-// Package slack has parleyd import and export, which read and write the format of Slack's exports, and parleyd room restore.
+// Package slack implements parleyd import and parleyd export, which read and write Slack's export format, and parleyd
+// room restore.
 package slack
 
 import (

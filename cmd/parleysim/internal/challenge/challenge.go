@@ -1,5 +1,6 @@
-// Package challenge has the challenges of parleysim play: a planted bug, a plan to begin with, hints, and clicks that win.
-// Each is a file in the folder plans, and they are offered in the order of the files' names.
+// Package challenge defines the challenges of parleysim play. Each consists of a planted bug, an initial plan, hints
+// and a sequence of clicks that solves it. Each challenge is a file in the plans directory, and they are offered in
+// file name order.
 package challenge
 
 import (

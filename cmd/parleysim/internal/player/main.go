@@ -1,6 +1,6 @@
-// Command player runs the worlds of the playground where parleysim itself cannot: with a planted bug, or in a browser.
-// parleysim play builds it from the checkout, with the bugs of all challenges grafted in. The environment variable
-// PARLEY_PLANTED turns one of them on by its id, such as M17.
+// Command player runs the playground's simulations where parleysim itself cannot: with a planted bug, or in a browser.
+// parleysim play builds it from the checkout with the bugs of all challenges compiled in. The environment variable
+// PARLEY_PLANTED enables one bug by its ID, such as M17.
 package main
 
 import "runtime/debug"

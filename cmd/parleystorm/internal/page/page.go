@@ -1,7 +1,9 @@
-// Package page is Parley's page without a browser. It signs in over HTTP, keeps a WebSocket by the rules of internal/pagerules, and
-// numbers and repeats its commands as realnet/web/page/net/outbox.js does. Callers use it like a client.Client.
+// Package page emulates the web app without a browser. It signs in over HTTP, maintains a WebSocket according to
+// internal/pagerules, and numbers and retries commands like realnet/web/page/net/outbox.js. Callers use it like a
+// client.Client.
 //
-// It is a checker too. Where the real page would sign out, reload, or tell its user that something was lost, Run fails.
+// It also acts as a checker: Run fails wherever the real web app would sign out, reload or report that something was
+// lost.
 package page
 
 import (

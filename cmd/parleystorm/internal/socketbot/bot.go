@@ -1,8 +1,11 @@
-// Package socketbot is a bot that treats the Web API and Socket Mode as Slack's libraries do, and a ledger that holds the servers to
-// docs/reference/http-api.md. It shares no code with the servers, and knows nothing of the storm.
+// Package socketbot provides a bot that uses the Web API and Socket Mode the way Slack's libraries do, and a ledger
+// that checks the servers' behaviour against docs/reference/http-api.md. It shares no code with the servers and is
+// independent of the chaos test.
 //
-//	bot.go     the socket, and the answers to commands    calls.go   calls of the Web API, and their repeats
-//	ledger.go  what must come, and what may come again    chores.go  the other methods, with their right answers
+//	bot.go     the socket, and replies to commands
+//	calls.go   Web API calls and their retries
+//	ledger.go  which events must arrive, and which may be redelivered
+//	chores.go  calls to the remaining methods, with their expected responses
 package socketbot
 
 import (

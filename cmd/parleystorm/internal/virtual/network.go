@@ -1,8 +1,10 @@
-// Package virtual has what the storm needs to run servers inside a testing/synctest bubble: a network of machines, the
-// restart rules of a systemd unit, and a watchdog for the bubble's clock. It knows nothing of Parley.
+// Package virtual provides what the chaos test needs to run servers inside a testing/synctest bubble: a virtual network
+// of machines, the restart policy of a systemd unit, and a watchdog for the bubble's clock. Nothing in it is specific
+// to Parley.
 //
-// Time in a bubble moves only while every goroutine is durably blocked. So nothing here waits while it holds a mutex, and
-// every link has a delay: without one, a loop that retries at once would stop the clock.
+// Time in a bubble advances only while every goroutine is durably blocked. For that reason, this package never blocks
+// while holding a mutex, and every link has a delay. Without the delay, a loop that retries immediately would stop the
+// clock.
 package virtual
 
 import (
