@@ -1,7 +1,8 @@
-// Package accountname proposes the name of a new account, for a sign-up, a company sign-in and an import.
-// It is not in core, because its results depend on the Unicode tables of a build.
+// Package accountname suggests a name for a new account during sign-up, SSO sign-in or import. It is not in core
+// because its results depend on the Unicode tables of the build.
 //
-// The page's form has a copy of Propose and Next, and TestPageProposesTheSameNames compares them.
+// The web app's form has its own implementation of Propose and Next, and TestPageProposesTheSameNames checks that the
+// two agree.
 package accountname
 
 import (

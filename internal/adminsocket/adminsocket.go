@@ -1,5 +1,5 @@
-// Package adminsocket is the Unix socket in a server's directory, through which an operator's commands reach that server.
-// Its functions use the network of their context's host.
+// Package adminsocket provides the Unix socket in a server's data directory through which operator commands reach that
+// server. Its functions use the network of the host in their context (see package host).
 package adminsocket
 
 import (

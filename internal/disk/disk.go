@@ -1,5 +1,5 @@
-// Package disk is the file system that a store lives on, as an interface. System is the operating system's. Tests
-// also have a disk in memory that stalls, fails and loses what was not synced: package platter.
+// Package disk defines the file system interface that the store uses. System is the operating system's implementation.
+// For tests, package platter provides an in-memory disk that can stall, fail and lose unsynced data.
 package disk
 
 import (

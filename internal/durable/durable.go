@@ -1,7 +1,9 @@
-// Package durable replaces files so that a crash leaves the old content or the new, and never a part of either.
+// Package durable replaces files atomically, so that a crash leaves either the complete old content or the complete new
+// content.
 //
-// The content goes into a draft beside the file. The draft is synced and renamed, and then the directory is synced.
-// Many of these files hold secrets, so a draft is always a new file that only its owner may read.
+// The content is written to a temporary file next to the target. That file is synced and renamed, and then the
+// directory is synced. Many of these files contain secrets, so the temporary file is always newly created and readable
+// only by its owner.
 package durable
 
 import (

@@ -1,4 +1,4 @@
-// Package exposure warns operators when a cluster with a public web app lets anyone in.
+// Package exposure warns operators when a cluster has a public web app and its settings let anyone get an account.
 package exposure
 
 import (

@@ -1,15 +1,19 @@
-// Package founding decides when servers that all start with the same command may found a cluster.
+// Package founding is the state machine that bootstraps a cluster from servers that all start with the same command. It
+// decides when creating the cluster is safe.
 //
-// Each founder has a fixed place in a list, and a volume that may be lost and replaced by an empty one. The first founder asks all
-// others in rounds, and needs the answers of all:
+// Each founder has a fixed position in a list, and a volume that may be lost and replaced with an empty one. The first
+// founder runs three rounds, each of which needs a response from all other founders:
 //
-//  1. Look. Each names its volume, and says that it is empty.
-//  2. Promise. Each of the same volumes, still empty, promises to take a cluster only from this first volume, for good.
-//  3. Create. The first founder saves the new cluster, and gives it to those volumes. It becomes a server last.
+//  1. Look. Each founder identifies its volume and reports that it is empty.
+//  2. Promise. Each of those volumes, if it is still empty, permanently promises to accept a cluster only from the
+//     first founder's current volume.
+//  3. Create. The first founder saves the new cluster and sends it to those volumes. The first founder is the last to
+//     become a server.
 //
-// The first two rounds show that all volumes were empty at one moment. The promises keep out a Create that comes late, from a
-// first volume that is lost. So no second cluster begins while a volume of the first is in its place. A volume that replaces a
-// lost one gets no cluster: it must join as a new member. Package sim/internal/founders checks both rules.
+// The first two rounds prove that all volumes were empty at the same moment, and the promises reject a delayed Create
+// from a first volume that has since been lost. As a result, no second cluster is created while any volume of the first
+// cluster is still in place. A volume that replaces a lost one never receives the cluster and must join as a new
+// member. Package sim/internal/founders checks both properties.
 package founding
 
 import (

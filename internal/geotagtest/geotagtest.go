@@ -1,4 +1,5 @@
-// Package geotagtest makes photos and videos that tell where they were taken, to test the page and the terminal alike.
+// Package geotagtest generates photos and videos with location metadata, for testing both the web app and the terminal
+// client.
 package geotagtest
 
 import (

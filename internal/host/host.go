@@ -1,8 +1,9 @@
-// Package host describes the machine that a server, a client or a command runs on: its network, its disk and its date.
-// The zero value is the real machine. The storm gives each server another, and so runs a whole cluster in one process.
+// Package host abstracts the machine that a server, client or command runs on: its network, disk and wall clock. The
+// zero value is the real machine. The chaos test gives each server its own virtual host, which lets it run a whole
+// cluster in one process.
 //
-// Servers and clients get these parts in their configuration. Calls that have none, such as an operator's commands, take
-// them from their context.
+// Servers and clients receive these dependencies in their configuration. Calls that have no configuration, such as
+// operator commands, take them from their context.
 package host
 
 import (

@@ -1,5 +1,6 @@
-// Package latency counts how long a server's sends, saves and deliveries take. The server fills the histograms, and package monitor
-// hands them to Prometheus. So a program that embeds a server needs no client library of Prometheus.
+// Package latency provides histograms of a server's send, save and delivery latencies. The server records into them and
+// package monitor exports them to Prometheus, so a program that embeds a server doesn't need the Prometheus client
+// library.
 package latency
 
 import (

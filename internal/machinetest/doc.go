@@ -1,3 +1,4 @@
-// Package machinetest has the tests that boot Debian under qemu. They follow the manual with the built packages, and cut the power.
-// docs/internals/machines.md says how to run them, and what they cannot show.
+// Package machinetest contains the tests that boot Debian under QEMU. They follow the manual's instructions using the
+// built packages, and simulate power loss. docs/internals/machines.md explains how to run them and what they don't
+// cover.
 package machinetest

@@ -1,10 +1,12 @@
-// Package markup finds the formatting in a message: styles, lists, quotes, code, links, names and emoji. docs/reference/message-syntax.md is the
-// manual. The page has the same parser in markup.js, and FuzzPageAgrees compares the two.
+// Package markup parses message formatting: styles, lists, quotes, code, links, names and emoji.
+// docs/reference/message-syntax.md documents the syntax. The web app implements the same parser in markup.js, and
+// FuzzPageAgrees compares the two.
 //
-// A text is read in two layers. The outer one finds the pieces that decide who is mentioned: code, links and @names. It must agree
-// with core/chat/mention.go, and so asks no Unicode tables. The inner one reads the prose between the pieces, and may ask Unicode.
+// Parsing has two layers. The outer layer finds the elements that determine who is mentioned: code, links and @names.
+// It must agree with core/chat/mention.go, so it uses no Unicode tables. The inner layer parses the prose between those
+// elements and may use Unicode tables.
 //
-// Parsing takes linear time, because no search passes the place where the next search of its kind would begin.
+// Parsing takes linear time, because no scan goes past the point where the next scan of the same kind would start.
 package markup
 
 import (

@@ -1,4 +1,5 @@
-// Package mentiontest is for tests: the tables by which the page and the terminal read typed names, and mark mentions.
+// Package mentiontest provides the test cases that the web app and the terminal client share for resolving typed names
+// and highlighting mentions.
 package mentiontest
 
 // Team has the names of accounts, each with its display name.

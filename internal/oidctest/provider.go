@@ -1,5 +1,6 @@
-// Package oidctest is an OpenID Connect provider on loopback, for tests and benchmarks. It checks the client's secret and PKCE,
-// and each code and refresh token works once. A Behavior makes it fail, or gives it the quirks of a real provider.
+// Package oidctest is an OpenID Connect provider on loopback, for tests and benchmarks. It verifies the client secret
+// and PKCE, and its authorization codes and refresh tokens are single-use. A Behavior makes it fail or reproduce the
+// quirks of a real provider.
 package oidctest
 
 import (

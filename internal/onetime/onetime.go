@@ -1,5 +1,6 @@
-// Package onetime makes and checks the codes of authenticator apps (RFC 6238) and recovery codes. Clients draw an Enrolment, and the
-// leader's shell checks what people type. It keeps no state: package chat sees to it that a code works once.
+// Package onetime generates and verifies TOTP codes (RFC 6238) and recovery codes. Clients generate an Enrolment, and
+// the leader's shell verifies the codes that users enter. The package is stateless: package chat ensures that each code
+// can be used only once.
 package onetime
 
 import (

@@ -1,5 +1,5 @@
-// Package onpanic lets a program give its terminal back before a panic ends it. Go runs only the deferred calls of the
-// goroutine that panics, and that may belong to a package which knows of no terminal.
+// Package onpanic lets a program restore the terminal before it exits from a panic. Go runs only the deferred calls of
+// the panicking goroutine, which may belong to a package that is unaware of the terminal.
 package onpanic
 
 import "sync/atomic"

@@ -1,7 +1,9 @@
-// Package openid talks to a company's OpenID Connect provider, through go-oidc and x/oauth2. It turns codes, refresh tokens and
-// logout tokens into verified claims. Package chat decides what these allow. docs/admin/sso.md is the manual.
+// Package openid is the OpenID Connect client for SSO, built on go-oidc and x/oauth2. It converts authorization codes,
+// refresh tokens and logout tokens into verified claims, and package chat decides what those claims permit. See
+// docs/admin/sso.md.
 //
-// Each answer of the provider is bounded in size and time. Errors are for the operator's log: one line, without a secret.
+// Every response from the provider has a size limit and a timeout. Errors are meant for the operator's log, so they are
+// a single line and contain no secrets.
 package openid
 
 import (

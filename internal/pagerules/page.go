@@ -1,9 +1,9 @@
-// Package pagerules is a model of how the page in a browser keeps a socket: when it probes its server, when it searches
-// for another one, and when it connects again. Benchmarks and simulated worlds run thousands of such pages.
+// Package pagerules models how the web app maintains its WebSocket: when it probes its server, when it looks for
+// another server, and when it reconnects. Benchmarks and simulations use it to run thousands of browser tabs.
 //
-// The real rules are in realnet/web/page/net, and functions here have the names that they have there.
-// TestModelFollowsThePage in sim/weboutbox runs both side by side. The model's page stays signed in, knows all servers,
-// and has a good cookie for each. Like package core, it does no I/O and reads no clock.
+// The real implementation is in realnet/web/page/net, and the functions here have the same names.
+// TestModelFollowsThePage in sim/weboutbox runs the two side by side. The model assumes that the tab stays signed in,
+// knows all servers and has a valid cookie for each. Like core, it does no I/O and reads no clock.
 package pagerules
 
 import "time"

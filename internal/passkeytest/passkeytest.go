@@ -1,4 +1,5 @@
-// Package passkeytest is a browser with one passkey, for tests. It follows the WebAuthn specification without the servers' library.
+// Package passkeytest emulates a browser with one passkey, for tests. It implements the WebAuthn specification
+// independently of the library that the servers use.
 package passkeytest
 
 import (

@@ -1,6 +1,6 @@
-// Package policy tests what must be true of the whole tree: which package may import which, what deterministic code may not use,
-// which modules we depend on, and that the manual's links and names are right.
+// Package policy tests repository-wide rules: which packages may import which, what deterministic code may not use,
+// which modules we depend on, and whether the links and names in the manual are correct.
 //
-// Code changes to fit these rules, not the other way round. Each ban has a planted violation, most of them in
-// tools/testdata/arch, because a rule that matches nothing looks just like a rule that is kept.
+// When a test fails, change the code rather than the rule. Each prohibition has a planted violation, usually in
+// tools/testdata/arch, because a rule that never matches is otherwise indistinguishable from a rule that is obeyed.
 package policy

@@ -1,6 +1,6 @@
-// Package refpage lets a test keep a page of docs/reference equal to what the code says. Only tests import it.
+// Package refpage lets a test keep a page in docs/reference in sync with the code. Only tests import it.
 //
-// A page begins with an introduction that people write. Everything behind its marker is generated.
+// Each page starts with a manually maintained introduction. Everything after the marker is generated.
 package refpage
 
 import (

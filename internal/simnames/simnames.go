@@ -1,5 +1,5 @@
-// Package simnames gives the simulator's people first names. Plans, histories and the text of a failure say c0 for the first client,
-// and u0 for its account, because programs read them. What people read says ada for both.
+// Package simnames assigns first names to simulated users. Plans, histories and failure messages are read by programs,
+// so they call the first client c0 and its account u0. Human-readable output calls both ada.
 package simnames
 
 import (

@@ -1,4 +1,4 @@
-// Package slackid writes and reads ids in Slack's form. Exports and the Web API share them.
+// Package slackid encodes and decodes Slack-style IDs. Exports and the Web API use the same IDs.
 package slackid
 
 import (

@@ -1,5 +1,5 @@
-// Package textfile reads a small file of text, however an editor, a shell or a spreadsheet has saved it.
-// It has no dependencies, so the simulator can use it too. Package textio is for streams.
+// Package textfile reads a small text file regardless of how an editor, shell or spreadsheet encoded it. It has no
+// dependencies, so the simulator can use it too. For streams, use package textio.
 package textfile
 
 import (

@@ -1,11 +1,12 @@
-// Package tier lets a test say when it runs. A build tag chooses one of three tiers, and each includes those above it:
+// Package tier lets a test declare when it runs. A build tag selects one of three tiers, each of which includes the
+// tiers listed above it:
 //
-//	go test ./...                  plain: the tests that name no tier. They are quick, and need only Go
-//	go test -tags slow ./...       slow: what else .ci/run tries for each change
-//	go test -tags nightly ./...    nightly: all the rest, which .ci/nightly runs in parts
+//	go test ./...                  plain: tests that declare no tier, which are quick and need only Go
+//	go test -tags slow ./...       slow: the other tests that .ci/run runs for every change
+//	go test -tags nightly ./...    nightly: all remaining tests, which .ci/nightly runs in parts
 //
-// A test calls Slow, Nightly or Again in its own body, outside any condition, because CI finds the calls by reading the source.
-// A file that is costly to compile has the constraint "slow || nightly" instead of calls of Slow.
+// A test must call Slow, Nightly or Again unconditionally in its own body, because CI finds these calls by parsing the
+// source. A file that is expensive to compile uses the build constraint "slow || nightly" instead of calling Slow.
 package tier
 
 import (

@@ -1,4 +1,4 @@
-// Package whentest is for tests: one table of the times that people type, and what the page and the terminal must make of them.
+// Package whentest provides the time parsing test cases that the web app and the terminal client share.
 package whentest
 
 // The causes for which a time is refused.

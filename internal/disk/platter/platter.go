@@ -1,13 +1,14 @@
-// Package platter is a disk in memory that knows what was synced. It is for tests: it can stall, fail, fill up and lose power.
+// Package platter is an in-memory disk for tests that tracks which data has been synced. It can stall, fail, fill up
+// and lose power.
 //
-// A store reaches it through a Process, which is a disk.Disk. SQLite reaches it through that process's VFS (vfs.go). The
-// platter is strict where a real disk may be kind: a new name or a removal survives a power cut only if the directory was
-// synced.
+// A store accesses the disk through a Process, which implements disk.Disk, and SQLite uses that process's VFS (vfs.go).
+// The model is stricter than many real disks: a new or removed directory entry survives a power loss only if the
+// directory was synced.
 //
-// Operations are counted, and any one can be made to fail (failure.go). A Record keeps all changes, and gives the disks that
-// a power cut at each moment might leave (record.go, crash.go).
+// Operations are counted, and any of them can be made to fail (failure.go). A Record logs all changes and produces the
+// disk states that a power loss could leave at each point (record.go, crash.go).
 //
-// The package has no goroutine, channel or timer of its own, so it works inside and outside of testing/synctest.
+// The package has no goroutines, channels or timers of its own, so it works both inside and outside testing/synctest.
 package platter
 
 import (

@@ -1,5 +1,6 @@
-// Command choose prints the arguments with which go test runs only the slow tests, or only those of one nightly part.
-// It reads the tests' source, so no script needs a list of their names. It runs at the top of the repository:
+// Command choose prints the go test arguments that select only the slow tests, or only the tests of one nightly part.
+// It finds the tests by parsing their source, so scripts don't need a list of test names. Run it from the repository
+// root:
 //
 //	go test $(go run ./internal/tier/choose slow ./realnet ./sim)
 //	go test $(go run ./internal/tier/choose disks)
