@@ -1,14 +1,16 @@
-// Package crosscheck has Porcupine check a history, as a second opinion beside the judge.
+// Package crosscheck checks a history with Porcupine, as an independent cross-check of Parley's own linearizability
+// checker.
 //
-// It shares the format of histories with package linearizability, and no rule with that package or with core. It reads only when each
-// call began and what it was answered when, never a position in the log. README.md says what it leaves out.
+// It shares the history format with package linearizability, but shares no rules with that package or with core. It
+// uses only each call's start time, response and response time, and never a log position. README.md lists what it
+// doesn't check.
 //
-//	model.go                       the rules: read this first
-//	calls.go                       pairs the lines of a history
-//	accounts.go, conversations.go  turn calls into operations, and find the object of each
-//	scheduled.go                   the same for scheduled messages, whose deliveries have no calls
-//	partition.go                   the search for one object, with unknown outcomes and the budget
-//	explain.go, picture.go         a failure in words; Porcupine's picture
+//	model.go                       the sequential model: start here
+//	calls.go                       pairs each call in a history with its response
+//	accounts.go, conversations.go  convert calls into operations and assign each to an object
+//	scheduled.go                   does the same for scheduled messages, which are delivered without a call
+//	partition.go                   the search for one object, including unknown outcomes and the search budget
+//	explain.go, picture.go         a failure's text description and Porcupine's visualization
 package crosscheck
 
 import (

@@ -1,5 +1,5 @@
-// Package transcribe turns Parley's calls, replies and pushes into the events of a history. The simulator and the recorder of
-// real clients both use it; the judge does not. It leaves ids, devices and times to its caller.
+// Package transcribe converts Parley's calls, replies and pushes into history events. The simulator and the recorder
+// for real clients both use it, but the linearizability checker does not. The caller fills in IDs, devices and times.
 package transcribe
 
 import (
