@@ -1,18 +1,21 @@
-// Package bot is for programs that answer messages. docs/programming/bots.md has a whole one.
+// Package bot is a library for programs that respond to messages. See docs/programming/bots.md for a complete example.
 //
-// [Open] opens the bot's directory, and logs in the first time. [Bot.Messages] yields what people write. In the body of that loop,
-// [Message.Reply] and its siblings collect an answer.
+// [Open] opens the bot's state directory and signs in on first use. [Bot.Messages] iterates over incoming messages.
+// Inside the loop body, [Message.Reply] and related methods build up the response.
 //
 // # Exactly once
 //
-// When the body ends, one atomic write stores the answer and the place behind the message. The answer is sent after that, and
-// each of its commands has a key in the client's outbox. So a bot that is killed before the write has sent nothing, and gets the
-// message again. One that is killed after it sends the rest of the stored answer when it starts. People get the whole answer of
-// one run, also if another run would have said something else.
+// When the loop body finishes, a single atomic write stores the response and advances the bot's position past the
+// message. The response is sent only after that write, and each of its commands has an idempotency key in the client's
+// outbox. A bot that is killed before the write has sent nothing and receives the message again. A bot that is killed
+// after the write sends the rest of the stored response when it restarts. Users therefore get the complete response
+// from exactly one execution of the body, even if another execution would have responded differently.
 //
-// The body itself may run again for a message. What it does outside Parley must bear that: see [Message.ID].
+// The body itself may run more than once for a message, so any side effects outside Parley must be idempotent. See
+// [Message.ID].
 //
-// Refused answers and lost connections are logged with [slog.Default]. Programs that need more use package client.
+// Rejected responses and lost connections are logged to [slog.Default]. Programs that need more control should use
+// package client.
 package bot
 
 import (

@@ -1,8 +1,8 @@
-// Package emoji knows emoji by the names that people type, such as tada in :tada:. The terminal client asks it, and the server
-// sends its table to the page.
+// Package emoji looks up emoji by shortcode, such as tada in :tada:. The terminal client uses it directly, and the
+// server sends its table to the web app.
 //
-// The names are those of github.com/kyokomi/emoji, which joins Slack's, GitHub's and Unicode's. No state machine may use them:
-// they grow with each version of Unicode.
+// The names come from github.com/kyokomi/emoji, which combines Slack's, GitHub's and Unicode's. State machines must not
+// use them, because the set grows with each Unicode version.
 package emoji
 
 import (

@@ -1,4 +1,4 @@
-// Package loopback finds ports for clusters that run on one machine: in the demo, in benchmarks and in tests.
+// Package loopback finds free ports for clusters that run on one machine, as in the demo, benchmarks and tests.
 package loopback
 
 import (

@@ -1,4 +1,4 @@
-// Package monitor tells Prometheus, load balancers and profilers about one server, over HTTP.
+// Package monitor exposes one server's Prometheus metrics, health checks and pprof profiles over HTTP.
 package monitor
 
 import (

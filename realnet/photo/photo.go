@@ -1,4 +1,5 @@
-// Package photo prepares a picture for chat.SetPhoto. It is not part of package client, so that other programs link no decoders.
+// Package photo prepares an image for chat.SetPhoto. It is separate from package client so that programs that don't
+// need it don't link the image decoders.
 package photo
 
 import (

@@ -1,4 +1,4 @@
-// Package progress shows on a terminal's last line how far long work is, and how long it will still take.
+// Package progress shows the progress and estimated remaining time of a long operation on the terminal's last line.
 package progress
 
 import (

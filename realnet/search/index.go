@@ -1,8 +1,9 @@
-// Package search keeps one server's full-text index, in an SQLite FTS5 database of its own.
+// Package search maintains one server's full-text index in a separate SQLite FTS5 database.
 //
-// The index is made from stored rows, and nothing depends on it: whatever goes wrong, it is deleted and built again. It only
-// names entries. The replica reads the messages from its store, and checks the rights once more (core/replica/search.go).
-// What is erased leaves its answers and its file: see forget.go.
+// The index is derived from the stored rows and nothing else depends on it, so it is deleted and rebuilt if anything
+// goes wrong. It returns only references to entries. The replica then reads the messages from its store and checks
+// permissions again (core/replica/search.go). Erased messages are removed from both the results and the index file
+// (forget.go).
 package search
 
 import (

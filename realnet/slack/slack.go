@@ -1,7 +1,9 @@
-// Package slack turns what a message says in Slack's format into Parley's text, and back. Webhooks, the import and the export use it.
-// docs/reference/webhooks.md lists what becomes of each part, and docs/reference/message-syntax.md describes Parley's text.
+// Package slack converts message content between Slack's format and Parley's text, for webhooks, the Web API, imports
+// and exports. docs/reference/webhooks.md lists how each element is converted, and docs/reference/message-syntax.md
+// describes Parley's syntax.
 //
-// Senders disagree about types, so nothing here fails: a part that cannot be read is left out. Nothing is fetched.
+// Senders are inconsistent about field types, so conversion never fails: an element that cannot be parsed is omitted.
+// The package never fetches URLs.
 package slack
 
 import (

@@ -1,15 +1,15 @@
-// Package trust decides which servers a client speaks to, and reads and writes invitations.
+// Package trust determines which servers a client trusts, and parses and formats invitations.
 //
-// There is no certificate authority. Each server makes a key pair, and a [Key] is the short name of its public half. An
-// [Invitation] has the addresses and keys of a cluster, and may have a code with which a person can sign up. [ParseInvitation]
-// reads one; [ResolveInvitation] also takes the link to a cluster's page.
+// There is no certificate authority. Each server generates a key pair, and a [Key] is the fingerprint of its public
+// key. An [Invitation] contains a cluster's addresses and keys, and optionally a sign-up code. [ParseInvitation] parses
+// an invitation, and [ResolveInvitation] also accepts a link to a cluster's web app.
 //
-// A [Keyring] begins with the keys of an invitation, or with the [ClusterKeys] that a program has kept. A client that has it
-// accepts only those keys, and learns the keys of new servers from the servers that it knows:
+// A [Keyring] starts with the keys from an invitation, or with the [ClusterKeys] that a program has saved. A client
+// with a keyring accepts only those keys, and learns the keys of new servers from servers that it already trusts:
 //
 //	invite, err := trust.ParseInvitation(text)
 //	…
 //	cfg := client.Config{Servers: invite.Servers, Keys: trust.NewKeyring(invite.ClusterKeys(), save)}
 //
-// A server that is not accepted gives a [TLSError], which says why.
+// Connecting to an untrusted server returns a [TLSError] that gives the reason.
 package trust

@@ -1,9 +1,11 @@
-// Package web serves Parley to browsers: the files in page/, sign-in over HTTP, and one WebSocket for each open page. That carries
-// the frames of realnet/wire as JSON, to a session of the server in this process. docs/using/web.md is the manual.
+// Package web serves the web app: the static files in page/, sign-in over HTTP, and one WebSocket per browser tab. The
+// WebSocket carries realnet/wire frames, encoded as JSON, to a session of the server in the same process. See
+// docs/using/web.md.
 //
-// The package decides nothing about commands. It adds the device's secret from a cookie; page/net/outbox.js numbers and repeats them.
+// The package makes no decisions about commands. It only adds the device secret from a cookie, while page/net/outbox.js
+// numbers and retries the commands.
 //
-// Webhooks and the Web API have their routes here, and their code in internal/webapi.
+// Webhooks and the Web API are routed here and implemented in internal/webapi.
 package web
 
 import (

@@ -1,12 +1,14 @@
-// Package blob keeps the copies of people's files in a directory. It decides nothing: core/replica says which copies there should be.
+// Package blob stores a server's copies of attachments in a directory. It contains no policy: core/replica decides
+// which copies should exist.
 //
-//	DIR/XX/ID-SHA256HEX                a copy; XX is the id modulo 256, in hex
-//	DIR/XX/ID-SHA256HEX.damaged        a bad copy, until a good one is there or the file is removed
-//	DIR/previews/XX/ID-SHA256HEX.KIND  a preview, which goes with its file
-//	DIR/tmp/…                          bytes that are arriving
+//	DIR/XX/ID-SHA256HEX                a copy; XX is the ID modulo 256, in hex
+//	DIR/XX/ID-SHA256HEX.damaged        a corrupt copy, kept until it is replaced or the file is removed
+//	DIR/previews/XX/ID-SHA256HEX.KIND  a preview, which is removed with its file
+//	DIR/tmp/…                          incoming data
 //	DIR/mounted, DIR-disk              see mount.go
 //
-// A copy gets its name only after its bytes are verified and synced. No reader is ever given a byte that differs from the file.
+// A copy gets its final name only after its content is verified and synced. Readers never receive a byte that differs
+// from the original file.
 package blob
 
 import (

@@ -1,4 +1,4 @@
-// Package buildinfo names the build of the running program.
+// Package buildinfo reports the version of the running program.
 package buildinfo
 
 import (

@@ -1,19 +1,22 @@
-// Package certs gets and renews the certificates of a cluster's domain by ACME, answers the CA's challenges, and checks the DNS
-// records. Who orders, and when, is decided in core/chat/certificate.go. docs/operating/https.md is the manual.
+// Package certs obtains and renews the certificates for a cluster's domain through ACME, responds to the CA's
+// challenges, and checks the DNS records. core/chat/certificate.go decides which server places an order and when. See
+// docs/operating/https.md.
 //
-// The next order for a name follows:
+// The time of the next order for a name depends on the result of the previous order:
 //
-//   - after a success, when two thirds of the certificate's life have passed, or earlier if the CA asks for that (renewal_info.go);
-//   - if the CA did not answer, after 5 s, and then after pauses that double up to 5 minutes;
-//   - after a refusal or a failed validation, after 15 s, then after 2, 10 and 50 minutes, then after 1, 2 and 4 hours, or at once
-//     when the name's records change or a server comes back;
-//   - after a rate limit, when the CA says.
+//   - After a success: when two thirds of the certificate's lifetime have passed, or earlier if the CA requests it
+//     (renewal_info.go).
+//   - If the CA did not respond: after 5 s, with exponential backoff up to 5 minutes.
+//   - After a rejection or a failed validation: after 15 s, then 2, 10 and 50 minutes, then 1, 2 and 4 hours. A change
+//     to the name's DNS records or the return of a server shortens the delay to 2 s.
+//   - After a rate limit: at the time that the CA specifies.
 //
-// The servers ask for at most five validations of a name in an hour, because Let's Encrypt allows five failures. The cluster stores
-// these pauses, so a restart or a change of leader does not shorten them.
+// The servers request at most five validations per name per hour, because Let's Encrypt allows five failures. The
+// backoff is replicated state, so a restart or a leader change does not shorten it.
 //
-// A long pause could outlast a short-lived certificate. So a pause is at most a twentieth of the certificate's life. Once the
-// certificate has expired, the pause may grow to half of the time since then. A pause that the CA asks for always holds.
+// Because a long backoff could outlast a short-lived certificate, the delay is capped at a twentieth of the
+// certificate's lifetime. After the certificate expires, the delay may grow to half the time since expiry. A delay
+// requested by the CA is always honoured.
 package certs
 
 import (

@@ -1,4 +1,5 @@
-// Package contact keeps, across restarts, when a server last had contact with a majority, and in which directory.
+// Package contact persists when a server last had contact with a majority. It also records the data directory's inode,
+// which reveals whether the directory is a copy.
 package contact
 
 import (

@@ -1,4 +1,4 @@
-// Package datadir writes files in a server's directory: durably, and so that they belong to the directory's owner.
+// Package datadir writes files durably in a server's data directory, with the same owner as the directory.
 package datadir
 
 import (

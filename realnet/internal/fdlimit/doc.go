@@ -1,2 +1,2 @@
-// Package fdlimit asks the system how many file descriptors this process may have.
+// Package fdlimit reports the process's file descriptor limit.
 package fdlimit

@@ -1,2 +1,2 @@
-// Package filelock has the advisory locks that keep processes apart: those that share an outbox, or a server's directory.
+// Package filelock provides advisory file locks for processes that share an outbox or a server's data directory.
 package filelock

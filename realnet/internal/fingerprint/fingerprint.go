@@ -1,4 +1,5 @@
-// Package fingerprint computes the short names of servers' public keys, and converts them for the wire. Users see them as trust.Key.
+// Package fingerprint computes the fingerprints of servers' public keys and converts them to and from their wire
+// format. The public API exposes them as trust.Key.
 package fingerprint
 
 import (

@@ -1,4 +1,4 @@
-// Package hostport reads the addresses of servers as people write them, without looking up any name.
+// Package hostport parses server addresses as users write them, without any DNS lookups.
 package hostport
 
 import (

@@ -1,4 +1,4 @@
-// Package logfilter keeps a message that others can cause again and again from filling the log.
+// Package logfilter suppresses repeated log messages, so that a remote party cannot flood the log.
 package logfilter
 
 import (

@@ -1,6 +1,7 @@
-// Package media tells from a file's bytes whether browsers can show or play it, and makes previews of pictures.
+// Package media detects from a file's content whether browsers can display or play it, and generates image previews.
 //
-// Every byte comes from a user. So a name never decides a type, dimensions are read before pixels, and a parser's panic is an error.
+// All input is untrusted, so the file name never determines the type, dimensions are checked before pixels are decoded,
+// and a panic in a parser is returned as an error.
 package media
 
 import (

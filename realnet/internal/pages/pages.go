@@ -1,5 +1,6 @@
-// Package pages keeps what the servers of a cluster tell each other about their pages for browsers. Each server speaks only for
-// itself. The addresses are also kept in a file: a server that restarts must accept pages whose own server is down.
+// Package pages tracks the web app addresses that the servers of a cluster announce to each other. Each server
+// announces only its own. The addresses are also saved to a file, because a restarted server must accept browser tabs
+// whose origin server is down.
 package pages
 
 import (

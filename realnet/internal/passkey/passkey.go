@@ -1,5 +1,6 @@
-// Package passkey issues the challenges of WebAuthn, and verifies what browsers answer. It keeps no state. A challenge is signed,
-// so any server can issue it and any leader can verify it. It holds a position of the log, by which package chat lets it work once.
+// Package passkey issues WebAuthn challenges and verifies browsers' responses. It is stateless: challenges are signed,
+// so any server can issue one and any leader can verify it. Each challenge contains a log position, which package chat
+// uses to make the challenge single-use.
 package passkey
 
 import (

@@ -1,4 +1,5 @@
-// Package password decides which texts are the same password. Only servers use it, so one rule holds for all clients.
+// Package password normalizes passwords, which determines when two strings count as the same password. Only servers use
+// it, so the same rule applies to all clients.
 package password
 
 import (

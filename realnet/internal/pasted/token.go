@@ -1,7 +1,8 @@
-// Package pasted finds an invite, an invite's link or a server's token in what mail and chat programs make of it: wrapped, quoted,
-// in brackets, or inside a sentence. It knows only their shapes. The packages that print them check and decode them.
+// Package pasted extracts an invite, an invite link or a server token from pasted text, where a mail or chat program
+// may have wrapped it, quoted it, put it in brackets or embedded it in a sentence. It recognises only their syntax: the
+// packages that generate them also validate and decode them.
 //
-// realnet/web/page/chat/invite.js does the same for the page.
+// realnet/web/page/chat/invite.js does the same for the web app.
 package pasted
 
 import (

@@ -1,6 +1,6 @@
-// Package pause makes a server's long pauses leave evidence: a line in the log that says what took so long, and an execution trace of
-// the seconds before. The trace comes from Go's flight recorder. That costs some percent of the processor, so it runs only for a while
-// after a first pause, or on request.
+// Package pause records diagnostics for long server pauses: a log line that identifies the slow operation, and an
+// execution trace of the preceding seconds. The trace comes from Go's flight recorder, which costs a few percent of CPU
+// time and therefore runs only on request or for a while after a first pause.
 package pause
 
 import (

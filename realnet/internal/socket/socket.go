@@ -1,4 +1,5 @@
-// Package socket dials and accepts TCP connections, and reads and writes them past Go's scheduler where the system allows it.
+// Package socket dials and accepts TCP connections. Where the platform allows it, reads and writes use raw system calls
+// that bypass Go's scheduler.
 package socket
 
 import (

@@ -1,8 +1,10 @@
-// Package succession proves to the servers of an old cluster that a new one has taken its place. core/successor decides whether they stop.
+// Package succession proves to the servers of an old cluster that a new cluster has replaced it. core/successor decides
+// whether they stop.
 //
-// A member of the old cluster signs a Claim with its own key: when it is recovered, or when it gives a backup. The claim names a
-// second key, the heir's, which goes to the new cluster. With that key each new server signs a Proof, which names the key that it
-// shows in TLS. So nobody else can present the proof, and the cluster's secret, which removed servers know, proves nothing.
+// A member of the old cluster signs a Claim with its own key when it is recovered or when it produces a backup. The
+// claim names a second key, the heir key, which is passed to the new cluster. Each new server uses the heir key to sign
+// a Proof that names the server's own TLS key, so nobody else can present that proof. The cluster secret is not
+// accepted as proof, because removed servers know it.
 package succession
 
 import (

@@ -1,4 +1,4 @@
-// Package testport gives tests ports on loopback, without linking a server. Only tests import it.
+// Package testport allocates loopback ports for tests without linking the server. Only tests import it.
 package testport
 
 import (

@@ -1,5 +1,5 @@
-// Package transfer has what uploads and downloads have in common, whether they come over gRPC or HTTP: what a client asks for, how
-// it is refused, and the limits on slow and numerous transfers.
+// Package transfer contains the code shared by uploads and downloads over both gRPC and HTTP: requests, errors, and the
+// limits on slow and concurrent transfers.
 package transfer
 
 import (

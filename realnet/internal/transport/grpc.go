@@ -1,5 +1,5 @@
-// Package transport makes the connections of clients and servers: TLS with keys that the caller checks, and gRPC with the settings
-// that both ends agree on.
+// Package transport sets up client and server connections: TLS with keys that the caller verifies, and gRPC with
+// settings that match at both ends.
 package transport
 
 import (

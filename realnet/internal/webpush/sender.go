@@ -1,5 +1,6 @@
-// Package webpush hands notifications to push services. It writes the payload, encrypts it for one browser (RFC 8291), signs the
-// request with the cluster's key (RFC 8292) and posts it (RFC 8030). The replica decides what is sent, and when to try again.
+// Package webpush sends notifications to Web Push services. It builds the payload, encrypts it for one browser (RFC
+// 8291), signs the request with the cluster's key (RFC 8292) and posts it (RFC 8030). The replica decides what to send
+// and when to retry.
 package webpush
 
 import (

@@ -1,5 +1,6 @@
-// Package words has the rules of search: how a text and a query become terms, and where a query matches a text. The index, the
-// terminal and the page all ask it. docs/reference/search.md describes the rules.
+// Package words implements the text rules for search: how messages and queries are split into terms, and where a query
+// matches a text. The index, the terminal client and the web app all rely on it. docs/reference/search.md documents the
+// rules.
 package words
 
 import (

@@ -1,5 +1,6 @@
-// Package pushtest is a push service on loopback, with the browsers that have subscribed to it. It is as strict as the real services
-// together: a request that one of them would refuse fails the test. It shares no code with package webpush.
+// Package pushtest is a fake push service on loopback, together with the browsers that subscribe to it. It enforces the
+// restrictions of all the real services, so a request that any of them would reject fails the test. It shares no code
+// with package webpush.
 package pushtest
 
 import (

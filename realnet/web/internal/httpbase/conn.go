@@ -1,5 +1,5 @@
-// Package httpbase has the HTTP support that the page's routes and the Web API share: a request's connection and its
-// memory, deadlines, answers, pings, and the cipher of tickets. It knows no route.
+// Package httpbase contains the HTTP support shared by the web app's routes and the Web API: access to a request's
+// connection, memory accounting, deadlines, responses, WebSocket pings and ticket encryption. It defines no routes.
 package httpbase
 
 import (

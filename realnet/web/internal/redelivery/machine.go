@@ -1,13 +1,16 @@
-// Package redelivery decides, for one socket of a bot, which envelopes are sent, repeated and given up. It is a state
-// machine without I/O; package webapi is its shell.
+// Package redelivery decides which envelopes are sent, retried and abandoned on one Socket Mode connection of a bot. It
+// is a state machine, and package webapi performs its I/O.
 //
-// An envelope is open from its first sending until the bot acknowledges it, or it is given up. Open envelopes delay no
-// others. The feed's cursor may pass one only when the cluster has noted it (chat.NoteDelivery), so the next socket finds
-// it either in the feed or in the note. Below level chat.Everyday there are no notes, and the cursor waits.
+// An envelope is open from when it is first sent until the bot acknowledges it or it is abandoned. Open envelopes don't
+// block other envelopes. The feed's cursor may advance past an open envelope only after the cluster has recorded it in
+// a note (chat.NoteDelivery), so the next connection finds the envelope either in the feed or in the note. Below
+// feature level chat.Everyday there are no notes, and the cursor waits instead. legacy.go describes the exception for
+// bots with legacy-retries.
 //
-// Only an answered ping ends an envelope's wait. So time counts only while the bot is known to be connected.
+// An envelope can time out only when the bot responds to a ping, so time counts only while the bot is known to be
+// connected.
 //
-// A ping waits in the stream behind the envelopes that the bot has not read, so only a few may be unread at a time.
+// A ping is queued in the stream behind any envelopes that the bot has not read, so only a few may be unread at a time.
 package redelivery
 
 import (

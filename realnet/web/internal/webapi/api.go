@@ -1,25 +1,38 @@
-// Package webapi serves programs that were written for Slack: the core of its Web API, Socket Mode, and incoming
-// webhooks. The manuals are docs/reference/http-api.md and webhooks.md. Package web has the routes that lead here, and
-// the tests that need a running server.
+// Package webapi serves programs written for Slack. It implements the core of the Web API, Socket Mode and incoming
+// webhooks, as documented in docs/reference/http-api.md and docs/reference/webhooks.md. Package web contains the routes
+// and the tests that need a running server.
 //
-// The token is the only credential, so no cookie and no origin counts. A call has no device: it reads with the token,
-// and its command travels in a chat.Post, whose key makes it take effect once.
+// The token is the only credential, so cookies and origins are ignored. API calls have no device: queries are
+// authorized by the token, and commands are wrapped in a chat.Post whose idempotency key makes them take effect once.
 //
-//	api.go        one call                    chat.go          methods that write messages
-//	methods.go    the methods, and warnings   content.go       what a message says
-//	arguments.go  reading a request           rooms.go         methods that change rooms
-//	errors.go     refusals in Slack's words   history.go       messages, and their ts
-//	names.go      ids and names               timeline.go      messages by their dates
-//	tickets.go    credentials in URLs         directory.go     conversations
-//	socket.go     Socket Mode                 people.go        people, bots and the team
-//	events.go     what a socket brings        files.go         uploads and downloads
-//	hooks.go      incoming webhooks           file_info.go     files in answers and links
-//	refusals.go   a bot's last refusal        hook_payload.go  what webhooks' senders post
-//	items.go      reading pins and reactions  derived_key.go   keys for repeats without one
-//	scheduled.go  messages for later          user_groups.go   user groups and emoji
-//	slack_ids.go  the ids in a text
+//	api.go               handling of one call
+//	methods.go           the method table and warnings
+//	arguments.go         request parsing
+//	errors.go            Slack's error codes
+//	refusals.go          a bot's last rejected call
+//	names.go             IDs and names
+//	slack_ids.go         IDs within message text
+//	tickets.go           credentials in URLs
+//	derived_key.go       idempotency keys for requests that have none
 //
-// socket_envelopes.go has a socket's envelopes: their sending, acknowledgements and repeats.
+//	chat.go              methods that write messages
+//	content.go           message content
+//	scheduled.go         scheduled messages
+//	history.go           reading messages, and their ts values
+//	timeline.go          ordering messages by date
+//	items.go             reading pins and reactions
+//	rooms.go             methods that change rooms
+//	directory.go         conversations
+//	people.go            users, bots and the team
+//	user_groups.go       user groups and emoji
+//	files.go             uploads and downloads
+//	file_info.go         files in responses and links
+//
+//	socket.go            Socket Mode
+//	events.go            the events sent over a socket
+//	socket_envelopes.go  sending, acknowledging and retrying envelopes
+//	hooks.go             incoming webhooks
+//	hook_payload.go      webhook payloads
 package webapi
 
 import (
