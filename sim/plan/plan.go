@@ -1,7 +1,8 @@
-// Package plan describes simulated worlds as data: who takes part, which faults strike, and what clients do. It generates a plan
-// from a seed, reads and writes plans as JSON, and provides the random values of a run.
+// Package plan describes a simulation run as data: the participants, the faults and the clients' operations. It
+// generates a plan from a seed, reads and writes plans as JSON, and provides a run's random values.
 //
-// Which faults and operations there are is in a [Catalog]. Package sim has the simulator's, and runs plans.
+// A [Catalog] defines the available faults and operations. Package sim provides the simulator's catalog and executes
+// plans.
 package plan
 
 import (

@@ -1,11 +1,12 @@
-// Package chatmodel is the simulator's own idea of the chat, written from docs/programming/guarantees.md, the pages in core/chat/rules,
-// and docs/reference/limits.md. From core it takes only types, constants,
-// the checksum function and the decoders of rows.
+// Package chatmodel is the simulator's independent reference model of the chat, written from
+// docs/programming/guarantees.md, the specifications in core/chat/rules and docs/reference/limits.md. It uses only
+// types, constants, the checksum function and row decoders from core.
 //
-// A Model follows the committed log. It works out what each entry must come to, and compares that with what core made of it. It
-// forgets nothing, so it can also say what an account may see at any position, and a Server holds each answer and event to that.
+// A Model follows the committed log, computes the expected result of each entry and compares it with core's result. It
+// keeps the full history, so it also knows what an account may see at any log position. A Server uses that to check
+// every response and event.
 //
-// To add a command, give it a case in execute. To add a query, give it a case in Model.expected.
+// To add a command, add a case to execute. To add a query, add a case to Model.expected.
 package chatmodel
 
 import (

@@ -1,10 +1,13 @@
-// Package check has the checkers. Each has a file with the name under which it fails, and a line in list.go. Files such as
-// accounts_admin.go have more rules of the checker that their name begins with.
+// Package check contains the simulator's checkers. Each checker is registered in list.go and has a file with the name
+// that appears in its failures. Files such as accounts_admin.go contain further rules for the checker named by their
+// prefix.
 //
-// A world tells [Checks] what happens, and Checks passes it on to each checker's [Hooks]. Checkers look at the rest through a
-// view.World. They cannot reach package world, and must not change the machines and disks that the view shows.
+// The simulation reports events to [Checks], which forwards them to each checker's [Hooks]. Checkers inspect all other
+// state through a view.World. They cannot import package world, and must not modify the machines and disks that the
+// view exposes.
 //
-// The ledger (ledger.go, and package chatmodel) is what the committed log has decided. Workloads read it, too, to choose sensible operations.
+// The ledger (ledger.go and package chatmodel) records the outcome of the committed log. Workloads also read it to
+// choose meaningful operations.
 package check
 
 import (

@@ -1,5 +1,5 @@
-// Package coverage has the marks: things that should happen sometimes. A sweep of seeds that misses one has a hole. A fault can
-// also wait for a mark.
+// Package coverage defines marks, which are coverage points for situations that should occur in some runs. A sweep of
+// seeds that never reaches a mark has a coverage gap. A mark can also trigger a fault.
 package coverage
 
 import (

@@ -1,9 +1,10 @@
-// Package crowd is the workload that tries the rules of the chat, and who may see what. A few people give commands in quick rounds,
-// good and bad ones, and read everything in every way while those commit. It checks nothing: chatmodel does.
+// Package crowd is the workload that exercises the chat's rules and access control. A few users submit valid and
+// invalid commands in rapid rounds, and read everything through every available path while those commands commit. The
+// crowd checks nothing itself and leaves that to package chatmodel.
 //
-// The clients of a world cannot do this. Each of their calls costs a stream and a place in an outbox, and their history may have only
-// few refusals that the judge has no rule for. So the crowd comes last, talks to the servers directly, and
-// takes what it knows from the model.
+// Ordinary simulated clients cannot do this, because each of their calls needs a stream and an outbox slot, and their
+// history may contain only a few rejections that the linearizability checker has no rule for. The crowd therefore runs
+// last, calls the servers directly and gets its knowledge of the state from the model.
 package crowd
 
 import (

@@ -1,4 +1,5 @@
-// Package describe says in plain words what commands, queries and the steps of a replica are, for failures and reports.
+// Package describe produces readable descriptions of commands, queries and replica steps, for failure messages and
+// reports.
 package describe
 
 import (

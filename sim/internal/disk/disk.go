@@ -1,4 +1,5 @@
-// Package disk is a replica's store in memory. It keeps the contract of the real one, and can fail, fill up and be damaged.
+// Package disk is an in-memory store for a replica. It follows the same contract as the real store, and can fail, fill
+// up and be corrupted.
 package disk
 
 import (

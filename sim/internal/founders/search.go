@@ -1,8 +1,9 @@
-// Package founders tries everything that can happen while servers found a cluster, within small bounds. The machines are those of
-// internal/founding. Their shells, volumes and network are modelled, and any number of requests and answers may be lost.
+// Package founders exhaustively explores cluster bootstrap within small bounds. It runs the real state machines from
+// internal/founding with modelled shells, volumes and network, and any number of requests and responses may be lost.
 //
-// In each state, the volumes know of at most one cluster, and no founder's server was made twice. While no volume is lost, all
-// become servers once the faults end. The rounds of other founders than the first run only in that last check.
+// In every state, it checks that the volumes know of at most one cluster and that no founder's server was created
+// twice. If no volume has been lost, it also checks that all founders become servers once the faults stop. Founders
+// other than the first run their own rounds only during that last check.
 package founders
 
 import (

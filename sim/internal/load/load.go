@@ -1,15 +1,15 @@
-// Package load simulates a cluster in which work takes time, with thousands of open pages.
+// Package load simulates a cluster in which work takes time, with thousands of open browser tabs.
 //
-// The replicas are the real ones, and the pages follow the rules of the real page (package pagerules). Between them
-// stands a model of realnet, in which each handshake, frame, step and save waits for a processor and then occupies it.
-// So returning pages can delay a heartbeat, and a slow answer can make more pages return.
+// The replicas are real, and the tabs follow the web app's rules (package pagerules). Between them is a model of
+// realnet in which every handshake, frame, step and save waits for a CPU and then occupies it. This reproduces feedback
+// loops: reconnecting tabs can delay a heartbeat, and a slow response can make more tabs reconnect.
 //
-//	costs.go, scheduler.go   what work costs, and where it waits
-//	server.go, loop.go       a replica with its disk and its links
-//	gateway.go, beats.go     its side of the pages' connections
-//	page*.go, team.go        the pages, and what people do in them
-//	generate.go, faults.go   what goes wrong
-//	check.go, limits.go      what must hold all the same
+//	costs.go, scheduler.go   the cost of work, and where it queues
+//	server.go, loop.go       a replica with its disk and links
+//	gateway.go, beats.go     the server side of the tabs' connections
+//	page*.go, team.go        the tabs and their users' activity
+//	generate.go, faults.go   the injected faults
+//	check.go, limits.go      the properties that must hold despite the faults
 package load
 
 import (

@@ -1,5 +1,6 @@
-// Package proofs is the outside world of signing in: the company's provider, people's apps and passkeys, and the checks of a server's shell.
-// It has no cryptography. A code names its seed and its step, and a signature names its key.
+// Package proofs simulates the parts of authentication that are outside core: the SSO provider, users' authenticator
+// apps and passkeys, and the verification done by a server's shell. It uses no cryptography: a code simply contains its
+// seed and time step, and a signature contains its key.
 package proofs
 
 import (

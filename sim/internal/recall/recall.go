@@ -1,5 +1,6 @@
-// Package recall is the memory of simulated people. It keeps the values of their calls, whether these were accepted, used up or
-// taken away since, and puts them into later calls. It finds them by their types and field names, so it also serves a new command.
+// Package recall makes simulated users reuse old values. It remembers the values in their calls, regardless of whether
+// those were accepted or have since been consumed or revoked, and substitutes them into later calls. Values are matched
+// by type and field name, so new commands are covered automatically.
 package recall
 
 import (

@@ -1,4 +1,5 @@
-// Package report tells a run: as a summary or a card in a terminal, as a log of all events, and as a page with a timeline.
+// Package report presents a simulation run as a summary or failure report in the terminal, as a log of all events, or
+// as an HTML page with a timeline.
 package report
 
 import (

@@ -1,10 +1,12 @@
-// Package restores simulates devices that live through several restores and rollbacks in a row.
+// Package restores simulates devices that go through several consecutive restores and rollbacks.
 //
-// A world has one cluster and one log. Here there are several, because old servers still answer after a restore. The replicas and
-// the clients are the real machines; the clusters are tiny and have no other faults, so a scenario takes a few milliseconds.
-// Devices keep running while their cluster is replaced. They have full outboxes, time-outs, voids, late answers, fences and crashes.
+// An ordinary simulation run has one cluster and one log. These scenarios have several, because old servers keep
+// responding after a restore. The replicas and clients are the real state machines. The clusters are tiny and have no
+// other faults, so a scenario takes a few milliseconds. Devices keep running while their cluster is replaced, and
+// experience full outboxes, timeouts, voided commands, late responses, fencing and crashes.
 //
-// history.go has the truth: what each cluster has committed. check_servers.go and check_devices.go hold both sides to it.
+// history.go records the ground truth, which is what each cluster has committed. check_servers.go and check_devices.go
+// check the servers and the devices against it.
 package restores
 
 import (

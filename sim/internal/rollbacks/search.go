@@ -1,8 +1,9 @@
-// Package rollbacks tries everything that can happen to one device whose cluster is rolled back or restored, within small bounds.
+// Package rollbacks exhaustively explores, within small bounds, what can happen to one device whose cluster is rolled
+// back or restored.
 //
-// The client is the real session.Client. The cluster is a real replica.Machine, with its session table, as the only voter on a
-// simulated disk. The user, the network and the shells of both are modelled: moves.go has what they can do, rules.go what must hold,
-// and scopes.go the bounds. README.md says what the search leaves out.
+// The client is the real session.Client. The cluster is a real replica.Machine with its session table, running as the
+// only voter on a simulated disk. The user, the network and both shells are modelled. moves.go defines their possible
+// actions, rules.go the invariants and scopes.go the bounds. README.md lists what the search doesn't cover.
 package rollbacks
 
 import (

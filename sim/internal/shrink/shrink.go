@@ -1,4 +1,4 @@
-// Package shrink makes a failing plan as small as it can, while it keeps failing in the same way.
+// Package shrink minimises a failing plan while preserving the way in which it fails.
 package shrink
 
 import (

@@ -1,4 +1,4 @@
-// Package simtest has the plans and the planted bug that the tests of several packages of the simulator share.
+// Package simtest provides the plans and the planted bug shared by the tests of several simulator packages.
 package simtest
 
 import (

@@ -1,5 +1,5 @@
-// Package timing has the timeouts that replicas run with, and the bounds of simulated clocks and disks. Worlds and checkers compute
-// their time limits from them.
+// Package timing defines the replicas' timeouts and the bounds on simulated clocks and disks. Simulation runs and
+// checkers derive their time limits from these values.
 package timing
 
 import "time"

@@ -1,4 +1,5 @@
-// Package view is all that checkers and marks see of a world: each step as data, and one read-only view of the rest.
+// Package view defines everything that checkers and coverage marks can see of a simulation run: each step as plain
+// data, and a read-only view of the remaining state.
 package view
 
 import (

@@ -1,4 +1,5 @@
-// Package workload is what clients and operators do in simulated worlds: one file for each feature, and a line for it in list.go.
+// Package workload defines what simulated clients and operators do. Each feature has its own file and an entry in
+// list.go.
 package workload
 
 import (

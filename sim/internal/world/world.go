@@ -1,29 +1,35 @@
-// Package world runs one plan: real replicas and clients, on a simulated network, disks and clocks, moved by one queue of events.
+// Package world executes one plan. It runs real replicas and clients on a simulated network, disks and clocks, all
+// driven by a single event queue.
 //
-//	run.go, queue.go              the phases of a run, and its events
-//	run_past.go                   what a card needs of the log: names, and entries that touch a failure
-//	server*.go                    what stands around a replica in place of realnet
-//	client*.go                    a client with its outbox, its feed and its script; focus.go aims all at one thing
+//	run.go, queue.go              the phases of a run, and the event queue
+//	run_past.go                   log context for a failure report: names, and entries related to the failure
+//	server*.go                    the shell around a replica, in place of realnet
+//	client*.go                    a client with its outbox, feed and script
+//	focus.go                      concentrates the clients' commands on one account, room or message
 //	network*.go                   links between servers
-//	files*.go                     folders of files, the bucket, uploads and downloads, and what goes wrong with them
-//	notifications*.go             push services, what goes wrong with them, and the deadlines of notifications
-//	sign_in.go                    proofs and refreshes in shells, outages of the company's provider, and the deadline of removals
-//	uneven*.go                    outages of those three services that hit only some, and end for each at another time
-//	erasure.go                    purges, what goes wrong with them, and the deadline of erasure
-//	later*.go                     time zones, what goes wrong while scheduled items wait, and their deadlines
-//	imports.go, posts.go          an importer that is killed and begins again, and the senders of webhooks and bots
-//	clocks.go, dice.go            time and random values; identifiers.go has the pool that callers share
-//	faults*.go                    what each fault does; damage_atlas.go keeps damage within what is survived
-//	operators*.go                 changes of members; versions.go mixes versions, and upgrades.go upgrades the last release
+//	files*.go                     attachment directories, the bucket, uploads, downloads and their faults
+//	notifications*.go             push services, their faults, and notification deadlines
+//	sign_in.go                    proof checks and token refreshes, SSO provider outages, and removal deadlines
+//	uneven*.go                    partial outages of those three services, with staggered recovery
+//	erasure.go                    purges, their faults, and the erasure deadline
+//	later*.go                     time zones, faults while scheduled items are pending, and their deadlines
+//	imports.go, posts.go          an importer that is killed and restarted, and webhook and bot senders
+//	clocks.go, dice.go            time and random values
+//	identifiers.go                a shared pool that makes callers' identifiers collide
+//	faults*.go                    the effect of each fault
+//	damage_atlas.go               limits corruption to what the protocol promises to survive
+//	operators*.go                 membership changes
+//	versions.go, upgrades.go      mixed versions, and the upgrade from the last release
 //	liveness*.go                  the phases in which a healthy majority must make progress, and their deadlines
-//	epilogue*.go                  scenarios at the end: restores, rollbacks, timed failovers and changes, old age, a crowd, jobs
-//	history*.go                   what the judge and Porcupine read
-//	trace.go, tape.go, marks.go   what is recorded of a run: its hash, its steps, and the situations that it has met
-//	outline*.go                   what the picture shows: the states of servers and links, and the way of each call
-//	explanation.go, diagnosis.go  what a failure says beside its rule
-//	feature.go, view.go           what packages workload and check see of all that
-//	load.go                       worlds in which work takes time, which package load runs
-//	own.go                        checks and faults that a caller brings
+//	epilogue*.go                  final scenarios: restores, rollbacks, timed failovers and membership changes,
+//	                              aging, the crowd workload and background jobs
+//	history*.go                   the histories for the linearizability checker and Porcupine
+//	trace.go, tape.go, marks.go   the record of a run: its hash, its steps and the coverage marks that it reached
+//	outline*.go                   data for the visualization: server and link states, and the path of each call
+//	explanation.go, diagnosis.go  the details that a failure reports in addition to the violated rule
+//	feature.go, view.go           the interfaces for packages workload and check
+//	load.go                       runs in which work takes time, delegated to package load
+//	own.go                        checks and faults supplied by the caller
 package world
 
 import (
