@@ -1,7 +1,10 @@
-// Apicheck prints the changes between two versions of a module that may break a program: apicheck OLD-DIR NEW-DIR.
+// Apicheck prints the incompatible API changes between two versions of a module:
 //
-// It is apidiff with two differences. Commands and internal packages are left out, because nobody can import them. And a type
-// that has moved to another package, and left an alias behind, is compared with what it was, field by field and method by method.
+//	apicheck OLD-DIR NEW-DIR
+//
+// It differs from apidiff in two ways. It skips commands and internal packages, because they cannot be imported. And
+// when a type has moved to another package and left an alias behind, it compares the type's fields and methods with
+// those of the original.
 package main
 
 import (

@@ -1,11 +1,13 @@
-// Effects prints the lines of Go that a reader must parse twice, and exits with 1 if there are any: effects FILE…
+// Effects is a linter that reports hard-to-read lines of Go, and exits with status 1 if it finds any:
 //
-// It refuses these four, and passes over generated files:
+//	effects FILE…
 //
-//	if s.dropToken(id); issuer == next {      // a statement hides in the head
-//	c.Open, c.Token, c.HoldNs = false, "", 0  // several assignments share a line
-//	if isNew || refused && first {            // && stands bare inside ||
-//	if a && b && !c && !d && !e {             // a condition has five terms
+// It skips generated files and rejects four patterns:
+//
+//	if s.dropToken(id); issuer == next {      // a side effect hidden in the initialiser
+//	c.Open, c.Token, c.HoldNs = false, "", 0  // several assignments on one line
+//	if isNew || refused && first {            // && inside || without parentheses
+//	if a && b && !c && !d && !e {             // a condition with five or more terms
 package main
 
 import (

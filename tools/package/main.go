@@ -1,9 +1,10 @@
-// Command package builds a .tar.gz for each platform, a .deb and a container image for each Linux, compose.yaml, the Helm chart,
-// the simulator's playground as static files, and SHA256SUMS:
+// Command package builds the release artifacts: a .tar.gz for each platform, a .deb and a container image for each
+// Linux architecture, compose.yaml, the Helm chart, the simulator playground as static files, and SHA256SUMS.
 //
 //	go run -C tools ./package
 //
-// The version, the manual pages, the completion scripts and the list of modules to credit come from the programs themselves.
+// It gets the version, the man pages, the completion scripts and the list of modules to credit from the programs
+// themselves.
 package main
 
 import (

@@ -1,5 +1,5 @@
-// Command slack-go tries the Web API with that library. It calls each method once in #ops, and then answers mentions with "pong".
-// It has a module of its own, so that the library stays out of the product's.
+// Command slack-go tests the Web API with the slack-go library. It calls each method once in #ops and then replies to
+// mentions with "pong". It is a separate module so that the library doesn't become a dependency of Parley.
 package main
 
 import (

@@ -1,9 +1,9 @@
-// Zitadel-oidc serves the example provider of zitadel/oidc on loopback, for the tests of company sign-in:
+// Zitadel-oidc serves the example provider from zitadel/oidc on loopback, for SSO tests:
 //
 //	zitadel-oidc CLIENT-ID CLIENT-SECRET REDIRECT-URI
 //
-// It prints its issuer. test-user2 signs in with the password verysecure. The example cannot remove people,
-// so POST /remove?name=NAME revokes all of a person's tokens.
+// It prints its issuer URL. The user test-user2 signs in with the password verysecure. The example provider cannot
+// remove users, so POST /remove?name=NAME revokes all of a user's tokens instead.
 package main
 
 import (
