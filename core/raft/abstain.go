@@ -1,5 +1,18 @@
 package raft
 
+// Abstention lets the caller suspend this server's campaigns.
+//
+// After a restart, a server may have to learn from its peers whether its disk has lost committed entries (see
+// core/replica/internal/logsurvey). Until then it must not become leader, because it could overwrite those entries.
+//
+// While Abstain is on, an expired election timeout makes the server forget its leader, as it normally would, but it
+// sends no pre-vote requests. The server remembers the skipped campaign. If it still has no leader when the abstention
+// ends, it campaigns after the stagger for its rank instead of waiting for another full timeout.
+//
+// Raft never requires a server to campaign, so abstaining can delay an election but cannot violate safety. Abstention
+// covers only the election timeout. The caller must also drop the messages that would start or complete a campaign
+// (TimeoutNow and responses to vote requests), as core/replica/rejoin.go does.
+
 // abstention is the state behind the Abstain input.
 type abstention struct {
 	on      bool

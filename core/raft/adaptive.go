@@ -5,17 +5,33 @@ import (
 	"time"
 )
 
-// Timeouts for disks and links that stay slow (Config.Adaptive). They affect liveness only.
+// Adaptive timeouts keep a cluster available when its disks or links stay slow. They are enabled by Config.Adaptive.
 //
-// patience.go decides when a follower suspects its leader, and therefore how fast failover is. That timeout stays short, because
-// a false suspicion usually ends at the pre-vote (leader_link.go has the exception).
-// The timeouts in this file abort work when they expire, so they grow:
+// Raft makes progress only if saving and delivering a message takes much less time than the election timeout. With
+// fixed timeouts, a disk that needs seconds per sync makes every election expire before its votes are durable, and a
+// slow link makes every leader step down before its quorum can respond. Raising the timeout for everyone would slow
+// down failover in healthy clusters.
 //
-//   - An election does not time out on a disk. A server neither campaigns nor grants a pre-vote while it saves its vote, and a
-//     candidate accepts late votes until a quorum agrees to a new term. Each failed election doubles the next round.
-//   - A leader waits longer for its quorum after a slow election, a long silence or an expired quorum check.
-//   - A leader hands over for a slow disk only to a voter that saves much faster.
-//   - A transfer waits as long as the successor needs to save, but only while the successor responds.
+// We therefore distinguish two kinds of timeouts. The timeout after which a follower suspects its leader (patience.go)
+// determines the failover time. It stays short, because a false suspicion usually ends with a rejected pre-vote;
+// leader_link.go describes the exception. The timeouts in this file abort work in progress, so they grow with the
+// delays that the server has measured:
+//
+//   - An election round starts only when the server's vote is durable. Until the round ends, the server neither
+//     campaigns nor grants pre-votes. A candidate keeps accepting late votes until a quorum grants it pre-votes for the
+//     next term, and each election without a winner doubles the next round.
+//   - A leader waits for its quorum three times as long as the longest recent wait, including waits that expired.
+//   - A leader with a slow save hands over only when another voter has already saved later entries and is much faster,
+//     or when the save exceeds longestSaveWait. If all disks are slow, a new leader would not help.
+//   - A leadership transfer waits twice as long as the successor needs to save entries, but is aborted early if the
+//     successor stops responding or declines.
+//   - ReadWait tells callers how long to wait for a read index.
+//
+// Every timeout has an upper bound, and measurements expire, so the timeouts return to normal after a slow period. Long
+// silences are excluded from the latency of saves and reads, because they indicate an outage.
+//
+// None of this affects safety. Elections, commits and reads depend on terms, durable votes and quorums, and this
+// package has no leader lease. A wrong estimate can only cause an unnecessary election or delay a necessary one.
 
 // In election timeouts:
 const (

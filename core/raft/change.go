@@ -2,14 +2,30 @@ package raft
 
 import "slices"
 
-// Changes of members, by joint consensus (Raft dissertation §4.3), from all sides.
+// Membership changes use joint consensus (Raft dissertation §4.3).
 //
-// A configuration is in force at a server as soon as it is in its log, and until it is cut. Other voters take two entries: the joint
-// configuration, and the final one once that is committed. Only a leader that stays appends the final one, and those who go are
-// not sent it. So nobody ever leads, or alone has the newest log, without being a voter.
+// Servers cannot switch configurations at the same instant. If the voters changed in one step, a majority of the old
+// voters and a disjoint majority of the new voters could each elect a leader in the same term.
 //
-// A server votes and acknowledges whatever its own configuration says of it or of the sender, as it may be behind. Who counts is
-// up to the candidate and the leader.
+// A change of voters therefore takes two entries. The first is the joint configuration, in which elections, commits and
+// reads need a majority of both the old and the new voters. Once that entry is committed, the current leader appends
+// the final configuration, regardless of which leader began the change. A change that leaves the voters alone, such as
+// adding a learner, takes one entry. A server uses a configuration as soon as the entry is in its log, and reverts to
+// the previous configuration if the entry is truncated.
+//
+// This is safe because every quorum of one configuration intersects every quorum of the next, and because only one
+// change is in progress at a time. A leader appends a configuration only after the previous configuration and an entry
+// of its own term are committed (see mayChange). The second condition ensures that an uncommitted configuration from an
+// earlier leader can no longer take effect.
+//
+// Unlike in the dissertation, a leader never appends the configuration that removes it. It transfers leadership to one
+// of the new voters while the configuration is still joint, and that voter appends the final entry. Departing servers
+// are not sent the final entry. As a result, the leader is always a voter, and a departing server is never the only one
+// with the newest log. Server IDs are never reused, so a server can drop all messages from an ID that a committed
+// configuration has removed.
+//
+// A server's own configuration may be out of date, so it grants votes and acknowledges entries even if that
+// configuration does not list it or the sender as a voter. Only the candidate or leader decides which responses count.
 
 // Members is the configuration in force: the last one in the log.
 func (m *Machine) Members() *Members { return m.configs[len(m.configs)-1] }

@@ -2,14 +2,24 @@ package raft
 
 import "time"
 
-// Flow control for appends, with Config.Adaptive.
+// Flow control limits the entries in transit to each follower. It is enabled by Config.Adaptive.
 //
-// Heartbeats share a stream with entries. On a thin link, one large append looks like a dead leader, and a full
-// Config.MaxInflight delays heartbeats and reads by half a minute. The leader therefore sizes its messages and its window
-// by the measured delivery rate.
+// Heartbeats share an ordered stream with entries. On a low-bandwidth link, one large append delays the next heartbeat
+// long enough for the follower to suspect the leader, and a full Config.MaxInflight delays heartbeats and reads by half
+// a minute. Small fixed limits would waste a fast link, so the leader measures each link's delivery rate. It limits an
+// append to what the link delivers in messageTime, and the data in transit to what it delivers in one and a half round
+// trips plus queueTime.
 //
-// Acknowledgements cannot measure a link, because they wait for the disk. Followers of all versions echo a new read round
-// immediately, so the leader opens a round to get a receipt. Traffic that fits into one message needs no receipts.
+// Acknowledgements cannot measure the link, because they also wait for the follower's disk. However, followers of all
+// versions echo a new read round (read.go) without waiting for the entries to be saved. The leader therefore opens a
+// round along with an append and treats the echo as a receipt for everything sent up to that append. Light traffic
+// needs no receipts. The estimate starts at lowestRate, at most doubles per round trip, and expires unless receipts
+// confirm it.
+//
+// A receipt shows that entries have left the link, not that they are durable. It only opens the window and never
+// advances the follower's match index, so it cannot commit anything. The extra rounds are also safe for reads, because
+// a read waits for a round that was opened after the read arrived, whatever the reason for opening it. Heartbeats are
+// exempt from the window and repeat the current round, so a lost receipt cannot block replication permanently.
 
 // flow is a leader's knowledge of the link to one peer. Each probe resets it.
 type flow struct {

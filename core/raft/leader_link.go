@@ -2,7 +2,20 @@ package raft
 
 import "time"
 
-// What a follower learns about the link to its leader, with Config.Adaptive.
+// With Config.Adaptive, a follower monitors the link to its leader for two failures that heartbeats alone do not
+// handle.
+//
+// On a lossy link, TCP retransmissions repeatedly hold up heartbeats for longer than the longest timeout in
+// patience.go. Pre-vote keeps the follower from deposing a healthy leader, but the follower still forgets the leader
+// each time and disconnects its clients. The follower therefore counts these gaps. It treats a single gap as an outage,
+// which leaves the failover time unchanged. From the second gap on, it waits up to three times the longest recent gap,
+// until heartbeats have arrived on time for a while.
+//
+// If a link works in only one direction, the follower may keep hearing heartbeats although it receives no entries. It
+// would then appear healthy while its state falls behind. Stuck reports this case when the leader's commit index has
+// been ahead for mostPatience election timeouts and the follower's commit index has not moved.
+//
+// Both mechanisms affect only liveness. The cost of a wrong guess is a slower failover or an unnecessary reconnection.
 
 // stalls are gaps in a leader's heartbeats that exceed the longest patience. One gap is an outage. Repeated gaps on a link that
 // is never steady are TCP retransmissions, and suspecting the leader each time would disconnect this follower's clients.

@@ -2,9 +2,20 @@ package raft
 
 import "time"
 
-// With Config.Prefer the lowest voter that runs takes over when nobody leads. Staggered deadlines do that only if all lose the
-// leader at one moment and have the same log. So whoever wins an election hands over to a lower voter that answers right away.
-// It is an ordinary transfer: no safety rests on it.
+// Leader preference makes failover predictable: with Config.Prefer, the running voter with the lowest ID takes over.
+//
+// Staggered election timeouts (election.go) achieve this only if all voters lose the leader at the same moment and have
+// equally recent logs. Refusing votes to higher IDs is not an option, because the preferred voter may be unable to win.
+//
+// Instead, the election runs normally, and the winner transfers leadership to the lowest voter below it that responds
+// and follows its log. The winner waits one election timeout for the lowest voter, accepts any lower voter during a
+// second timeout, and then remains leader. A preferred voter that comes back later therefore does not disrupt the
+// cluster.
+//
+// The handover is an ordinary leadership transfer (transfer.go), so it needs no safety argument of its own. Three rules
+// keep leadership from bouncing between servers. A leader that was chosen by a transfer does not hand over. A leader
+// that has just failed is skipped, unless it voted for the winner. And after a handover, a server does not try again
+// for preferEvery election timeouts, unless it has seen a lower voter lead in the meantime.
 
 // preference is what a server remembers for that.
 type preference struct {

@@ -1,10 +1,17 @@
 package raft
 
-// A server whose disk has stalled can promise nothing, for an unknown time. So it acts as if it were cut off: it does not lead or
-// stand, and it drops all messages. To the others it is then like a server that is down, and they send it neither entries
-// nor snapshots. The only voter steps down too, because what it took would only pile up.
+// A server with a stalled disk withdraws from the cluster until the disk responds. The caller detects the stall (see
+// core/replica/stall.go) and reports it with the Stall input.
 //
-// The Save that is out stays out. When it comes back, the server goes on like one whose links are back.
+// Such a server cannot make a vote or an entry durable. If it kept responding to heartbeats, the leader would consider
+// it alive and keep sending entries and snapshots, which would accumulate in memory for as long as the stall lasts.
+//
+// The server therefore behaves as if it were partitioned. A leader announces its successors and steps down, even if it
+// is the only voter, because it could not commit any proposals. The server then drops all incoming messages and does
+// not campaign. When the stall ends, it waits one election round to hear from a leader before it campaigns.
+//
+// This is safe because Raft already tolerates lost messages and leaders that step down. The pending Save is neither
+// abandoned nor assumed to be complete, and the votes and acknowledgements that depend on it still wait for Saved.
 
 // stallChanged takes the word of whoever watches the disk.
 func (m *Machine) stallChanged(stalled bool, out *Output) {
