@@ -1,11 +1,21 @@
 package session
 
-// An outbox that was restored from a backup, or mended, knows less than the cluster: it gives numbers that were used
-// long ago. The cluster answers them with what it recorded then, so nothing is done twice, but the new command is not
-// done at all. The client notices, asks which number is free, and goes on from there.
+// This file recovers from an outbox that is behind the cluster.
 //
-// Until it has seen that its outbox is current it sends one number at a time. So no later command runs before the one
-// that needs another number.
+// An outbox that was restored from a backup or repaired has forgotten the device's latest command numbers, so it
+// assigns numbers that are already used. The session table treats such a command as a retry. Nothing is applied twice,
+// but the new command is not applied at all.
+//
+// The client detects this from the response to a number that it assigned since it started (see usedBefore). It then
+// sends a probe, which is a Void with an unreachably high number. The cluster rejects the probe with E_SEQ_GAP and
+// reports the next free number. The client renumbers the affected command and all later ones from there, and saves the
+// new numbers before it sends them.
+//
+// Renumbering is safe only if the command was not applied under its old number. The client therefore requires either
+// that the cluster has recorded a different command for that number, or that none of its own attempts can have been
+// applied. It never takes such a response as evidence for a number that it loaded from the outbox, because an earlier
+// process may have sent that very command. To preserve order, the client sends new commands one at a time until a
+// response shows that the outbox is current, so a later command cannot overtake one that needs a new number.
 
 // probeNumber is so high that no device gets there. A Void under it changes nothing: the answer is E_SEQ_GAP, with the
 // number that is free.

@@ -5,21 +5,32 @@ import (
 	"time"
 )
 
-// A cluster may forget the last numbers of a device in two ways. Restored from a backup, it begins a new epoch, and refuses all
-// requests that show a position of another one. Put back to an older copy of its disks, it keeps its epoch, and refuses the requests
-// whose Anchor it lacks. With ClientConfig.FollowRestore the client crosses to the new history:
+// This file moves a client to a new history after the cluster has lost part of its log.
 //
-//  1. It holds everything back, and asks the cluster which number is free (the probe of behind.go).
-//  2. Pending numbers below that one were decided before the two histories parted. They are asked after as they are.
-//  3. The others are numbered anew from there. One Save has their new lines and the new position. An outbox is thus wholly of one
-//     history, and no crash makes a command run under two numbers. One that may still run as it was sent keeps its number.
-//     The same Save gives up commands that are bound to their history: "remove message 12" would hit another message there.
-//     After a rollback, Voids take the numbers of lost commands that may still run.
+// That can happen in two ways. A cluster that is restored from a backup starts a new epoch and rejects requests with a
+// position from another epoch. A cluster whose disks are all rolled back keeps its epoch, but rejects requests whose
+// Anchor is not in its log (core/replica/rollback.go). In both cases the session table may have forgotten the device's
+// latest command numbers, so the pending commands would wait behind a gap that nothing fills.
 //
-// A cluster that does not know the device may be an unrelated one. It gets the requests as they are, and refuses or replays
-// them. The outbox stays in its history.
+// With ClientConfig.FollowRestore, the client crosses to the new history in three steps:
 //
-// Servers of an epoch that was superseded are passed over like servers that are down.
+//  1. It holds back all other requests and asks the cluster for the next free number, using the probe in behind.go.
+//  2. Pending commands below that number were decided before the histories diverged. The client retries them under
+//     their existing numbers and receives the recorded results.
+//  3. It renumbers the remaining pending commands, starting at the free number. Commands that the old history had
+//     already completed are lost and are not sent again. Commands that are bound to their history are abandoned,
+//     because "remove message 12" could refer to a different message in the new history.
+//
+// The danger is that the new history applies a command under both its old and its new number. A single Save contains
+// the new numbers and the new position, so after a crash the outbox belongs entirely to one history. An attempt that is
+// still in the network is normally rejected for its epoch or anchor. If the new history could still accept that
+// attempt, the command keeps its number, and Voids fill the numbers before it. After a rollback, Voids also take the
+// numbers of lost commands whose retries may still arrive. Each number is decided only once, so either the retry or the
+// Void is applied.
+//
+// A cluster that does not know the device may be unrelated to the client's cluster. The client sends its requests there
+// without renumbering them, and the outbox stays in the old history. Servers of a superseded epoch (see Supersedes) are
+// skipped as if they were down.
 
 // An Anchor names an entry of the log that a device has seen, with a check of the log up to there. Servers make and judge checks;
 // to a device they are opaque. The zero value names nothing.

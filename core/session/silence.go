@@ -2,6 +2,15 @@ package session
 
 import "time"
 
+// With ClientConfig.Adaptive, the client adjusts its request timeout to each server.
+//
+// If a cluster needs longer than ClientConfig.Silence to commit, a fixed timeout makes the client retry every command,
+// which adds load to servers that are already slow. The client therefore doubles a server's timeout whenever an attempt
+// times out there, and halves it again when responses arrive quickly enough. The increase expires after slownessLasts.
+//
+// The timeout only determines when the client retries. A retry carries the same command number, so the session table
+// applies the command at most once however early or late the retry is sent.
+
 // slowness is how much longer than ClientConfig.Silence an attempt waits for one server. Each server has its own, so a frozen
 // server does not delay failover from the others. Without ClientConfig.Adaptive it stays zero.
 type slowness struct {

@@ -1,9 +1,15 @@
 package session
 
-// A Void with Withdraw set withdraws a command. The cluster decides which of the two takes the number, and may be unreachable
-// until after this process has exited. The withdrawal is therefore stored in the command's outbox line, and every
-// client that starts from that outbox sends the Void instead. The line keeps its command, so that the user can be told
-// what was applied if an earlier attempt won.
+// Withdrawal cancels a command that may already have been sent.
+//
+// The client cannot simply delete the command, because an attempt may still be in the network or in a leader's log.
+// Instead, it sends a Void under the same number. The session table decides each number once, so either the command or
+// the Void is applied, and the response tells the client which.
+//
+// The cluster may be unreachable until after this process has exited. A Void with Withdraw set is therefore recorded in
+// the command's outbox line, and every client that starts from that outbox sends the Void instead of the command. If
+// the process crashes before that Save completes, the withdrawal may be lost, but the command is still applied at most
+// once. The line keeps the command, so that the user can be told what was applied if an earlier attempt won.
 
 // Withdrawn reports whether the command with this number was withdrawn. A shell must drop any attempts of that command
 // that are still in its send queue.
