@@ -1,8 +1,7 @@
-// Package successor decides whether an old server stops for good, because a restored or recovered cluster has taken the place of its
-// own. It must stop, or people would write in two clusters. But a drill with a backup or a copy must never stop the live cluster.
+// Package successor decides whether a server must shut down permanently because a restored or recovered cluster has
+// replaced its own.
 //
-// A server looks for a successor before it makes any link, and goes on looking while a member is missing. If it finds a proof good, it
-// polls the other members, and stops unless one objects. The server and the simulator both run this Machine; programs have no use for it.
+// The server and the simulator both run this package's [Machine]. Client programs do not need it.
 package successor
 
 import (
@@ -11,6 +10,31 @@ import (
 
 	"parley/core/raft"
 )
+
+// A restore or recovery creates a new cluster, called the successor. If the old servers came back and formed a quorum,
+// users could write to two clusters that never converge. Raft cannot prevent this, because the clusters do not share a
+// log. However, operators also test restores next to a live cluster, and a test must not shut that cluster down.
+//
+// A successor presents a Proof, signed with the key of the old member whose data it was created from. The shell
+// verifies the signature, and the Machine accepts the proof in two cases:
+//
+//   - The signer's own data directory was recovered in place, so that member has left the old cluster. This does not
+//     apply if this server has seen the signer make progress beyond the recovered state, which means that the directory
+//     was a clone.
+//   - The successor responds at the address of an old member, and this server has no leader and has not had one within
+//     electionWithin. Anyone with a backup can create a proof, so the proof alone is not enough. If the server does
+//     have a leader, it durably dismisses the successor as a test, and a later outage cannot make that proof valid.
+//
+// Before it stops, the server polls the other members, which evaluate the proof by the same rules. One objection
+// cancels the shutdown, as does any response from the member that was supposedly recovered. Otherwise the server stores
+// the proof, stops, and passes the proof on to the other members.
+//
+// A starting server looks for a successor before it connects to its peers, so that old servers that restart together do
+// not elect a leader first. That check has a time limit, and the server keeps looking while any member is missing.
+//
+// The protocol is a safeguard rather than a consensus protocol. A member that does not respond to a poll counts as
+// agreeing, because the old members are usually gone. Old servers that cannot reach the successor keep running, and so
+// does an old cluster that still has a leader when a successor from a backup appears.
 
 // CallEvery is how often a successor must call an old server that does not answer, so that the check at its start meets a call.
 const CallEvery = awaitCall / 3
