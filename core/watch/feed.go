@@ -10,6 +10,26 @@ import (
 	"parley/core/session"
 )
 
+// This file keeps a feed running across server failures.
+//
+// A subscription exists only in the memory of one server. When that server fails, the last events and acknowledgements
+// may be lost in transit, and the next server does not know what the client has received.
+//
+// The client therefore keeps the cursor. Events are numbered consecutively when log entries are applied, so every
+// replica has the same event under the same number. The client attaches to a server with the number of the last event
+// that it received and the highest log position that it has seen. If the connection is lost, or the server does not
+// grant the subscription in time or asks the client to resume elsewhere, the client tries the next server, and backs
+// off once it has tried them all.
+//
+// Delivery does not depend on servers resuming at exactly the right place. Each attempt has a new subscription ID, and
+// messages for earlier IDs are ignored. The client drops an event at or below its cursor and delivers only the event
+// directly after the cursor. Any higher number ends the feed with a feed.Gap, because continuing would hide a loss.
+//
+// The client acknowledges only events that the reader has stored, and events of an unknown kind that directly follow
+// them. Acknowledgements are cumulative, so the client can repeat the latest one after every reconnection. Pushes that
+// are not events have no numbers and are not replayed. After a reconnection, the client tells the reader to fetch that
+// state again.
+
 // attachTimeout is how long a server may take to grant a feed before another is asked. The shell leaves a silent server much sooner
 // (see Move), so this may be long enough for any line. It doubles after as many timeouts as there are servers, until a feed is granted.
 const (

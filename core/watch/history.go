@@ -7,11 +7,21 @@ import (
 	"parley/core/session"
 )
 
-// A restored cluster has a new epoch, and gives the numbers of lost events to new ones. A feed that follows it begins again, where
-// that cluster believes that the device stands.
+// This file handles feeds after a restore or rollback.
 //
-// A cluster whose servers were all put back to an older copy keeps its epoch, and refuses the anchors that it lacks
-// (core/replica/rollback.go). A feed shows an anchor of its own, because a reader's cursor may be older or newer than the outbox.
+// A cluster that has lost part of its log assigns the numbers of the lost events to new events. A reader that resumed
+// at its old cursor would silently skip those new events, so a cursor is valid only in the history that it came from.
+//
+// A restored cluster has a new epoch and rejects a feed from another epoch. With Config.FollowRestore, the feed moves
+// to the new epoch if that supersedes its own. It discards its cursor and acknowledgements and restarts at the cursor
+// that the new cluster has stored for the device. Late acknowledgements for the old epoch are dropped, because they
+// would acknowledge events that the reader has never seen. Servers of a superseded epoch are skipped.
+//
+// A cluster whose disks were all rolled back keeps its epoch, but rejects anchors that are not in its log
+// (core/replica/rollback.go). Each feed has its own anchor, because the reader stores its cursor separately from the
+// outbox and either may be newer. If the anchor is rejected, a feed that already has a cursor ends, which tells the
+// reader that its stored events may no longer match. A feed without a cursor has nothing to invalidate and can try
+// again.
 
 // Pos is the highest position that the device has seen.
 func (m *Machine) Pos() replica.Pos { return m.pos }

@@ -1,7 +1,9 @@
-// Package watch is the client's side of feeds: a reader gets every event once and in order, whichever servers come and go.
+// Package watch implements the client side of feeds. It delivers each event to a reader once and in order, even when
+// servers fail.
 //
-// Its Machine decides which server is asked and when, what the request shows, what is acknowledged, and how a feed goes on after a
-// restore or a rollback. The Go client and the simulator both run it. Programs use Client.Watch of realnet/client.
+// Its [Machine] chooses the server to subscribe to, acknowledges stored events, and handles restores and rollbacks of
+// the cluster. The Go client and the simulator both run it. Applications should use Client.Watch in realnet/client
+// instead.
 package watch
 
 import (
