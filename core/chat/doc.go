@@ -1,111 +1,120 @@
-// Package chat decides who may do what to which account, message and feed.
+// Package chat implements the rules for accounts, rooms, messages and feeds as a deterministic state machine.
 //
-// A State is the hot part of the chat: accounts, devices, leases, conversation counters and feed
-// counters. Apply takes it from one entry of the log to the next and says what came of it: a result,
-// changes to cold rows (messages and feeds, which it writes and never reads), events, endings. Apply
-// is total and pure: the same entries give the same state, the same results and the same rows on
-// every replica, whatever its clock, and nothing a client sends makes it fail.
+// A [State] holds the hot data, which is kept in memory: accounts, devices, leases, and the counters of conversations
+// and feeds. Messages and feed events are cold data, which the package writes as rows but never reads back while
+// applying.
 //
-// Hot state changes in memory at once; Flush tells afterwards which hot rows differ, so that a row
-// that changed a hundred times in a batch is written once.
+// Apply executes one log entry and reports its outcome: the result, changes to cold rows, events and closed devices.
+// The same entries produce the same state, results and rows on every replica, regardless of its clock. Invalid input
+// from a client produces an error result and never makes Apply fail.
 //
-// # The parts
+// Apply changes hot data in memory immediately. Flush later reports which hot rows differ, so a row that changes many
+// times in a batch is written only once.
 //
-// Each command stands with its bytes and rules in the file of its feature. Every part may use the frame, storage, settings and
-// reading. The parts share one State and call each other, which is why they are one package.
+// # Files by feature
 //
-// The frame: applies entries, and describes commands and their bytes. It reaches a command only through the list in command.go.
+// Each command is defined in its feature's file, together with its encoding and rules. The features share one State and
+// call each other, which is why they form a single package. Every feature may use the framework, storage, settings and
+// reads. Other dependencies are listed below.
+//
+// The framework applies entries and defines how commands are described and encoded. It accesses commands only through
+// the list in command.go.
 //
 //	doc.go state.go types.go outcome.go command.go encode.go decode.go level.go operator.go
 //
-// Storage: turns the state into rows and back. It reaches the tables of later features through the list in tables.go.
+// Storage converts the state to rows and back. It accesses the tables of later features through the list in tables.go.
 //
 //	tables.go schema.go rows.go state_rows.go flush.go load.go clone.go check.go stretch.go row_set.go
 //	columns.go number_set.go
 //
-// Salvage: makes a state of what a damaged store has left. It may use the rows of every part. No command uses it.
+// Salvage builds a valid state from what remains of a corrupt store. It may use the rows of every feature, and no
+// command depends on it.
 //
 //	sound.go account_sound.go room_sound.go activity_sound.go
 //
-// Settings: what administrators and operators choose, and the limits. Every part may read them. A change may reach into the
-// part that it governs.
+// Settings are the options and limits that administrators and operators configure. Changing a setting may update the
+// feature that it controls.
 //
-//	settings.go settings_change.go settings_size.go settings_team.go stored_settings.go settings_text.go limits.go sizes.go daily.go
-//	backup_recipient.go
+//	settings.go settings_change.go settings_size.go settings_team.go stored_settings.go settings_text.go limits.go
+//	sizes.go daily.go backup_recipient.go
 //
-// Accounts: names, devices, leases, profiles and blocks. They may use feeds, and rooms for #general and for what a guest sees.
-// A deletion reaches all other parts through the tables.
+// Accounts cover names, devices, leases, profiles and blocking. They may use feeds, and they use rooms for #general and
+// to determine what a guest can see. Deleting an account reaches all other features through their tables.
 //
-//	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go people.go guest.go blocking.go choice.go delete.go
+//	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go people.go guest.go blocking.go
+//	choice.go delete.go
 //
-// Ways in: proofs beside passwords, company sign-in, second factors, and the ages of sessions. They may use accounts, invites and warnings. Every command
-// that opens a device asks way.go.
+// Authentication covers credentials other than passwords, SSO, 2FA and session expiry. It may use accounts, invites and
+// warnings. Every command that signs a device in must pass the check in way.go.
 //
-//	way.go proof.go sign_in.go sign_in_grant.go sign_in_age.go sign_in_advice.go provider.go provider_link.go provider_removal.go
-//	provider_token.go provider_doubt.go import_address.go
-//	provider_move.go provider_leavers.go provider_address.go provider_standing.go
-//	factor.go factor_proof.go factor_rows.go
+//	way.go proof.go sign_in.go sign_in_grant.go sign_in_age.go sign_in_advice.go provider.go provider_link.go
+//	provider_removal.go provider_token.go provider_doubt.go import_address.go provider_move.go provider_leavers.go
+//	provider_address.go provider_standing.go factor.go factor_proof.go factor_rows.go
 //
-// Administration: roles, invites, departures, the record of actions, and warnings. It may use accounts, rooms, programs and reports.
+// Administration covers roles, invites, offboarding, the audit log and warnings. It may use accounts, rooms, programs
+// and reports.
 //
 //	admin.go admin_rooms.go admin_rows.go invite.go action.go warning.go warning_watch.go belongings.go offboard.go
 //
-// Messages and feeds: sending, editing, mentions and read marks. They may use accounts and rooms, and keep activities, files,
-// notifications and erasure up to date.
+// Messages and feeds cover sending, editing, mentions and read positions. They may use accounts and rooms, and they
+// keep activities, files, notifications and erasure up to date.
 //
 //	send.go edit.go thread.go feed.go block.go unread.go own_count.go mention.go mention_list.go mention_shared.go
 //	mention_disarm.go mention_told.go key_copy.go
 //
-// User groups: names for several accounts, and whom their mentions reach. They may use accounts and rooms.
+// User groups are named sets of accounts that can be mentioned together. They may use accounts and rooms.
 //
 //	user_group.go user_group_rows.go user_group_mention.go
 //
-// Rooms: rooms, groups and their members. They may use accounts, messages and feeds, and tell notifications of messages and of
-// members who go.
+// Rooms cover rooms, group conversations and membership. They may use accounts, messages and feeds, and they report new
+// messages and departing members to notifications.
 //
-//	room.go room_types.go room_rows.go room_names.go room_configure.go room_announce.go room_feed.go room_limits.go room_clean.go
-//	group.go room_options.go
+//	room.go room_types.go room_rows.go room_names.go room_configure.go room_announce.go room_feed.go room_limits.go
+//	room_clean.go group.go room_options.go
 //
-// Activities: reactions, pins and threads of replies. They may use accounts, rooms and messages, end alerts, and ask what is
-// erased.
+// Activities are the reactions, pins and reply threads of a message. They may use accounts, rooms and messages, remove
+// alerts, and check what has been erased.
 //
 //	activity.go reaction.go pin.go replies.go reply_runs.go lists.go
 //
-// Reading: what an account, the search index or an export may see. It may read every part, and changes none. Commands find
-// their conversation with view.go.
+// Reads determine what an account, the search index or an export may see. They may read every feature but change
+// nothing. Commands use view.go to find their conversation.
 //
 //	read.go view.go search.go export.go
 //
-// Files: uploads, attachments, custom emoji and buckets. They may use accounts and messages.
+// Files cover uploads, attachments, custom emoji and buckets. They may use accounts and messages.
 //
 //	file.go file_rows.go file_upload.go file_message.go custom_emoji.go bucket.go
 //
-// Notifications: subscriptions, and the messages that wait for them. They may read accounts, rooms, messages and activities.
+// Notifications cover push subscriptions and the alerts that are waiting to be sent. They may read accounts, rooms,
+// messages and activities.
 //
 //	web_push.go subscription.go notify_settings.go quiet_days.go alert.go alert_shared.go
 //
-// Erasure: removals, reports, retention and the sweeps. It may use every part that keeps something of a message.
+// Erasure covers message removal, reports, retention and sweeps. It may use every feature that stores part of a
+// message.
 //
-//	erase.go erase_account.go erase_blank.go erase_delete.go erase_preview.go remove.go report.go retention.go room_delete.go
-//	retention_imports.go
+//	erase.go erase_account.go erase_blank.go erase_delete.go erase_preview.go remove.go report.go retention.go
+//	room_delete.go retention_imports.go
 //
-// Programs: bots, webhooks and their posts. They may use accounts, rooms and messages.
+// Programs are bots and webhooks, with their posts. They may use accounts, rooms and messages.
 //
-//	program.go bot.go hook.go post.go post_layout.go bot_command.go
-//	bot_options.go bot_options_later.go bot_legacy.go bot_events.go bot_refusal.go bot_delivery.go post_key.go
+//	program.go bot.go hook.go post.go post_layout.go bot_command.go bot_options.go bot_options_later.go bot_legacy.go
+//	bot_events.go bot_refusal.go bot_delivery.go post_key.go
 //
-// Imports: accounts and conversations from another chat. They may use accounts, programs, rooms, messages, activities, files
-// and erasure.
+// Imports copy accounts and conversations from another chat system. They may use accounts, programs, rooms, messages,
+// activities, files and erasure.
 //
 //	import.go import_account.go import_message.go import_finish.go import_site.go
 //	import_update.go import_read.go import_note.go import_adjust.go import_restore.go
 //
-// Later: scheduled messages, reminders and the ends of statuses. They may use accounts, rooms, messages, files and programs.
+// Scheduling covers scheduled messages, reminders and status expiry. It may use accounts, rooms, messages, files and
+// programs.
 //
 //	scheduled.go scheduled_fire.go scheduled_due.go scheduled_hold.go scheduled_rows.go repeat.go
 //
-// Domain and restore: the cluster's name and certificates. Only the confirmation of a restore may use other parts: buckets,
-// notifications, the provider and what is scheduled.
+// The remaining files manage the cluster's domain and certificates, and confirm restores. Only the confirmation may use
+// other features: buckets, notifications, SSO and scheduling.
 //
 //	domain.go certificate.go restore.go
 package chat

@@ -1,5 +1,5 @@
-// Package texttest is for tests: one table of messages that the page, the terminal, the server and the simulator's model must
-// all read in the same way.
+// Package texttest contains example messages for tests. The web app, the terminal client, the server and the
+// simulator's model must all parse them in the same way.
 package texttest
 
 import "strings"
