@@ -8,9 +8,20 @@ import (
 	"parley/core/row"
 )
 
-// A feed's cursor is cumulative, but a bot in Socket Mode acknowledges its envelopes one by one, and some never. So the
-// servers of its sockets note which envelopes are still open. The cursor can then pass them, and a socket at any server
-// repeats these and no others.
+// This file replicates which Socket Mode envelopes a bot has yet to acknowledge.
+//
+// A feed's cursor is cumulative, but a bot acknowledges envelopes individually and may never acknowledge some of them.
+// If the cursor waited at such an envelope, every reconnection would redeliver all later envelopes. If it moved on, the
+// envelope would be lost when the server failed.
+//
+// The server that holds a bot's socket therefore commits a NoteDelivery, which says how far delivery has progressed and
+// which envelopes up to that place are still open. The cursor can then move past them, and a socket on any server
+// redelivers only the open ones.
+//
+// Notes may be duplicated, delayed or sent by several sockets, so Apply merges them. The place only advances. An
+// envelope is closed by any note that covers its place without listing it, and can be opened only beyond the stored
+// place. A late note therefore cannot reopen an acknowledged envelope. An acknowledgement that was not yet noted when a
+// server failed leads to a redelivery.
 
 // MaxOpenEnvelopes is how many envelopes of a bot may wait for their acknowledgements.
 const MaxOpenEnvelopes = 1024

@@ -8,14 +8,24 @@ import (
 	"parley/core/row"
 )
 
-// Each name has a certificate of its own, so a name that fails holds up no other. A server orders the one for its own name, and any
-// server the one for the shared name. An order has three steps, and each is an entry of the log:
+// Servers coordinate their certificate orders through the log.
 //
-//  1. BeginOrder is taken only when an order is due. So of several servers that try at once, one orders.
-//  2. UpdateOrder with a token lets every server answer the CA's challenge. Only then does the server ask the CA to validate.
-//  3. UpdateOrder brings the certificate, or says why there is none.
+// The CA may send its challenge for a shared name to any server, and it limits how often a name may fail validation. If
+// servers ordered independently, they could not respond to each other's challenges and would soon exceed that limit.
 //
-// Pauses are in cluster time, so they outlast restarts and changes of leader, and no server's clock can shorten them.
+// Each name has its own certificate, so a failing name does not delay the others. A server orders the certificate for
+// its own name, and any server may order the certificate for the shared name. An order takes up to three entries:
+//
+//  1. BeginOrder opens the order. Apply accepts it only when an order is due, so one of several concurrent servers
+//     wins.
+//  2. UpdateOrder publishes the challenge token to all servers. Only then does the server ask the CA to validate the
+//     name.
+//  3. UpdateOrder stores the certificate or the error, and closes the order.
+//
+// If the ordering server fails, another server takes over after a timeout. Every UpdateOrder names its order, so a late
+// update from the first server is rejected. A validation counts towards the CA's limit as soon as its token is
+// published, because the server may crash before it reports the result. The delays between attempts are measured in
+// cluster time, so they persist across restarts and leader changes instead of depending on one server's memory.
 
 // Certificate is what the cluster has for one name.
 type Certificate struct {

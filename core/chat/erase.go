@@ -7,15 +7,26 @@ import (
 	"parley/core/row"
 )
 
-// Erasure has three stages (core/chat/rules/erasure.md):
+// Erasure removes content from responses immediately, and from the servers' disks shortly afterwards. rules/erasure.md
+// specifies what each command erases.
 //
-//  1. One entry erases. From then on no answer has what it has erased.
-//  2. If that is more than one message, the leader sweeps: it reads the rows, and commits small steps that delete them (erase_delete.go)
-//     or blank them (erase_blank.go). No answer changes by that.
-//  3. Each server purges its own files of what the rows and the log have left there (core/replica/purge.go).
+// A single entry cannot delete the rows of a large room. The transaction would block the log, and Apply does not know
+// the rows' keys because it never reads the store. Deleting rows is also not enough, because the text remains in the
+// log and in the store's free space. Erasure therefore has three stages:
 //
-// Retention (retention.go) and the deletion of a room (room_delete.go) erase the first messages of a conversation, which is here. A
-// message in the middle keeps its number and loses its text: see edit.go, remove.go and erase_account.go.
+//  1. One entry records the erasure in the state. Every read checks that record, so no later response includes the
+//     content.
+//  2. If more than one message is affected, the leader sweeps: it reads the rows and commits small steps that delete
+//     them (erase_delete.go) or blank them (erase_blank.go).
+//  3. Each server purges the remaining bytes from its own log and files (core/replica/purge.go).
+//
+// Only the first stage is visible to clients, so responses do not depend on how far the other stages have progressed.
+// The sweep goes through the log, so all replicas change the same rows at the same position and their digests stay
+// comparable. Its progress is replicated, which lets a new leader continue it after a crash.
+//
+// This file handles erasing the oldest messages of a conversation, as retention (retention.go) and room deletion
+// (room_delete.go) do. A message in the middle of a conversation keeps its number and loses only its content: see
+// edit.go, remove.go and erase_account.go.
 
 // erasure is what the state knows of all that was erased.
 type erasure struct {

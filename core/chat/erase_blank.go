@@ -7,8 +7,18 @@ import (
 	"parley/core/row"
 )
 
-// The sweep that blanks rows in the middle of conversations. Nothing lists them, so it walks through all messages. It blanks the
-// messages and reactions of erased accounts, and the first texts of messages that were edited below level Teams.
+// The blanking sweep removes content from rows in the middle of conversations (see erase.go). It covers the messages
+// and reactions of erased accounts, and the original text of messages that were edited below level Teams.
+//
+// No index lists those rows, so the leader walks through every conversation that may contain one. Each BlankErased
+// carries the rows that the leader read and advances a replicated cursor. A step names the walk that it belongs to, and
+// Apply ignores steps of other walks. If another account is erased during a walk, a second walk follows, because the
+// cursor may already have passed that account's messages.
+//
+// A step overwrites a message's activity with a pruned copy, so it must not undo a concurrent reaction or reply. The
+// leader rereads the piece if an unapplied entry may change one of those activities (core/replica/erase_sweep.go), and
+// imports wait until the walk ends. Commands prune an activity in the same way before they change it, so a later
+// command cannot bring erased reactions back.
 
 // walk is how far that sweep is.
 type walk struct {

@@ -8,8 +8,13 @@ import (
 	"parley/core/row"
 )
 
-// The sweep that deletes the rows of a conversation's first messages. No command is allowed on an erased message, so its rows stay as
-// the leader has read them.
+// The deleting sweep removes the rows of a conversation's oldest messages after they have been erased (see erase.go).
+//
+// Apply cannot look up which rows belong to a message. The leader therefore reads a Piece of the conversation and
+// proposes a DeleteErased that lists the keys. No command may change an erased message, so the list is still complete
+// when the entry is applied. Apply accepts a step only if it starts directly after the swept messages and ends within
+// the erased ones. A duplicate or late step from a former leader therefore cannot skip messages or advance into
+// messages that are still visible.
 
 // Piece is the messages that the leader reads for one step of a sweep.
 type Piece struct {

@@ -9,12 +9,20 @@ import (
 	"parley/core/row"
 )
 
-// An import brings accounts (import_account.go) and conversations from another chat. Only operators give its commands. Each names what it
-// brings by its id in the export, its source, and the state remembers the sources. So every command can be repeated, and an importer
-// that was interrupted needs no memory of its own.
+// An import copies accounts (import_account.go) and conversations from another chat system. Only operators can submit
+// its commands. rules/imports.md specifies the rules.
 //
-// A conversation is built as a hidden room, a message an entry (import_message.go). Nobody else can write there, so its numbers are
-// known in advance. One entry then turns it into a room, a group or a direct conversation (import_finish.go). core/chat/rules/imports.md has the rules.
+// An import can take a million entries. It has to run alongside live traffic and survive crashes of the importer and
+// the servers, without duplicating messages or exposing a half-imported conversation.
+//
+// Each account and conversation is identified by its ID in the export, called its source. The state records the
+// sources, so repeating a command returns the existing object. A conversation is built as a hidden room with one entry
+// per message (import_message.go). Nobody else can write to that room, so the importer knows each message's number in
+// advance. Apply accepts only the next number and ignores numbers that it has already imported, which makes retries
+// safe and preserves the order. One final entry turns the hidden room into a room, group or direct conversation
+// (import_finish.go).
+//
+// All progress is part of the replicated state, so an interrupted importer can resume without any state of its own.
 
 // BadImport means that an import step has inconsistent fields. Only the importer receives this error.
 // Rejected: report it as a bug, with the output of `parleyd import`.

@@ -8,14 +8,21 @@ import (
 	"parley/core/row"
 )
 
-// An update continues conversations that an earlier import has brought, while people use them. The importer opens it, reads what is
-// there (import_read.go), and sends the differences as numbered steps. A step is an ImportMessage with a Late.
+// An update applies a newer export to conversations that were imported earlier and may now be in use.
 //
-// Apply reads no rows, so a step carries the message that it changes, as the importer has read it. That is safe because:
+// The importer opens an update, reads the imported messages (import_read.go), and sends the differences as numbered
+// steps. A step is an ImportMessage with Late set. Apply accepts only the next step of the open update, so steps can be
+// retried, and opening another update invalidates all steps that are still in flight.
 //
-//   - While an update is open, each activity of an imported message that changes is kept in memory, and counts in place of the step's.
-//   - An edit or an erasure of an imported message ends the update. The importer then opens another, and reads again.
-//   - The leader holds back people's changes of activities while steps for their conversation are in its log (core/replica/relay.go).
+// Apply cannot read rows, so a step carries the message that it changes, as the importer read it. Users may have
+// changed that message since. Three rules keep the step from overwriting their changes:
+//
+//   - While an update is open, Apply keeps every changed activity of an imported message in memory and uses it instead
+//     of the copy in the step. If there are too many, the update ends.
+//   - Editing or erasing an imported message ends the update. The importer then opens a new update and reads again.
+//   - While steps for a conversation are in the leader's log but not yet applied, the leader holds back users' changes
+//     to activities in that conversation (core/replica/evidence.go). Those commands therefore cannot overwrite a step
+//     either.
 
 // update says which update is open, and how far it has come.
 type update struct {

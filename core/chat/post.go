@@ -9,8 +9,20 @@ import (
 	"parley/core/row"
 )
 
-// A post is a message that a program sends with its token alone. It has no device and no number. A key tells it from others, so its
-// sender can repeat it at any server, and that server can repeat it to the leader.
+// A post is a message that a webhook or bot sends with only its token.
+//
+// Posts have no device or command number, so the session table cannot deduplicate them. Yet the sender may retry at any
+// server, and that server may send the post to the leader several times (core/replica/relay.go). Each post therefore
+// has an idempotency key. The state keeps the keys of each program's most recent successful posts, and Apply returns
+// the original result for a key that it knows.
+//
+// Forgetting old keys would allow a very late copy to be stored again. To prevent this, the server that accepts a post
+// records a log position at which the key was unknown (Post.Since). If the state has forgotten any key that was stored
+// after that position, Apply cannot rule out a duplicate and rejects the copy with E_RETRY.
+//
+// This protects copies of one request however late they arrive. A sender's own retry is a new request, and is
+// recognised only while its key is among the last KeptPosts. Rejected posts are not recorded, so another copy may still
+// succeed.
 
 // KeptPosts is how many keys are kept for each program.
 const KeptPosts = 1000

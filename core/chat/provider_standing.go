@@ -9,9 +9,20 @@ import (
 	"parley/core/row"
 )
 
-// Somebody whom no rule admits any more is signed out at once. But one answer does not show whether the person has
-// left the group, or the group was renamed. So from level Everyday on, the report waits for witnesses: the other
-// accounts that the same rules have admitted. Apply makes their tokens due, and decides when they have answered.
+// This file distinguishes a user who has left an SSO group from a change that affects the whole group.
+//
+// When a token refresh shows that no rule admits a user any more, the user is signed out immediately. But one response
+// cannot show whether the user was removed from the group or the group was renamed. Treating a rename as a departure
+// would revoke the invites of everyone in the group and report them all as removed.
+//
+// From level Everyday on, the report therefore waits for witnesses, which are other accounts that the same rules
+// admitted. Apply makes their tokens due, so that the leader refreshes them, and evaluates the losses again after each
+// result. If enough witnesses still pass, the users have left. If several users lost the rule and the witnesses that
+// pass are too few, administrators receive a single warning about the rule instead. See weighLosses for the thresholds.
+//
+// A witness counts only if its refresh was requested after the latest loss, because an earlier response may predate the
+// change at the provider. All of this state is replicated, so a new leader continues the inquiry. The verdict is a
+// heuristic, but it affects only invites and reports: the sign-out never waits for it.
 
 // RuleWarningTopic is the topic of the warning that a rule has stopped admitting its people.
 const RuleWarningTopic = "cluster provider rules"

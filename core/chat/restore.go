@@ -1,9 +1,18 @@
 package chat
 
-// ConfirmRestore is an operator's word that a restored cluster replaces the one that it was made from. People practise restores beside
-// the live cluster. So until this command a restored cluster changes nothing outside its servers that it has inherited: it only reads
-// the bucket, orders no certificates, refreshes no sign-ins, and sends no notifications. It also holds the scheduled messages.
-// Whatever else reaches outside the cluster must wait for it, too.
+// A restored cluster must be confirmed before it uses the external resources that it has inherited.
+//
+// Operators test restores next to the live cluster, and a backup contains that cluster's bucket, domain, push
+// subscriptions and SSO refresh tokens. A test cluster that used them could delete the live cluster's files, notify
+// users twice or invalidate tokens by rotating them.
+//
+// Each of these features therefore records the epoch or log position at which it was configured. A restored cluster has
+// a new epoch and knows where its inherited log ends, so it can recognise inherited settings without any change to the
+// backup. Until ConfirmRestore updates those records, it only reads the bucket, orders no certificates, refreshes no
+// SSO tokens and sends no notifications. It also holds inherited scheduled messages. Any new feature with effects
+// outside the cluster must wait for the confirmation too.
+
+// ConfirmRestore is an operator's confirmation that a restored cluster replaces the cluster that it was restored from.
 type ConfirmRestore struct {
 	Epoch uint64 // of the restored cluster
 }

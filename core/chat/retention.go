@@ -7,8 +7,18 @@ import (
 	"parley/core/row"
 )
 
-// Retention erases messages when they reach an age. Age is cluster time, so no clock that is set wrong erases anything early. Apply does
-// not know the times of old messages: the leader looks them up (core/replica/erase_expire.go), and Apply checks what it has found.
+// Retention erases messages when they reach a configured age.
+//
+// Erasure is irreversible, so an incorrect clock must not trigger it. Age is therefore measured in cluster time, which
+// does not depend on any wall clock and stops while there is no leader. A message can expire late, but never early.
+//
+// Apply does not know the times of old messages, so the leader searches the store for the last expired message in each
+// conversation (core/replica/erase_expire.go). Cluster time never decreases within a conversation, which means that all
+// earlier messages have expired too. The leader proposes an ExpireMessages with that message's number and time.
+//
+// The retention period may change between the search and the entry. Apply therefore checks the time again, against the
+// entry's own time and the period then in effect, and ignores messages that are already erased. The leader stores no
+// progress, and a new leader simply searches again.
 
 // SetRetention says for how long the cluster, or one room, keeps messages. The cluster's retention holds for direct conversations,
 // groups, and rooms without one of their own.

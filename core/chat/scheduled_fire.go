@@ -7,8 +7,18 @@ import (
 	"time"
 )
 
-// What happens to an item when it is due. The leader decides when that is (core/replica/scheduler.go), and Apply decides the rest.
-// One entry sends the message and moves the item on, so a second entry for the same occurrence finds nothing to do (G23).
+// This file sends scheduled items when they are due. The leader decides when that is (core/replica/scheduler.go) and
+// proposes a Fire.
+//
+// Each occurrence must be sent at most once (G23), although successive leaders may each propose a Fire for it, and its
+// author may edit or cancel it while a Fire is in the log. A Fire therefore names the item's version and due time, and
+// Apply ignores it unless both still match. The same entry writes the message and advances or removes the item, so no
+// crash can separate the two, and a second Fire for that occurrence no longer matches. Permissions and limits are
+// checked when the Fire is applied.
+//
+// A restored cluster cannot know which items the original cluster sent after the backup. It therefore holds inherited
+// items that become due before the restore is confirmed, and lets their authors decide (see isHeld). A cluster whose
+// disks were all rolled back cannot tell, and sends the forgotten items again.
 
 // The defaults of Sizes.LateAfterMs and Sizes.FiredAtOnce.
 const (

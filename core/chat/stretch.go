@@ -8,13 +8,24 @@ import (
 	"parley/core/row"
 )
 
-// The log is cut into stretches, and the state keeps a checksum of the entry with which each one begins. So a server can tell
-// whether a device has seen this log or another one, long after the entries are compacted: see core/replica/rollback.go.
+// Stretches are a compact summary of the log that outlives compaction.
 //
-// Servers that are put back to an older copy elect a leader, so a stretch begins with each term. Servers that are put back with their
-// memory may keep their leader, but their date jumps while cluster time goes on. So a stretch begins there, too.
+// To detect a rollback, a server must decide whether an entry that a device or peer once saw belongs to this log (see
+// core/replica/rollback.go). The entry may have been compacted long ago, and keeping a checksum for every entry would
+// take too much space. The state therefore divides the log into stretches, and keeps the bounds of each stretch and the
+// log's checksum at its first entry.
 //
-// Only commands of clients and entries with events count. So an election alone changes no row.
+// This is sufficient if a new stretch begins wherever two histories can diverge. Servers that restart from older disks
+// elect a leader, so every term begins a stretch. Servers that are rolled back together with their memory may keep
+// their leader, but then the date jumps relative to cluster time, so such a jump also begins a stretch. An entry from
+// the lost history then lies either outside all stretches or in a stretch with a different checksum.
+//
+// Only client commands and entries that produce events count, so an election alone changes no row. The state keeps a
+// limited number of stretches, and LacksStretch draws no conclusion about entries older than those. Stretches can also
+// miss a rollback that keeps the leader, if the date moves by less than dateJumpMs or the first new entries have no
+// date.
+
+// stretch is a run of entries from one term with no jump in the date.
 type stretch struct {
 	first, last uint64 // indexes of entries that count
 	term        uint64

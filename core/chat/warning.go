@@ -9,8 +9,13 @@ import (
 	"parley/core/row"
 )
 
-// The servers tell administrators of lasting trouble in a private room. The state keeps what they were told, so they hear of a
-// warning once, and once of its end, however often servers repeat it. WarningWatch decides when to tell.
+// Servers report persistent problems to administrators in a private room.
+//
+// A server may retry a Warn, and a new leader observes the same problems as its predecessor. To avoid duplicate
+// messages, the state keeps the open warnings by topic. Apply posts a warning only if its topic is not open, and posts
+// a resolution only if it is. The same entry writes the message and updates the list, so administrators receive one
+// message for each transition, regardless of retries and leader changes. WarningWatch decides when a problem has lasted
+// long enough.
 
 // WarningRoom is where administrators are warned. Nobody can create a room of this name, because the name is reserved.
 const WarningRoom = "#parley"
