@@ -48,13 +48,13 @@ func (m *mutant) title() string {
 	return strings.ReplaceAll(name, "-", " ")
 }
 
-// loadMutants reads the patches of a directory, sorted by id.
+// loadMutants reads the patches of a directory and its subdirectories, sorted by id.
 func loadMutants(dir string, parse func(file, text string) (mutant, error)) ([]mutant, error) {
 	dir, err := filepath.Abs(dir) // they are applied elsewhere
 	if err != nil {
 		return nil, err
 	}
-	files, err := filepath.Glob(filepath.Join(dir, "*.patch"))
+	files, err := findPatches(dir)
 	if err != nil {
 		return nil, err
 	}

@@ -81,7 +81,7 @@ Your own patches don't need a header or a number. Change the code, then run:
 		RunE: func(cmd *cobra.Command, ids []string) error { return c.run(cmd.Context(), ids) },
 	}
 	f := cmd.Flags()
-	f.StringVar(&c.patches, "patches", "", "plant the patches in `DIR` (default sim/mutants)")
+	f.StringVar(&c.patches, "patches", "", "plant the patches in `DIR` and its subdirectories (default sim/mutants)")
 	f.StringVar(&c.keep, "keep", "", "save each bug's parleysim binary, named after the bug, in the new directory `DIR`")
 	f.IntVar(&c.from, "from", 0, "start at seed `N`")
 	f.IntVar(&c.number, "seeds", 300, "try `N` seeds")

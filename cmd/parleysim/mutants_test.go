@@ -3,7 +3,6 @@
 package main
 
 import (
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -112,10 +111,14 @@ func TestTheSuiteIsWellFormed(t *testing.T) {
 // All planted bugs apply to the code as it is. Otherwise a change would break them unnoticed until the night.
 func TestPatchesApply(t *testing.T) {
 	git := tier.Tool(t, "git")
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, dir := range []string{"sim/mutants", "realnet/testdata/guards", "cmd/parleystorm/testdata", "internal/machinetest/testdata"} {
-		patches, _ := fs.Glob(os.DirFS("../.."), dir+"/*.patch")
+		patches, err := findPatches(filepath.Join(root, dir))
 		if len(patches) == 0 {
-			t.Errorf("%s has no patches", dir)
+			t.Errorf("%s has no patches: %v", dir, err)
 		}
 		for _, patch := range patches {
 			// In another directory git would skip the files that are not below it.

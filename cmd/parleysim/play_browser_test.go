@@ -262,9 +262,9 @@ func TestLessonsEndInTheCardsOfPlantedBugs(t *testing.T) {
 		lesson                             int
 		patch, source, without, card, step string
 	}{
-		{1, "M06-no-freshness-check", "core/raft/election.go", "", "FAIL completeness", lost},
-		{2, "M1101-replayed-send-gets-a-new-number", "core/session/answer.go", "", "FAIL exactly-once", ""},
-		{3, "M55-the-cut-come-back", "core/raft/save.go", "", "FAIL disk", ""},
+		{1, "elections/M06-no-freshness-check", "core/raft/election.go", "", "FAIL completeness", lost},
+		{2, "sessions/M1101-replayed-send-gets-a-new-number", "core/session/answer.go", "", "FAIL exactly-once", ""},
+		{3, "storage/M55-the-cut-come-back", "core/raft/save.go", "", "FAIL disk", ""},
 		{5, "M24-follower-acknowledges-early", "core/raft/follow.go", "", "sends append-reply 1,", ""},
 		{5, "M24-follower-acknowledges-early", "core/raft/follow.go", "durable-ack", "FAIL completeness", lost},
 	} {

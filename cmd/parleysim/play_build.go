@@ -37,7 +37,7 @@ func findCheckout() (checkout, error) {
 	}
 }
 
-// mutant reads the patch of sim/mutants that has this file name.
+// mutant reads a patch, given its path relative to sim/mutants.
 func (c checkout) mutant(patch string) (m mutant, text string, err error) {
 	file := filepath.Join(string(c), "sim", "mutants", patch)
 	data, err := os.ReadFile(file)

@@ -9,6 +9,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,7 +33,14 @@ var (
 )
 
 func run(ids []string) error {
-	files, err := filepath.Glob("sim/mutants/*.patch")
+	var files []string
+	err := filepath.WalkDir("sim/mutants", func(name string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(name) == ".patch" {
+			files = append(files, name)
+		}
+		return err
+	})
+	slices.SortFunc(files, func(a, b string) int { return strings.Compare(filepath.Base(a), filepath.Base(b)) })
 	if err != nil || len(files) == 0 {
 		return errors.New("no patches: run it from the top of the repository")
 	}

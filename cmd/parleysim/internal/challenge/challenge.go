@@ -7,6 +7,7 @@ import (
 	"embed"
 	"encoding/json"
 	"fmt"
+	"path"
 	"strings"
 )
 
@@ -16,7 +17,7 @@ var files embed.FS
 // Challenge is won by clicks after which Porcupine finds no order for what the people saw. The page gets it as JSON.
 type Challenge struct {
 	Name   string   `json:"name"`  // in the page's address
-	Patch  string   `json:"patch"` // a file in sim/mutants
+	Patch  string   `json:"patch"` // a path relative to sim/mutants
 	Title  string   `json:"title"`
 	Task   string   `json:"task"`
 	Hints  []string `json:"hints"`  // the vaguest first
@@ -34,7 +35,7 @@ type Click struct {
 
 // Mutant is the id of the planted bug, such as M17.
 func (c *Challenge) Mutant() string {
-	id, _, _ := strings.Cut(c.Patch, "-")
+	id, _, _ := strings.Cut(path.Base(c.Patch), "-")
 	return id
 }
 

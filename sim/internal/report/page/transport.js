@@ -28,7 +28,7 @@ export async function requestRun({ plan, build, edit }, showProgress) {
   if (build && !challenge) throw new Error(`there is no challenge ${JSON.stringify(build.slice(0, 40))}`);
   const request = JSON.stringify({ plan, edit, patch: challenge?.patch, inBrowser: !!simulator });
   if (new Blob([request]).size > maxPlanBytes) throw new Error(planTooLarge);
-  if (simulator) return playInBrowser(simulator, challenge?.patch.split('-')[0] ?? 'none', request);
+  if (simulator) return playInBrowser(simulator, challenge?.patch.replace(/.*\//, '').split('-')[0] ?? 'none', request);
   if (!challenge) return (await postToServer('run', request)).text();
   if (!areBugsBuilt) await buildBugs().finally(hideLoading);
   return (await postToServer(`run?challenge=${challenge.name}`, request)).text();
