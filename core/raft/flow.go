@@ -25,7 +25,7 @@ import "time"
 type flow struct {
 	rate     uint64        // bytes per second; 0: not measured
 	ratedAt  time.Duration // when rate was last measured
-	fastest  time.Duration // the lowest latency of a receipt, which approximates the round trip
+	fastest  time.Duration // the round trip, estimated from the latency of receipts
 	received Index         // entries up to here have left the link
 	receipts [receiptsPerWindow]receipt
 	awaited  int // the receipts in use, oldest first
@@ -116,6 +116,11 @@ func (f *flow) noteEcho(now time.Duration, round uint64) {
 		took := max(now-r.sentAt, 1)
 		if f.fastest == 0 || took < f.fastest {
 			f.fastest = min(took, longestRoundTrip)
+		}
+		if r.rate <= lowestRate {
+			// A delay that even the thinnest link doesn't explain means that the round trip has grown.
+			sending := time.Duration(r.bytes) * time.Second / lowestRate
+			f.fastest = max(f.fastest, min(took-sending, longestRoundTrip))
 		}
 		f.received = r.last
 		f.ratedAt = now

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -33,6 +34,27 @@ func TestSteadyTrafficKeepsItsWindow(t *testing.T) {
 			f.receipts[0] = receipt{sentAt: now, bytes: inTransit, rate: f.rate}
 			f.awaited = 1
 			f.noteEcho(now+roundTrip, 0)
+		}
+	}
+}
+
+// A link that was fast keeps its throughput when its round trip grows without a reconnection.
+func TestWindowFollowsAGrowingRoundTrip(t *testing.T) {
+	const perStep = 5 // entries of 4 KiB every 100 ms
+	for _, roundTrip := range []time.Duration{500 * time.Millisecond, time.Second} {
+		w := production(3, allAdaptive)
+		w.delay = 1
+		w.step(w.leader(), Propose{[][]byte{make([]byte, 8<<10)}}) // measures the short round trip
+		for ; w.distance < roundTrip/2; w.distance += 10 * time.Millisecond {
+			w.run(w.now + 500*time.Millisecond)
+		}
+		for range 600 {
+			w.stats.steps = 0
+			w.step(w.leader(), Propose{slices.Repeat([][]byte{make([]byte, 4<<10)}, perStep)})
+			w.run(w.now + 100*time.Millisecond)
+		}
+		if backlog := w.leader().m.log.last.Index - w.committed(); backlog > 20*perStep || w.fail != nil {
+			t.Errorf("round trip %v: %d entries are uncommitted after a minute: %v", roundTrip, backlog, w.fail)
 		}
 	}
 }
