@@ -223,6 +223,9 @@ func (m *Machine) appendAnswered(msg *Message, out *Output) {
 		m.follow(msg.Term, 0, out)
 		return
 	}
+	if m.yieldIfForgotten(msg, out) {
+		return
+	}
 	if m.role != Leader || msg.Term < m.hard.Term || msg.Index > limit || msg.Round > m.leading.round {
 		return
 	}
