@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/rolling"
+	"parley/realnet/wire"
 )
 
 // reachCheck is the state of Gateway.Reached.
@@ -46,8 +48,8 @@ func (g *Gateway) Reached(ctx context.Context) error {
 			return err
 		}
 		check.failed = 0
-		if awaited := rolling.Awaited(unlinked, witnesses); len(awaited) > 0 {
-			return fmt.Errorf("the server is not yet linked both ways with %s", rolling.Names(awaited))
+		if awaited := awaitedVoters(unlinked, witnesses); len(awaited) > 0 {
+			return fmt.Errorf("the server is not yet linked both ways with %s", joinIDs(awaited))
 		}
 	}
 	check.passed.Store(true)
@@ -70,12 +72,14 @@ func (s *Server) votersByLink() (linked, unlinked []raft.ID) {
 }
 
 // askWitnesses returns the status of those that answer. It fails if none does.
-func (g *Gateway) askWitnesses(ctx context.Context, ids []raft.ID, timeout time.Duration) (rolling.Reports, error) {
+func (g *Gateway) askWitnesses(
+	ctx context.Context, ids []raft.ID, timeout time.Duration,
+) ([]*wire.StatusReply, error) {
 	ctx, stop := context.WithTimeout(g.server.onHost(ctx), timeout)
 	defer stop()
 	keys := g.Keys()
 	var mu sync.Mutex
-	var reports rolling.Reports
+	var reports []*wire.StatusReply
 	var asking sync.WaitGroup
 	for _, id := range ids {
 		asking.Go(func() {
@@ -91,4 +95,33 @@ func (g *Gateway) askWitnesses(ctx context.Context, ids []raft.ID, timeout time.
 		return nil, errors.New("no other server says who runs")
 	}
 	return reports, nil
+}
+
+// awaitedVoters returns the unlinked voters that this server must still connect to before the next server may stop.
+// witnesses are the status reports of the voters that it is already linked with.
+//
+// A voter counts as running if a witness is linked with it in both directions. A voter that is down or isolated
+// doesn't block the restart.
+func awaitedVoters(unlinked []raft.ID, witnesses []*wire.StatusReply) []raft.ID {
+	running := map[raft.ID]bool{}
+	for _, witness := range witnesses {
+		for _, m := range witness.GetMembers() {
+			if m.GetLinked() && m.GetLinkError() == "" {
+				running[raft.ID(m.GetId())] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(unlinked), func(id raft.ID) bool { return !running[id] })
+}
+
+// joinIDs lists servers for a sentence, as in "n1, n2 and n4".
+func joinIDs(ids []raft.ID) string {
+	names := make([]string, len(ids))
+	for i, id := range ids {
+		names[i] = id.String()
+	}
+	if last := len(names) - 1; last > 0 {
+		return strings.Join(names[:last], ", ") + " and " + names[last]
+	}
+	return strings.Join(names, "")
 }

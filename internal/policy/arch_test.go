@@ -111,7 +111,6 @@ var rooms = []room{
 	{name: "internal/markup", ours: "core/chat internal/accountname", tests: examples + " internal/mentiontest " + goja + " " + goCmp},
 	{name: "internal/exposure", ours: "core/chat"},
 	{name: "internal/passkeytest"},
-	{name: "internal/rolling", ours: "core/raft realnet/wire", tests: rapid},
 	{name: "internal/accountname", ours: "core/chat", modules: "golang.org/x/text", tests: goja},
 	{name: "internal/emojiname", ours: "core/chat realnet/emoji", modules: "golang.org/x/text", tests: "internal/markup " + goja},
 	{name: "internal/onetime", ours: "core/chat", modules: "github.com/boombuler/barcode github.com/pquerna/otp golang.org/x/text"},
@@ -166,7 +165,7 @@ var rooms = []room{
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
-	{name: "realnet", ours: "internal/adminsocket internal/disk internal/emojiname internal/host internal/latency internal/rolling " +
+	{name: "realnet", ours: "internal/adminsocket internal/disk internal/emojiname internal/host internal/latency " +
 		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
 		"realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure",
@@ -278,8 +277,9 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
 		"core/chat core/replica realnet realnet/sqlite",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
-	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli") + "internal/adminsocket internal/exposure " +
-		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency internal/rolling realnet realnet/wire",
+	{name: "cmd/parleyd/internal/rolling", ours: "core/raft realnet/wire", tests: rapid},
+	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli rolling") + "internal/adminsocket internal/exposure " +
+		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency realnet realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
 		"internal/openid realnet realnet/web realnet/wire",

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/rolling"
 	"parley/core/raft"
-	"parley/internal/rolling"
 	"parley/realnet"
 	"parley/realnet/wire"
 )

@@ -56,9 +56,9 @@ func CanStop(rs Reports, id raft.ID, commit uint64) Answer {
 		return no("the others would refuse messages, because their disks are filling up")
 	}
 	if len(majority) == 1 {
-		return Answer{true, Names(majority) + " is a majority by itself"}
+		return Answer{true, joinIDs(majority) + " is a majority by itself"}
 	}
-	return Answer{true, Names(majority) + " are a majority that is caught up and linked both ways"}
+	return Answer{true, joinIDs(majority) + " are a majority that is caught up and linked both ways"}
 }
 
 // CanStopAny is CanStop for whichever voter is the hardest to do without.

@@ -128,21 +128,3 @@ func TestCanStopAgreesWithAllSubsets(t *testing.T) {
 		}
 	})
 }
-
-// A server that has started waits for a voter that another one is linked with both ways, and for no other.
-func TestAwaited(t *testing.T) {
-	for _, c := range []struct {
-		seen    *wire.MemberStatus
-		awaited bool
-	}{
-		{&wire.MemberStatus{Id: 3, Linked: true}, true},
-		{&wire.MemberStatus{Id: 3}, false},
-		{&wire.MemberStatus{Id: 3, Linked: true, LinkError: "connection refused"}, false},
-		{&wire.MemberStatus{Id: 4, Linked: true}, false},
-	} {
-		witness := &wire.StatusReply{Id: 1, Members: []*wire.MemberStatus{c.seen}}
-		if got := Awaited([]raft.ID{3}, Reports{witness}); (len(got) > 0) != c.awaited {
-			t.Errorf("n1 says %v: it waits for %v", c.seen, got)
-		}
-	}
-}

@@ -1,8 +1,8 @@
-// Package rolling has the two rules by which servers are restarted one after the other, without losing the majority:
-// whether a server may stop now, and whether one that has started is back for all the others.
+// Package rolling decides whether a server can be stopped during a rolling restart without losing the quorum.
+// realnet.Gateway.Reached covers the other half of a restart: whether the server has reconnected to its peers.
 //
-// Both are pure functions of what the servers report in their status. They use only fields that are public, and that servers of
-// version 0.5 have too, or leave at a value that means "well".
+// The decision is a pure function of the servers' status reports. It uses only public fields that version 0.5 either
+// reports too or leaves at a value that means healthy.
 package rolling
 
 import (
@@ -66,8 +66,8 @@ func member(r *wire.StatusReply, id raft.ID) *wire.MemberStatus {
 	return nil
 }
 
-// Names lists servers for a sentence, as in "n1, n2 and n4".
-func Names(ids []raft.ID) string {
+// joinIDs lists servers for a sentence, as in "n1, n2 and n4".
+func joinIDs(ids []raft.ID) string {
 	names := make([]string, len(ids))
 	for i, id := range ids {
 		names[i] = id.String()
