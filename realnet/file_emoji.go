@@ -9,6 +9,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/emojiname"
+	"parley/realnet/emoji"
 	"parley/realnet/internal/media"
 	"parley/realnet/internal/transfer"
 )
@@ -20,7 +21,7 @@ func refuseEmojiUpload(u *transfer.Upload) error {
 	switch err := emojiname.Check(u.Name); {
 	case err != nil:
 		return &transfer.Refusal{Code: string(chat.BadEmojiName), Why: err.Error()}
-	case emojiname.IsStandard(u.Name):
+	case emoji.IsStandard(u.Name):
 		return &transfer.Refusal{Code: string(chat.EmojiTaken), Label: "standard", Why: "a standard emoji has that name"}
 	case u.Size > chat.MaxEmojiBytes:
 		return &transfer.Refusal{Code: string(chat.TooLarge), Label: fmt.Sprintf("emoji-file=%dKiB", chat.MaxEmojiBytes>>10)}

@@ -1,5 +1,5 @@
-// Package emojiname has the rules for the names of custom emoji that need Unicode's tables, which core may not use.
-// The page's parts/picker/emoji_names.js follows Typed and OfFile.
+// Package emojiname validates and normalises the names of custom emoji. These rules need Unicode tables, which core
+// must not use. The web app reimplements Typed and OfFile in parts/picker/emoji_names.js.
 package emojiname
 
 import (
@@ -12,18 +12,17 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"parley/core/chat"
-	"parley/realnet/emoji"
 )
 
 var (
 	// foreign matches what a name cannot have. The rest is what package markup takes between colons.
-	foreign  = regexp.MustCompile(`[^\p{Ll}\p{Lm}\p{Lo}\p{M}\p{N}_+'-]+`)
-	skinTone = regexp.MustCompile(`^skin-tone-[1-6]$`)
+	foreign = regexp.MustCompile(`[^\p{Ll}\p{Lm}\p{Lo}\p{M}\p{N}_+'-]+`)
 	// extensions matches the ends of names such as logo.png.png, which a second download or a conversion leaves.
 	extensions = regexp.MustCompile(`(\.(a?png|gif|jpe?g|webp))+$`)
 )
 
-// Check says why a custom emoji cannot have a name, if it cannot. See IsStandard for the names that are taken.
+// Check says why a custom emoji cannot have a name, if it cannot.
+// It accepts the names of standard emoji, which callers detect with IsStandard in realnet/emoji.
 func Check(name string) error {
 	switch other := foreign.FindString(name); {
 	case name == "":
@@ -38,12 +37,6 @@ func Check(name string) error {
 		return errors.New("the name has an invisible character")
 	}
 	return nil
-}
-
-// IsStandard says whether a name belongs to a standard emoji, or to a skin tone.
-func IsStandard(name string) bool {
-	code := ":" + name + ":"
-	return emoji.Typed(code) != code || skinTone.MatchString(name)
 }
 
 // Typed returns the name that somebody means by a word such as :Party: or party.

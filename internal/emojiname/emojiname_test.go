@@ -34,16 +34,6 @@ func TestCheckNamesTheCause(t *testing.T) {
 	}
 }
 
-func TestIsStandard(t *testing.T) {
-	for name, want := range map[string]bool{
-		"tada": true, "+1": true, "flag-de": true, "skin-tone-3": true, "partyparrot": false, "+1-ish": false,
-	} {
-		if IsStandard(name) != want {
-			t.Errorf("%q: want %t", name, want)
-		}
-	}
-}
-
 // A text can show every name that an emoji can have.
 func FuzzNamesAreEmojiInTexts(f *testing.F) {
 	for _, name := range namesOfFiles {

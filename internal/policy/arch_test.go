@@ -112,7 +112,7 @@ var rooms = []room{
 	{name: "internal/exposure", ours: "core/chat"},
 	{name: "internal/passkeytest"},
 	{name: "internal/accountname", ours: "core/chat", modules: "golang.org/x/text", tests: goja},
-	{name: "internal/emojiname", ours: "core/chat realnet/emoji", modules: "golang.org/x/text", tests: "internal/markup " + goja},
+	{name: "internal/emojiname", ours: "core/chat", modules: "golang.org/x/text", tests: "internal/markup " + goja},
 	{name: "internal/onetime", ours: "core/chat", modules: "github.com/boombuler/barcode github.com/pquerna/otp golang.org/x/text"},
 	{name: "realnet/emoji", modules: "github.com/kyokomi/emoji", tests: "core/chat"},
 	{name: "realnet/slack", ours: "core/chat realnet/emoji", tests: examples + " " + rapid},
@@ -168,7 +168,7 @@ var rooms = []room{
 	{name: "realnet", ours: "internal/adminsocket internal/disk internal/emojiname internal/host internal/latency " +
 		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
-		"realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure",
+		"realnet/emoji realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests: inRealnet("testport webpush/pushtest") + "internal/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
@@ -208,7 +208,7 @@ var rooms = []room{
 	{name: "cmd/internal/slackarchive", ours: "cmd/internal/litter realnet/slack",
 		modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
 	{name: "cmd/internal/slackimport", ours: "internal/accountname internal/textfile cmd/internal/overview cmd/internal/slackarchive " +
-		"cmd/internal/slackexport cmd/internal/textio core/chat core/replica internal/emojiname realnet " +
+		"cmd/internal/slackexport cmd/internal/textio core/chat core/replica internal/emojiname realnet realnet/emoji " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "cmd/internal/slacktest core/row " + goCmp},
 	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename cmd/internal/slackarchive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},

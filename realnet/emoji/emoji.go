@@ -8,6 +8,7 @@ package emoji
 import (
 	"cmp"
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,6 +74,14 @@ func Typed(text string) string {
 	name, number, _ := strings.Cut(strings.Trim(text, ":"), "::skin-tone-")
 	tone, _ := strconv.Atoi(number)
 	return cmp.Or(named(name, tone), text)
+}
+
+var skinTone = regexp.MustCompile(`^skin-tone-[1-6]$`)
+
+// IsStandard reports whether a name, without colons, belongs to a standard emoji or a skin tone.
+func IsStandard(name string) bool {
+	code := ":" + name + ":"
+	return Typed(code) != code || skinTone.MatchString(name)
 }
 
 // named gives the emoji of a name, or "". tone is 0, or the number in :skin-tone-2: to :skin-tone-6:. page/chat/emoji.js does the same.

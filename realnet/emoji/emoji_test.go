@@ -36,3 +36,14 @@ func TestCodeIsSlacksName(t *testing.T) {
 		}
 	}
 }
+
+// The names of standard emoji and skin tones are reserved.
+func TestIsStandard(t *testing.T) {
+	for name, want := range map[string]bool{
+		"tada": true, "+1": true, "flag-de": true, "skin-tone-3": true, "partyparrot": false, "+1-ish": false,
+	} {
+		if IsStandard(name) != want {
+			t.Errorf("%q: want %t", name, want)
+		}
+	}
+}

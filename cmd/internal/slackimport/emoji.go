@@ -13,6 +13,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/emojiname"
 	"parley/realnet"
+	"parley/realnet/emoji"
 	"parley/realnet/progress"
 )
 
@@ -57,7 +58,7 @@ func (r *run) bringOneEmoji(name string, f *slackarchive.File, brought map[strin
 		return "another file has its name", nil
 	case r.notes[key] != "" || isThere:
 		return "", r.writeNote(key, true)
-	case emojiname.IsStandard(name):
+	case emoji.IsStandard(name):
 		return "a standard emoji has its name", nil
 	case r.site.Level < chat.Everyday:
 		return needsEveryday, nil
