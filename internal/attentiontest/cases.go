@@ -1,5 +1,5 @@
-// Package attentiontest is for tests: one table of what is read and what waits, which line mode, parley tui and the page must
-// all follow. Play tells each case to a real server, and to one of these clients.
+// Package attentiontest contains the test cases for read state and unread badges that line mode, parley tui and the
+// web app must all pass. Play runs each case against a real server and one of these clients.
 package attentiontest
 
 // Sign is what a client says of a conversation.

@@ -11,8 +11,6 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet/client"
-	"parley/realnet/realnettest"
 )
 
 // Client is Ada's. Each method returns when the client has nothing more to ask or to tell the server.
@@ -30,11 +28,13 @@ type Client interface {
 // Password is that of all accounts.
 const Password = "right"
 
-// Options are those of a cluster for Play.
-func Options() realnettest.Options {
-	settings := realnettest.Settings()
-	settings.MultiLogin = true
-	return realnettest.Options{Size: 1, Settings: &settings, NoSearch: true}
+// Person is a user's connection to the cluster. *realnettest.Person implements it, but packages in internal must not
+// import realnet.
+type Person interface {
+	Signup(testing.TB)
+	Query(context.Context, replica.Query) (replica.Reply, error)
+	Command(context.Context, chat.Command) (replica.Reply, error)
+	Close()
 }
 
 // World is a case under way. Each has accounts of its own.
@@ -56,7 +56,7 @@ type Device struct {
 	UID  chat.UID
 
 	mu     sync.Mutex
-	person *realnettest.Person
+	person Person
 }
 
 // Ask makes a query.
@@ -73,17 +73,17 @@ func (d *Device) Do(ctx context.Context, cmd chat.Command, _ ...string) (replica
 	return d.person.Command(ctx, cmd)
 }
 
-// Status says that the newest feature level is in force.
-func (*Device) Status(context.Context) []client.ServerStatus {
-	return []client.ServerStatus{{Level: chat.NewestLevel}}
-}
-
-// Play runs each case as a subtest. start starts Ada's client.
-func Play(t *testing.T, c *realnettest.Cluster, start func(*testing.T, *World) Client) {
-	cy := signUp(t, c, "cy")
+// Play runs each case as a subtest. The cluster at servers must be at the newest feature level and allow MultiLogin.
+// newPerson is realnettest.NewPerson, and start starts Ada's client.
+func Play[P Person](
+	t *testing.T, servers []string, newPerson func(name, password string, servers []string) P,
+	start func(*testing.T, *World) Client,
+) {
+	newDevice := func(t *testing.T, name string) *Device { return signUp(t, name, newPerson(name, Password, servers)) }
+	cy := newDevice(t, "cy")
 	for i, one := range Cases {
 		t.Run(one.Name, func(t *testing.T) {
-			w := &World{t: t, Ada: signUp(t, c, fmt.Sprint("ada", i)), bob: signUp(t, c, fmt.Sprint("bob", i))}
+			w := &World{t: t, Ada: newDevice(t, fmt.Sprint("ada", i)), bob: newDevice(t, fmt.Sprint("bob", i))}
 			w.begin(one.In, fmt.Sprint("#r", i), cy.Name)
 			before, after, _ := strings.Cut(one.Story, "start")
 			for word := range strings.FieldsSeq(before) {
@@ -110,8 +110,7 @@ func Play(t *testing.T, c *realnettest.Cluster, start func(*testing.T, *World) C
 	}
 }
 
-func signUp(t *testing.T, c *realnettest.Cluster, name string) *Device {
-	p := realnettest.NewPerson(name, Password, c.Addresses())
+func signUp(t *testing.T, name string, p Person) *Device {
 	t.Cleanup(p.Close)
 	p.Signup(t)
 	reply, err := p.Query(t.Context(), replica.Whoami{})

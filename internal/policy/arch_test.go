@@ -45,7 +45,7 @@ var rooms = []room{
 	{name: "internal/geotagtest"},
 	{name: "internal/mentiontest"},
 	{name: "internal/whentest"},
-	{name: "internal/attentiontest", ours: "core/chat core/replica realnet/client realnet/realnettest"},
+	{name: "internal/attentiontest", ours: "core/chat core/replica"},
 	{name: "internal/slackid"},
 	{name: "internal/pagerules", std: coreStd},
 	{name: "internal/tier"},
@@ -260,7 +260,7 @@ var rooms = []room{
 		"localfile profile render safe textinput when") + "cmd/internal/safename realnet/client " +
 		"internal/onpanic core/chat core/replica internal/accountname internal/emojiname internal/markup",
 		modules: "charm.land github.com/charmbracelet",
-		tests:   "internal/attentiontest realnet/realnettest"},
+		tests:   "internal/attentiontest realnet/client realnet/realnettest"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app attention check cluster demo editor event exit format geotag linemode "+
 		"localfile problem profile render safe textinput tui when") +
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell " +

@@ -13,6 +13,7 @@ import (
 	"github.com/dop251/goja"
 
 	"parley/internal/attentiontest"
+	"parley/realnet/realnettest"
 )
 
 // attentionScript is testdata/NAME.tmpl, with the page's own code wherever that has a line "// page: FILE", or
@@ -37,10 +38,12 @@ func attentionScript(t *testing.T, name string) string {
 
 // The page reads and counts as the table says that line mode and parley tui follow too.
 func TestAttentionCases(t *testing.T) {
-	c := start(t, Config{}, attentiontest.Options()).Upgraded()
+	settings := realnettest.Settings()
+	settings.MultiLogin = true
+	c := start(t, Config{}, realnettest.Options{Size: 1, Settings: &settings, NoSearch: true}).Upgraded()
 	program, err := goja.Compile("attention.js", attentionScript(t, "attention.js"), true)
 	check(t, err)
-	attentiontest.Play(t, c, func(t *testing.T, w *attentiontest.World) attentiontest.Client {
+	startClient := func(t *testing.T, w *attentiontest.World) attentiontest.Client {
 		v := visit(t, c, 0)
 		v.want(http.StatusOK, "POST", "/api/session", fmt.Sprintf(`{"login":{"name":%q},"password":%q}`, w.Ada.Name, attentiontest.Password))
 		tab := scriptTab{t, goja.New()}
@@ -50,7 +53,8 @@ func TestAttentionCases(t *testing.T) {
 		check(t, err)
 		tab.run("settle()")
 		return tab
-	})
+	}
+	attentiontest.Play(t, c.Addresses(), realnettest.NewPerson, startClient)
 }
 
 // scriptTab is the page in that script.

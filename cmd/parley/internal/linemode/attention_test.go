@@ -26,8 +26,10 @@ import (
 
 // Line mode reads and counts as the table says that parley tui and the page follow too.
 func TestAttentionCases(t *testing.T) {
-	c := realnettest.Start(t, attentiontest.Options()).Upgraded()
-	attentiontest.Play(t, c, func(t *testing.T, w *attentiontest.World) attentiontest.Client {
+	settings := realnettest.Settings()
+	settings.MultiLogin = true
+	c := realnettest.Start(t, realnettest.Options{Size: 1, Settings: &settings, NoSearch: true}).Upgraded()
+	startClient := func(t *testing.T, w *attentiontest.World) attentiontest.Client {
 		a := &app.App{Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Getenv: func(string) string { return "" }}
 		device := &profile.Device{UID: w.Ada.UID, Account: w.Ada.Name}
 		s := &cluster.Session{App: a, Profile: &profile.Profile{Device: device}, Link: deviceLink{Device: w.Ada}}
@@ -37,7 +39,8 @@ func TestAttentionCases(t *testing.T) {
 		m.dialogue.terminal = true
 		m.step(resumed{w.Ada.Name})
 		return sitter{t, w, m}
-	})
+	}
+	attentiontest.Play(t, c.Addresses(), realnettest.NewPerson, startClient)
 }
 
 // deviceLink has only the methods of the device.
@@ -49,6 +52,11 @@ type deviceLink struct {
 func (l deviceLink) Start(r client.Request) {
 	reply, err := l.Do(context.Background(), r.Command)
 	r.Done(client.Outcome{Reply: reply, Err: err})
+}
+
+// Status reports that the newest feature level is in force.
+func (deviceLink) Status(context.Context) []client.ServerStatus {
+	return []client.ServerStatus{{Level: chat.NewestLevel}}
 }
 
 type noLink struct{ app.Link }

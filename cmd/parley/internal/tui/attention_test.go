@@ -3,6 +3,7 @@
 package tui
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -20,26 +21,35 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/attentiontest"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
 // The full screen reads and counts as the table says that line mode and the page follow too.
 func TestAttentionCases(t *testing.T) {
-	c := realnettest.Start(t, attentiontest.Options()).Upgraded()
-	attentiontest.Play(t, c, func(t *testing.T, w *attentiontest.World) attentiontest.Client {
+	settings := realnettest.Settings()
+	settings.MultiLogin = true
+	c := realnettest.Start(t, realnettest.Options{Size: 1, Settings: &settings, NoSearch: true}).Upgraded()
+	startClient := func(t *testing.T, w *attentiontest.World) attentiontest.Client {
 		a := &app.App{Stdout: io.Discard, Getenv: func(string) string { return "" }}
 		device := &profile.Device{UID: w.Ada.UID, Account: w.Ada.Name}
 		s := &cluster.Session{App: a, Profile: &profile.Profile{Device: device}, Link: deviceLink{Device: w.Ada}}
 		b := withoutDisk{servers{Screen: &linemode.Screen{Session: s}, ctx: t.Context()}}
 		screen := &team{TB: t, m: newModel(b, w.Ada.Name, "", noon)}
 		return watcher{screen.start(60, 24), w, b}
-	})
+	}
+	attentiontest.Play(t, c.Addresses(), realnettest.NewPerson, startClient)
 }
 
 // deviceLink has only the methods of the device.
 type deviceLink struct {
 	*attentiontest.Device
 	noLink
+}
+
+// Status reports that the newest feature level is in force.
+func (deviceLink) Status(context.Context) []client.ServerStatus {
+	return []client.ServerStatus{{Level: chat.NewestLevel}}
 }
 
 type noLink struct{ app.Link }
