@@ -29,6 +29,32 @@ const (
 	websocket = `github.com/coder/websocket`
 )
 
+// layers gives the direction of imports between top-level directories: a directory may import only from lower layers.
+// This rule applies in addition to rooms, so a new line there can't create a cycle.
+var layers = map[string]int{
+	"core":            1,
+	"linearizability": 2,
+	"internal":        3,
+	"realnet":         4,
+	"sim":             4,
+	"cmd":             5,
+}
+
+// testsAgainstLayers lists, by package, what its tests may import against that direction. Nothing can import a test
+// file, so these imports don't reach other packages. Every test may also import anyTest.
+var testsAgainstLayers = map[string]string{
+	// Shared test cases, and the generator of reference pages.
+	"core/chat": "internal/mentiontest internal/refpage",
+	// Tests of the installed product, which connect as clients.
+	"internal/machinetest": "realnet/client realnet/recording realnet/trust realnet/wire",
+	// Checks that plans saved by released simulators still load.
+	"realnet/released": "sim/plan",
+	// Measures memory. The path of gauge is released API.
+	"realnet/web/browser": "cmd/parleybench/gauge",
+	// Sends the simulator's packets through the real codec.
+	"sim": "realnet/wire",
+}
+
 // The rooms. A package that is not here may not exist; a line without a package may not stay.
 var rooms = []room{
 	{name: "internal/disk"},

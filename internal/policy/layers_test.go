@@ -1,0 +1,73 @@
+package policy
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Imports between top-level directories go one way.
+func TestImportsFollowLayers(t *testing.T) {
+	module, packages := ours(t)
+	for name, p := range packages {
+		for _, problem := range layerViolations(module, name, p) {
+			t.Error(problem)
+		}
+	}
+	for name, allowed := range testsAgainstLayers {
+		imports := slices.Concat(packages[name].TestImports, packages[name].XTestImports)
+		for imp := range strings.FieldsSeq(allowed) {
+			if !slices.Contains(imports, module+"/"+imp) {
+				t.Errorf("the tests of %s no longer import %s: remove it from testsAgainstLayers", name, imp)
+			}
+		}
+	}
+}
+
+// The layer check reports planted imports that go up or sideways. The exceptions for tests apply only to tests.
+func TestLayersRejectPlantedImports(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		planted  pkg
+		rejected bool
+	}{
+		{"internal/markup", pkg{Imports: []string{"parley/realnet/emoji"}}, true},
+		{"internal/markup", pkg{TestImports: []string{"parley/realnet"}}, true},
+		{"internal/markup", pkg{XTestImports: []string{"parley/realnet"}}, true},
+		{"core/raft", pkg{Imports: []string{"parley/internal/tier"}}, true},
+		{"realnet", pkg{Imports: []string{"parley/sim/plan"}}, true},
+		{"sim", pkg{Imports: []string{"parley/realnet/wire"}}, true},
+		{"unlisted", pkg{}, true},
+		{"sim", pkg{TestImports: []string{"parley/realnet/wire"}}, false},
+		{"core/raft", pkg{TestImports: []string{"parley/internal/tier"}}, false},
+		{"realnet", pkg{Imports: []string{"os", "parley/internal/host", "parley/realnet/wire"}}, false},
+	} {
+		if got := layerViolations("parley", c.name, c.planted); (len(got) > 0) != c.rejected {
+			t.Errorf("%s with %+v: got %q, want rejected %t", c.name, c.planted, got, c.rejected)
+		}
+	}
+}
+
+// layerViolations describes each import of a package that goes against layers.
+func layerViolations(module, name string, p pkg) (problems []string) {
+	from, _, _ := strings.Cut(name, "/")
+	if layers[from] == 0 {
+		return []string{fmt.Sprintf("%s is a new top-level directory: add it to layers in arch_test.go", from)}
+	}
+	check := func(importer string, imports, exceptions []string) {
+		for _, imp := range imports {
+			imp, isOurs := strings.CutPrefix(imp, module+"/")
+			to, _, _ := strings.Cut(imp, "/")
+			isAllowed := to == from || layers[to] < layers[from] || slices.Contains(exceptions, imp)
+			if isOurs && !isAllowed {
+				problems = append(problems, fmt.Sprintf("%s imports %s, but %s is not in a layer below %s",
+					importer, imp, to, from))
+			}
+		}
+	}
+	check(name, p.Imports, nil)
+	exceptions := strings.Fields(anyTest + " " + testsAgainstLayers[name])
+	check("a test of "+name, slices.Concat(p.TestImports, p.XTestImports), exceptions)
+	return problems
+}
