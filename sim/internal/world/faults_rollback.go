@@ -110,19 +110,25 @@ func (w *World) goBack(f plan.Fault, whole bool) {
 }
 
 // excuseRollback ends the run if the server's last step broke a forgotten promise, and only unreachable servers knew.
+// A step that breaks several promises is not excused if any of them has a reachable witness.
 func (s *Server) excuseRollback(in replica.Input) {
 	if s.rollback.had == nil || s.was.ID == 0 || s.Status.Mending != "" {
 		return
 	}
 	w := s.w
 	w.MarkIf(s.was.Role.Leader == 0 && s.Status.Raft.Role.Leader != 0, coverage.RolledBackRejoined, s.Name)
-	for _, knows := range s.brokenPromises(in) {
-		informed := w.those(func(o *Server) bool { return o != s && knows(o.Disk.Durable()) })
-		if informed&w.those(s.couldAsk) == 0 && (informed != 0 || s.heldOnlyCopy()) {
-			w.Mark(coverage.RollbackUndetectable, s.Name)
-			w.say(tape.Node(s.ID), "rejoins after a rollback that no reachable server could detect; the run ends here")
-			w.fail(unpromised, "")
-		}
+	broken := s.brokenPromises(in)
+	if len(broken) == 0 {
+		return
+	}
+	witnesses := w.those(func(o *Server) bool {
+		knows := func(isEvidence func(*disk.Image) bool) bool { return isEvidence(o.Disk.Durable()) }
+		return o != s && slices.ContainsFunc(broken, knows)
+	})
+	if witnesses&w.those(s.couldAsk) == 0 && (witnesses != 0 || s.heldOnlyCopy()) {
+		w.Mark(coverage.RollbackUndetectable, s.Name)
+		w.say(tape.Node(s.ID), "rejoins after a rollback that no reachable server could detect; the run ends here")
+		w.fail(unpromised, "")
 	}
 }
 
@@ -171,15 +177,18 @@ func (s *Server) heldOnlyCopy() bool {
 // documented ten seconds, less an allowance for clock drift.
 const longestSilence = 9400 * time.Millisecond
 
-// couldAsk reports whether a voter that the server knows of was running and reachable, either since the server's start
-// or for the last second. Servers of older releases can neither ask nor respond.
+// couldAsk reports whether a current voter was reachable for the last second, or has been running since the server's
+// start and the wait for it has not expired. The server must know of the voter, but its snapshot may list it as a
+// learner. Servers of older releases can neither ask nor respond.
 func (s *Server) couldAsk(o *Server) bool {
 	w := s.w
-	if !o.Up || s.levelsBehind() > 0 || o.levelsBehind() > 0 || !s.InForce().Votes(o.ID) {
+	isKnownVoter := s.InForce().Has(o.ID) && w.Checks.Members().Votes(o.ID)
+	if !o.Up || s.levelsBehind() > 0 || o.levelsBehind() > 0 || !isKnownVoter {
 		return false
 	}
 	since := w.now - time.Second
 	steady := max(s.born, o.born, s.WokeAt, o.WokeAt) < since && !o.Paused &&
 		w.clear(s.ID, o.ID, since) && w.clear(o.ID, s.ID, since)
-	return steady || (o.born < s.born && w.now-s.born < longestSilence)
+	mustWait := s.met.first == 0 || w.now-s.met.first < longestSilence
+	return steady || (o.born < s.born && mustWait)
 }

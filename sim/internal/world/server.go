@@ -54,6 +54,7 @@ type Server struct {
 	had       []*disk.Image // what its disk held each time before it was rolled back
 	rollback  rollback
 	dials     dialResults
+	met       peerContacts
 	downgrade downgrade
 	known     known         // what it has seen of its peers; it survives its own lives
 	kept      replica.Kept  // what they may have seen
@@ -131,6 +132,7 @@ func (s *Server) start() {
 	s.exports = exportPause{}
 	s.born = w.now
 	s.dials = dialResults{}
+	s.met = peerContacts{}
 	s.untold = false
 	s.midway = nil
 	s.Status = replica.Status{}
@@ -265,6 +267,7 @@ func (s *Server) step(in replica.Input) {
 		return
 	}
 	s.flagUnknownZones(in)
+	s.met.record(in, w.now)
 	s.Out.Reset()
 	s.steps++
 	applied := s.Status.Applied

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"time"
 
 	"parley/core/replica"
@@ -21,6 +22,19 @@ func (s *Server) surveyWait() time.Duration {
 
 // dialResults holds the last result of dialling each peer.
 type dialResults [plan.MaxMachines + 1]replica.DialResult
+
+// peerContacts records what has reached a server from its peers since its start.
+type peerContacts struct {
+	first time.Duration // when the first message arrived, which starts the documented waits; 0: none has
+}
+
+func (c *peerContacts) record(in replica.Input, now time.Duration) {
+	p, ok := in.(replica.Peer)
+	if !ok || p.Message == nil {
+		return
+	}
+	c.first = cmp.Or(c.first, now)
+}
 
 // keepDialling has all servers redial for as long as this one is rejoining. At other times the results don't matter.
 func (s *Server) keepDialling() {
