@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"time"
 
+	"parley/core/raft"
 	"parley/core/replica"
+	"parley/sim/internal/check"
 	"parley/sim/internal/timing"
 	"parley/sim/plan"
 )
@@ -26,6 +28,9 @@ type dialResults [plan.MaxMachines + 1]replica.DialResult
 // peerContacts records what has reached a server from its peers since its start.
 type peerContacts struct {
 	first time.Duration // when the first message arrived, which starts the documented waits; 0: none has
+
+	accepted check.Group // peers that accepted a connection and can respond to a survey
+	reported check.Group // peers that have described their logs
 }
 
 func (c *peerContacts) record(in replica.Input, now time.Duration) {
@@ -34,6 +39,9 @@ func (c *peerContacts) record(in replica.Input, now time.Duration) {
 		return
 	}
 	c.first = cmp.Or(c.first, now)
+	if survey := p.Message.Survey; survey != nil && survey.Report != nil {
+		c.reported |= check.GroupOf(p.Message.From)
+	}
 }
 
 // keepDialling has all servers redial for as long as this one is rejoining. At other times the results don't matter.
@@ -65,6 +73,9 @@ func (s *Server) dialPeers() {
 			result = replica.DialRefused
 		case !o.Paused && w.linked(s, o, s.Life, s.opening()):
 			result = replica.DialLinked
+			if o.levelsBehind() == 0 {
+				s.met.accepted |= check.GroupOf(o.ID)
+			}
 		}
 		if result != s.dials[o.ID] {
 			s.dials[o.ID] = result
@@ -75,6 +86,7 @@ func (s *Server) dialPeers() {
 
 // awaitsExile reports whether a restarted server of the core has no leader and is waiting for a server outside the core.
 // That wait is excused only until its documented limit, so a server that is locked out still fails the run.
+// The replica's own list can only shorten the excuse, because allowedWait must justify each peer on it.
 func (w *World) awaitsExile() bool {
 	for _, s := range w.Servers {
 		if !s.Up || w.exiles.holds(s.ID) || s.Status.Raft.Role.Leader != 0 {
@@ -82,14 +94,46 @@ func (w *World) awaitsExile() bool {
 		}
 		awaited, _ := s.Machine.Rejoining()
 		for _, id := range awaited {
-			limit := 3 * s.surveyWait()
-			if o := w.server(id); o.Up && !o.Paused && w.open(s.ID, id) && w.open(id, s.ID) {
-				limit = 7 * s.surveyWait() // it responds, and may have a longer log
-			}
-			if w.exiles.holds(id) && w.now < max(s.born, w.living.began)+limit+limit*timing.MaxDriftPpm/1_000_000 {
+			limit := s.allowedWait(w.server(id))
+			limit += limit * timing.MaxDriftPpm / 1_000_000
+			if w.exiles.holds(id) && w.now < max(s.born, s.met.first, w.living.began)+limit {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// allowedWait returns how long docs/reference/recovery.md lets a restarted server wait for a peer. It depends only on
+// logs, processes, links and the messages that were delivered.
+func (s *Server) allowedWait(o *Server) time.Duration {
+	w := s.w
+	peer := check.GroupOf(o.ID)
+	hasReported := s.met.reported&peer != 0
+	inHandshake := !hasReported && s.met.accepted&peer != 0 && s.dials[o.ID] != replica.DialRefused
+	responds := o.Up && !o.Paused && w.open(s.ID, o.ID) && w.open(o.ID, s.ID)
+	switch {
+	case inHandshake:
+		return 3 * s.surveyWait()
+	case !hasReported:
+		return s.surveyWait()
+	case !endsBefore(s.logEnd(), o.logEnd()):
+		return 0
+	case responds:
+		return 6 * s.surveyWait()
+	}
+	return s.surveyWait()
+}
+
+// logEnd returns the server's last entry, which a running server may not have saved yet.
+func (s *Server) logEnd() raft.Mark {
+	if s.Up && s.Status.Mending == "" {
+		return s.Status.Raft.Last
+	}
+	return s.Disk.MarkAt(s.Disk.Last())
+}
+
+// endsBefore orders the ends of logs as elections do.
+func endsBefore(a, b raft.Mark) bool {
+	return a.Term < b.Term || (a.Term == b.Term && a.Index < b.Index)
 }
