@@ -98,7 +98,7 @@ func (k *Checks) backers(s *view.Server) Group {
 	last := s.Status.Raft.Last
 	return k.those(func(o *view.Server) bool {
 		d := o.Disk.Durable()
-		if o.Halted != "" || o.RolledBack {
+		if o.Halted != "" || o.Forgetful {
 			return false
 		}
 		return d.Hard.Term <= s.Leads() || d.LastTerm() < last.Term || (d.LastTerm() == last.Term && d.Last() <= last.Index)
@@ -166,7 +166,7 @@ func (k *Checks) appended(s *view.Server, in replica.Input, st *raft.Status, fro
 		if k.server(id).Older && !w.Leaving(id) {
 			k.fail(ofLevels, "n%d appends a configuration as entry %d, and n%d, which is to stay, cannot read it", s.ID, to.Index, id)
 		}
-		if o := k.server(id); !from.Votes(id) && o.Disk.Applied == 0 && !o.RolledBack {
+		if o := k.server(id); !from.Votes(id) && o.Disk.Applied == 0 && !o.Forgetful {
 			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, before that has any rows", s.ID, id, to.Index)
 		}
 	}

@@ -171,7 +171,7 @@ func (k *Checks) deletes(s *view.Server, j *replica.FileJob) {
 	case facts.split:
 		wrong("while replicas differ")
 	case f != nil && j.Kind == replica.RemoveFile && m.InBucket(f, pos, k.w.Epoch()):
-		if told := uint64(k.files.reported[s.ID]); told > pos && f.State(told) != 0 && !m.InBucket(f, told, k.w.Epoch()) && !s.RolledBack {
+		if told := uint64(k.files.reported[s.ID]); told > pos && f.State(told) != 0 && !m.InBucket(f, told, k.w.Epoch()) && !s.Forgetful {
 			wrong("from its cache that has left the bucket, as it knew in an earlier life. The others count on that copy")
 		}
 		k.found.Mark(cachedCopyDeleted, s.Name)

@@ -50,7 +50,7 @@ func (k *quarantines) stepped(step view.Step) {
 		if s.Out.Notes[i].Kind != replica.Quarantined {
 			continue
 		}
-		undamaged := len(s.Disk.Scars) == 0 && !s.RolledBack
+		undamaged := len(s.Disk.Scars) == 0 && !s.Forgetful
 		if len(wrong) > 0 && !k.unopposed && !slices.ContainsFunc(wrong, s.Disk.Holds) && undamaged {
 			k.fail(ofQuarantine, "n%d has the right rows and takes itself out, outvoted by others: %s", s.ID, s.Status.Quarantine)
 		}

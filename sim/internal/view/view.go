@@ -70,6 +70,7 @@ type Server struct {
 	Joined     *replica.Change // what a spare joined with
 	Older      bool            // it runs the version before
 	RolledBack bool            // its disk is one of the past
+	Forgetful  bool            // it was rolled back, and its disk has not yet regained what it lost
 
 	Stalled     int           // stalls of its disk that are on
 	StallAfter  time.Duration // as in its replica.Config

@@ -96,6 +96,8 @@ func (w *World) goBack(f plan.Fault, whole bool) {
 		s.Disk.Unsynced = nil
 		s.Files.PutBack(files)
 		s.RolledBack = true
+		s.Forgetful = true
+		s.regainAt = raft.Index(len(w.Checks.Log))
 		if whole {
 			s.rollback = rollback{had: &had, copiedIn: life, lostIn: s.Life}
 			s.Disk.Boot = boot
@@ -106,6 +108,18 @@ func (w *World) goBack(f plan.Fault, whole bool) {
 			}
 		}
 		w.Checks.DiskPutBack(&s.Server)
+	})
+}
+
+// noteCaughtUp ends the checkers' allowances for a rolled-back server once its disk has applied what was committed
+// before the rollback, and its term and log are as recent as those that it lost.
+func (s *Server) noteCaughtUp() {
+	if !s.Forgetful {
+		return
+	}
+	d := s.Disk.Durable()
+	s.Forgetful = d.Applied < s.regainAt || slices.ContainsFunc(s.had, func(had *disk.Image) bool {
+		return d.Hard.Term < had.Hard.Term || endsBefore(d.MarkAt(d.Last()), had.MarkAt(had.Last()))
 	})
 }
 

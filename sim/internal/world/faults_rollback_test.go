@@ -44,6 +44,11 @@ func TestRollbackLosesNothingWhileTheHolderRuns(t *testing.T) {
 			if w.failure != nil {
 				t.Errorf("rollback of the leader: %t, %s of the holder: %v", ofLeader, kind, w.failure)
 			}
+			for _, s := range w.Servers {
+				if s.Up && s.Forgetful {
+					t.Errorf("rollback of the leader: %t, %s of the holder: n%d is still exempt", ofLeader, kind, s.ID)
+				}
+			}
 		}
 	}
 }

@@ -52,6 +52,7 @@ type Server struct {
 	looking   bool          // its shell watches the room on the disk …
 	looks     uint64        // … and has looked so often
 	had       []*disk.Image // what its disk held each time before it was rolled back
+	regainAt  raft.Index    // the last entry that was committed before its latest rollback
 	rollback  rollback
 	dials     dialResults
 	met       peerContacts
@@ -283,6 +284,7 @@ func (s *Server) step(in replica.Input) {
 	w.tape.stepped(s, in, step.Was, applied)
 	s.noteInstalls(applied)
 	s.releaseBallast()
+	s.noteCaughtUp()
 	s.excuseRollback(in)
 	w.Checks.Output(step)
 	if s.Out.Fatal != "" {
