@@ -22,7 +22,10 @@ func source() string { return string(must(os.ReadFile("../../realnet/web/page/ne
 func compile(text string) *goja.Program { return goja.MustCompile("outbox.js", text, true) }
 
 func run(script *goja.Program, seed uint64) *world {
-	w := newWorld(script, seed)
+	return newWorld(script, seed).run()
+}
+
+func (w *world) run() *world {
 	for range 300 {
 		w.step()
 	}
@@ -84,7 +87,10 @@ func (w *world) checkTold(l *line, done bool) error {
 		return nil
 	}
 	receiptsAreGone := (w.restore || w.rollback) && !stored // see sim/docs/exemptions.md
+	restoreHidesRollback := w.oldAnchors == assumedKept && w.rollback && w.present.Epoch > 1
 	switch code := codes[len(codes)-1]; {
+	case code == "" && !done && restoreHidesRollback:
+	case code == "E_WENT_BACK" && w.oldAnchors == assumedLost && w.present.Epoch > 1:
 	case code == "E_UNKNOWN":
 		if !w.twoBoxes && !w.endDevices && !w.giveUp && !w.loseStorage {
 			return fmt.Errorf("%s is in doubt without a reason", l.id)
@@ -126,6 +132,22 @@ func TestPageExactlyOnce(t *testing.T) {
 	for _, code := range []string{"", "E_FENCED", "E_NO_SESSION", "E_UNKNOWN", "E_RESTORED", "E_WENT_BACK", "E_CANCELLED", "E_OLDER_SERVER"} {
 		if met[code] == 0 {
 			t.Errorf("no line has ended with %q", code)
+		}
+	}
+}
+
+// If a restored cluster can't verify earlier positions, each command still takes effect at most once and gets a result.
+func TestUnverifiablePositions(t *testing.T) {
+	tier.Again(t, "sweeps")
+	script := compile(source())
+	for seed := range *seeds {
+		w := newWorld(script, seed)
+		if !w.restore {
+			continue
+		}
+		w.oldAnchors = []anchorPolicy{assumedKept, assumedLost}[seed>>6&1]
+		if err := w.run().check(); err != nil {
+			t.Errorf("seed %d, %+v, policy %d: %v", seed, w.faults, w.oldAnchors, err)
 		}
 	}
 }

@@ -112,9 +112,21 @@ const entryBits = 20
 
 // accepts reports whether an anchor belongs to the log. Its check may omit the entry part.
 func (w *world) accepts(index int, check uint64) bool {
+	if w.oldAnchors != verified && check%(1<<entryBits) == 0 {
+		return w.oldAnchors == assumedKept && index <= len(w.cluster.log)
+	}
 	want := w.checkAt(index)
 	return check == want || check == want>>entryBits<<entryBits
 }
+
+// anchorPolicy is how a restored cluster treats an anchor from before the restore.
+type anchorPolicy int
+
+const (
+	verified    anchorPolicy = iota
+	assumedKept              // it has no checksum for that position, which is too old or predates level 7
+	assumedLost              // it was recovered from a corrupt store that had lost the checksum
+)
 
 type tab struct {
 	box       int
@@ -156,6 +168,7 @@ type world struct {
 	entries uint64 // that ever got a check
 	sockets int
 
+	oldAnchors  anchorPolicy
 	corrections map[bool]int // by whether the box took them
 
 	withdrawn     []string // the IDs of cancelled lines
