@@ -15,6 +15,10 @@ const (
 	ThatOne    Target = "that one"    // whom the mark is about that the fault waits for
 )
 
+// TheFollower is the lowest id that runs, is not paused and has open links to the leader. Consecutive faults on it
+// therefore hit different servers. It is not among RoleTargets, so only scenarios use it.
+const TheFollower Target = "follower"
+
 // RoleTargets are the targets that are found without a mark.
 func RoleTargets() []Target {
 	return []Target{TheLeader, TheNext, TheLongest, TheSaver, TheSole, TheLaggard}

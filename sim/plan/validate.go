@@ -237,7 +237,7 @@ func (t Target) check(p *Plan, drawn Target, waits bool) error {
 	case t == ThatOne && waits:
 		return nil
 	}
-	for _, f := range RoleTargets() {
+	for _, f := range append(RoleTargets(), TheFollower) {
 		if t == f {
 			return nil
 		}

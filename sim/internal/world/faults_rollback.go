@@ -25,7 +25,8 @@ func ServerRollbacks() Feature {
 }
 
 // mixRollback adds a rollback to one plan in six. A minority misses the writes that the rollback undoes, and another
-// server may be slow or absent when the rolled-back one starts.
+// server may be slow or absent when the rolled-back one starts. In half of these plans the minority does not restart,
+// so that only the rolled-back server surveys its peers.
 func mixRollback(p *plan.Plan, r *plan.Roll) {
 	if p.Voters < 3 || r.UpTo(6) > 0 {
 		return
@@ -45,11 +46,13 @@ func mixRollback(p *plan.Plan, r *plan.Roll) {
 		someServer(r, p, &victim)
 	}
 	add(plan.OldImage, victim.On, copied, restored)
+	lag := []plan.FaultKind{plan.Crash, plan.Crash, plan.Isolate, plan.Pause}[r.UpTo(4)]
 	for range (p.Voters - 1) / 2 {
-		add(plan.Crash, plan.TheNext, copied, restored+r.Between(0, 200*time.Millisecond))
+		add(lag, plan.TheFollower, copied, restored+r.Between(0, 200*time.Millisecond))
 	}
 	trouble := []plan.FaultKind{plan.Pause, plan.Pause, plan.Stall, plan.Isolate, plan.SlowDisk, plan.Crash}
-	add(trouble[r.UpTo(len(trouble))], plan.TheNext, restored-time.Millisecond, restored+r.Between(0, 3*time.Second))
+	kind := trouble[r.UpTo(len(trouble))]
+	add(kind, plan.TheFollower, restored-time.Millisecond, restored+r.Between(0, 3*time.Second))
 }
 
 // anyRollback aims at any server. Half of the time, the server restarts between the snapshot and the rollback.

@@ -38,6 +38,8 @@ func (w *World) resolve(t plan.Target) (plan.Target, bool) {
 		s = w.leader()
 	case plan.TheNext:
 		s = w.next()
+	case plan.TheFollower:
+		s = w.connectedFollower()
 	case plan.TheLongest:
 		s = w.best(func(s *Server) uint64 { return uint64(s.Status.Raft.Last.Term)<<40 | uint64(s.Status.Raft.Last.Index) })
 	case plan.TheSaver:
@@ -89,6 +91,21 @@ func (w *World) next() *Server {
 	}
 	for _, s := range w.Servers {
 		if s.Up && s != lead {
+			return s
+		}
+	}
+	return nil
+}
+
+// connectedFollower returns the server that plan.TheFollower names, or nil.
+func (w *World) connectedFollower() *Server {
+	lead := w.leader()
+	if lead == nil {
+		return nil
+	}
+	for _, s := range w.Servers {
+		runs := s.Up && !s.Paused
+		if runs && s != lead && w.open(lead.ID, s.ID) && w.open(s.ID, lead.ID) {
 			return s
 		}
 	}
