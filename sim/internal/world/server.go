@@ -268,7 +268,7 @@ func (s *Server) step(in replica.Input) {
 		return
 	}
 	s.flagUnknownZones(in)
-	s.met.record(in, w.now)
+	s.met.record(w, in)
 	s.Out.Reset()
 	s.steps++
 	applied := s.Status.Applied

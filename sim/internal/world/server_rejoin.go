@@ -31,16 +31,20 @@ type peerContacts struct {
 
 	accepted check.Group // peers that accepted a connection and can respond to a survey
 	reported check.Group // peers that have described their logs
+
+	logEnds [plan.MaxMachines + 1]raft.Mark // where each peer's log really ended when its first report arrived
 }
 
-func (c *peerContacts) record(in replica.Input, now time.Duration) {
+func (c *peerContacts) record(w *World, in replica.Input) {
 	p, ok := in.(replica.Peer)
 	if !ok || p.Message == nil {
 		return
 	}
-	c.first = cmp.Or(c.first, now)
-	if survey := p.Message.Survey; survey != nil && survey.Report != nil {
-		c.reported |= check.GroupOf(p.Message.From)
+	c.first = cmp.Or(c.first, w.now)
+	from := p.Message.From
+	if survey := p.Message.Survey; survey != nil && survey.Report != nil && c.reported&check.GroupOf(from) == 0 {
+		c.reported |= check.GroupOf(from)
+		c.logEnds[from] = w.server(from).logEnd()
 	}
 }
 
@@ -117,7 +121,7 @@ func (s *Server) allowedWait(o *Server) time.Duration {
 		return 3 * s.surveyWait()
 	case !hasReported:
 		return s.surveyWait()
-	case !endsBefore(s.logEnd(), o.logEnd()):
+	case !endsBefore(s.logEnd(), s.met.logEnds[o.ID]):
 		return 0
 	case responds:
 		return 6 * s.surveyWait()
