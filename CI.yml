@@ -51,7 +51,7 @@ jobs:
             ~/go/pkg/mod
             ~/.cache/go-build
             ~/.cache/parley-releases
-            ~/.cache/staticcheck
+            ~/.cache/golangci-lint
       - run: .ci/run ${{ matrix.step }}
   release:
     if: github.event_name == 'push' && startsWith(github.ref, 'refs/tags/v')

@@ -1,4 +1,4 @@
-// Package planted has something for staticcheck to find: .ci/lint fails if it does not.
+// Package planted contains a bug that golangci-lint must find, or .ci/lint fails.
 package planted
 
 import "strings"
