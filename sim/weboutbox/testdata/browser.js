@@ -17,7 +17,7 @@ const modules = {
   state: { device: 'ada', index: 0, online: false, hello: { epoch: 1, policy: {} } },
   emit() {},
   explain: (code) => code,
-  knowsLevel7: () => true,
+  supports: () => true,
 };
 
 let clock = 0;

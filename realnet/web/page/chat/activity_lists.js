@@ -1,8 +1,8 @@
 // The buttons that open the lists of parts/lists and parts/later.
 
+import { supports } from '../lib/capabilities.js';
 import { $, el, fill, icon, load } from '../lib/dom.js';
-import { hasLevel10, knowsLevel7, on, state } from '../lib/state.js';
-import { hasChoices } from './choices.js';
+import { on, state } from '../lib/state.js';
 import { listing, scheduling } from './on_demand.js';
 import { showPanel } from './panel.js';
 import { THREADS, goTo } from './places.js';
@@ -29,10 +29,13 @@ export function showLater() {
 }
 
 function offer() {
-  $('threads').hidden = $('mentions').hidden = !knowsLevel7();
-  $('saved').hidden = !hasChoices();
-  $('later').hidden = !hasLevel10();
-  files.hidden = $('pins').hidden = !knowsLevel7() || !state.open?.id || state.open.gone;
+  $('threads').hidden = !supports('threads');
+  $('mentions').hidden = !supports('mentionList');
+  $('saved').hidden = !supports('choices');
+  $('later').hidden = !supports('scheduledMessages');
+  const isClosed = !state.open?.id || state.open.gone;
+  $('pins').hidden = !supports('pins') || isClosed;
+  files.hidden = !supports('fileList') || isClosed;
 }
 
 /** The last child is for the count of sidebar.js. @param {string} id @param {string} lines */

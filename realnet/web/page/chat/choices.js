@@ -7,7 +7,8 @@
 //   saved:ID:SEQ   a saved message. It is fetched whenever it is shown, so erasure and rights hold for it
 //   only-unread    the list leaves out what is read. Below feature level 8, the browser keeps this one
 
-import { emit, hasLevel8, on, state, store, stored } from '../lib/state.js';
+import { supports } from '../lib/capabilities.js';
+import { emit, on, state, store, stored } from '../lib/state.js';
 import { ask, askAhead } from '../net/connection.js';
 import { aboutMessage, run } from '../net/sender.js';
 import { joined } from './conversations.js';
@@ -20,11 +21,9 @@ let choicesIndex = 0;
 /** @type {Map<string, {value: string}>} this tab's changes that are on their way */
 const wishes = new Map();
 
-export const hasChoices = hasLevel8;
-
 /** @param {string} key */
 export const choiceOf = (key) =>
-  key === 'only-unread' && !hasChoices() ? stored(key) : (wishes.get(key)?.value ?? choices.get(key) ?? '');
+  key === 'only-unread' && !supports('choices') ? stored(key) : (wishes.get(key)?.value ?? choices.get(key) ?? '');
 
 export const allChoices = () => [...choices];
 
@@ -35,7 +34,7 @@ export function restoreChoices(all) {
 
 async function refresh() {
   // If this fails, the next connection asks again.
-  const reply = hasChoices() && (await ask({ listChoices: {} }).catch(() => null));
+  const reply = supports('choices') && (await ask({ listChoices: {} }).catch(() => null));
   if (reply && reply.index >= choicesIndex)
     [choices, choicesIndex] = [new Map(reply.choices.list.map(({ key, value }) => [key, value])), reply.index];
   emit('chosen');
@@ -62,7 +61,7 @@ function sweep() {
  * @param {string} value
  */
 export async function choose(key, value) {
-  if (!hasChoices()) {
+  if (!supports('choices')) {
     store(key, value);
     return emit('chosen');
   }
@@ -103,5 +102,5 @@ export const savedMessages = () =>
     return seq && choiceOf(key) ? { conversation, seq } : [];
   });
 
-on('returning', () => hasChoices() && askAhead({ listChoices: {} }));
+on('returning', () => supports('choices') && askAhead({ listChoices: {} }));
 for (const event of /** @type {const} */ (['online', 'upgraded', 'notifyChanged'])) on(event, refresh);

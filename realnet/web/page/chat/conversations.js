@@ -1,8 +1,9 @@
 // The summaries of conversations, as servers give them, and finding a conversation by its id or name.
 
+import { supports } from '../lib/capabilities.js';
 import { toast } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
-import { emit, hasLevel8, isGroup, isRoom, knowsLevel7, on, state, stored } from '../lib/state.js';
+import { emit, isGroup, isRoom, on, state, stored } from '../lib/state.js';
 import { ask, askAhead, askNow } from '../net/connection.js';
 import { Refusal } from '../net/refusals.js';
 import { unsentTexts } from '../net/sender.js';
@@ -127,7 +128,7 @@ function take(summary, index) {
   const name = summary.name || known?.name || '#';
   const c = {
     ...summary,
-    added: summary.added && hasLevel8(),
+    added: summary.added && supports('addedBadge'),
     index,
     name,
     group: isGroup({ name }),
@@ -139,7 +140,7 @@ function take(summary, index) {
 }
 
 /** @param {number} [after] */
-const listQuery = (after) => ({ listConversations: { after, groups: knowsLevel7() || undefined } });
+const listQuery = (after) => ({ listConversations: { after, groups: supports('groupConversations') || undefined } });
 
 export async function loadConversations() {
   const missing = new Set(joined().map((c) => c.id));

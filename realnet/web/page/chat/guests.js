@@ -2,9 +2,10 @@
 // The page says so where one writes, and before a guest is added.
 
 /** @import { Conversation } from './conversations.js' */
+import { supports } from '../lib/capabilities.js';
 import { button, confirm, fill, thisDialog } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
-import { hasLevel8, isRoom, state } from '../lib/state.js';
+import { isRoom, state } from '../lib/state.js';
 import { askNow } from '../net/connection.js';
 import { grant } from './namesake.js';
 import { askAbout, labelOf, othersIn, personOf, titleOf } from './people.js';
@@ -35,7 +36,7 @@ export async function admit(room, name, add) {
       ? `is said in ${titleOf(room)} from now on.`
       : `was ever said in ${titleOf(room)}.`);
   if (!isShown()) throw new Error(`${labelOf(name)} is a guest. Nothing was changed.`);
-  const who = hasLevel8() || room.owner ? 'You' : 'Only somebody who manages the room';
+  const who = supports('guestRemovalWithoutOwner') || room.owner ? 'You' : 'Only somebody who manages the room';
   return confirm(
     'Add a guest?',
     `${warning} ${who} can remove them again, under Details.`,

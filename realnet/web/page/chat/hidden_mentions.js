@@ -4,8 +4,9 @@
 // The line also leads to a mention among many unread messages, which a jump to the end would pass.
 
 /** @import { Conversation } from './conversations.js' */
+import { supports } from '../lib/capabilities.js';
 import { $, button, el, reconcile } from '../lib/dom.js';
-import { emit, knowsLevel7, on, state } from '../lib/state.js';
+import { emit, on, state } from '../lib/state.js';
 import { ask } from '../net/connection.js';
 import { activityOf, onActivity } from './activity.js';
 import { unreadIn } from './conversations.js';
@@ -57,7 +58,7 @@ async function fetchUnread(c) {
 
 /** unreadMentions gives those up to c.last, the oldest first. @param {Conversation} c */
 async function unreadMentions(c) {
-  if (!c.member || !c.mentions || !knowsLevel7()) return [];
+  if (!c.member || !c.mentions || !supports('mentionList')) return [];
   const key = [c.id, c.read, c.mentions, c.mentions >= COUNTED && c.last].join();
   if (asked?.key !== key) asked = { key, unread: fetchUnread(c).catch(() => []) };
   return asked.unread;

@@ -1,7 +1,8 @@
 // @names and #rooms in a text. Each looks like other words until the page knows that it leads somewhere.
 
+import { supports } from '../lib/capabilities.js';
 import { el } from '../lib/dom.js';
-import { hasBroadcasts, knowsLevel7, on, state } from '../lib/state.js';
+import { on, state } from '../lib/state.js';
 import { askNow } from '../net/connection.js';
 import { BROADCASTS } from './markup.js';
 import { nameOf, onPeople, personOf, showFromDirectory, showPerson } from './people.js';
@@ -25,7 +26,7 @@ let timer = 0;
 const keyOf = (typed) => typed.normalize().toLowerCase();
 
 /** isBroadcast says whether a name behind @ mentions many members at once. @param {string} name */
-export const isBroadcast = (name) => hasBroadcasts() && BROADCASTS.includes(name.toLowerCase());
+export const isBroadcast = (name) => supports('broadcasts') && BROADCASTS.includes(name.toLowerCase());
 
 /**
  * punctuatedName is the user group or the person that a link stands for, if that name ends in the punctuation behind
@@ -94,7 +95,7 @@ function mark(node) {
   endAtRoom(node);
   const name = punctuatedName(node) || (node.dataset.name?.replace('@', '') ?? '');
   // an older server has no directory
-  const exists = name[0] === '#' ? rooms.get(name)?.id : personOf(name) || userGroupOf(name) || !knowsLevel7();
+  const exists = name[0] === '#' ? rooms.get(name)?.id : personOf(name) || userGroupOf(name) || !supports('profiles');
   const isMe = mine.has(node) || (exists && name === state.me.name?.toLowerCase());
   node.className = isMe ? 'named me' : exists ? 'named' : '';
   if (exists) node.setAttribute('href', userGroupOf(name) ? '' : `#/to/${encodeURIComponent(name)}`);

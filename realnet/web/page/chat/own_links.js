@@ -1,7 +1,8 @@
 // Links into this Parley. A forward is such a link to a message, alone in a line. cmd/parley/internal/tui reads them too.
 
 /** @import { Line } from './markup.js' */
-import { hasLevel10, state } from '../lib/state.js';
+import { supports } from '../lib/capabilities.js';
+import { state } from '../lib/state.js';
 import { knownServers } from '../net/servers.js';
 
 export const TO_MESSAGE = /^#\/c\/(\d{1,15})(?:\/t(?:\/\d+)?)?\/(\d{1,15})$/;
@@ -19,7 +20,7 @@ const clusterMark = () =>
  * @param {string} hash
  */
 export const wholeLink = (hash) =>
-  new URL(hasLevel10() ? `/?cluster=${clusterMark()}${hash}` : `/${hash}`, state.url).href;
+  new URL(supports('clusterLinks') ? `/?cluster=${clusterMark()}${hash}` : `/${hash}`, state.url).href;
 
 /** @param {string} address */
 const originOf = (address) =>

@@ -2,8 +2,9 @@
 // Otherwise only the people on the screen are asked about.
 // The elements of nameOf and avatarOf keep themselves up to date.
 
+import { supports } from '../lib/capabilities.js';
 import { $, RIGHT_TO_LEFT, avatar, dialog, el, fill, isolated, load, textFields, thisDialog } from '../lib/dom.js';
-import { isGroup, isRoom, knowsLevel7, on, state } from '../lib/state.js';
+import { isGroup, isRoom, on, state } from '../lib/state.js';
 import { ask, askAhead } from '../net/connection.js';
 import { Refusal } from '../net/refusals.js';
 import { runNow } from '../net/sender.js';
@@ -46,8 +47,13 @@ let timer = 0;
 /** @param {string} name */
 const keyOf = (name) => name.toLowerCase();
 
-/** runLevel7 is runNow for a command of that feature level. @param {Command} command */
-export const runLevel7 = (command) => (knowsLevel7() ? runNow(command) : Promise.reject(new Refusal('E_BAD_REQUEST')));
+/**
+ * runIfSupported is runNow, except that it rejects the command as version 0.2 would if the capability is missing.
+ * @param {import('../lib/capabilities.js').Capability} capability
+ * @param {Command} command
+ */
+export const runIfSupported = (capability, command) =>
+  supports(capability) ? runNow(command) : Promise.reject(new Refusal('E_BAD_REQUEST'));
 
 /** oneLine takes out of a typed or pasted name what servers refuse and nobody sees. @param {string} text */
 export const oneLine = (text) =>
@@ -216,7 +222,7 @@ function changed() {
 
 /** askAbout brings some people up to date. @param {string[]} names */
 export async function askAbout(names, query = ask) {
-  const keys = knowsLevel7() ? names.map(keyOf).filter((key) => /^[\w.-]{1,32}$/.test(key)) : [];
+  const keys = supports('profiles') ? names.map(keyOf).filter((key) => /^[\w.-]{1,32}$/.test(key)) : [];
   for (const key of keys) asked.set(key, performance.now());
   for (let i = 0; i < keys.length; i += PER_QUERY) {
     const some = keys.slice(i, i + PER_QUERY);
@@ -261,7 +267,8 @@ export function restorePeople(all, isWhole) {
 
 /** updateDirectory is for a list that opens. No event tells of new accounts. @param {typeof ask} query */
 export async function updateDirectory(query) {
-  if (knowsLevel7() && (isDirectoryShort() || performance.now() - readAt > REREAD_MS)) await readDirectory(query);
+  if (supports('profiles') && (isDirectoryShort() || performance.now() - readAt > REREAD_MS))
+    await readDirectory(query);
 }
 
 // refresh asks about the people who are shown, first about those in sight. Failures wait for the next time.
@@ -324,9 +331,9 @@ export function showFromDirectory(title, show) {
 export const showPerson = (name) => showFromDirectory('Profile', (loaded) => loaded.showCard(name));
 
 // last, as nothing waits for this long answer
-on('returning', () => knowsLevel7() && queueMicrotask(() => askAhead({ listPeople: {} })));
+on('returning', () => supports('profiles') && queueMicrotask(() => askAhead({ listPeople: {} })));
 on('online', () => {
-  if (knowsLevel7())
+  if (supports('profiles'))
     reading ??= readDirectory().catch(() => {
       reading = null;
     });

@@ -1,9 +1,10 @@
 // The names in the form for signing up. What can be an account's name is one.
 // Anything else becomes the display name, and the form proposes an account name for it.
 
+import { supports } from '../lib/capabilities.js';
 import { el, field, textFields, toast } from '../lib/dom.js';
 import { fold } from '../lib/fold.js';
-import { knowsLevel7, on, state } from '../lib/state.js';
+import { on, state } from '../lib/state.js';
 import { NAME_RULE } from '../net/refusals.js';
 import { run } from '../net/sender.js';
 import { askAbout, oneLine } from './people.js';
@@ -41,7 +42,7 @@ export function signupNames() {
     'Name',
     'name',
     { autocomplete: 'username', maxLength: 80 },
-    knowsLevel7() ? 'Your full name in any script, or a short one such as ada.' : NAME_RULE,
+    supports('profiles') ? 'Your full name in any script, or a short one such as ada.' : NAME_RULE,
   );
   const why = el('span');
   const second = field('Account name', 'account', { autocomplete: 'username', maxLength: 64, disabled: true }, [
@@ -55,7 +56,7 @@ export function signupNames() {
 
   function update() {
     const typed = oneLine(name.value);
-    second.hidden = account.disabled = !knowsLevel7() || !typed || isAccountName(typed);
+    second.hidden = account.disabled = !supports('profiles') || !typed || isAccountName(typed);
     name.autocomplete = second.hidden ? 'username' : 'name';
     const base = propose(typed);
     if (account.value === proposed || !account.value) account.value = proposed = taken ? nextName(taken) : base;
@@ -96,7 +97,7 @@ let isSetting = false;
 
 on('listed', async () => {
   const [name, displayName] = JSON.parse(localStorage.getItem(WISH) ?? '[]');
-  if (name !== state.me.name || isSetting || !knowsLevel7()) return;
+  if (name !== state.me.name || isSetting || !supports('profiles')) return;
   isSetting = true;
   await run({ setProfile: { parts: 1, displayName } }).catch((error) =>
     toast(`You are ${name}. Your display name was not saved: ${error.message}`),

@@ -1,8 +1,8 @@
 // What the page asks before it sends a text that may not do what its writer expects.
 
 /** @import { Conversation } from './conversations.js' */
+import { supports } from '../lib/capabilities.js';
 import { button, closeDialog, dialog, el, isolated, theDialog } from '../lib/dom.js';
-import { hasBroadcasts, hasLevel10 } from '../lib/state.js';
 import { broadcastIn } from './markup.js';
 import { everybody, titleOf } from './people.js';
 import { listed } from './text.js';
@@ -18,7 +18,7 @@ const COMMAND =
 function wayFor(command) {
   /** @param {string[]} names */
   const is = (...names) => names.includes(command.slice(1).toLowerCase());
-  if (is('remind') && hasLevel10()) return ' To set a reminder, open Later.';
+  if (is('remind') && supports('reminders')) return ' To set a reminder, open Later.';
   if (is('dm', 'join', 'msg', 'open', 'search')) return ' Choose “Search or jump to…”, or the magnifier on a phone.';
   if (is('archive', 'invite', 'kick', 'leave', 'mute', 'remove', 'rename', 'topic', 'who'))
     return ' Open Details, above the conversation.';
@@ -70,7 +70,7 @@ export async function mayPost(c, text) {
     ))
   )
     return false;
-  const name = c.members > SMALL_ROOM && hasBroadcasts() && broadcastIn(text);
+  const name = c.members > SMALL_ROOM && supports('broadcasts') && broadcastIn(text);
   const others = `${(c.members - 1).toLocaleString()} other members of ${titleOf(c)}`;
   if (name)
     return offerChoice(

@@ -7,9 +7,10 @@
 //   #/admin/SECTION
 
 /** @import { Conversation } from './conversations.js' */
+import { supports } from '../lib/capabilities.js';
 import { directed } from '../lib/direction.js';
 import { $, confirm, fill, showError } from '../lib/dom.js';
-import { emit, knowsLevel7, on, state, store, stored, teamName } from '../lib/state.js';
+import { emit, on, state, store, stored, teamName } from '../lib/state.js';
 import { askAhead, askNow } from '../net/connection.js';
 import { Refusal } from '../net/refusals.js';
 import { withFiles } from './attachments.js';
@@ -43,7 +44,7 @@ export const closeAdministration = () => goTo(shown.address || '#/');
 /** @param {boolean} [keepsList] the user has not asked for it, and may be looking at the phone's list */
 export async function route(keepsList) {
   const section = adminSection();
-  const lists = address() === THREADS && knowsLevel7() && (await listing().catch(showError));
+  const lists = address() === THREADS && supports('threads') && (await listing().catch(showError));
   if (lists && address() !== THREADS) return; // the user has gone on
   if (lists) panes.threads ??= new lists.ThreadsView();
   else if (!section) return openConversation();

@@ -6,14 +6,15 @@
 /** @import { Conversation, Message } from './conversations.js' */
 /** @import { Linked } from './linked.js' */
 /** @import { Action } from './row_actions.js' */
+import { supports } from '../lib/capabilities.js';
 import { directed } from '../lib/direction.js';
 import { avatar, el, icon, redraw } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
-import { hasBroadcasts, hasErasure, hasLevel9, hasLevel10, isRoom, knowsLevel7, state } from '../lib/state.js';
+import { isRoom, state } from '../lib/state.js';
 import { activityOf, asPicture } from './activity.js';
 import './activity_lists.js';
 import { filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
-import { hasChoices, isSaved } from './choices.js';
+import { isSaved } from './choices.js';
 import { REMINDER_AUTHOR, isWritable } from './conversations.js';
 import { mentionsReader } from './markup.js';
 import { markMentions } from './names.js';
@@ -118,7 +119,7 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     edited: m.edited > 0,
     mention: m.mention,
     mentionedAs: m.mentionedAs,
-    mentioned: (isRoom(c) || c.group) && mentionsReader(m, state.me, hasBroadcasts(), quotesMe),
+    mentioned: (isRoom(c) || c.group) && mentionsReader(m, state.me, supports('broadcasts'), quotesMe),
     quote: quoted && describeQuote(quoted, root ? `${thread}/${seq}` : linkToMessage(quoted)),
     linked,
     alsoIn: inThread && m.placement === 'PLACEMENT_BOTH' ? (isRoom(c) ? c.name : 'the conversation') : '',
@@ -169,21 +170,22 @@ const describeReplies = ({ replies, repliers, lastReplyDate, unread }) => ({
 function actionsFor(c, m, inThread, isPinned) {
   /** @type {Action[]} */
   const actions = [];
-  const attaches = isWritable(c) && m.body && knowsLevel7();
-  if (attaches) actions.push('react');
-  if (attaches && !inThread && (rootOf(m) || m.seq) >= c.first) actions.push('thread');
+  const attaches = isWritable(c) && m.body;
+  if (attaches && supports('reactions')) actions.push('react');
+  const hasThread = !inThread && (rootOf(m) || m.seq) >= c.first;
+  if (attaches && hasThread && supports('threads')) actions.push('thread');
   if (isWritable(c) && m.body && !inThread && !c.repliesOnly) actions.push('reply');
-  if (attaches) actions.push(isPinned ? 'unpin' : 'pin');
-  const hasMark = !inThread || (hasLevel9() && inThread >= c.first && m.seq > inThread);
+  if (attaches && supports('pins')) actions.push(isPinned ? 'unpin' : 'pin');
+  const hasMark = !inThread || (supports('markThreadUnread') && inThread >= c.first && m.seq > inThread);
   if (c.member && m.body && !isMine(m) && hasMark) actions.push('markUnread');
   if (m.body) actions.push('forward', 'copyLink');
   if (textOf(m)) actions.push('copyText');
-  if (m.body && hasChoices()) actions.push(isSaved(m) ? 'unsave' : 'save');
-  if (m.body && hasLevel10()) actions.push('remind');
+  if (m.body && supports('choices')) actions.push(isSaved(m) ? 'unsave' : 'save');
+  if (m.body && supports('reminders')) actions.push('remind');
   if (isWritable(c) && isEditable(m)) actions.push('edit');
   const isOwn = isMine(m) && m.body && !m.notice;
   if (c.member && isOwn && (isRecent(m) || state.takesBackAlways)) actions.push('unsend');
-  else if (hasErasure() && m.body && m.author) {
+  else if (supports('erasure') && m.body && m.author) {
     if (!isMine(m)) actions.push('report');
     if (isRoom(c) && (c.owner || state.me.admin)) actions.push('remove');
   }

@@ -2,6 +2,7 @@
 // A finger gets that menu as a sheet, as a bar would cover the text.
 
 /** @import { Act, Row } from './row.js' */
+import { supports } from '../lib/capabilities.js';
 import {
   button,
   closeDialog,
@@ -15,7 +16,6 @@ import {
   showError,
   theDialog,
 } from '../lib/dom.js';
-import { hasErasure } from '../lib/state.js';
 import { isTouchScreen } from '../lib/touch.js';
 import { aboutMessage, runNow } from '../net/sender.js';
 import { emojiKey, isCustom, pin, react, recentEmoji } from './activity.js';
@@ -90,7 +90,7 @@ export const takeBack = (m, agreed) =>
   confirm(
     'Delete this message?',
     'It is deleted for everybody, with any files. That cannot be undone. ' +
-      `It may remain in ${hasErasure() ? '' : 'the servers’ logs and '}backups.`,
+      `It may remain in ${supports('erasure') ? '' : 'the servers’ logs and '}backups.`,
     'Delete',
     () => {
       agreed?.();

@@ -2,10 +2,11 @@
 // leads into threads.
 
 /** @import { Sign } from './signs.js' */
+import { supports } from '../lib/capabilities.js';
 import { $, button, el, fill, focusKeeper, icon, reconcile, toast } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
 import { firstScreen, isGroup, isRoom, on, state, store, stored } from '../lib/state.js';
-import { choiceOf, hasChoices, toggleChoice } from './choices.js';
+import { choiceOf, toggleChoice } from './choices.js';
 import { linkTo } from './conversations.js';
 import { firstAddressees, pendingIn, threadOf } from './pending.js';
 import { avatarOf, headingOf, isOnline, onPeople, othersIn, personOf, shownName, titleOf } from './people.js';
@@ -305,7 +306,7 @@ function render() {
   document.title = `${signs.title}${place ? `${place} · ` : ''}Parley`;
   $('threads').ariaCurrent = place && !state.open ? 'page' : null;
   $('only-unread').ariaPressed = `${Boolean(choiceOf('only-unread'))}`;
-  Object.assign($('star'), { hidden: !sign || !hasChoices(), ariaPressed: `${Boolean(sign?.starred)}` });
+  Object.assign($('star'), { hidden: !sign || !supports('choices'), ariaPressed: `${Boolean(sign?.starred)}` });
   // On a phone, these buttons lead towards the list.
   const { waits, personal } = signs.elsewhere;
   for (const node of [$('open-menu'), $('close-admin'), $('thread').querySelector('.close')]) {

@@ -1,7 +1,8 @@
 // Who is typing. That never enters the log and may be lost, so it does not go through the outbox.
 
+import { supports } from '../lib/capabilities.js';
 import { el, fill } from '../lib/dom.js';
-import { knowsLevel7, on, state } from '../lib/state.js';
+import { on, state } from '../lib/state.js';
 import { call, send } from '../net/connection.js';
 import { pushedMessage } from './conversations.js';
 import { nameOf } from './people.js';
@@ -49,7 +50,7 @@ document.addEventListener('visibilitychange', tellScreen);
 
 on('typed', (c, root) => {
   const [place, at] = [placeOf(c.id, root), performance.now()];
-  if (!c.id || !state.online || !knowsLevel7() || (told.place === place && at - told.at < EVERY_MS)) return;
+  if (!c.id || !state.online || !supports('typing') || (told.place === place && at - told.at < EVERY_MS)) return;
   told = { place, at };
   call({ typing: { in: { id: c.id }, root } });
 });

@@ -1,7 +1,8 @@
 // The user groups in memory. They are read after the first screen, and again when the feed tells of a change.
 // Their dialogs are in parts/directory/usergroup_dialogs.js.
 
-import { emit, firstScreen, hasLevel10, on, state } from '../lib/state.js';
+import { supports } from '../lib/capabilities.js';
+import { emit, firstScreen, on, state } from '../lib/state.js';
 import { ask } from '../net/connection.js';
 import { mentionedNames } from './markup.js';
 
@@ -38,7 +39,7 @@ export async function readUserGroups(query = ask) {
   const mine = ++readsBegun;
   /** @type {UserGroup[]} */
   const all = [];
-  for (let more = hasLevel10(); more;) {
+  for (let more = supports('userGroups'); more;) {
     const page = (await query({ listUserGroups: { after: all.at(-1)?.name } })).userGroups;
     all.push(...page.list);
     ({ more } = page);

@@ -2,7 +2,8 @@
 // Whatever shows a sign reads it here, after the event counted.
 
 /** @import { Facts, Followed, Sign } from './signs.js' */
-import { emit, knowsLevel7, on, sleep, state } from '../lib/state.js';
+import { supports } from '../lib/capabilities.js';
+import { emit, on, sleep, state } from '../lib/state.js';
 import { afterRush, ask } from '../net/connection.js';
 import { aboutMessage, run } from '../net/sender.js';
 import { onActivity, takeActivity, tell } from './activity.js';
@@ -74,7 +75,7 @@ export function recount() {
   timer = 0;
   decide();
   if (phase !== 'idle') phase = 'outdated';
-  else if (knowsLevel7()) askForTheRest();
+  else if (supports('mentionList')) askForTheRest();
 }
 
 function recountSoon() {
@@ -124,7 +125,7 @@ export async function followedThreads(query = ask, before = 0) {
 }
 
 async function loadThreads() {
-  if (!knowsLevel7()) return;
+  if (!supports('threads')) return;
   const mine = (unconfirmed = new Set(threads.keys()));
   const answer = await followedThreads().catch(() => null);
   if (!answer || mine !== unconfirmed) return;

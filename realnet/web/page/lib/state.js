@@ -187,27 +187,6 @@ export const isGroup = (conversation) => conversation.name.includes(',');
 export const teamName = () =>
   state.hello.policy.teamName?.trim() || (state.hello.clusterName === 'home' ? 'Parley' : state.hello.clusterName);
 
-// knowsLevel7 is false at a server of version 0.2, which must not get the calls of that feature level: profiles,
-// groups, threads, typing.
-export const knowsLevel7 = () => state.hello.level >= 7;
-
-// hasLevel8 says whether the rules of feature level 8 are in force.
-// Until then, the page offers nothing that needs them.
-export const hasLevel8 = () => state.hello.levelInForce >= 8;
-
-export const hasLevel9 = () => state.hello.levelInForce >= 9;
-
-export const hasLevel10 = () => state.hello.levelInForce >= 10;
-
-export const hasLevel11 = () => state.hello.levelInForce >= 11;
-
-// hasBroadcasts says whether @channel, @here and quoted replies mention anybody.
-// It is not enough that the server knows their level.
-export const hasBroadcasts = () => state.hello.levelInForce >= 7;
-
-// hasErasure says whether the cluster erases, and so offers reports, removals and retention.
-export const hasErasure = hasBroadcasts;
-
 /** @returns {Anchor} a position in the log that has all which this tab has shown */
 export const position = () => ({ epoch: state.hello.epoch, index: state.index, check: state.check });
 

@@ -3,7 +3,8 @@
 /** @import { EventPush, Hello } from '../lib/state.js' */
 /** @import { Watch } from './failover.js' */
 import { base64, utf8 } from '../lib/bytes.js';
-import { emit, forgetVisit, knowsLevel7, position, sleep, state } from '../lib/state.js';
+import { supports } from '../lib/capabilities.js';
+import { emit, forgetVisit, position, sleep, state } from '../lib/state.js';
 import {
   RUSH_RETURNS,
   VISIBLE_BEAT_MS,
@@ -505,7 +506,7 @@ addEventListener('pagehide', () => acknowledge());
 export function call(fields) {
   if (socket?.readyState !== WebSocket.OPEN) return Promise.resolve(LOST);
   // version 0.2 would ignore these
-  if (!knowsLevel7() && (fields.send?.placement ?? fields.history?.root)) return Promise.resolve(OLDER);
+  if (!supports('threads') && (fields.send?.placement ?? fields.history?.root)) return Promise.resolve(OLDER);
   return new Promise((resolve) => {
     const id = ++lastID;
     const late = setTimeout(timedOut, performance.now() < slowUntil ? 2 * ANSWER_MS : ANSWER_MS);

@@ -1,7 +1,8 @@
 // What the codes of servers, and of outbox.js, mean to people.
 
+import { supports } from '../lib/capabilities.js';
 import { count } from '../lib/numbers.js';
-import { knowsLevel7, state } from '../lib/state.js';
+import { state } from '../lib/state.js';
 
 export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - between them. No spaces.';
 
@@ -13,7 +14,8 @@ export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - bet
  * @param {unknown} error
  */
 export const needsUpgrade = (error) =>
-  error instanceof Refusal && (error.code === 'E_OLDER_SERVER' || (error.code === 'E_BAD_REQUEST' && !knowsLevel7()));
+  error instanceof Refusal &&
+  (error.code === 'E_OLDER_SERVER' || (error.code === 'E_BAD_REQUEST' && !supports('olderServerError')));
 
 /** @param {Details} reply */
 const again = (reply) =>
@@ -75,7 +77,7 @@ const TEXTS = {
   E_BAD_NAME: 'That name cannot be used. See the rule below it.',
   E_BAD_PASSWORD: (reply) => (reply.why ? 'That name or password is wrong.' : 'That password is wrong.'),
   E_BAD_REQUEST: (reply) =>
-    !knowsLevel7()
+    !supports('olderServerError')
       ? 'This server runs an older version of Parley. This works once it is upgraded.'
       : `The server cannot read this request${reply.why ? `: ${reply.why}` : ''}.`,
   E_BAD_SCHEDULE: 'That cannot be done with this message or reminder.',

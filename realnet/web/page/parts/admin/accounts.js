@@ -1,6 +1,7 @@
 // All accounts, and what an administrator can do to one.
 
 /** @import { Section } from './admin.js' */
+import { supports } from '../../lib/capabilities.js';
 import {
   $,
   button,
@@ -16,7 +17,7 @@ import {
   toast,
 } from '../../lib/dom.js';
 import { count, size } from '../../lib/numbers.js';
-import { hasErasure, hasLevel8, knowsLevel7, state } from '../../lib/state.js';
+import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal, needsUpgrade } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
@@ -117,10 +118,10 @@ export function accountsSection() {
   const createBot = () => showFromDirectory('Create a bot', (loaded) => loaded.createBot());
   const forDeleted = el(
     'div.buttons',
-    hasLevel8() && button('Offboard a deleted account', offboardDeleted),
-    hasErasure() && button('Erase a deleted account', eraseDeleted),
+    supports('offboarding') && button('Offboard a deleted account', offboardDeleted),
+    supports('erasure') && button('Erase a deleted account', eraseDeleted),
   );
-  return { content: [knowsLevel7() && button('Create a bot', createBot), content, forDeleted], update };
+  return { content: [supports('bots') && button('Create a bot', createBot), content, forDeleted], update };
 }
 
 /** @param {string} name @param {number} uid */
@@ -286,7 +287,7 @@ function renderActions(name, uid, a) {
       ),
     a &&
       !a.guest &&
-      knowsLevel7() &&
+      supports('guests') &&
       restrict(
         'Make guest',
         `${name} stays in their rooms, and sees no others. Remove them from those that they should not read, such as #general.`,
@@ -300,13 +301,13 @@ function renderActions(name, uid, a) {
       ),
     (!a || a.suspended) &&
       offer('Resume', `${name} can sign in again.`, give({ resume: { name } }, 'can sign in again'), '.primary'),
-    hasLevel8() && button('Offboard', () => offboard(name, uid)),
+    supports('offboarding') && button('Offboard', () => offboard(name, uid)),
     !state.hello.policy.openAuth &&
       !a?.bot &&
       !a?.unclaimed &&
       !a?.linked &&
       button('Reset password', () => offerReset(name, uid)),
-    hasErasure() && button('Erase account', () => eraseAccount(name, uid)),
+    supports('erasure') && button('Erase account', () => eraseAccount(name, uid)),
   );
 }
 

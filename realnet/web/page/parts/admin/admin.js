@@ -1,8 +1,9 @@
 // The administration: its sections, and how the shown one is kept up to date. chat/on_demand.js loads this folder.
 
 /** @import { Child } from '../../lib/dom.js' */
+import { supports } from '../../lib/capabilities.js';
 import { $, el, fill, theDialog } from '../../lib/dom.js';
-import { hasLevel10, on, sleep } from '../../lib/state.js';
+import { on, sleep } from '../../lib/state.js';
 import { Refusal, addRefusals } from '../../net/refusals.js';
 import { erasing } from '../../chat/on_demand.js';
 import { accountsSection } from './accounts.js';
@@ -65,7 +66,7 @@ export async function showSection(name, signal) {
   const problem = el('p.problem', { role: 'status' });
   const body = el('div.parts', { ariaBusy: 'true' }, content);
   for (const link of links) link.ariaCurrent = link.hash === location.hash ? 'page' : null;
-  for (const link of links) link.hidden = link.hash.endsWith('usergroups') && !hasLevel10();
+  for (const link of links) link.hidden = link.hash.endsWith('usergroups') && !supports('userGroups');
   if (!tabs.isConnected) fill($('admin-body'), tabs, sheet);
   // the section has the number too
   erasing().then(

@@ -1,9 +1,10 @@
 // Invites: making one, and those that are open.
 
 /** @import { Section } from './admin.js' */
+import { supports } from '../../lib/capabilities.js';
 import { button, checkbox, confirm, dialog, el, field, form, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { knowsLevel7, state } from '../../lib/state.js';
+import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { drawCode, duration, nanoseconds, setText, showLink, showRows } from './elements.js';
@@ -51,9 +52,10 @@ export function showInvite() {
       'fieldset',
       el('legend', 'They become'),
       checkbox('Members', 'role', { type: 'radio', value: 'member', checked: true }),
-      knowsLevel7() && checkbox('Guests', 'role', { type: 'radio', value: 'guest' }),
+      supports('guests') && checkbox('Guests', 'role', { type: 'radio', value: 'guest' }),
       checkbox('Administrators', 'role', { type: 'radio', value: 'admin' }),
-      knowsLevel7() && el('small', 'A guest sees only the rooms that somebody adds them to, and the people there.'),
+      supports('guests') &&
+        el('small', 'A guest sees only the rooms that somebody adds them to, and the people there.'),
     ),
   ];
   dialog(

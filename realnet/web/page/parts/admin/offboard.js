@@ -1,6 +1,7 @@
 // A departure: one dialog shows what somebody leaves behind, and one command hands it over or ends it.
 
 /** @import { Child } from '../../lib/dom.js' */
+import { supports } from '../../lib/capabilities.js';
 import {
   $,
   button,
@@ -15,7 +16,7 @@ import {
   toast,
 } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { hasLevel11, state } from '../../lib/state.js';
+import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal, addRefusals } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
@@ -132,7 +133,7 @@ function renderPlan(b, botHooks) {
     part(
       'Bots',
       b.bots,
-      `${b.name} got their tokens, so these are revoked. A bot stops until it gets a new one.${hasLevel11() ? ' Its scheduled messages are held for review.' : ''}`,
+      `${b.name} got their tokens, so these are revoked. A bot stops until it gets a new one.${supports('holds') ? ' Its scheduled messages are held for review.' : ''}`,
       checkbox('Keep the tokens instead', 'keepTokens'),
     ),
     part('Other bots', b.otherBots, 'It is not known who got their tokens, so these stay.'),

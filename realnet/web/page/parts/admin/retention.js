@@ -1,9 +1,9 @@
 // For how long the cluster and single rooms keep messages.
 
 /** @import { Section } from './admin.js' */
+import { supports } from '../../lib/capabilities.js';
 import { checkbox, confirm, dialog, el, field, form, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { hasErasure, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
@@ -28,7 +28,7 @@ export const clusterRetention = async () =>
 export function retentionSection() {
   const [cluster, rooms] = [el('ul.entries'), el('ul.entries')];
   async function update() {
-    if (!hasErasure()) throw new Refusal('E_OLDER_SERVER');
+    if (!supports('erasure')) throw new Refusal('E_OLDER_SERVER');
     showRows(cluster, [await clusterRetention()], (seconds) =>
       row('retention-cluster', () => chooseRetention(), {
         title: 'The whole team',
@@ -83,7 +83,7 @@ const preview = (room, seconds) =>
       name: room && nameOfRoom(room),
       seconds,
       dateMs: Date.now(),
-      ...(state.hello.level >= 9 && { pins: true }),
+      ...(supports('pinsInRetentionPreview') && { pins: true }),
     },
   });
 

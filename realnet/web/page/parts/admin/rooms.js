@@ -2,10 +2,10 @@
 // An administrator manages those that have no owner, and reads none without being a member.
 
 /** @import { Section } from './admin.js' */
+import { supports } from '../../lib/capabilities.js';
 import { directed } from '../../lib/direction.js';
 import { $, button, dialog, el, fill, load } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { hasErasure } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { linkTo } from '../../chat/conversations.js';
@@ -83,7 +83,7 @@ async function renderClosed(id) {
       ),
     ];
   }
-  const retentionSec = hasErasure() ? Math.max(r.retentionSec || (await clusterRetention()), 0) : 0;
+  const retentionSec = supports('erasure') ? Math.max(r.retentionSec || (await clusterRetention()), 0) : 0;
   return [
     el('p', describe(r)),
     el(

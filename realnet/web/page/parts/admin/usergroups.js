@@ -1,9 +1,9 @@
 // All user groups. Their cards, on which they are changed, are in parts/directory.
 
 /** @import { Section } from './admin.js' */
+import { supports } from '../../lib/capabilities.js';
 import { button, el } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { hasLevel10 } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { showFromDirectory } from '../../chat/people.js';
@@ -15,7 +15,7 @@ export function userGroupsSection() {
   const { content, update } = searchList({
     label: 'Find by name or member',
     async page() {
-      if (!hasLevel10()) throw new Refusal('E_OLDER_SERVER');
+      if (!supports('userGroups')) throw new Refusal('E_OLDER_SERVER');
       await readUserGroups(askNow);
       return { items: allUserGroups() };
     },
@@ -31,7 +31,7 @@ export function userGroupsSection() {
   return {
     content: [
       el('p.hint', 'A user group lets people mention several others by one name, such as @oncall.'),
-      hasLevel10() && el('div.buttons', button('Create a user group', create, '.primary')),
+      supports('userGroups') && el('div.buttons', button('Create a user group', create, '.primary')),
       content,
     ],
     update,

@@ -1,5 +1,6 @@
 // The dialog about one's own account.
 
+import { supports } from '../../lib/capabilities.js';
 import {
   button,
   checkbox,
@@ -14,17 +15,7 @@ import {
   toast,
 } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import {
-  forgetDrafts,
-  hasErasure,
-  hasLevel8,
-  hasLevel10,
-  knowsLevel7,
-  on,
-  sleep,
-  state,
-  teamName,
-} from '../../lib/state.js';
+import { forgetDrafts, on, sleep, state, teamName } from '../../lib/state.js';
 import { askNow, request } from '../../net/connection.js';
 import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
 import { notifying, picking, showHelp, signingIn } from '../../chat/on_demand.js';
@@ -75,7 +66,7 @@ export function showAccount() {
     ),
     el(
       'ul.rows.menu-rows',
-      knowsLevel7() && entry('Edit profile', 'Your name, photo and status', editProfile),
+      supports('profiles') && entry('Edit profile', 'Your name, photo and status', editProfile),
       entry('Notifications', 'This device, pauses and quiet hours', () =>
         showPart('Notifications', notifying, (loaded) => loaded.showNotifications()),
       ),
@@ -83,13 +74,13 @@ export function showAccount() {
       !multiLogin && !guest && entry('Several devices', 'This team allows one at a time', offerSeveralDevices),
       !openAuth &&
         !bot &&
-        hasLevel8() &&
+        supports('signInMethods') &&
         entry('Signing in', linked || providerPage ? 'Your company account, and more' : 'Passkeys and codes', () =>
           showPart('Signing in', signingIn, (loaded) => loaded.showWays()),
         ),
       !openAuth && !bot && !linked && entry('Change password', '', changePassword),
       entry('Blocked people', '', showBlocked),
-      hasLevel10() &&
+      supports('customEmoji') &&
         entry('Custom emoji', 'The team’s own', () =>
           showPart('Custom emoji', picking, (loaded) => loaded.showTeamEmoji()),
         ),
@@ -189,7 +180,7 @@ export async function deleteAccount(why, goOn, task = { name: 'delete' }) {
   const consequences = renderConsequences(await tryBelongings(state.me.name), 'delete');
   if (!isShown()) return;
   const choice =
-    hasErasure() &&
+    supports('erasure') &&
     el(
       'fieldset',
       el('legend', 'What you wrote'),

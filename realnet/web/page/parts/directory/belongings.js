@@ -1,8 +1,9 @@
 // What a change to an account means for its rooms, webhooks, bots and invites.
 
+import { supports } from '../../lib/capabilities.js';
 import { el, isolated } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { hasLevel8, state } from '../../lib/state.js';
+import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { personOf, titleOf } from '../../chat/people.js';
 import { refreshPolicy } from '../../chat/signin.js';
@@ -18,7 +19,7 @@ const list = (names) =>
  * @param {string} name
  */
 export async function tryBelongings(name) {
-  if (state.hello.level < 8) return undefined;
+  if (!supports('belongings')) return undefined;
   // stepsElsewhere needs the policy.
   const [reply] = await Promise.all([
     askNow({ listBelongings: { name } }).catch(() => undefined),
@@ -60,11 +61,11 @@ export function renderConsequences(b, change) {
       `${who} ${is} the last administrator. Without one, warnings and reports reach nobody. Make somebody else an administrator first.`,
     hooks &&
       change === 'suspend' &&
-      `These webhooks stop until ${who} ${is} resumed${hasLevel8() ? ', or somebody takes them over' : ''}: ${hooks}.`,
+      `These webhooks stop until ${who} ${is} resumed${supports('webhookTakeover') ? ', or somebody takes them over' : ''}: ${hooks}.`,
     hooks &&
       deletes &&
       b.suspended &&
-      `These webhooks end for good${hasLevel8() ? ', unless somebody takes them over first' : ''}: ${hooks}.`,
+      `These webhooks end for good${supports('webhookTakeover') ? ', unless somebody takes them over first' : ''}: ${hooks}.`,
     hooks && change !== 'suspend' && !b.suspended && `These webhooks go on, with the same URLs: ${hooks}.`,
     rooms && change !== 'demote' && `These rooms have no other owner: ${rooms}.`,
     b.bots.length > 0 &&

@@ -1,7 +1,7 @@
 // The settings dialogs for bots and webhooks.
 
+import { supports } from '../../lib/capabilities.js';
 import { button, checkbox, el, field, formDialog, thisDialog, toast } from '../../lib/dom.js';
-import { hasLevel10, hasLevel11, hasLevel9 } from '../../lib/state.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
 
@@ -40,7 +40,7 @@ function chosenEvents(values) {
 }
 
 /** @param {Received.Account} bot */
-export const offerBotSettings = (bot) => hasLevel9() && button('Bot settings', () => showSettings(bot));
+export const offerBotSettings = (bot) => supports('botSettings') && button('Bot settings', () => showSettings(bot));
 
 /** @param {Received.Account} bot */
 function showSettings(bot) {
@@ -70,8 +70,8 @@ function showSettings(bot) {
     ),
     checkbox('Tell it of edited and deleted messages', 'edits', { checked: editEvents }),
   ];
-  const hasAllOptions = hasLevel10();
-  const hasLegacyOptions = hasLevel11();
+  const hasAllOptions = supports('botEventOptions');
+  const hasLegacyOptions = supports('legacyOptions');
   if (hasAllOptions) {
     const label = 'As in Parley 0.4: a history begins with the newest message, and an update replaces the whole text';
     fields.push(
@@ -115,5 +115,8 @@ export function offerHookSettings({ id, name, legacyMentions }, listed, showAgai
       toast(`The settings of ${name} are saved.`);
       if (isShown()) await showAgain?.();
     });
-  return hasLevel11() && Object.assign(button('Settings', show), { id: `set-${id}`, ariaLabel: `Settings of ${name}` });
+  return (
+    supports('legacyOptions') &&
+    Object.assign(button('Settings', show), { id: `set-${id}`, ariaLabel: `Settings of ${name}` })
+  );
 }

@@ -1,5 +1,6 @@
 // A person's card, and the form for one's own.
 
+import { supports } from '../../lib/capabilities.js';
 import { directed } from '../../lib/direction.js';
 import {
   button,
@@ -13,7 +14,7 @@ import {
   thisDialog,
   toast,
 } from '../../lib/dom.js';
-import { hasLevel10, knowsLevel7, state } from '../../lib/state.js';
+import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { scheduling } from '../../chat/on_demand.js';
 import {
@@ -25,7 +26,7 @@ import {
   oneLine,
   onPeople,
   personOf,
-  runLevel7,
+  runIfSupported,
 } from '../../chat/people.js';
 import { goTo } from '../../chat/places.js';
 import { renderLine } from '../../chat/text.js';
@@ -78,7 +79,7 @@ export function showCard(name, back) {
   (redraw = draw)();
   askAbout([name], askNow).then(
     () => {
-      isMissing = knowsLevel7();
+      isMissing = supports('profiles');
       draw();
     },
     (/** @type {Error} */ error) => isShown() && !personOf(name) && showError(error),
@@ -118,7 +119,7 @@ function renderCard(name, isMissing) {
 export async function editProfile() {
   const isShown = thisDialog();
   const [end] = await Promise.all([
-    hasLevel10() && scheduling().then((loaded) => loaded.statusEndField()),
+    supports('statusExpiry') && scheduling().then((loaded) => loaded.statusEndField()),
     askAbout([state.me.name], askNow),
   ]);
   if (!isShown()) return;
@@ -151,7 +152,7 @@ export async function editProfile() {
       // To set the status as a part of the profile takes its end away.
       if (end && (parts & STATUS_PART || end.isChanged()))
         parts = (await end.save(status)) ? parts & ~STATUS_PART : parts | STATUS_PART;
-      if (parts) await runLevel7({ setProfile: { parts, displayName, title, status } });
+      if (parts) await runIfSupported('profiles', { setProfile: { parts, displayName, title, status } });
       toast('Your profile is saved.');
       askAbout([state.me.name]).catch(() => {}); // or the next refresh shows it
     },

@@ -1,7 +1,8 @@
 // The dialogs with a list of people: the directory, choosing one person, and choosing whom to write to.
 
+import { supports } from '../../lib/capabilities.js';
 import { button, clearErrors, dialog, el, fill, showError } from '../../lib/dom.js';
-import { hasLevel10, knowsLevel7, state } from '../../lib/state.js';
+import { state } from '../../lib/state.js';
 import { Refusal } from '../../net/refusals.js';
 import { labelOf, nameOf, showFromDirectory } from '../../chat/people.js';
 import { showCard, writeTo } from './card.js';
@@ -19,7 +20,7 @@ export function showDirectory() {
     row: (name) => personButton(name, () => showCard(name, () => back(name))),
   });
   const showUserGroups = () => showFromDirectory('User groups', (loaded) => loaded.showUserGroups());
-  const groups = hasLevel10() && el('div.buttons', button('User groups', showUserGroups));
+  const groups = supports('userGroups') && el('div.buttons', button('User groups', showUserGroups));
   const show = () => dialog('Directory', groups, list.field, list.element);
   /** @param {string} name */
   function back(name) {
@@ -53,7 +54,7 @@ export function chooseRecipients() {
     leaveOut: (name) => chosen.size > 0 && !isOther(name),
     row: (name) => [
       personButton(name, () => (chosen.size > 0 ? toggle(name) : writeTo([name]))),
-      knowsLevel7() &&
+      supports('groupConversations') &&
         isOther(name) &&
         el(
           'label.tick',
@@ -109,7 +110,7 @@ export function chooseRecipients() {
 
   // the keyboards of phones name no keys
   list.input.addEventListener('beforeinput', (event) => {
-    if (event.data !== ',' || !knowsLevel7()) return;
+    if (event.data !== ',' || !supports('groupConversations')) return;
     event.preventDefault();
     tickFirst();
   });
@@ -125,7 +126,10 @@ export function chooseRecipients() {
     true,
   );
   list.field.append(
-    el('small', knowsLevel7() && `For a group, tick 2 to ${MAX_OTHERS} people, or type a comma after each.`),
+    el(
+      'small',
+      supports('groupConversations') && `For a group, tick 2 to ${MAX_OTHERS} people, or type a comma after each.`,
+    ),
   );
   dialog('Write to somebody', list.field, bar, list.element);
   draw();

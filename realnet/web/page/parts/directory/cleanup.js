@@ -1,8 +1,8 @@
 // Dialogs that clean up after somebody who made too many rooms or invitations.
 
+import { supports } from '../../lib/capabilities.js';
 import { checkbox, el, field, formDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { hasLevel8 } from '../../lib/state.js';
 import { runNow } from '../../net/sender.js';
 import { loadConversations } from '../../chat/conversations.js';
 
@@ -29,7 +29,7 @@ export function leaveRooms() {
   const fields = [
     el(
       'p.hint',
-      `You stay in the rooms in which you have written${hasLevel8() ? ', and in groups' : ''}. ` +
+      `You stay in the rooms in which you have written${supports('cleanupKeepsPrivateRooms') ? ', and in groups' : ''}. ` +
         'To get back into a private room you need a new invitation, which may not bring its history back.',
     ),
     field('Added by', 'name', { maxLength: 33, required: false }, 'Without a name, you leave the archived rooms.'),
@@ -45,13 +45,13 @@ export function cleanRooms() {
     el(
       'p.hint',
       'People whom the account has added, and who have written nothing there, are taken out. ',
-      hasLevel8()
+      supports('cleanupKeepsPrivateRooms')
         ? 'Private rooms keep their members, and groups stay open. For a colleague who leaves, use Offboard under Accounts.'
         : 'This cannot be undone.',
     ),
     // no name would mean other rooms
     field('Created by', 'name', { maxLength: 33, pattern: '\\s*@?[^@\\s]+\\s*' }, 'The account may be deleted.'),
-    hasLevel8() &&
+    supports('cleanupKeepsPrivateRooms') &&
       checkbox(
         'It is spam: also close groups, and take people out of private rooms. They lose the history for good',
         'spam',

@@ -1,6 +1,7 @@
 // What a change does beyond its name, for the dialog that asks.
 // A dialog opens at once, so what only a server knows is added later.
 
+import { supports } from '../../lib/capabilities.js';
 import { el, fill } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -11,7 +12,7 @@ import { listed } from '../../chat/text.js';
 function later(find) {
   const node = el('b', { role: 'status' });
   // the change itself reports a lost connection
-  if (state.hello.levelInForce >= 7)
+  if (supports('changePreviews'))
     find().then(
       (text) => fill(node, text),
       () => {},

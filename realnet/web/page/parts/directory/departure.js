@@ -1,5 +1,6 @@
 // What somebody who is shut out or demoted could still use, and who gets their rooms.
 
+import { supports } from '../../lib/capabilities.js';
 import { checkbox, el, field, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -37,7 +38,7 @@ export async function waysBack(name) {
 
 /** @param {Received.Belongings} b */
 export const addressField = (b) =>
-  state.hello.levelInForce >= 9 &&
+  supports('refusedAddresses') &&
   state.hello.policy.providerPage &&
   !b.deleted &&
   field(
@@ -54,7 +55,7 @@ export const addressField = (b) =>
  */
 export function renderMembership(name, input) {
   const node = el('p.hint', { role: 'status' });
-  if (!input || state.hello.level < 9) return '';
+  if (!input || !supports('successorPreview')) return '';
   const named = () => input.value.normalize('NFKC').trim().replace(/^@/, '');
   const update = async () => {
     const to = named();
@@ -75,7 +76,8 @@ export function renderMembership(name, input) {
  * @param {string} name
  */
 export async function dismissFromWarnings(name) {
-  if (state.hello.levelInForce >= 9 || state.hello.levelInForce < 7) return;
+  // #parley exists from level 7 on. Unlike with supports, a server that reports no level in force is still asked.
+  if (supports('demotionLeavesWarningRoom') || state.hello.levelInForce < 7) return;
   await changeRoom('REMOVE', { name: '#parley' }, { user: name }).catch((error) => {
     if (error.code !== 'E_NO_SUCH_ROOM' && error.code !== 'E_NOT_MEMBER') toast(`${name} may still be in #parley.`);
   });

@@ -1,14 +1,14 @@
 // The offer to hold an account's scheduled messages, in dialogs that revoke a password, device or token.
 
 /** @import { Child, Classes } from '../../lib/dom.js' */
+import { supports } from '../../lib/capabilities.js';
 import { checkbox, el, formDialog, offerCancel, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { hasLevel11 } from '../../lib/state.js';
 import { runNow } from '../../net/sender.js';
 
 /** holdField adds the form value "hold". @param {string} [more] a further sentence for the hint */
 export const holdField = (more = '') =>
-  hasLevel11() &&
+  supports('holds') &&
   el(
     'div',
     checkbox('Hold scheduled messages for review', 'hold'),

@@ -1,8 +1,9 @@
 // How a conversation stands in the user's list: with a star, or closed.
 
+import { supports } from '../../lib/capabilities.js';
 import { button, checkbox, closeDialog, el, inputOf, showError, toast } from '../../lib/dom.js';
 import { isRoom } from '../../lib/state.js';
-import { choiceOf, choose, hasChoices, toggleChoice } from '../../chat/choices.js';
+import { choiceOf, choose, toggleChoice } from '../../chat/choices.js';
 import { linkTo } from '../../chat/conversations.js';
 import { titleOf } from '../../chat/people.js';
 import { goTo } from '../../chat/places.js';
@@ -19,7 +20,9 @@ export function listChoice(c) {
         showError(error);
       }),
   });
-  return hasChoices() && el('div.setting.listing', star, !isRoom(c) && button('Close conversation', () => close(c)));
+  return (
+    supports('choices') && el('div.setting.listing', star, !isRoom(c) && button('Close conversation', () => close(c)))
+  );
 }
 
 /**

@@ -4,7 +4,7 @@ import { button, clearErrors, el, fill, showError } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { uploading } from '../../chat/on_demand.js';
-import { askAbout, avatarOf, personOf, runLevel7 } from '../../chat/people.js';
+import { askAbout, avatarOf, personOf, runIfSupported } from '../../chat/people.js';
 
 const HINT = 'PNG, JPEG, GIF or WebP. Others see its middle, as a square.';
 
@@ -24,7 +24,7 @@ export function photoField() {
   const choose = button('', () => input.click());
   const remove = button(
     'Remove',
-    () => change('Your photo is removed.', () => runLevel7({ setPhoto: { file: 0 } })),
+    () => change('Your photo is removed.', () => runIfSupported('profiles', { setPhoto: { file: 0 } })),
     '.quiet',
   );
 

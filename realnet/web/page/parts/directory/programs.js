@@ -2,6 +2,7 @@
 
 /** @import { Child } from '../../lib/dom.js' */
 import { base64, utf8 } from '../../lib/bytes.js';
+import { supports } from '../../lib/capabilities.js';
 import {
   button,
   checkbox,
@@ -17,12 +18,12 @@ import {
   thisDialog,
   toast,
 } from '../../lib/dom.js';
-import { hasLevel8, state } from '../../lib/state.js';
+import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { NAME_RULE, addRefusals } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
-import { askAbout, headingOf, runLevel7, titleOf } from '../../chat/people.js';
+import { askAbout, headingOf, runIfSupported, titleOf } from '../../chat/people.js';
 import { dateAndTime, when } from '../../chat/text.js';
 import { offerHookSettings } from './bot_settings.js';
 import { confirmRevocation } from './hold.js';
@@ -177,7 +178,7 @@ export function renderHook(hook, listed, showAgain) {
       stopped && el('small.stopped', ` Stopped: ${stopped}`),
     ),
     offerHookSettings(hook, listed, showAgain),
-    hasLevel8() &&
+    supports('webhookTakeover') &&
       Object.assign(
         button(take, () => takeHook(hook, listed, showAgain ?? closeDialog)),
         { id: `take-${id}`, ariaLabel: `${take}: ${name}` },
@@ -244,7 +245,7 @@ function createHook(room) {
       const isShown = thisDialog();
       const name = values.name.trim() || 'webhook';
       const { token, hash } = await drawToken();
-      await runLevel7({ createHook: { room: { id: room.id }, name, hash } });
+      await runIfSupported('webhooks', { createHook: { room: { id: room.id }, name, hash } });
       if (!isShown())
         return toast(`The webhook ${name} was made, but its URL was not shown. Revoke it, and make another.`);
       showURL(name, room, token, () => showHooks(room));
@@ -282,7 +283,7 @@ export function createBot() {
     'Create a bot',
     form(fields, 'Create bot', async (values) => {
       const name = values.name.trim();
-      await giveToken(name, (hash) => runLevel7({ createBot: { name, hash } }));
+      await giveToken(name, (hash) => runIfSupported('bots', { createBot: { name, hash } }));
       askAbout([name]).catch(() => {}); // or the next refresh does it
     }),
   );

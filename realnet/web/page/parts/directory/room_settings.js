@@ -2,13 +2,14 @@
 // bringing it back from the archive.
 
 /** @import { Child } from '../../lib/dom.js' */
+import { supports } from '../../lib/capabilities.js';
 import { button, confirm, el, field, formDialog, thisDialog } from '../../lib/dom.js';
-import { hasErasure, hasLevel8, knowsLevel7, state } from '../../lib/state.js';
+import { state } from '../../lib/state.js';
 import { NAME_RULE } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
 import { keptFor } from '../../chat/conversations.js';
 import { administration } from '../../chat/on_demand.js';
-import { oneLine, runLevel7, titleOf } from '../../chat/people.js';
+import { oneLine, runIfSupported, titleOf } from '../../chat/people.js';
 import { showHooks } from './programs.js';
 
 const RULE = 'Up to 80 letters and digits in any script, with . _ or - between them. Spaces become hyphens.';
@@ -20,7 +21,7 @@ export const roomName = (typed) =>
     .replace(/ - | /g, '-')}`;
 
 export const roomNameField = (value = '') =>
-  field('Name', 'name', { maxLength: 161, value }, knowsLevel7() ? RULE : NAME_RULE);
+  field('Name', 'name', { maxLength: 161, value }, supports('longRoomNames') ? RULE : NAME_RULE);
 
 /**
  * explainName throws a refusal of a name in better words.
@@ -29,10 +30,10 @@ export const roomNameField = (value = '') =>
  * @returns {(error: Error & {code?: string}) => never}
  */
 export const explainName = (name) => (error) => {
-  const isOfLevel7 = /^#[\p{L}\p{N}][\p{L}\p{N}._-]{0,79}$/u.test(name) && !/^#[\w.-]{1,32}$/.test(name);
+  const needsLongNames = /^#[\p{L}\p{N}][\p{L}\p{N}._-]{0,79}$/u.test(name) && !/^#[\w.-]{1,32}$/.test(name);
   const text =
     (error.code === 'E_BAD_NAME' &&
-      isOfLevel7 &&
+      needsLongNames &&
       `Until the servers are upgraded, a name is shorter and simpler: ${NAME_RULE}`) ||
     (error.code === 'E_NOT_ALLOWED' &&
       name.toLowerCase() === '#general' &&
@@ -50,7 +51,7 @@ const setting = (title, text, control) =>
  * @param {Child} [control]
  */
 export const renderRetention = ({ retentionSec }, control) =>
-  hasErasure() &&
+  supports('erasure') &&
   setting(
     'Retention',
     retentionSec
@@ -71,7 +72,7 @@ export function renderErasure(c) {
       const loaded = await administration();
       if (isShown()) await loaded[show](c);
     });
-  const may = hasErasure() && state.me.admin;
+  const may = supports('erasure') && state.me.admin;
   return [
     renderRetention(c, may && offer('Set retention', 'chooseRetention')),
     may &&
@@ -116,7 +117,7 @@ export function renderSettings({ conversations: [c], members, oldNames }, manage
   /** @param {'RENAME' | 'FREE_NAME' | 'UNARCHIVE' | 'SHARE_HISTORY' | 'HIDE_HISTORY'} op @param {string} [name] */
   async function configure(op, name) {
     const isShown = thisDialog();
-    await runLevel7({ configureRoom: { op: `CONFIGURE_OP_${op}`, room: { id: c.id }, name } });
+    await runIfSupported('roomSettings', { configureRoom: { op: `CONFIGURE_OP_${op}`, room: { id: c.id }, name } });
     if (isShown()) await showAgain();
   }
   const title = titleOf(c);
@@ -189,7 +190,7 @@ export function renderSettings({ conversations: [c], members, oldNames }, manage
           : 'Members read only what was said since they joined.',
         changes && c.member && (c.sharedHistory ? button('Hide history', hide) : button('Share history', share)),
       ),
-    hasLevel8() && !c.archived && renderOptions(c, changes, showAgain),
+    supports('roomOptions') && !c.archived && renderOptions(c, changes, showAgain),
     manages &&
       setting(
         'Webhooks',

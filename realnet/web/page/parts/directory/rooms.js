@@ -3,6 +3,7 @@
 
 /** @import { Alerts, Conversation } from '../../chat/conversations.js' */
 /** @import { Op } from '../../chat/rooms.js' */
+import { supports } from '../../lib/capabilities.js';
 import { directed } from '../../lib/direction.js';
 import {
   $,
@@ -22,7 +23,7 @@ import {
 } from '../../lib/dom.js';
 import { fold } from '../../lib/fold.js';
 import { count } from '../../lib/numbers.js';
-import { hasLevel8, isRoom, knowsLevel7, on, state } from '../../lib/state.js';
+import { isRoom, on, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { alertsOf, isWritable, linkTo, loadConversations } from '../../chat/conversations.js';
@@ -132,7 +133,8 @@ function listRooms(archived) {
     state.me.admin && button('Clean up', cleanRooms),
   ];
   const others =
-    hasLevel8() && button(archived ? 'Active rooms' : 'Archived rooms', () => listRooms(!archived), '.link');
+    supports('archivedRoomList') &&
+    button(archived ? 'Active rooms' : 'Archived rooms', () => listRooms(!archived), '.link');
   dialog(
     archived ? 'Archived rooms' : 'Rooms',
     !archived && el('div.buttons', actions),
@@ -256,7 +258,8 @@ function groupDetails(c) {
 }
 
 /** hasOwner leaves out suspended owners, as servers do. @param {Received.RoomMember[]} members */
-export const hasOwner = (members) => members.some((m) => m.owner && !(m.suspended && hasLevel8()));
+export const hasOwner = (members) =>
+  members.some((m) => m.owner && !(m.suspended && supports('suspendedOwnersIgnored')));
 
 /**
  * renderRoom shows a room's actions, settings and members.
@@ -326,7 +329,7 @@ export function renderRoom(listing, showAgain) {
       manages && [button('Set topic', setTopic), button('Archive', archive)],
       c.member && button('Leave', leave),
     ),
-    knowsLevel7() && renderSettings(listing, isManager && !state.me.guest, showAgain),
+    supports('roomSettings') && renderSettings(listing, isManager && !state.me.guest, showAgain),
     el('h3', count(members.length, 'member')),
     el(
       'ul.rows.members',

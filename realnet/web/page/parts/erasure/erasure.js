@@ -8,8 +8,9 @@
 //   reports.js  reporting and removing a message, and the number of open reports
 
 /** @import { EventPush, IsErased } from '../../lib/state.js' */
+import { supports } from '../../lib/capabilities.js';
 import { $, fill, theDialog, toast } from '../../lib/dom.js';
-import { emit, hasErasure, on, state } from '../../lib/state.js';
+import { emit, on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { NO_CONVERSATION, findConversation, joined, linkTo, loadConversations } from '../../chat/conversations.js';
 import { askAbout, everybody, titleOf } from '../../chat/people.js';
@@ -31,7 +32,7 @@ function matcher({ conversations, rooms, accounts }) {
 
 async function dropErased() {
   isWaiting = false;
-  if (!hasErasure()) return;
+  if (!supports('erasure')) return;
   const { erased, index } = await ask({ listErased: { after } });
   const { conversations, rooms, accounts, unsendAlways } = erased;
   after = index;
@@ -81,7 +82,7 @@ function catchUp() {
 /** tellRemoved finds out why first: members are also removed from a room that is deleted. @param {EventPush} push */
 export async function tellRemoved({ room, event }) {
   const title = titleOf({ name: room });
-  const reply = hasErasure() && (await ask({ listErased: { after: event.index - 1 } }).catch(() => null));
+  const reply = supports('erasure') && (await ask({ listErased: { after: event.index - 1 } }).catch(() => null));
   toast(
     reply && reply.erased.rooms.includes(event.conversation)
       ? `${title} was deleted.`

@@ -2,8 +2,9 @@
 
 /** @import { Text } from '../../chat/attachments.js' */
 import { utf8 } from '../../lib/bytes.js';
+import { supports } from '../../lib/capabilities.js';
 import { $, confirm, el, field, fill, formDialog, toast } from '../../lib/dom.js';
-import { hasErasure, on, state } from '../../lib/state.js';
+import { on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { renderBrief } from '../../chat/attachments.js';
@@ -77,7 +78,7 @@ export function showOpenReports(open) {
 
 // countReports asks for a page behind all reports, which has only their number. After a failure the old one stays.
 function countReports() {
-  isCounted = state.me.admin && hasErasure();
+  isCounted = state.me.admin && supports('erasure');
   if (!isCounted) showOpenReports(0);
   else if (state.online)
     ask({ listReports: { after: Number.MAX_SAFE_INTEGER } }).then(
@@ -88,7 +89,7 @@ function countReports() {
 
 on('listed', countReports);
 on('erased', countReports);
-on('counted', () => isCounted !== (state.me.admin && hasErasure()) && countReports()); // the role has changed
+on('counted', () => isCounted !== (state.me.admin && supports('erasure')) && countReports()); // the role has changed
 on('push', ({ message }) => (message?.author === 0 || message?.removedBy) && countReports()); // 0: the line in #parley
 setInterval(() => document.hidden || countReports(), COUNT_MS);
 countReports();

@@ -5,7 +5,8 @@
 
 /** @import { Message } from '../../chat/conversations.js' */
 /** @import { Draft } from '../../chat/drafts.js' */
-import { accountKey, hasErasure, on, sleep, state, store, stored } from '../../lib/state.js';
+import { supports } from '../../lib/capabilities.js';
+import { accountKey, on, sleep, state, store, stored } from '../../lib/state.js';
 import { ask, hasSurvived } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { update } from '../../net/sender.js';
@@ -124,7 +125,7 @@ async function checkTargets() {
 
 // A check that fails is made again with the next connection.
 function checkAll() {
-  if (!hasErasure()) return;
+  if (!supports('erasure')) return;
   const isDue = performance.now() - checkedAt > RECHECK_MS;
   if (isDue) checkedAt = performance.now();
   Promise.all([checkTargets(), isDue && checkReceipts()]).catch(() => {
@@ -150,7 +151,7 @@ on('push', (push) => {
     dropReceipts((r) => isReplaced(r, m));
     revise(m, m);
   }
-  if (push.event.kind === 'EVENT_KIND_CATCH_UP' && hasErasure())
+  if (push.event.kind === 'EVENT_KIND_CATCH_UP' && supports('erasure'))
     checkReceipts(push.event.conversation).catch(() => {
       checkedAt = -Infinity;
     });

@@ -1,8 +1,8 @@
 // Jumping to a date in a conversation or a thread.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
+import { supports } from '../../lib/capabilities.js';
 import { button, closeDialog, dialog, el, field, form, thisDialog, toast } from '../../lib/dom.js';
-import { knowsLevel7 } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { linkTo } from '../../chat/conversations.js';
 import { goTo, linkToThread } from '../../chat/places.js';
@@ -86,7 +86,7 @@ async function firstSince(c, root, since) {
  * @param {Conversation} c @param {number} since
  */
 async function searchDay(c, since) {
-  if (!knowsLevel7() || since <= 0) return undefined;
+  if (!supports('searchFilters') || since <= 0) return undefined;
   const search = { in: `#room:${c.id}`, since, until: midnight(since, 1), limit: 100, before: 0 };
   let first;
   for (let page = 0; page === 0 || (search.before && page < MAX_PAGES); page++) {

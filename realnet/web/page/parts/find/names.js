@@ -3,9 +3,10 @@
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Option } from './list.js' */
+import { supports } from '../../lib/capabilities.js';
 import { el, isolated } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { hasBroadcasts, isRoom, knowsLevel7, sleep, state } from '../../lib/state.js';
+import { isRoom, sleep, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { outage } from '../../net/outage.js';
 import { isWritable, joined, linkTo } from '../../chat/conversations.js';
@@ -80,7 +81,7 @@ const roomOption = (c, fit) => ({
 
 /** broadcasts stand behind the members whose names fit as well. @param {string} typed @param {Conversation} c */
 const broadcasts = (typed, c) =>
-  Object.entries(hasBroadcasts() && (isRoom(c) || c.group) ? BROADCASTS : {})
+  Object.entries(supports('broadcasts') && (isRoom(c) || c.group) ? BROADCASTS : {})
     .map(([name, note], i) => ({
       text: `@${name}`,
       label: name,
@@ -231,7 +232,7 @@ export class Directory {
    * @param {string} typed
    */
   #formerly(typed) {
-    if (!knowsLevel7() || !/^[^\s,]{1,80}$/u.test(typed)) return undefined;
+    if (!supports('formerRoomNames') || !/^[^\s,]{1,80}$/u.test(typed)) return undefined;
     return this.#ask(this.#answers, `old ${typed}`, async () => {
       const { listing } = await askNow({ listConversations: { only: { name: `#${typed}` } } });
       return { items: listing.conversations.filter((c) => !c.archived), more: false };

@@ -1,7 +1,7 @@
 // From what is typed into the search to a query that the server in use understands.
 
 import { utf8 } from '../../lib/bytes.js';
-import { knowsLevel7, state } from '../../lib/state.js';
+import { supports } from '../../lib/capabilities.js';
 import { askNow, request } from '../../net/connection.js';
 import { explain } from '../../net/refusals.js';
 import { joined } from '../../chat/conversations.js';
@@ -10,14 +10,12 @@ import { listed } from '../../chat/text.js';
 import { directoryOf, typedNames, withAccount } from '../../chat/typed_names.js';
 
 // These spare most searches a request. realnet/internal/words has the rules.
-const FILTER_OF_LEVEL_7 = /(from|in|before|after)[:：]/i;
-const FILTER_OF_LEVEL_9 = /(^|\s)[-−－]?(on|during|has|is|hasmy|to|with|creator|type)[:：]/i;
+const BASIC_FILTER = /(from|in|before|after)[:：]/i;
+const NEWER_FILTER = /(^|\s)[-−－]?(on|during|has|is|hasmy|to|with|creator|type)[:：]/i;
 
 const AUTHOR_WITHOUT_SIGN = /(?<=(?:^|\s)[-−－]?from[:：])(?=\p{L})/giu;
 const MAX_ALIAS_BYTES = 1024;
 
-const forgives = () => state.hello.level >= 9;
-const knowsLevel10 = () => state.hello.level >= 10;
 const olderServer = () => new Error('This server runs an older version of Parley. Filters work once it is upgraded.');
 
 /** @param {Sent.Search} query */
@@ -52,9 +50,9 @@ export async function readQuery(typed) {
     .split('"')
     .map((part, i) => (i % 2 ? part : withAccounts(part)))
     .join('"');
-  const isNew = FILTER_OF_LEVEL_9.test(words);
-  if (!isNew && !FILTER_OF_LEVEL_7.test(words)) return { words };
-  if (isNew ? !forgives() : !knowsLevel7()) throw olderServer();
+  const isNew = NEWER_FILTER.test(words);
+  if (!isNew && !BASIC_FILTER.test(words)) return { words };
+  if (isNew ? !supports('moreSearchFilters') : !supports('searchFilters')) throw olderServer();
   // The server's days are in UTC, and become the browser's here.
   const now = Date.now() - new Date().getTimezoneOffset() * 60000;
   const answer = await request('POST', '/api/filters', { words, now, forgiving: true });
@@ -77,9 +75,9 @@ const isDeletedPartner = (name = '') =>
 
 /** checkServer refuses where the server would ignore a part of the query. @param {Sent.Search} query */
 function checkServer(query) {
-  if (!knowsLevel7() && (query.from || query.since || query.until)) throw olderServer();
-  if (!forgives() && (query.with || query.without || excludes(query))) throw olderServer();
-  if (!knowsLevel10() && (query.notFrom || query.notIn)) throw olderServer();
+  if (!supports('searchFilters') && (query.from || query.since || query.until)) throw olderServer();
+  if (!supports('moreSearchFilters') && (query.with || query.without || excludes(query))) throw olderServer();
+  if (!supports('negatedSearchFilters') && (query.notFrom || query.notIn)) throw olderServer();
 }
 
 /**
@@ -91,8 +89,8 @@ export async function askFor(query) {
   /** @type {Sent.Search} */
   const search = {
     ...query,
-    ...(forgives() && { forgiving: true }),
-    ...(knowsLevel10() && { aliases: aliasesOf(query.words) }),
+    ...(supports('forgivingSearch') && { forgiving: true }),
+    ...(supports('searchAliases') && { aliases: aliasesOf(query.words) }),
   };
   const reply = await askNow({ search }).catch((error) => {
     if (!['E_BAD_SEARCH', 'E_BAD_NAME', 'E_NO_SUCH_USER'].includes(error.code)) throw error;
@@ -109,7 +107,7 @@ export async function askFor(query) {
 
 /** adviceOn says why a search may have missed something. @param {Sent.Search} query @param {number} hits */
 export function adviceOn(query, hits) {
-  if (!forgives()) return ' This server runs an older version of Parley, and finds only whole words.';
+  if (!supports('forgivingSearch')) return ' This server runs an older version of Parley, and finds only whole words.';
   if (hits) return '';
   const { words = '', ...filters } = query;
   if (excludes(query)) return ' A minus leaves a word out. To find such a word, put it in quotes.';

@@ -2,8 +2,9 @@
 // Only the tab's memory has them. The cluster says when they change, and the page then asks again.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
+import { supports } from '../../lib/capabilities.js';
 import { toast } from '../../lib/dom.js';
-import { hasLevel10, isGroup, isRoom, on, sleep, state } from '../../lib/state.js';
+import { isGroup, isRoom, on, sleep, state } from '../../lib/state.js';
 import { afterRush, ask, hasSurvived } from '../../net/connection.js';
 import { aboutMessage, readBox, runNow, update } from '../../net/sender.js';
 import { askAbout, othersIn } from '../../chat/people.js';
@@ -89,7 +90,7 @@ async function dropReceipts() {
 
 export async function refreshItems() {
   const isReading = phase !== 'idle';
-  if (!hasLevel10()) return;
+  if (!supports('scheduledMessages')) return;
   phase = 'outdated';
   if (isReading) return;
   while (phase === 'outdated') {

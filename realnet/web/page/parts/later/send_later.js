@@ -3,9 +3,10 @@
 /** @import { Composer } from '../../chat/composer.js' */
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Draft } from '../../chat/drafts.js' */
+import { supports } from '../../lib/capabilities.js';
 import { button, el, fill, icon, showError, theDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { hasLevel10, on } from '../../lib/state.js';
+import { on } from '../../lib/state.js';
 import { showLater } from '../../chat/activity_lists.js';
 import { NO_CONVERSATION } from '../../chat/conversations.js';
 import { audienceOf } from '../../chat/people.js';
@@ -61,7 +62,7 @@ export class SendLater {
     const text = stuck
       ? `${count(stuck, 'scheduled message was', 'scheduled messages were')} not sent.`
       : next && `${count(waiting.length, 'message')} scheduled${waiting[1] ? ', the next' : ''} for ${next}.`;
-    this.#button.hidden = !hasLevel10() || Boolean(this.#draft.edit);
+    this.#button.hidden = !supports('scheduledMessages') || Boolean(this.#draft.edit);
     this.#line.hidden = !text;
     this.#line.classList.toggle('trouble', stuck > 0);
     if (this.#words.textContent !== (text || '')) fill(this.#words, text);

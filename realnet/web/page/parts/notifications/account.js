@@ -8,7 +8,8 @@
 //                       A page of version 0.2 knows only the first, and cannot take 'all' there
 
 /** @import { Alerts } from '../../chat/conversations.js' */
-import { accountKey, on, state, store, stored } from '../../lib/state.js';
+import { supports } from '../../lib/capabilities.js';
+import { accountKey, on, store, stored } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { Refusal, needsUpgrade } from '../../net/refusals.js';
 import { run, runNow } from '../../net/sender.js';
@@ -47,8 +48,6 @@ export const onSettings = (listener) => listeners.push(listener);
 
 export const settingsChanged = () => listeners.forEach((listener) => listener());
 
-export const hasAccountSettings = () => state.hello.levelInForce >= 7;
-
 export const notifyState = () => account;
 
 export const settings = () => account?.settings ?? DEFAULTS;
@@ -70,7 +69,7 @@ export function refresh() {
 }
 
 async function read() {
-  if (!hasAccountSettings()) return null;
+  if (!supports('notificationSettings')) return null;
   return ask({ showNotify: {} }).then(
     (reply) => reply.notify,
     (error) => (needsUpgrade(error) ? null : account),
@@ -131,7 +130,7 @@ async function carryOver() {
 
 /** setAlerts shows a choice at once, also without a connection. @param {number} id @param {Alerts} alerts */
 export async function setAlerts(id, alerts) {
-  const isShared = hasAccountSettings();
+  const isShared = supports('notificationSettings');
   storeOwn(id, isShared ? '' : alerts);
   store(`level ${id}`, isShared ? alerts : '');
   recount();

@@ -5,11 +5,12 @@
 // a loop.
 
 import { base64 } from '../../lib/bytes.js';
+import { supports } from '../../lib/capabilities.js';
 import { on, sleep, state, store, stored } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
-import { hasAccountSettings, notifyState, refresh, settingsChanged, whenFresh } from './account.js';
+import { notifyState, refresh, settingsChanged, whenFresh } from './account.js';
 
 /**
  * @typedef {object} Memory what all tabs know of the browser's one subscription, whichever account has made it
@@ -63,7 +64,7 @@ export function hasWebPush() {
 
 // obstacle says why this device cannot subscribe, whatever its user does here.
 export function obstacle() {
-  if (!hasAccountSettings())
+  if (!supports('notificationSettings'))
     return 'For notifications with Parley closed, an operator has to upgrade the servers, and run parleyd upgrade.';
   if (notifyState()?.off) return new Refusal('E_PUSH_OFF').message;
   if (!workers) return NO_WORKER;
@@ -149,12 +150,12 @@ function countRepair() {
 async function reconcile(asked, gone) {
   if (isOver || !workers || !window.PushManager) return;
   const wanted = choice() === 'on' && permission() === 'granted';
-  if (wanted && !hasAccountSettings()) return; // this server may only be catching up
+  if (wanted && !supports('notificationSettings')) return; // this server may only be catching up
   const manager = (wanted ? await inTime(workers.ready, NO_WORKER) : registration)?.pushManager;
   const held = manager && (await inTime(manager.getSubscription(), NO_SERVICE));
   if (!manager || (!wanted && !held && !memory().endpoint)) return;
   // another tab may just have changed it
-  const cluster = hasAccountSettings() ? (await askNow({ showNotify: {} })).notify : null;
+  const cluster = supports('notificationSettings') ? (await askNow({ showNotify: {} })).notify : null;
   if (wanted && cluster) return cluster.off || keepSubscribed(manager, held, cluster, asked, gone);
 
   const isOurs = cluster?.endpoint && [held?.endpoint, memory().endpoint].includes(cluster.endpoint);

@@ -1,6 +1,7 @@
 // The dialog Notifications, the offer after a first message, and the sign of a pause in the sidebar.
 
 /** @import { Child } from '../../lib/dom.js' */
+import { supports } from '../../lib/capabilities.js';
 import {
   $,
   button,
@@ -16,7 +17,7 @@ import {
   toast,
 } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { hasLevel8, on, state, store, stored } from '../../lib/state.js';
+import { on, state, store, stored } from '../../lib/state.js';
 import { Refusal, explain } from '../../net/refusals.js';
 import { callOnce, textsIn } from '../../net/sender.js';
 import { clock, dateAndTime } from '../../chat/text.js';
@@ -24,7 +25,6 @@ import {
   PAUSED_FOR_EVER,
   notifyState,
   changeSettings,
-  hasAccountSettings,
   isPaused,
   isSilent,
   onSettings,
@@ -108,7 +108,7 @@ export function showNotifications() {
           'This cluster allows one device at a time. Once you sign in on another, this one gets no notifications.',
         ),
     ),
-    hasAccountSettings()
+    supports('notificationSettings')
       ? [
           section('pause', 'Pause on all devices', part(el('div.notify'), describePause, renderPause)),
           section(
@@ -116,7 +116,7 @@ export function showNotifications() {
             'Quiet hours',
             part(el('div.notify'), describeHours, renderHours),
             part(el('p.hint', { role: 'status' }), describeQuiet, String),
-            hasLevel8() && renderDays(),
+            supports('quietDays') && renderDays(),
           ),
           section(
             'text',

@@ -4,8 +4,9 @@
 // What is still unread of them is notified afterwards.
 
 /** @import { Conversation, Message } from '../../chat/conversations.js' */
+import { supports } from '../../lib/capabilities.js';
 import { count } from '../../lib/numbers.js';
-import { hasBroadcasts, isGroup, isRoom, on, state } from '../../lib/state.js';
+import { isGroup, isRoom, on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { summaryOf } from '../../chat/attachments.js';
 import { alertsOf, joined, levelOf, linkTo, pushedMessage, threadMessages } from '../../chat/conversations.js';
@@ -81,10 +82,10 @@ async function worthTelling(c, messages) {
  */
 async function mentioning(c, messages) {
   const isUnsure = (/** @type {Message} */ m) =>
-    !isTold(m) && hasBroadcasts() && (broadcastIn(m.body) ?? (m.replyTo && !rootOf(m) && 'here')) === 'here';
+    !isTold(m) && supports('broadcasts') && (broadcastIn(m.body) ?? (m.replyTo && !rootOf(m) && 'here')) === 'here';
   // 0: a warning of the servers
   const named = messages.filter(
-    (m) => m.author === 0 || mentionsReader(m, state.me, hasBroadcasts() && isShared(c) && !isUnsure(m)),
+    (m) => m.author === 0 || mentionsReader(m, state.me, supports('broadcasts') && isShared(c) && !isUnsure(m)),
   );
   const others = messages.filter((m) => !named.includes(m) && isUnsure(m));
   const before = (others.at(-1)?.index ?? 0) + 1;

@@ -1,7 +1,8 @@
 // Showing the page's own notifications, and closing those and the pushed ones when their messages are read.
 // Also the icon's number.
 
-import { hasErasure, on, state } from '../../lib/state.js';
+import { supports } from '../../lib/capabilities.js';
+import { on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { aboutMessage, run } from '../../net/sender.js';
 import { onActivity, takeActivity } from '../../chat/activity.js';
@@ -122,7 +123,7 @@ async function closeAll(matches) {
 // closeErased asks a server: a notification does not name its author's account, and the page may have been closed when
 // the message went.
 async function closeErased() {
-  for (const [notification, { conversation, seq }] of hasErasure() ? await allShown() : []) {
+  for (const [notification, { conversation, seq }] of supports('erasure') ? await allShown() : []) {
     if (!conversation || !seq) continue;
     // This can fail, because the room may be deleted.
     const reply = await ask({ history: { conversation, after: seq - 1, limit: 1 } }).catch(() => null);

@@ -1,9 +1,10 @@
 // The dialog in which the user picks an emoji. It stands beside its button, and is a sheet on phones.
 
 /** @import { Category, Entry } from './table.js' */
+import { supports } from '../../lib/capabilities.js';
 import { button, clearErrors, closeDialog, dialog, el, fill, icon, placeDialog, showError } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { hasLevel10, state, store, stored } from '../../lib/state.js';
+import { state, store, stored } from '../../lib/state.js';
 import { isTouchScreen } from '../../lib/touch.js';
 import { recentEmoji } from '../../chat/activity.js';
 import { showTeamEmoji } from './manage.js';
@@ -53,7 +54,7 @@ class Picker {
     this.#input,
     this.#tabs,
     this.#grid,
-    el('footer', this.#preview, this.#tones, hasLevel10() && !state.me.guest && addButton()),
+    el('footer', this.#preview, this.#tones, supports('customEmoji') && !state.me.guest && addButton()),
     this.#status,
   );
 

@@ -3,6 +3,7 @@
 /** @import { Composer } from '../../chat/composer.js' */
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Draft } from '../../chat/drafts.js' */
+import { supports } from '../../lib/capabilities.js';
 import { button, el, fill, icon, isolated, reconcile, speak, toast } from '../../lib/dom.js';
 import { count, size } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -148,7 +149,7 @@ export class Tray {
   // whyClosed says why no file can be attached here now.
   whyClosed() {
     if (this.#form.hidden || !this.#conversation.name) return 'You cannot write here.';
-    if (!(state.hello.levelInForce >= 7)) return `Files cannot be sent. ${explain('E_OLDER_SERVER')}`;
+    if (!supports('uploads')) return `Files cannot be sent. ${explain('E_OLDER_SERVER')}`;
     return this.#draft.edit ? 'An edit changes only the text. Save or cancel it first.' : '';
   }
 

@@ -3,6 +3,7 @@
 // tray.js shows a draft's files, queue.js uploads them, and pending.js lets their message go when they are stored.
 
 /** @import { Watcher } from './transfer.js' */
+import { supports } from '../../lib/capabilities.js';
 import { $, el, fill, isolated, theDialog } from '../../lib/dom.js';
 import { on, state } from '../../lib/state.js';
 import { awaitFailover } from '../../net/outage.js';
@@ -140,7 +141,7 @@ function dropped(event) {
  * @param {Watcher} watcher
  */
 export async function setPhoto(picture, watcher = {}) {
-  if (!(state.hello.levelInForce >= 7)) throw new Refusal('E_OLDER_SERVER');
+  if (!supports('uploads')) throw new Refusal('E_OLDER_SERVER');
   await awaitFailover();
   const square = await drawSquare(picture, PHOTO_PX);
   /** @type {Blob | null} */

@@ -1,7 +1,7 @@
 // The sheet of help: formatting and keys.
 
+import { supports } from '../../lib/capabilities.js';
 import { dialog, el } from '../../lib/dom.js';
-import { hasLevel10 } from '../../lib/state.js';
 
 export const isApple = /Mac|iP/.test(navigator.platform);
 
@@ -56,7 +56,7 @@ export const showHelp = () =>
     el('h3', 'Keys'),
     el(
       'dl.help.keys',
-      KEYS.filter(([what]) => what !== 'Send later' || hasLevel10()).map(([what, keys]) =>
+      KEYS.filter(([what]) => what !== 'Send later' || supports('scheduledMessages')).map(([what, keys]) =>
         el('div', el('dt', what), el('dd', el('small', renderKeys(keys)))),
       ),
     ),
