@@ -1,27 +1,11 @@
-// Command parley is the chat client: line mode for people, one command at a time for scripts, and the
-// demo, which shows a whole cluster losing its leader.
+// Command parley is the chat client. It provides line mode and a terminal UI for interactive use, individual commands
+// for scripts, and a demo in which a cluster loses its leader.
 //
-// Flags, words and exit codes live in the packages below internal. Begin with verbs/table.go, which has every
-// command. What a client decides (which server to ask, what to repeat, what counts as answered) is the client
-// machine of core/session.
+// The implementation is in the packages under internal. Start with verbs/table.go, which lists every command. The
+// client state machine in core/session decides which server to contact, what to retry and when a request is complete.
+// The end-to-end tests are in package e2e.
 package main
 
-import (
-	"context"
-	"os"
-	"os/signal"
-	"syscall"
+import "parley/cmd/parley/internal/verbs"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/check"
-	"parley/cmd/parley/internal/verbs"
-)
-
-func main() { os.Exit(mainExit()) }
-
-// mainExit is main with the exit code, so that deferred calls run before the process ends.
-func mainExit() int {
-	signal.Ignore(syscall.SIGPIPE) // a closed pipe is an error of the write, and ends us quietly
-	a := &app.App{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: check.Stderr(), Getenv: os.Getenv, Dial: app.Dial}
-	return verbs.Run(context.Background(), a, os.Args[1:])
-}
+func main() { verbs.Main() }

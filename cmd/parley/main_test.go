@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"testing"
 
+	"parley/cmd/parley/internal/verbs"
 	"parley/realnet/realnettest"
 )
 
@@ -14,7 +15,7 @@ const beParley = "PARLEY_TEST_BE_PARLEY=1"
 func TestMain(m *testing.M) {
 	replica := len(os.Args) > 1 && os.Args[1] == "demo-replica" // a server of the demo is this binary too
 	if replica || os.Getenv("PARLEY_TEST_BE_PARLEY") != "" {
-		main()
+		verbs.Main()
 	}
 	os.Exit(realnettest.Main(m))
 }

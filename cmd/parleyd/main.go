@@ -4,27 +4,6 @@
 // Every failure passes through cli.Report, which prints it with what to do next and picks the exit code.
 package main
 
-import (
-	"context"
-	"os"
-	"os/signal"
-	"syscall"
+import "parley/cmd/parleyd/internal/program"
 
-	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/program"
-)
-
-func main() {
-	os.Exit(run(os.Args[1:], cli.Stdio{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
-}
-
-// run is the program without the process.
-func run(args []string, io cli.Stdio) int {
-	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
-		signals = append(signals, syscall.SIGHUP)
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), signals...)
-	defer stop()
-	return program.Run(ctx, args, io)
-}
+func main() { program.Main() }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/program"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/raft"
 	"parley/internal/proctest"
@@ -20,10 +21,13 @@ import (
 // The tests run this very binary as parleyd: real processes, which real signals hit.
 func TestMain(m *testing.M) {
 	if os.Getenv("PARLEYD_TEST") == "1" {
-		main()
+		program.Main()
 	}
 	os.Exit(realnettest.Main(m))
 }
+
+// run runs a parleyd command in the test's own process and returns its exit code.
+var run = program.RunWithSignals
 
 func parleyd(args ...string) *exec.Cmd {
 	cmd := exec.Command(os.Args[0], args...)
