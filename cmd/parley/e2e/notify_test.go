@@ -1,0 +1,58 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/exit"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/internal/tier"
+	"parley/realnet"
+	"parley/realnet/client"
+)
+
+// withoutNotify is a link to servers that know no notification settings.
+type withoutNotify struct{ app.Link }
+
+func (l withoutNotify) Ask(ctx context.Context, q replica.Query, stale bool) (replica.Reply, error) {
+	if _, ok := q.(replica.ShowNotify); ok {
+		return replica.Reply{}, &client.NotAppliedError{Code: string(replica.OlderServer), Cause: errors.New("this needs feature level 7")}
+	}
+	return l.Link.Ask(ctx, q, stale)
+}
+
+// Each verb changes its own setting, and one that is refused changes nothing.
+func TestNotificationSettings(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	_, err := realnet.Operate(t.Context(), p.servers.nodes[0].home, chat.SetRole{Name: "ada", Admin: true})
+	ok(t, err)
+	_, err = realnet.Operate(t.Context(), p.servers.nodes[0].home, chat.Set{Name: "push", Value: "off"})
+	ok(t, err)
+	p.play([]step{
+		{"ada", exit.Data, "mute bob", `no conversation with "bob" yet`},
+		{"bob", 0, "send ada hi", ""},
+		{"ada", 0, "mute @bob", `^@bob is muted\.$`},
+		{"ada", 0, "notifications --room ops everything --json", `"t":"notify_level","conv":"#ops","level":"everything","notifies":"everything","pos":\d+}`},
+		{"ada", 0, "unmute #ops", `^#ops notifies you of every message\.$`},
+		{"ada", 0, "quiet 22-7:30 Asia/Tokyo", `^Quiet hours are 22:00-07:30 Asia/Tokyo\.$`},
+		{"ada", 0, "pause 2h --json", `"paused":true,"paused_until":"2.*Z",.*"silent":true,`},
+		{"ada", exit.Usage, "notifications #ops loud", "choose everything, mentions, nothing or default"},
+		{"ada", exit.Usage, "notifications nothing", "the conversation is missing"},
+		{"ada", exit.Usage, "quiet 22-7 Tokyo", "there is no time zone"},
+		{"ada", exit.NoSuch, "mute #nowhere", "no such room"},
+		{"ada", exit.Refused, "set push-hosts push.example.com", `only whoever runs the servers may change push-hosts\nhint: .*parleyd set push-hosts VALUE`},
+		{"ada", exit.Refused, "set push on", "only whoever runs the servers may change push"},
+		{"ada", 0, "notifications", `\Apaused: +until .*\d\d:\d\d\nquiet hours: +22:00-07:30 Asia/Tokyo\npreviews: +on\n.*\n.*\n#ops  everything\n@bob  nothing\n.*sends no pushes`},
+	})
+	p.stdin = "\\resume\n\\quiet off\n\\previews off\n\\unmute bob\n#ops\n\\notifications mentions\n\\notifications\n"
+	p.play([]step{{"ada", 0, "--json", `"conv":"@bob","level":"default","notifies":"everything",.*\n.*\n` +
+		`{"v":1,"t":"notifications","paused":false,"silent":false,"previews":false,"line_mode":"off","push":"off"}\n` +
+		`{"v":1,"t":"notify_level","conv":"#ops","level":"mentions","notifies":"mentions"}\n`}})
+
+	p.wrap = func(c app.Link) app.Link { return withoutNotify{c} }
+	p.play([]step{{"ada", exit.NotApplied, "pause", "needs feature level 7"}})
+}

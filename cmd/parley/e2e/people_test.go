@@ -1,0 +1,144 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/core/chat"
+	"parley/internal/tier"
+	"parley/realnet"
+)
+
+// newTeam is newInProcess at the newest feature level, with ada as an administrator.
+func newTeam(t *testing.T) *inProcess {
+	p := newInProcess(t)
+	_, err := realnet.UpgradeCluster(t.Context(), p.servers.nodes[0].home)
+	ok(t, err)
+	_, err = realnet.Operate(t.Context(), p.servers.nodes[0].home, chat.SetRole{Name: "ada", Admin: true})
+	ok(t, err)
+	return p
+}
+
+// typesLines runs line mode in a pipe.
+func (p *inProcess) typesLines(name string, code int, lines, want string) {
+	p.Helper()
+	p.stdin = lines
+	p.says(name, code, "", want)
+	p.stdin = ""
+}
+
+// A profile changes part by part, and the directory shows and searches all of them.
+func TestProfileAndDirectory(t *testing.T) {
+	tier.Slow(t)
+	p := newTeam(t)
+	p.typesLines("ada", 0, "\\me name Zoë Müller\n\\me title Chief\n\\me status at lunch\n\\me title ''\n",
+		"account: ada\nname:    Zoë Müller\ntitle:\nstatus:  at lunch\nrole:    admin\n")
+	p.says("bob", 0, "me --name 山田太郎 --title Ops --json", `"display_name":"山田太郎","title":"Ops","status":"","role":"member"`)
+	p.says("bob", exit.Data, "me --title Boss --status "+strings.Repeat("é", 141), "a status may have 140 characters")
+	p.says("bob", exit.Data, "me --name \x1b[2J", "cannot be a display name")
+	p.typesLines("bob", exit.Usage, "\\me waves\n", "is not a command")
+
+	out, _ := p.as("bob", 0, "people")
+	out = strings.NewReplacer("online  ", "", "offline  ", "").Replace(strings.ReplaceAll(out, "online   ", "")) // a lease may end
+	if want := "ada  admin   Zoë Müller       status: at lunch\nbob  member  山田太郎    Ops\n"; out != want {
+		t.Errorf("the directory is\n%swant\n%s", out, want)
+	}
+	if out, _ := p.as("bob", 0, "people MULLER lunch --json"); strings.Count(out, "\n") != 1 || !strings.Contains(out, `"t":"person","name":"ada"`) {
+		t.Errorf("found %s", out)
+	}
+	p.as("ada", 0, "logout")
+	p.says("bob", 0, "people zoe --online", "nobody found")
+	p.says("zoe", exit.Data, "signup Zoë", "sign up as zoe, then run parley me --name 'Zoë'")
+}
+
+// A guest is shown as one, and is told why it sees nothing and what it cannot do.
+func TestGuests(t *testing.T) {
+	tier.Slow(t)
+	p := newTeam(t)
+	p.as("ada", exit.Usage, "invite --guest --admin")
+	invite, _ := p.as("ada", 0, "invite --guest")
+	p.says("ada", 0, "invite list", " guest ")
+	p.says("gil", 0, "join --name gil "+invite, "Ask a member to add gil to a room")
+	p.says("gil", 0, "whoami", ", guest\n")
+	p.says("gil", 0, "room list", "you are a guest")
+	p.says("gil", 0, "people", "you are a guest")
+	p.says("gil", exit.NoSuch, "room join ops", "a guest cannot join rooms")
+	p.says("gil", exit.Refused, "room create mine", "a guest cannot create rooms")
+	p.as("ada", 0, "room invite ops gil")
+	p.says("gil", 0, "people bob", "bob  member")
+	p.says("gil", exit.Refused, "room rename ops mine", "a guest cannot change #ops")
+	p.says("ada", 0, "user role bob guest", "bob stays in the rooms")
+	p.as("ada", 0, "user role gil member")
+	if out, _ := p.as("ada", 0, "user list"); !strings.Contains(strings.Join(strings.Fields(out), " "), "bob guest") || strings.Count(out, "guest") != 1 {
+		t.Errorf("the accounts are\n%s", out)
+	}
+}
+
+// An old name leads to its room until it is freed. Lists stay aligned with wide characters.
+func TestRenamingRooms(t *testing.T) {
+	tier.Slow(t)
+	p := newTeam(t)
+	p.says("bob", exit.Refused, "room rename ops dev", "only an owner of #ops")
+	p.says("ada", exit.Refused, "room rename ops general", "#general keeps its name")
+	p.says("ada", exit.Data, "room rename ops a\u200bb", "no invisible characters")
+	p.says("ada", exit.Data, "room rename ops "+strings.Repeat("長", 81), "1 to 80 characters")
+	p.says("ada", 0, "room rename ops A\u0308rger", "The room is now #ärger. #ops still leads there.")
+	p.says("ada", 0, "room rename ops 運用 --json", `"state":"renamed"`)
+	p.says("bob", 0, "room info ops", "#運用: 2 members, joined\nowners:    ada\nold names: #ops, #ärger\n")
+	p.as("ada", 0, "send #ops hello")
+	p.says("bob", 0, "read #ärger", "R[#運用 ada] hello")
+	p.says("bob", 0, "room list", "#general  2 members, joined\n#運用     2 members, joined\n")
+	p.as("bob", 0, "room create "+strings.Repeat("長", 80))
+	p.says("bob", exit.Taken, "room rename "+strings.Repeat("長", 80)+" ops", "has it as an old name")
+	p.says("ada", exit.NoSuch, "room free 運用", "is not an old name")
+	p.says("ada", 0, "room free OPS", "is free")
+	p.as("bob", exit.NoSuch, "room info ops")
+	p.typesLines("ada", 0, "\\create #pläne\n\\rename später\nhello\n\\free #pläne\n", "S[#später] hello\n#pläne is free")
+	p.typesLines("ada", exit.Usage, "#später\n\\rename 運用 neu\n", "is not a command") // without its #, the first word is no room
+	p.says("bob", 0, "room info 運用", "#運用: ")
+}
+
+// A plain name is enough to unarchive a room, unless several rooms had it.
+func TestUnarchivingRooms(t *testing.T) {
+	tier.Slow(t)
+	p := newTeam(t)
+	p.as("ada", 0, "room archive ops")
+	p.says("bob", exit.Refused, "room unarchive ops", "only an owner")
+	p.as("ada", 0, "room create ops")
+	p.says("ada", exit.Taken, "room unarchive ops", "another room has the name #ops")
+	p.as("ada", 0, "room archive ops")
+	_, said := p.as("ada", exit.Usage, "room unarchive ops")
+	_, hint, _ := strings.Cut(said, "hint: parley ")
+	p.says("ada", 0, strings.ReplaceAll(strings.TrimSuffix(hint, " opens the newest\n"), "'", ""), "#ops is open again.")
+	p.says("ada", 0, "room info ops", "1 member,")
+
+	p.as("bob", 0, "room create left")
+	p.as("bob", 0, "room leave left")
+	p.as("ada", 0, "room archive left")
+	p.says("ada", 0, "room unarchive left", "#left is open again.")
+	p.as("ada", exit.NoSuch, "room unarchive never")
+}
+
+// A newcomer reads a private room's past only while its history is shared, and can see which rule holds.
+func TestSharingHistory(t *testing.T) {
+	tier.Slow(t)
+	p := newTeam(t)
+	p.says("ada", exit.Refused, "room share ops", "#ops is public")
+	p.typesLines("ada", 0, "\\create #plans --private\nearly\n\\invite bob\n\\share\n", "members read all of it")
+	p.says("bob", 0, "history #plans", "early")
+	p.says("bob", 0, "room info plans --json", `"history":"shared","owners":["ada"],"old_names":[]`)
+	p.as("ada", 0, "room unshare plans")
+	p.says("bob", 0, "room info plans", "only what was said since they joined")
+	if out, _ := p.as("bob", 0, "history #plans"); strings.Contains(out, "early") {
+		t.Errorf("bob reads %s", out)
+	}
+}
+
+// Settings and flags name the limits that hold.
+func TestLimitsOfReactionsAndResetLinks(t *testing.T) {
+	p := newTeam(t)
+	p.says("ada", 0, "settings max-reactions 7", "max-reactions is 7")
+	p.says("ada", 0, "settings max-reactions --json", `"value":"7"`)
+	p.says("ada", exit.Usage, "user reset bob --expires 0", "at most 7d")
+}

@@ -1,0 +1,60 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// At a terminal, a display name mentions its person, and the writer hears of other names. A script's text stays.
+func TestTypedNamesAtTerminal(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	p.as("bob", 0, "me --name Борис")
+	send := p.sit("ada", "send", "#general", "@Борис one @Иван")
+	send.see("@Иван reaches nobody")
+	send.see("@bob one")
+	p.sit("ada", "send", "ada", "＠bob").see("@bob is not in this conversation")
+	p.as("ada", 0, "send #general ＠bob @Борис two")
+	p.play([]step{{"bob", 0, "mentions", "@bob one"}, {"bob", 0, "history #general", "＠bob @Борис two"}})
+	p.sit("ada", "edit", "#general", "last", "＠bob @Борис three").see("is now")
+	p.play([]step{{"bob", 0, "mentions", "＠bob @bob three"}})
+
+	line := p.sit("ada")
+	line.see("ada")
+	line.press("#general ＠Борис four @Joël\r")
+	line.see("@Joël reaches nobody")
+	realnettest.Until(t, "the mention", func() bool {
+		mentions, _ := p.as("bob", 0, "mentions")
+		return strings.Contains(mentions, "@bob four")
+	})
+}
+
+// A search forgives at a terminal, and in a pipe only with its flag.
+func TestSearchForgivesPeople(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	p.as("bob", 0, "me --name Борис")
+	p.as("bob", 0, "send ada invoices zebra https://a.example")
+	p.as("bob", 0, "send ada invoice draft")
+	realnettest.Until(t, "the index", func() bool {
+		found, _ := p.as("ada", 0, "search draft")
+		return found != ""
+	})
+	p.sit("ada", "search", "invoice", "-draft").see("zebra")
+	p.as("ada", exit.Usage, "search invoice -draft")
+	p.play([]step{
+		{"ada", 0, "search --json invoice", `"hits":1,`},
+		{"ada", 0, "search --json has:link", `"hits":0,`},
+		{"ada", 0, "search invoice -draft,", "invoice draft"},
+		{"ada", 0, "search --json --forgiving invoice from:Борис in:@Борис", `"hits":2,`},
+		{"ada", 0, "search --json --forgiving invoice -draft has:link", `"hits":1,`},
+		{"ada", 0, "search --json --forgiving drafts", `"hits":1,`},
+		{"ada", 0, "search --json --forgiving invoice -from:Борис", `"hits":0,`},
+		{"ada", 0, "search --json --forgiving invoice -in:#general -from:me", `"hits":2,`},
+		{"ada", exit.Data, "search --forgiving has:pin", "has:pin is no filter"},
+	})
+}

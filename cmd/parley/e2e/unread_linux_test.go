@@ -1,0 +1,50 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"parley/internal/tier"
+)
+
+// A terminal counts what waits, and a pipe every message. Line mode keeps a message unread that was marked so, in a thread too.
+func TestUnreadAtTerminal(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	p.play([]step{
+		{"ada", 0, "mute #ops", ""},
+		{"bob", 0, "send #ops noise", ""},
+		{"bob", 0, "send ada gone", ""},
+		{"bob", 0, "send ada contract", ""},
+		{"bob", 0, "unsend ada 1", ""},
+		{"ada", 0, "unread", `\A@bob  2 unread\n#ops  1 unread\n\z`},
+	})
+	if seen := p.sit("ada", "unread").see("@bob  1 unread\r\n"); strings.Contains(seen, "#ops") {
+		t.Errorf("a terminal gets %q", seen)
+	}
+	p.sit("ada", "unread", "#ops").see("#ops  0 unread (muted)")
+
+	ada := p.sit("ada", "--timeout", "5m")
+	ada.see("contract\r\n")
+	ada.press("\\mark unread @bob\r")
+	ada.see("is unread from message 2")
+	p.as("bob", 0, "send ada --thread 2 later")
+	ada.see("later\r\n")
+	ada.press("\\thread @bob 2\r")
+	ada.see("@bob stays unread from message 2")
+	ada.see("[@bob thread 2] ")
+	ada.press("\\mark unread\r")
+	ada.see("Thread 2 in @bob is unread from message 3")
+	p.play([]step{{"ada", 0, "unread bob --json", `"read":1,`}, {"ada", 0, "threads", `\(1 new\)`}})
+}
+
+// A terminal lists a room to which one was added, until that is marked as read. A pipe does not.
+func TestUnreadListsAddedRoom(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	p.typesLines("bob", 0, "\\create #new\n\\invite #new ada\n", "")
+	p.play([]step{{"ada", 0, "unread", `\Aparley: nothing is unread\n\z`}})
+	p.sit("ada", "unread").see("#new  0 unread (you were added)")
+	p.sit("ada", "mark", "read", "#new").see("nothing is unread")
+	p.sit("ada", "unread").see("nothing is unread")
+}

@@ -1,0 +1,54 @@
+package e2e
+
+import (
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// The schedule outlasts a restart from another working directory, a start that is refused, and recover. It ends with --backups off.
+func TestBackupScheduleOutlastsRestarts(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := found(t, 1)
+	here := t.TempDir()
+	data := s.dirs[0]
+	serve := func(wd, awaited string, flags ...string) {
+		t.Helper()
+		if s.running[0].Running() {
+			s.signal(0, syscall.SIGTERM)
+			s.wait(0)
+		}
+		cmd := parleyd(append([]string{"serve", "--data", data, "--ballast", "0"}, flags...)...)
+		cmd.Dir = wd
+		s.running[0] = nil
+		s.launch(0, cmd)
+		s.logs(0, awaited)
+	}
+	backups := func() []string {
+		files, _ := filepath.Glob(filepath.Join(here, "b", "parley-*"))
+		return files
+	}
+	serve(here, "backup made", "--backups", "b", "--backup-keep", "1")
+	says(t, cli.ExitConfig, "", "serve", "--data", data, "--backups", "off")
+	says(t, cli.ExitOK, "every 1d in ", "backup", "schedule", "--data", data)
+	first := backups()
+	s.kill(0)
+	says(t, cli.ExitOK, "", "recover", "--data", data)
+	serve(t.TempDir(), "backup made")
+	s.logs(0, "backups are scheduled")
+	if left := backups(); len(first) != 1 || len(left) != 1 || left[0] == first[0] {
+		t.Errorf("before the recover there was %q, and after it %q", first, left)
+	}
+	serve(here, "makes no backups", "--backups", "off")
+	says(t, cli.ExitOK, "n1 makes no backups", "backup", "schedule", "--data", data)
+	realnettest.Until(t, "status to say so", func() bool {
+		code, out, _ := outcome(t, "status", "--data", data)
+		return code == cli.ExitOK && strings.Contains(out, "no server makes backups")
+	})
+}

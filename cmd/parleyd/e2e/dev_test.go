@@ -1,0 +1,184 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/program"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/cmd/parleyd/internal/status"
+	"parley/internal/proctest"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// devRun is a `parleyd dev` under way.
+type devRun struct {
+	*proctest.Process
+	t         *testing.T
+	addresses []string
+	peers     string // the value of --peers
+}
+
+func startDev(t *testing.T, data string, addresses []string, flags ...string) *devRun {
+	t.Helper()
+	var peers []string
+	for i, a := range addresses {
+		peers = append(peers, name(i)+"="+a)
+	}
+	d := &devRun{t: t, addresses: addresses, peers: strings.Join(peers, ",")}
+	d.Process = proctest.Start(t, parleyd(append([]string{"dev", "--data", data, "--peers", d.peers}, flags...)...))
+	return d
+}
+
+func (d *devRun) says(text string) {
+	d.t.Helper()
+	realnettest.Until(d.t, text, func() bool { return strings.Contains(d.Log.String(), text) })
+}
+
+func (d *devRun) up() int { return status.Ask(context.Background(), d.addresses).Up }
+
+func (d *devRun) end(how syscall.Signal) int {
+	d.t.Helper()
+	d.Signal(how)
+	return d.Wait()
+}
+
+var startedAs = regexp.MustCompile(`msg="server started" node=(n\d).* pid=(\d+)`)
+
+// dev starts three real processes, tells when one is killed, stops them in order, keeps its data, and
+// takes its children along even when it is killed itself.
+func TestDev(t *testing.T) {
+	data, addresses := filepath.Join(t.TempDir(), "data"), realnettest.FreeAddresses(t, 3)
+	d := startDev(t, data, addresses, "--auth", "open")
+	d.says("chat with  parley --server " + strings.Join(addresses, ",") + "   (try 1|ada)")
+	ada := realnettest.NewPerson("ada", "", addresses)
+	defer ada.Close()
+	ada.Signup(t)
+	realnettest.Until(t, "the three starts in the log", func() bool {
+		return len(startedAs.FindAllString(d.Log.String(), -1)) == 3
+	})
+
+	victim := startedAs.FindStringSubmatch(d.Log.String())
+	pid, err := strconv.Atoi(victim[2])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	d.says(victim[1] + "  has ended (signal: killed)")
+	ada.Say(t, "ada", "still here")
+	if code := d.end(syscall.SIGINT); code != 0 {
+		t.Errorf("dev ended with %d after Ctrl+C", code)
+	}
+	if n := strings.Count(d.Log.String(), "server stopped"); n != 2 {
+		t.Errorf("%d servers stopped in order, want 2", n)
+	}
+
+	says(t, cli.ExitConfig, "other settings", "dev", "--data", data, "--peers", d.peers, "--login-policy", "multi")
+	again := startDev(t, data, addresses)
+	again.says("chat with")
+	ada.Say(t, "ada", "again")
+	again.end(syscall.SIGKILL)
+	realnettest.Until(t, "the children's end", func() bool { return again.up() == 0 })
+	for i := range addresses {
+		realnettest.Until(t, name(i)+" to leave its data", func() bool {
+			code, _, _ := outcome(t, "verify", "--data", filepath.Join(data, name(i)))
+			return code == 0
+		})
+	}
+
+	if err := os.Rename(filepath.Join(data, "n2"), filepath.Join(data, "away")); err != nil {
+		t.Fatal(err)
+	}
+	says(t, cli.ExitConfig, "n2 is gone", "dev", "--data", data, "--peers", d.peers)
+}
+
+// An earlier dev was ended while it made the servers' directories: the next one makes the rest.
+func TestDevGoesOnMakingDirectories(t *testing.T) {
+	tier.Slow(t)
+	s := found(t, 3)
+	if err := errors.Join(os.RemoveAll(s.dirs[1]), os.Rename(filepath.Join(s.dirs[2], "node.json"), filepath.Join(s.dirs[2], "store", "node.json")),
+		os.Rename(filepath.Join(s.dirs[2], "store"), filepath.Join(s.dirs[2], ".init")),
+		os.Remove(filepath.Join(s.dirs[2], "key.pem")), os.Remove(filepath.Join(s.dirs[2], "keys.json"))); err != nil {
+		t.Fatal(err)
+	}
+	d := startDev(t, filepath.Dir(s.dirs[0]), s.addresses)
+	d.says("chat with  parley")
+	s.leader()
+	d.end(syscall.SIGINT)
+}
+
+// With --team a signup needs an invite, so dev suggests none without it.
+func TestDevTeamLeadsToTheInvite(t *testing.T) {
+	t.Parallel()
+	d := startDev(t, filepath.Join(t.TempDir(), "data"), realnettest.FreeAddresses(t, 1), "--team")
+	d.says("chat with  parley join")
+	d.says("backup made")
+	d.end(syscall.SIGINT)
+}
+
+// screen counts as a terminal.
+type screen struct{ proctest.Log }
+
+func (*screen) Columns() int { return 80 }
+
+// At a terminal dev shows no log, but what to do next and what happens.
+func TestDevAtATerminal(t *testing.T) {
+	tier.Slow(t)
+	t.Setenv("PARLEYD_TEST", "1") // for its children
+	data, addresses, out := filepath.Join(t.TempDir(), "data"), realnettest.FreeAddresses(t, 4), &screen{}
+	root := program.NewRoot(cli.Stdio{Out: out, Err: out})
+	root.SetArgs([]string{"dev", "--data", data, "--auth", "open", "--web", addresses[3], "--metrics", "off",
+		"--peers", "n1=" + addresses[0] + ",n2=" + addresses[1] + ",n3=" + addresses[2]})
+	ended := make(chan error, 1)
+	go func() { ended <- root.ExecuteContext(t.Context()) }()
+	t.Cleanup(func() {
+		if err := <-ended; err != nil || t.Failed() || strings.Contains(out.String(), "INFO") {
+			t.Errorf("dev ends with %v, and has shown:\n%s", err, out)
+		}
+	})
+	shows := func(pattern string) []string {
+		t.Helper()
+		re := regexp.MustCompile(pattern)
+		realnettest.Until(t, pattern, func() bool { return re.MatchString(out.String()) })
+		return re.FindStringSubmatch(out.String())
+	}
+	shows("in a browser +http://" + addresses[3])
+	leader := shows(`(n\d)  leads`)[1]
+	ada := realnettest.NewPerson("ada", "", addresses[:3])
+	defer ada.Close()
+	ada.Signup(t)
+	shows("ada has signed up")
+	pid, _ := strconv.Atoi(shows("kill " + leader + ` +kill -9 ([1-9]\d*)`)[1])
+	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	shows(leader + "  is away")
+	if remembered, err := setup.Recall(filepath.Join(data, "n1")); err != nil || remembered["metrics"] != "" {
+		t.Errorf("n1 remembers %v: %v", remembered, err)
+	}
+}
+
+// A bad address is refused before anything is made.
+func TestDevRefusesBadAddresses(t *testing.T) {
+	t.Parallel()
+	data := t.TempDir()
+	for flag, want := range map[string]string{
+		"--web=8080": "HOST:PORT", "--web=:8080": "want loopback", "--metrics=x": "HOST:PORT", "--metrics=127.0.0.1:65534": "3 servers",
+	} {
+		says(t, cli.ExitUsage, want, "dev", "--data", data, flag)
+	}
+	if cli.Exists(data, "n1") {
+		t.Error("a server's directory was made")
+	}
+}

@@ -1,0 +1,112 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// A server with a page would look the domain up, so these tests run none. .ci/nightly domain has the rest.
+
+// A bad domain or CA is refused before anything is made.
+func TestBadDomainFlags(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "n1")
+	text := filepath.Join(t.TempDir(), "text")
+	if err := os.WriteFile(text, []byte("no certificate"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for flags, want := range map[string]string{
+		"--domain 10.0.0.1":                                                    "want a DNS name",
+		"--domain a.test:8443":                                                 "without a port",
+		"--acme-directory https://ca.test":                                     "name the domain",
+		"--domain a.test --acme-directory http://ca.test":                      "want a URL such as https://",
+		"--domain a.test --acme-root " + text:                                  "needs --acme-directory",
+		"--domain a.test --acme-directory https://ca.test --acme-root " + text: "neither a certificate nor a key",
+		"--domain a.test --domain-listen 443":                                  "want host:port",
+		"--domain a.test --web :443":                                           "its address is --domain-listen",
+	} {
+		says(t, cli.ExitUsage, want, append([]string{"init", "--data", dir}, strings.Fields(flags)...)...)
+	}
+	if _, err := os.Stat(dir); err == nil {
+		t.Error("the directory was made")
+	}
+}
+
+// The domain of init reaches the cluster once: what an operator sets later outlasts a restart.
+func TestDomainOfInit(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := found(t, 1, "--domain", "https://Chat.Example.Test/", "--acme-directory", "https://127.0.0.1:1/dir")
+	serve := func(want string, flags ...string) {
+		s.launch(0, parleyd(append([]string{"serve", "--data", s.dirs[0], "--web", "off"}, flags...)...))
+		s.leader()
+		realnettest.Until(t, want, func() bool {
+			_, out, problem := outcome(t, "domain", "--data", s.dirs[0])
+			_, waits := os.Stat(filepath.Join(s.dirs[0], "domain-request.json"))
+			return strings.Contains(out+problem, want) && waits != nil
+		})
+	}
+	serve("domain chat.example.test, with certificates from https://127.0.0.1:1/dir")
+	says(t, cli.ExitOK, "n1.next.test", "domain", "set", "next.test", "--data", s.dirs[0])
+	s.kill(0)
+	serve("domain next.test, with certificates from https://127.0.0.1:1/dir")
+	s.kill(0)
+	serve("has no domain", "--domain", "off")
+	says(t, cli.ExitNo, "parleyd domain set NAME", "domain", "renew", "--data", s.dirs[0])
+}
+
+// A domain waits for feature level 7, also through a restart, and does not put that in force.
+func TestDomainWaitsForUpgrade(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := found(t, 1, "--domain", "chat.example.test")
+	home := filepath.Join(s.dirs[0], "node.json")
+	text, _ := os.ReadFile(home)
+	if err := os.WriteFile(home, regexp.MustCompile(`"level": \d+`).ReplaceAll(text, []byte(`"level": 6`)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	serve := func() {
+		s.launch(0, parleyd("serve", "--data", s.dirs[0], "--web", "off"))
+		s.leader()
+	}
+	serve()
+	s.logs(0, "the domain chat.example.test waits for parleyd upgrade")
+	s.kill(0)
+	serve()
+	says(t, cli.ExitNo, "waits for parleyd upgrade", "domain", "set", "other.test", "--data", s.dirs[0])
+	says(t, cli.ExitOK, "in force", "upgrade", "--data", s.dirs[0])
+	s.logs(0, "set the domain to chat.example.test")
+}
+
+// Status names a server that cannot serve the domain for want of a page. A drill on a copy stays away from the domain, and restore
+// says how one does.
+func TestDomainInADrill(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := found(t, 1, "--domain", "chat.example.test", "--acme-directory", "https://127.0.0.1:1/dir")
+	file := filepath.Join(t.TempDir(), "backup")
+	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--web", "off", "--ballast", "0"))
+	realnettest.Until(t, "the cluster to take the domain", func() bool { return !cli.Exists(s.dirs[0], "domain-request.json") })
+	o := operator{t: t, dir: s.dirs[0]}
+	o.sees("domain", cli.ExitOK, "n1 does not serve the domain")
+	s.kill(0)
+	o.sees("backup create "+file, cli.ExitOK, "")
+	operator{t: t, dir: t.TempDir()}.sees("backup restore "+file+" --name n1", cli.ExitOK, "For a drill, start it with --web off")
+
+	if err := setup.Remember(o.dir, setup.Remembered{"web": "127.0.0.1:7", "metrics": "127.0.0.1:8"}); err != nil {
+		t.Fatal(err)
+	}
+	o.sees("recover --trial --advertise "+realnettest.FreeAddresses(t, 1)[0], cli.ExitOK, "--web off is remembered")
+	if r, err := setup.Recall(o.dir); r["web"] != setup.Off || r["metrics"] != "" {
+		t.Errorf("the drill remembers %v, %v", r, err)
+	}
+}

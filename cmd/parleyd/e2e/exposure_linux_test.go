@@ -1,0 +1,68 @@
+package e2e
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/proctest"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+const openSignUp = "anyone who can reach https://chat.example.com can sign up"
+
+// At a terminal, init warns about a public address with open registration. Scripts see no new output.
+func TestInitWarnsAboutOpenRegistration(t *testing.T) {
+	tier.Slow(t)
+	for flags, warns := range map[string]bool{
+		"--domain chat.example.com":                                                  true,
+		"--domain chat.example.com --name n1 --peers n1=127.0.0.1:1":                 true,
+		"--web-url https://chat.example.com --web 127.0.0.1:1 --web-proxy 127.0.0.1": true,
+		"--domain chat.example.com --team":                                           false,
+		"":                                                                           false,
+	} {
+		args := func() []string {
+			return append(strings.Fields("init "+flags), "--data", filepath.Join(t.TempDir(), "n1"))
+		}
+		if got := stderrAtTerminal(t, args()); strings.Contains(got, openSignUp) != warns {
+			t.Errorf("init %s: want a warning: %t, got\n%s", flags, warns, got)
+		}
+		if piped := proctest.Run(t, parleyd(args()...)); strings.Contains(piped.Stdout+piped.Stderr, openSignUp) {
+			t.Errorf("init %s warns in a pipe", flags)
+		}
+	}
+}
+
+// The server logs open registration once, and status warns until registration is restricted. Its exit code stays 0.
+func TestServerWarnsAboutOpenRegistration(t *testing.T) {
+	tier.Slow(t)
+	dir := filepath.Join(t.TempDir(), "n1")
+	addresses := realnettest.FreeAddresses(t, 2)
+	proctest.Output(t, parleyd("init", "--data", dir, "--advertise", addresses[0]))
+	server := proctest.Start(t, parleyd("serve", "--data", dir, "--ballast", "0", "--metrics", "off",
+		"--web", addresses[1], "--web-proxy", "127.0.0.1", "--web-url", "https://chat.example.com"))
+	status := []string{"status", "--data", dir}
+	var piped proctest.Result
+	realnettest.Until(t, "a healthy server that has logged the warning", func() bool {
+		isLogged := strings.Contains(server.Log.String(), openSignUp)
+		piped = proctest.Run(t, parleyd(status...))
+		return isLogged && piped.Code == cli.ExitOK
+	})
+	if strings.Contains(piped.Stdout+piped.Stderr, openSignUp) {
+		t.Error("status warns in a pipe")
+	}
+	for _, got := range []string{
+		stderrAtTerminal(t, status),
+		stderrAtTerminal(t, append(status, "--only")),
+		proctest.Output(t, parleyd(append(status, "--json")...)),
+		server.Log.String(),
+	} {
+		if strings.Count(got, openSignUp) != 1 {
+			t.Errorf("want one warning in\n%s", got)
+		}
+	}
+	proctest.Output(t, parleyd("set", "registration", "invite", "--data", dir))
+	realnettest.Until(t, "the warning to clear", func() bool { return !strings.Contains(stderrAtTerminal(t, status), openSignUp) })
+}

@@ -1,0 +1,249 @@
+package e2e
+
+import (
+	"crypto/ecdh"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/servertest"
+	"parley/core/chat"
+	"parley/internal/proctest"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// This file gives each command under "Restore from a backup" in docs/operating/recovery.md to a shell. This differs from the page:
+//
+//   - A machine is a directory and a port on loopback. There is one user, and the test does what systemctl would do.
+//   - There is no terminal, so flags answer the questions.
+//   - The servers run no page, so they look up no DNS record and order no certificate.
+
+var (
+	restoreSection = regexp.MustCompile(`(?s)\n## Restore from a backup\n(.*?)\n#`)
+	stepNumber     = regexp.MustCompile(`\n\d+\. `)
+	stepBlock      = regexp.MustCompile("(?s)```\\w*\n(.*?)\n *```")
+
+	errBeforeSignOuts = errors.New("the page confirms while devices that were signed out would be notified")
+	errBeforeDNS      = errors.New("the page confirms before the step for the DNS records")
+)
+
+// The manual's steps bring back a cluster of three, from a folder of backups or from a bucket. Whoever was shut out stays out.
+func TestManualRestore(t *testing.T) {
+	tier.Nightly(t, "servers")
+	tier.Again(t, "race")
+	t.Parallel()
+	page, err := os.ReadFile("../../../docs/operating/recovery.md")
+	steps := stepNumber.Split(restoreSection.FindString(string(page)), -1)
+	stepWith := func(command string) int {
+		i := slices.IndexFunc(steps, func(step string) bool { return strings.Contains(step, command) })
+		if i < 0 {
+			t.Fatalf("the page has no step with %s: %v", command, err)
+		}
+		return i
+	}
+	confirm := steps[stepWith("parleyd confirm-restore")]
+	bin := t.TempDir()
+	proctest.Build(t, bin, "cmd/parley")
+	self, err := os.Executable()
+	if err := errors.Join(err, os.Symlink(self, filepath.Join(bin, "parleyd"))); err != nil {
+		t.Fatal(err)
+	}
+
+	for from, backups := range map[string]string{"a folder": t.TempDir(), "a bucket": servertest.NewFakeS3(t).URL + "/backups"} {
+		t.Run("from "+from, func(t *testing.T) {
+			t.Parallel()
+			r := newRestorer(t, bin, backups)
+			if err := r.follow(steps); err != nil {
+				t.Fatal(err)
+			}
+			r.checkRestored()
+		})
+	}
+	for late, want := range map[string]error{"user logout": errBeforeSignOuts, "parleyd domain": errBeforeDNS} {
+		planted := slices.Insert(slices.Clone(steps), stepWith(late), confirm)
+		t.Run("planted: confirm before "+late, func(t *testing.T) {
+			t.Parallel()
+			if err := newRestorer(t, bin, t.TempDir()).follow(planted); !errors.Is(err, want) {
+				t.Errorf("got %v, want %v", err, want)
+			}
+		})
+	}
+}
+
+const (
+	oldMachine      = 0
+	restoredMachine = 1
+)
+
+// restorer is an operator who follows the page.
+type restorer struct {
+	*servers
+	bin, home string
+	backups   string // the old server's --backups
+	printed   string // by the page's commands so far
+}
+
+// newRestorer makes the old cluster, and its backup. That has a domain, a file of ada, a message of cy, and devices of bob and eve that
+// get notifications.
+func newRestorer(t *testing.T, bin, backups string) *restorer {
+	unused := realnettest.FreeAddresses(t, 1)[0] // stands for the CA and the push service
+	s := found(t, 1, "--auth", "open", "--domain", "chat.example.test", "--acme-directory", "https://"+unused+"/dir")
+	r := &restorer{servers: s, bin: bin, home: t.TempDir(), backups: backups}
+	r.serve(oldMachine)
+	r.await(oldMachine, "parleyd domain", "domain chat.example.test")
+	r.on(oldMachine, "set", "push-hosts", "http://"+unused)
+	r.subscribe("bob", "http://"+unused)
+	r.subscribe("eve", "http://"+unused)
+	servertest.GiveCredentials(t, r.dirs[oldMachine], servertest.BucketSecret)
+	r.sees(oldMachine, `cp "$PARLEYD_DATA/bucket-credentials" key.txt
+		for name in ada cy; do parleyd invite --no-code | parley --profile $name join --name $name; done
+		echo the plan | parley --profile ada send '#general' --file - --name plan.txt
+		parley --profile cy send '#general' forget me`, "")
+	r.kill(oldMachine)
+	r.serve(oldMachine, "--backups", backups)
+	r.await(oldMachine, "parleyd status", "the last good backup of n1")
+	r.machine()
+	if err := os.Mkdir(r.dirs[restoredMachine], 0o700); err != nil { // as the package does
+		t.Fatal(err)
+	}
+	return r
+}
+
+func (r *restorer) subscribe(name, service string) {
+	p := realnettest.NewPerson(name, "", r.addresses)
+	defer p.Close()
+	p.Signup(r.t)
+	browser, _ := ecdh.P256().GenerateKey(rand.Reader)
+	reply, err := p.Command(patient(r.t), chat.AskPushKey{})
+	if err == nil {
+		reply, err = p.Command(patient(r.t), chat.Subscribe{Endpoint: service + "/" + name, Page: "https://chat.example.test",
+			PublicKey: string(browser.PublicKey().Bytes()), Auth: "0123456789abcdef", ServerKey: reply.Result.Label})
+	}
+	if err != nil || reply.Code != "" {
+		r.t.Fatalf("subscribe %s: %q, %v", name, reply.Code, err)
+	}
+}
+
+// follow runs the steps in their order.
+func (r *restorer) follow(steps []string) error {
+	otherSource := "restore BACKUP"
+	if strings.HasPrefix(r.backups, "http") {
+		otherSource = "restore FILE"
+	}
+	for _, step := range steps {
+		blocks := stepBlock.FindAllStringSubmatch(step, -1)
+		if strings.Contains(step, "until there are three") {
+			blocks = slices.Repeat(blocks, 2)
+		}
+		for _, block := range blocks {
+			machine := restoredMachine
+			if strings.Contains(block[1], otherSource) {
+				continue
+			}
+			if strings.Contains(block[1], "parleyd join") {
+				machine = r.machine()
+			}
+			for line := range strings.Lines(block[1]) {
+				if err := r.followLine(machine, strings.TrimSpace(line)); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (r *restorer) followLine(machine int, line string) error {
+	files, _ := filepath.Glob(filepath.Join(r.backups, "*.backup")) // none in a bucket
+	filled := strings.NewReplacer(
+		cli.ServiceData, r.dirs[machine], "-o parley ", "", "HOST:2056", r.addresses[machine],
+		" FILE", " "+strings.Join(files, " "), "URL", r.backups, "BACKUP", r.lastPrinted(`http://\S+\.backup`),
+		"confirm-restore", "confirm-restore --yes", "cy --erase", "cy --erase --confirm cy",
+		"parleyd join", fmt.Sprintf("parleyd join --listen %s <<<%q", r.addresses[machine], r.lastPrinted(`parleyd://\S+`)),
+	).Replace(line)
+	wantCode := cli.ExitOK
+	switch {
+	case line == "sudo systemctl disable --now parleyd":
+		r.kill(oldMachine)
+		return nil
+	case line == "sudo systemctl enable --now parleyd":
+		r.serve(machine)
+		return nil
+	case strings.Contains(line, "backup verify URL"): // it lists the backups
+		wantCode = cli.ExitUsage
+	case strings.HasSuffix(line, "confirm-restore"):
+		if status := r.await(machine, "parleyd status --json", `"unconfirmed":true`); !strings.Contains(status, `"unconfirmed":true,"subscriptions":0`) {
+			return errBeforeSignOuts
+		}
+		if !strings.Contains(r.printed, "domain chat.example.test, with certificates") {
+			return errBeforeDNS
+		}
+	}
+	out, code := r.shell(machine, filled)
+	r.t.Logf("$ %s\n%s", line, out)
+	r.printed += out
+	if code != wantCode {
+		return fmt.Errorf("%s: exit code %d, want %d", line, code, wantCode)
+	}
+	return nil
+}
+
+func (r *restorer) checkRestored() {
+	r.vote(restoredMachine, restoredMachine+1, restoredMachine+2)
+	r.sees(restoredMachine, "parleyd confirm-restore", "nothing waits")
+	r.sees(restoredMachine, "parleyd user list | grep ^eve", "suspended")
+	r.sees(restoredMachine, fmt.Sprintf("parley --profile ada join <<<%q", r.lastPrinted(`parley://\S+`)), "")
+	r.sees(restoredMachine, "parley --profile ada download '#general' last --output -", "the plan")
+	r.sees(restoredMachine, "parley --profile ada history '#general' --json", `"author_erased":true`)
+	r.sees(restoredMachine, "parley --profile ada send '#general' we are back", "")
+}
+
+func (r *restorer) serve(machine int, flags ...string) {
+	r.launch(machine, parleyd(append([]string{"serve", "--data", r.dirs[machine], "--web", "off", "--metrics", "off"}, flags...)...))
+	r.logs(machine, "server started")
+	if machine <= restoredMachine { // the only server of its cluster
+		r.vote(machine)
+	}
+}
+
+func (r *restorer) shell(machine int, script string) (output string, code int) {
+	const sudo = `sudo() { if [ "$1 $2" = "-u parley" ]; then shift 2; fi; "$@"; }` + "\n"
+	cmd := exec.CommandContext(patient(r.t), "bash", "-ec", sudo+script)
+	cmd.Dir = r.home
+	cmd.Env = []string{"PATH=" + r.bin + ":" + os.Getenv("PATH"), "HOME=" + r.home, "PARLEYD_TEST=1", cli.DataVariable + "=" + r.dirs[machine]}
+	out, _ := cmd.CombinedOutput() // the code says it
+	return string(out), cmd.ProcessState.ExitCode()
+}
+
+// sees runs a script that is not on the page. It must succeed, and print want.
+func (r *restorer) sees(machine int, script, want string) {
+	r.t.Helper()
+	if out, code := r.shell(machine, script); code != cli.ExitOK || !strings.Contains(out, want) {
+		r.t.Fatalf("%s: exit code %d, want %q in:\n%s", script, code, want, out)
+	}
+}
+
+// await repeats a command until it prints want, and returns that output.
+func (r *restorer) await(machine int, command, want string) (out string) {
+	r.t.Helper()
+	realnettest.Until(r.t, command+" to print "+want, func() bool {
+		out, _ = r.shell(machine, command)
+		return strings.Contains(out, want)
+	})
+	return out
+}
+
+// lastPrinted returns the last match in the output of the page's commands, or "".
+func (r *restorer) lastPrinted(pattern string) string {
+	all := append([]string{""}, regexp.MustCompile(pattern).FindAllString(r.printed, -1)...)
+	return all[len(all)-1]
+}

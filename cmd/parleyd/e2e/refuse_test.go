@@ -1,0 +1,255 @@
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/proctest"
+	"parley/internal/tier"
+	"parley/realnet"
+	"parley/realnet/realnettest"
+	"parley/realnet/sqlite"
+)
+
+// says runs parleyd and compares its exit code and a piece of what it prints on standard error, or anywhere if it works.
+func says(t *testing.T, code int, text string, args ...string) {
+	t.Helper()
+	got, stdout, stderr := outcome(t, args...)
+	if got != code || !strings.Contains(stderr+cli.Either(code == cli.ExitOK, stdout, ""), text) {
+		t.Errorf("parleyd %s: code %d, want %d with %q, said\n%s%s", strings.Join(args, " "), got, code, text, stdout, stderr)
+	}
+}
+
+// What is dangerous or makes no sense is refused, with the reason and what to do.
+func TestRefusals(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := found(t, 3)
+	other := found(t, 3)
+	empty := t.TempDir()
+	says(t, cli.ExitUsage, "serve needs --data", "serve")
+	says(t, cli.ExitUsage, "unknown flag", "serve", "--nonsense")
+	says(t, cli.ExitUsage, "unknown command", "nonsense")
+	says(t, cli.ExitUsage, "did you mean parleyd status?", "stauts")
+	says(t, cli.ExitUsage, "takes no argument", "serve", "nonsense")
+	says(t, cli.ExitUsage, "they are n1, n2", "init", "--name", "ada", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitUsage, "want password or open", "init", "--name", "n1", "--auth", "secret", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitUsage, "not a cluster token", "init", "--name", "n2", "--cluster", "x", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitNo, "pipe the token in", "join", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitUsage, "both have address", "init", "--name", "n1", "--peers", "n1=a:1,n2=a:1", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitUsage, "is in the token already", "init", "--name", "n2", "--cluster", "x", "--auth", "open")
+	says(t, cli.ExitConfig, "not a member", "init", "--name", "n9", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitConfig, "there is data already", "init", "--name", "n1", "--data", s.dirs[0])
+	says(t, cli.ExitConfig, "holds no server", "serve", "--data", empty)
+	says(t, cli.ExitNoQuorum, "no server answers", "status", "--data", s.dirs[0])
+	if entries, err := os.ReadDir(empty); err != nil || len(entries) > 0 {
+		t.Errorf("something was left behind: %v %v", entries, err)
+	}
+
+	// A store of another cluster under this server's name; a store that is gone; one in use.
+	foreign := filepath.Join(t.TempDir(), "n1")
+	copyTree(t, s.dirs[0], foreign)
+	if err := os.RemoveAll(filepath.Join(foreign, "store")); err != nil {
+		t.Fatal(err)
+	}
+	says(t, cli.ExitConfig, "no store", "serve", "--data", foreign)
+	copyTree(t, filepath.Join(other.dirs[0], "store"), filepath.Join(foreign, "store"))
+	says(t, cli.ExitConfig, "belongs to cluster", "serve", "--data", foreign)
+	if err := os.Chmod(filepath.Join(foreign, "node.json"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	says(t, cli.ExitConfig, "is open to others", "serve", "--data", foreign)
+	s.startAll()
+	s.leader()
+	says(t, cli.ExitConfig, "in use", "serve", "--data", s.dirs[0], "--listen", "127.0.0.1:0")
+}
+
+// A server whose directory was wiped and made again under its old name has forgotten what it
+// promised: the others do not listen to it, and go on without it.
+func TestWipedDirectoryRefused(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := found(t, 3, "--auth", "open", "--send-rate", "0")
+	s.startAll()
+	c := talk(t, s)
+	c.say(10)
+	s.level()
+	victim := s.leader()
+	s.signal(victim, syscall.SIGKILL)
+	s.wait(victim)
+	token := tokenOf(t, s.dirs[(victim+1)%3])
+	if err := os.RemoveAll(s.dirs[victim]); err != nil {
+		t.Fatal(err)
+	}
+	says(t, cli.ExitConfig, "holds no server", "serve", "--data", s.dirs[victim])
+	says(t, 0, "made", "init", "--name", name(victim), "--data", s.dirs[victim], "--cluster", token)
+	s.start(victim)
+	s.refused(victim, "made anew")
+	c.say(10)
+	if leader := s.leader(); leader == victim {
+		t.Errorf("%s leads, having forgotten everything", name(victim))
+	}
+	c.check(realnettest.NewFeed(c.bob))
+}
+
+// refused waits until a server has ended because others have seen more of its store.
+func (s *servers) refused(i int, why string) {
+	s.t.Helper()
+	code, log := s.wait(i), s.running[i].Log.String()
+	if code != cli.ExitDisk || !strings.Contains(log, why) || !strings.Contains(log, "hint: keep this server off") {
+		s.t.Errorf("%s ended with %d, and did not say %q:\n%s", name(i), code, why, log)
+	}
+}
+
+// An older copy of a server's directory is put back, and opened until its boot number gives nothing away. The
+// server finds out from the others, ends, and does not start again; the others go on. With its newest directory it is back.
+func TestRestoredDirectoryRefused(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := found(t, 3, "--auth", "open", "--send-rate", "0")
+	s.startAll()
+	c := talk(t, s)
+	c.say(10)
+	victim := s.leader()
+	s.signal(victim, syscall.SIGTERM)
+	s.wait(victim)
+	dir, older, newest := s.dirs[victim], filepath.Join(t.TempDir(), "older"), filepath.Join(t.TempDir(), "newest")
+	copyTree(t, dir, older)
+	s.start(victim)
+	c.say(10)
+	s.level()
+	s.signal(victim, syscall.SIGKILL)
+	s.wait(victim)
+
+	move := func(from, to string) {
+		t.Helper()
+		if err := os.Rename(from, to); err != nil {
+			t.Fatal(err)
+		}
+	}
+	move(dir, newest)
+	move(older, dir)
+	for range 3 {
+		says(t, 0, "", "verify", "--data", dir)
+	}
+	s.start(victim)
+	s.refused(victim, "in another life")
+	says(t, cli.ExitDisk, "restored from an older copy", "serve", "--data", dir)
+	says(t, cli.ExitDisk, "nothing is condemned, because this server must not run again", "condemn", "--data", dir)
+	c.say(10)
+
+	move(dir, older)
+	move(newest, dir)
+	s.start(victim)
+	s.level()
+	c.check(realnettest.NewFeed(c.bob))
+}
+
+// A copy of a directory that is started beside the original ends, and the original does not.
+func TestTwinRefused(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := found(t, 3, "--auth", "open", "--send-rate", "0")
+	twin := filepath.Join(t.TempDir(), "twin")
+	copyTree(t, s.dirs[0], twin)
+	s.startAll()
+	c := talk(t, s)
+	c.say(10)
+	s.level()
+	says(t, cli.ExitDisk, "runs twice", "serve", "--data", twin, "--listen", "127.0.0.1:0")
+	s.untilCopyIsNamed("n1")
+	if r, err := realnet.AskStatus(t.Context(), s.addresses[1]); err != nil || len(r.GetWarnings()) > 0 {
+		t.Errorf("a status without the secret has the warnings %q (%v), so its exit code changes", r.GetWarnings(), err)
+	}
+	c.say(10)
+	s.level()
+	c.check(realnettest.NewFeed(c.bob))
+}
+
+// A server of another cluster at a member's address is not listened to, and not listening.
+func TestForeignPeerRefused(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := found(t, 3, "--auth", "open")
+	other := found(t, 3, "--auth", "open")
+	s.start(0)
+	s.start(1)
+	s.leader()
+	// n3 of the other cluster comes to the address of n3, and knows nobody else's.
+	stranger := proctest.Start(t, parleyd("serve", "--data", other.dirs[2], "--listen", s.addresses[2]))
+	realnettest.Until(t, "the refusal", func() bool {
+		return strings.Contains(s.running[0].Log.String(), "another cluster") &&
+			strings.Contains(stranger.Log.String(), "refused a peer")
+	})
+	s.leader()
+}
+
+func copyTree(t *testing.T, from, to string) {
+	t.Helper()
+	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Chmod(filepath.Join(to, "node.json"), 0o600); err != nil && !os.IsNotExist(err) {
+		t.Fatal(err)
+	}
+}
+
+// tokenOf rebuilds the token from a founder's directory.
+func tokenOf(t *testing.T, dir string) string {
+	t.Helper()
+	home, err := realnet.LoadHome(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return home.Token()
+}
+
+// Whatever ends a server or keeps it from starting has a remedy, and that is true for one server and for several. A disk
+// that failed is told from a wrong directory.
+func TestOpenError(t *testing.T) {
+	several, alone := found(t, 3).dirs[0], found(t, 1).dirs[0]
+	for _, c := range []struct {
+		err            error
+		code           int
+		several, alone string
+	}{
+		{&sqlite.Refused{Reason: sqlite.Damaged, Hint: "leave it"}, cli.ExitDisk, "leave it", "there is no other server"},
+		{sqlite.RolledBack("older"), cli.ExitDisk, "parleyd recover", "parleyd backup create"},
+		{&sqlite.Refused{Reason: sqlite.Newer, Hint: "use the newer one"}, cli.ExitConfig, "use the newer one", "use the newer one"},
+		{&sqlite.Refused{Reason: sqlite.Missing, Hint: "init"}, cli.ExitConfig, "keep this server off", "backup restore"},
+		{syscall.EROFS, cli.ExitConfig, "mount the file system for writing", "mount the file system for writing"},
+		{syscall.EACCES, cli.ExitConfig, "chown", "chown"},
+		{syscall.EPERM, cli.ExitConfig, "chattr -i", "chattr -i"},
+		{syscall.EADDRINUSE, cli.ExitConfig, "--advertise", "--advertise"},
+		{syscall.ENOSPC, cli.ExitDisk, "make room", "make room"},
+		{syscall.EDQUOT, cli.ExitDisk, "raise the quota", "raise the quota"},
+		{syscall.EMFILE, cli.ExitDisk, "ulimit -n", "ulimit -n"},
+		{syscall.EIO, cli.ExitDisk, "the others go on", "Nobody else has what is on it"},
+		{&realnet.FatalError{Doing: "save", Err: errors.New("late")}, cli.ExitDisk, "the others go on", "Nobody else has what is on it"},
+		{&sqlite.Refused{Reason: sqlite.Newer, Hint: "or the file is damaged"}, cli.ExitConfig, "--instead-of", "the file is damaged"},
+		{&realnet.FatalError{Doing: "run the replica", Err: errors.New("raft: entry 9 has term 1 here and is committed")},
+			cli.ExitDisk, "may hold the only copy", "may hold the only copy"},
+		{errors.New("says it all"), cli.ExitConfig, "", ""},
+	} {
+		for dir, hint := range map[string]string{several: c.several, alone: c.alone} {
+			var exit *cli.Error
+			if err := cli.ExplainDataError(dir, fmt.Errorf("open: %w", c.err)); !errors.As(err, &exit) || exit.Code != c.code || !strings.Contains(exit.Hint, hint) {
+				t.Errorf("%v: %+v", c.err, exit)
+			}
+		}
+	}
+}
+
+func (s *servers) untilCopyIsNamed(of string) {
+	s.t.Helper()
+	realnettest.Until(s.t, "a status that names the copy", func() bool {
+		_, _, said := outcome(s.t, "status", "--data", s.dirs[1])
+		return strings.Count(said, "a copy of "+of+" was started at ") == 1
+	})
+}

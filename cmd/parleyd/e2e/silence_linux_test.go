@@ -1,0 +1,68 @@
+package e2e
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/internal/proctest"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// A command that succeeds makes its remarks on standard error only if that is a terminal, so cron sends no mail.
+func TestRemarksGoOnlyToATerminal(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	for _, atTerminal := range []bool{false, true} {
+		c := oneLevelBehind(t)
+		data := " --data " + c.Dir(0)
+		backup := t.TempDir() + "/backup"
+		levelOfBackup := fmt.Sprintf("the backup has feature level %d:", chat.NewestLevel-1)
+		for _, step := range []struct{ line, remark string }{
+			{"backup create " + backup + data, levelOfBackup},
+			{"backup verify " + backup, levelOfBackup},
+			{"status" + data, "All servers are ready"},
+			{"upgrade" + data, "the level has risen from"},
+			{"upgrade" + data, "nothing was changed"},
+		} {
+			args := strings.Fields(step.line)
+			if atTerminal {
+				if told := stderrAtTerminal(t, args); !strings.Contains(told, step.remark) {
+					t.Errorf("%s tells a terminal %q, want %q", step.line, told, step.remark)
+				}
+			} else if code, _, told := outcome(t, args...); code != cli.ExitOK || told != "" {
+				t.Errorf("%s exits with %d, and tells a pipe %q", step.line, code, told)
+			}
+		}
+	}
+}
+
+// oneLevelBehind starts a server that waits for parleyd upgrade.
+func oneLevelBehind(t *testing.T) *realnettest.Cluster {
+	older := true
+	c := realnettest.Start(t, realnettest.Options{Size: 1, Older: func(int) bool { return older }})
+	says(t, cli.ExitOK, "", "upgrade", "--data", c.Dir(c.Leader()))
+	c.Stop(0)
+	older = false
+	c.Restart(0)
+	c.Leader()
+	return c
+}
+
+// stderrAtTerminal runs parleyd with a terminal as its standard error, and with nothing else there.
+func stderrAtTerminal(t *testing.T, args []string) string {
+	t.Helper()
+	screen, terminal := proctest.OpenPTY(t)
+	cmd := parleyd(args...)
+	cmd.Stderr = terminal
+	if err := cmd.Run(); err != nil {
+		t.Errorf("%v: %v", args, err)
+	}
+	terminal.Close()
+	told, _ := io.ReadAll(screen) // it ends with an error, because the terminal is closed
+	return string(told)
+}

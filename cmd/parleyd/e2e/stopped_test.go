@@ -1,0 +1,99 @@
+package e2e
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// A server that was stopped or killed right after its last answer has acknowledged more than its rows hold, and more than
+// it knew to be committed. A backup of it has all of that, and changes nothing in its directory.
+func TestABackupOfAStoppedServerHasTheWholeLog(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
+		s := cluster(t, 1)
+		ada := realnettest.NewPerson("ada", "", s.addresses)
+		ada.Signup(t)
+		for range 5 {
+			ada.Say(t, "ada", "hello")
+		}
+		s.signal(0, sig)
+		s.wait(0)
+		ada.Close()
+
+		before := contents(t, s.dirs[0])
+		file := filepath.Join(t.TempDir(), "b")
+		code, out, stderr := outcome(t, "backup", "create", file, "--data", s.dirs[0])
+		if code != 0 || !regexp.MustCompile(`\baccount 1\b.*\bmessage 5\b`).MatchString(out) {
+			t.Errorf("after %v: %d\n%s%s", sig, code, out, stderr)
+		}
+		if after := contents(t, s.dirs[0]); !maps.Equal(before, after) {
+			t.Errorf("the server's directory was\n%v\nand is\n%v", before, after)
+		}
+		if left := contents(t, filepath.Dir(file)); len(left) != 2 { // the directory and the backup
+			t.Errorf("something is left beside the backup: %v", left)
+		}
+
+		if code, _, stderr := outcome(t, "verify", "--data", s.dirs[0]); code != cli.ExitOK || stderr != "" {
+			t.Errorf("verify exits with %d, and tells a pipe %q", code, stderr)
+		}
+		says(t, cli.ExitOK, "the log of n1 ends with entry", "log", "inspect", "--data", s.dirs[0])
+		follows(t, s.dirs[0], "an empty cluster", "--deep")
+		follows(t, s.dirs[0], "the backup", "--since", file)
+	}
+}
+
+// One of several servers may be behind the others. Its backup says where it ends and who has more.
+func TestABackupOfOneOfSeveralSaysWhoHasMore(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := cluster(t, 3)
+	s.leader()
+	s.level()
+	for i := range s.dirs {
+		s.kill(i)
+	}
+	code, out, stderr := outcome(t, "backup", "create", filepath.Join(t.TempDir(), "b"), "--data", s.dirs[0])
+	if code != 0 || !strings.Contains(stderr, "look at 2 of the servers' directories") || !strings.Contains(stderr, "of n1 ends with entry") {
+		t.Errorf("%d\n%s%s", code, out, stderr)
+	}
+}
+
+// contents are all files below a directory with their mode, owner, length and a sum of what is in them.
+func contents(t testing.TB, dir string) map[string]string {
+	t.Helper()
+	found := map[string]string{}
+	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		info, err := e.Info()
+		if err != nil {
+			return err
+		}
+		var text []byte
+		if info.Mode().IsRegular() {
+			text, err = os.ReadFile(path)
+		}
+		name, _ := filepath.Rel(dir, path)
+		owner := info.Sys().(*syscall.Stat_t).Uid
+		found[name] = fmt.Sprintf("%v %d %d %x", info.Mode(), owner, len(text), sha256.Sum256(text))
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return found
+}

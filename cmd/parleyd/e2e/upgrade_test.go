@@ -1,0 +1,56 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// The newest level is put in force by the server that runs in the directory. Who names another directory is told what is wrong.
+func TestUpgrade(t *testing.T) {
+	s := found(t, 1)
+	says(t, cli.ExitUsage, "needs --data", "upgrade")
+	says(t, cli.ExitConfig, "holds no server", "upgrade", "--data", t.TempDir())
+	says(t, cli.ExitNobody, "start it: parleyd serve", "upgrade", "--data", s.dirs[0])
+	s.startAll()
+	s.leader()
+	for range 2 {
+		if code, out, stderr := outcome(t, "upgrade", "--data", s.dirs[0]); code != cli.ExitOK || !strings.Contains(out, fmt.Sprintf("feature level %d is in force", chat.NewestLevel)) {
+			t.Errorf("%d %s%s", code, out, stderr)
+		}
+	}
+}
+
+// upgradableWithoutN3 starts three servers that know a level above the one in force, and stops the third.
+func upgradableWithoutN3(t *testing.T) *realnettest.Cluster {
+	c := realnettest.Start(t, realnettest.Options{Older: func(int) bool { return false }})
+	c.Leader()
+	for i := range 3 {
+		c.Until("all to know of each other", func() bool { st := c.Status(i); return st != nil && len(st.GetBehind()) == 0 })
+	}
+	c.Stop(2)
+	return c
+}
+
+// A script's upgrade goes on without a server that is down, but warns.
+func TestUpgradeWarnsOfServerThatIsDown(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	c := upgradableWithoutN3(t)
+	o := operator{t: t, dir: c.Dir(c.Leader())}
+	o.sees("upgrade --ask", cli.ExitNo, "no terminal to ask at")
+	for i := range 2 {
+		code, out, stderr := outcome(t, "upgrade", "--data", o.dir)
+		if code != cli.ExitOK || out != fmt.Sprintf("feature level %d is in force\n", chat.NewestLevel) {
+			t.Fatalf("%d %s%s", code, out, stderr)
+		}
+		if strings.Contains(stderr, "no answer from n3") != (i == 0) {
+			t.Errorf("run %d says %q", i+1, stderr)
+		}
+	}
+}
