@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -40,13 +41,24 @@ func Output(t testing.TB, cmd *exec.Cmd) string {
 	return r.Stdout
 }
 
+// CombinedOutput is like Output, but returns standard output and standard error together.
+func CombinedOutput(t testing.TB, cmd *exec.Cmd) string {
+	t.Helper()
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", cmd, err, out)
+	}
+	return string(out)
+}
+
 // Process is a program that runs beside a test.
 type Process struct {
 	Log *Log // its standard output, and its standard error unless the command has a writer for that
 
-	t     testing.TB
-	cmd   *exec.Cmd
-	ended chan struct{}
+	t       testing.TB
+	cmd     *exec.Cmd
+	ended   chan struct{}
+	stopped atomic.Bool // the test has called Stop
 }
 
 // Start starts cmd, and kills it when the test ends. A test that fails shows the end of the log.
@@ -117,10 +129,17 @@ func (p *Process) Wait() int {
 // Stop sends a signal unless the process has ended, and then waits as Wait does.
 func (p *Process) Stop(signal os.Signal) int {
 	p.t.Helper()
+	p.stopped.Store(true)
 	if p.cmd.Process.Signal(signal) != nil {
 		_ = p.cmd.Process.Kill() // Windows has no other signal
 	}
 	return p.Wait()
+}
+
+// Interrupt is Stop with SIGINT, as from Ctrl+C.
+func (p *Process) Interrupt() int {
+	p.t.Helper()
+	return p.Stop(os.Interrupt)
 }
 
 // Kill is Stop with SIGKILL.

@@ -6,9 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 
 	"parley/internal/proctest"
@@ -99,11 +97,8 @@ func (b binaries) operate(t testing.TB, args ...string) string {
 
 // servers are the processes of one cluster, n1 first.
 type servers struct {
-	t         testing.TB
-	dirs      []string
-	addresses []string
-	started   []*proctest.Process // the latest of each server
-	stopped   []bool              // by the test
+	*proctest.Cluster
+	t testing.TB
 
 	expectedError string // the beginning of one that the test causes
 
@@ -114,7 +109,7 @@ type servers struct {
 }
 
 func newServers(t testing.TB, dirs, addresses []string) *servers {
-	s := &servers{t: t, dirs: dirs, addresses: addresses, started: make([]*proctest.Process, len(dirs)), stopped: make([]bool, len(dirs))}
+	s := &servers{Cluster: proctest.NewCluster(t, dirs, addresses), t: t}
 	t.Cleanup(s.checkLogs)
 	return s
 }
@@ -123,40 +118,22 @@ func newServers(t testing.TB, dirs, addresses []string) *servers {
 // first founder.
 func found(t testing.TB, version binaries, n int, command string, settings ...string) *servers {
 	t.Helper()
-	root := t.TempDir()
-	addresses := realnettest.FreeAddresses(t, n)
-	var dirs, peers []string
-	for i, address := range addresses {
-		name := fmt.Sprint("n", i+1)
-		dirs = append(dirs, filepath.Join(root, name))
-		peers = append(peers, name+"="+address)
-	}
-	token := ""
-	for i, dir := range dirs {
-		args := append(strings.Fields(command), "--name", fmt.Sprint("n", i+1), "--data", dir)
-		if i == 0 {
-			args = append(append(args, "--peers", strings.Join(peers, ",")), settings...)
-		} else {
-			args = append(args, "--cluster", token)
-		}
-		if out := version.operate(t, args...); i == 0 {
-			token = strings.TrimSpace(out)
-		}
-	}
-	return newServers(t, dirs, addresses)
+	s := newServers(t, proctest.ServerDirs(t, n), realnettest.FreeAddresses(t, n))
+	s.Bootstrap(settings, func(_ int, flags []string) string {
+		return version.operate(t, append(strings.Fields(command), flags...)...)
+	})
+	return s
 }
 
 // start does not wait.
 func (s *servers) start(i int, version binaries, flags ...string) {
 	s.t.Helper()
-	cmd := version.command(s.t, "parleyd", append([]string{"serve", "--data", s.dirs[i]}, flags...)...)
-	s.started[i] = proctest.StartAfter(s.t, s.started[i], cmd)
-	s.stopped[i] = false
+	s.Launch(i, version.command(s.t, "parleyd", append([]string{"serve", "--data", s.Dirs[i]}, flags...)...))
 }
 
 func (s *servers) startAll(version binaries) {
 	s.t.Helper()
-	for i := range s.dirs {
+	for i := range s.Dirs {
 		s.start(i, version)
 	}
 }
@@ -174,41 +151,31 @@ func (s *servers) servePage(version binaries, flags ...string) string {
 	s.t.Helper()
 	address := realnettest.FreeAddresses(s.t, 1)[0]
 	s.serve(version, append(flags, "--web", address)...)
-	announced := regexp.MustCompile("chat in a browser.*" + address)
-	realnettest.Until(s.t, "the page", func() bool { return announced.MatchString(s.log(0)) })
+	s.Servers[0].AwaitMatch("chat in a browser.*" + address)
 	return "http://" + address
 }
 
 // person has a new, empty directory.
 func (s *servers) person(version binaries, name string) person {
-	return person{t: s.t, version: version, home: filepath.Join(s.t.TempDir(), name), servers: s.addresses}
-}
-
-// end sends a signal, waits for the end, and gives the exit code: -1 after SIGKILL.
-func (s *servers) end(i int, signal syscall.Signal) int {
-	s.stopped[i] = true
-	return s.started[i].Stop(signal)
+	return person{t: s.t, version: version, home: filepath.Join(s.t.TempDir(), name), servers: s.Addresses}
 }
 
 // checkLogs fails the test if a server has logged an error. One that finds its data wrong fetches that of the others, and
 // then all hold the same again.
 func (s *servers) checkLogs() {
-	for i, p := range s.started {
+	for i, p := range s.Servers {
 		if p == nil {
 			continue
 		}
-		log := s.log(i)
+		log := s.Log(i)
 		if s.expectedError != "" {
 			log = strings.ReplaceAll(log, `level=ERROR msg="`+s.expectedError, "")
 		}
 		if strings.Contains(log, "level=ERROR") {
-			s.t.Errorf("%s has met an error:\n%s", filepath.Base(s.dirs[i]), p.Log.Tail())
+			s.t.Errorf("%s has met an error:\n%s", filepath.Base(s.Dirs[i]), p.Log.Tail())
 		}
 	}
 }
-
-// log is all that a server has said.
-func (s *servers) log(i int) string { return s.started[i].Log.String() }
 
 // status is what parleyd status --json says in every release.
 type status struct {
@@ -227,7 +194,7 @@ type status struct {
 
 func (s *servers) status(version binaries) (v status) {
 	s.t.Helper()
-	r := proctest.Run(s.t, version.command(s.t, "parleyd", "status", "--json", "--server", strings.Join(s.addresses, ",")))
+	r := proctest.Run(s.t, version.command(s.t, "parleyd", "status", "--json", "--server", strings.Join(s.Addresses, ",")))
 	if err := json.Unmarshal([]byte(r.Stdout), &v); err != nil {
 		s.t.Fatalf("parleyd status --json: %v\n%s%s", err, r.Stdout, r.Stderr)
 	}
@@ -238,7 +205,7 @@ func (s *servers) status(version binaries) (v status) {
 func (s *servers) accounts() uint64 {
 	s.t.Helper()
 	var v status
-	r := proctest.Run(s.t, today.command(s.t, "parleyd", "status", "--json", "--data", s.dirs[0]))
+	r := proctest.Run(s.t, today.command(s.t, "parleyd", "status", "--json", "--data", s.Dirs[0]))
 	if err := json.Unmarshal([]byte(r.Stdout), &v); err != nil || len(v.Members) == 0 {
 		s.t.Fatalf("parleyd status --json: %v\n%s%s", err, r.Stdout, r.Stderr)
 	}
@@ -249,11 +216,7 @@ func (s *servers) accounts() uint64 {
 func (s *servers) level(version binaries, n int) (v status) {
 	s.t.Helper()
 	realnettest.Until(s.t, fmt.Sprintf("%d servers that hold the same", n), func() bool {
-		for i, p := range s.started {
-			if p != nil && !p.Running() && !s.stopped[i] {
-				s.t.Fatalf("%s has ended by itself, with exit code %d", filepath.Base(s.dirs[i]), p.Wait())
-			}
-		}
+		s.RequireNoCrash()
 		v = s.status(version)
 		level := v.Up == n && v.Leader != "" && v.Index > 0
 		for _, m := range v.Members {

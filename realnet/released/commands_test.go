@@ -131,7 +131,7 @@ func newFile(t *testing.T, name, content string) (path string) {
 }
 
 func (s *script) who(name string) person {
-	return person{t: s.t, version: s.commands, home: filepath.Join(s.dir, name), servers: s.cluster.addresses}
+	return person{t: s.t, version: s.commands, home: filepath.Join(s.dir, name), servers: s.cluster.Addresses}
 }
 
 // do runs lines such as "ada send bob one": a person and the arguments of parley, or parleyd and its arguments.
@@ -145,7 +145,7 @@ func (s *script) do(lines ...string) {
 			if strings.HasPrefix(args, "export ") && s.server == today { // it opens the data, whose level a release does not know
 				version = today
 			}
-			cmd = version.command(s.t, "parleyd", append(strings.Fields(args), "--data", s.cluster.dirs[0])...)
+			cmd = version.command(s.t, "parleyd", append(strings.Fields(args), "--data", s.cluster.Dirs[0])...)
 		}
 		r := proctest.Run(s.t, cmd)
 		if name == "parleyd" && !strings.Contains(args, "--json") {
@@ -210,7 +210,7 @@ func directScript(s *script) []answer {
 	s.answers = append(s.answers, watch(s.t, s.who("ada"), 3))
 	s.do("ada whoami", "ada passwd", "bob logout", "bob whoami", "bob login bob --label desk", "bob history ada",
 		"bob delete-account --yes", "ada send bob four", "ada list")
-	s.cluster.end(0, syscall.SIGTERM)
+	s.cluster.Stop(0, syscall.SIGTERM)
 	s.do("ada send bob five --timeout 1s")
 	if last := len(s.answers) - 1; s.commands != today && s.answers[last].code == 75 {
 		s.t.Log("the last two commands are not compared: the released client's time ended while it dialled")
@@ -240,7 +240,7 @@ func roomsScript(s *script) []answer {
 		"ada user resume cleo", "ada user passwd cleo --password-file "+s.password, "ada user role bob admin",
 		"ada2 login ada --label phone", "ada2 room list",
 		"parleyd user delete cleo --yes", "ada list", "parleyd set registration invite", "dan signup dan")
-	s.keep("parleyd status", proctest.Run(s.t, s.commands.command(s.t, "parleyd", "status", "--json", "--server", s.cluster.addresses[0])))
+	s.keep("parleyd status", proctest.Run(s.t, s.commands.command(s.t, "parleyd", "status", "--json", "--server", s.cluster.Addresses[0])))
 	return s.answers
 }
 

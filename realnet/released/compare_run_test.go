@@ -178,7 +178,7 @@ func (rd *reader) watch(r reading) proctest.Result {
 func (rd *reader) startServers() {
 	rd.servers = rd.release.storedServers(rd.t, rd.dir)
 	rd.servers.expectedError = "the backup has failed" // if it begins before the election; n1 tries again
-	for _, dir := range rd.servers.dirs[1:] {          // so that settle need not wait until they find their old backups
+	for _, dir := range rd.servers.Dirs[1:] {          // so that settle need not wait until they find their old backups
 		check(rd.t, os.RemoveAll(filepath.Join(dir, "backups")))
 	}
 	rd.servers.start(0, rd.version, rd.serveFlags(filepath.Join(rd.dir, "new-backups"))...)
@@ -241,8 +241,8 @@ func (rd *reader) replaceLeader(leader any) {
 		rd.runOnce("parleyd lead: n1 --data n1") // the next status shows whether it has worked
 		return
 	}
-	i := slices.IndexFunc(rd.servers.dirs, func(dir string) bool { return filepath.Base(dir) == leader })
-	rd.servers.end(i, syscall.SIGKILL)
+	i := slices.IndexFunc(rd.servers.Dirs, func(dir string) bool { return filepath.Base(dir) == leader })
+	rd.servers.Stop(i, syscall.SIGKILL)
 	rd.servers.leader(rd.version)
 	rd.servers.start(i, rd.version, rd.serveFlags("off")...)
 }

@@ -82,7 +82,7 @@ func TestReleasedRefreshTokensAreRenewed(t *testing.T) {
 		sameObjects(t, linkedAccounts(t, ada), linked)
 
 		s.company.slowToUma.Store(false)
-		today.operate(t, "sso", "set", "--refresh-every", "2s", "--data", s.dirs[0])
+		today.operate(t, "sso", "set", "--refresh-every", "2s", "--data", s.Dirs[0])
 		for _, token := range linesOf(t, dir, "expected", "tokens.txt") {
 			realnettest.Until(t, "the renewal of "+token, func() bool {
 				_, renewed := s.company.renewed.Load(token)
@@ -127,7 +127,7 @@ func TestReleasedFoundersGoOn(t *testing.T) {
 		for i := range dirs {
 			args := []string{"found", "--team", "--founders", strings.Join(addresses, ","), "--advertise", addresses[i],
 				"--secret-file", filepath.Join(dir, "founding-secret.txt"), "--data", dirs[i]}
-			s.started[i] = proctest.Start(t, today.command(t, "parleyd", slices.Concat(args, withoutPages)...))
+			s.Launch(i, today.command(t, "parleyd", slices.Concat(args, withoutPages)...))
 		}
 		s.level(today, 3)
 		for _, founder := range dirs {
@@ -147,7 +147,7 @@ func TestReleasedFoundersTokenRestores(t *testing.T) {
 		r.promised(t, dataOpens)
 		dirs := []string{filepath.Join(t.TempDir(), "n1"), filepath.Join(t.TempDir(), "n2")}
 		s := newServers(t, dirs, []string{r.address(5), r.address(6)})
-		for i, data := range s.dirs {
+		for i, data := range s.Dirs {
 			today.operate(t, "backup", "restore", filepath.Join(dir, "backup.parley"),
 				"--name", filepath.Base(data), "--cluster", lineOf(t, dir, "founders-token.txt"), "--data", data)
 			s.start(i, today, withoutPages...)

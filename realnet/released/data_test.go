@@ -76,7 +76,7 @@ func (r release) storedServers(t *testing.T, dir string) *servers {
 
 // storedPerson runs today's parley with a profile in dir.
 func (s *servers) storedPerson(dir, home string) person {
-	return person{t: s.t, version: today, home: filepath.Join(dir, home), servers: s.addresses}
+	return person{t: s.t, version: today, home: filepath.Join(dir, home), servers: s.Addresses}
 }
 
 // Servers and people of a release go on with today's commands where they were killed: nothing is missing, twice or out of order.
@@ -98,7 +98,7 @@ func TestReleasedServersAndPeople(t *testing.T) {
 		if r.warning != "" {
 			health = "degraded"
 			realnettest.Until(t, "the stored warning", func() bool {
-				return r.hasOnlyStoredWarning(proctest.Run(t, today.command(t, "parleyd", "status", "--json", "--data", s.dirs[0])))
+				return r.hasOnlyStoredWarning(proctest.Run(t, today.command(t, "parleyd", "status", "--json", "--data", s.Dirs[0])))
 			})
 		}
 		if v := s.level(today, 3); v.Health != health || s.accounts() != r.accounts {
@@ -112,7 +112,7 @@ func TestReleasedServersAndPeople(t *testing.T) {
 		ada := who("home-ada")
 		bob := who("home-bob")
 		before := bob.parley("history", "ada", "--limit", "100", "--json")
-		if code := s.end(0, syscall.SIGKILL); code != -1 {
+		if code := s.Stop(0, syscall.SIGKILL); code != -1 {
 			t.Errorf("n1 had ended by itself, with exit code %d", code)
 		}
 		ada.parley("send", "bob", "without n1")
@@ -188,7 +188,7 @@ func peopleOf02(t *testing.T, s *servers, dir string, who func(home string) pers
 	password := filepath.Join(dir, "pw")
 
 	// n3 stays removed, and each server has the key that the others and the profiles know.
-	sameObjects(t, today.operate(t, "status", "--json", "--server", strings.Join(s.addresses, ",")), `{"size":3,"login_policy":"multi","members":[
+	sameObjects(t, today.operate(t, "status", "--json", "--server", strings.Join(s.Addresses, ",")), `{"size":3,"login_policy":"multi","members":[
 		{"id":"n1","role":"voter","key":"IkZlN5pXFC5rK-Q19J4vTzR_"},
 		{"id":"n2","role":"voter","key":"LRNW9vWw9P_mI6YjLYmq4bHJ"},
 		{"id":"n4","role":"voter","key":"zgh7B9WKyntFpDVz2dPSx7io"}]}`)
@@ -282,9 +282,9 @@ func TestReleasedBackup(t *testing.T) {
 		if s.accounts() != r.accounts {
 			t.Errorf("the new cluster has %d accounts, want %d", s.accounts(), r.accounts)
 		}
-		for i := range s.dirs {
-			s.end(i, syscall.SIGTERM)
+		for i := range s.Dirs {
+			s.Stop(i, syscall.SIGTERM)
 		}
-		whole("the new cluster's backup", today.operate(t, "backup", "create", backup+".again", "--data", s.dirs[0]))
+		whole("the new cluster's backup", today.operate(t, "backup", "create", backup+".again", "--data", s.Dirs[0]))
 	})
 }

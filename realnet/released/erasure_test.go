@@ -220,7 +220,7 @@ func TestUpgradeErasesNothingReadable(t *testing.T) {
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
 		r.promised(t, dataOpens)
-		for i := range s.dirs {
+		for i := range s.Dirs {
 			s.start(i, today, "--purge-after", "100ms")
 		}
 		s.level(today, 3)
@@ -231,18 +231,18 @@ func TestUpgradeErasesNothingReadable(t *testing.T) {
 		readAll := func() (all string) {
 			for _, home := range []string{"home-ada", "home-bob", "home-cleo"} {
 				for _, with := range conversations {
-					all += person{t: t, version: old, home: filepath.Join(dir, home), servers: s.addresses}.try("history", with, "--limit", "0").Stdout
+					all += person{t: t, version: old, home: filepath.Join(dir, home), servers: s.Addresses}.try("history", with, "--limit", "0").Stdout
 				}
 			}
 			return all
 		}
-		person{t: t, version: old, home: filepath.Join(dir, "home-ada"), servers: s.addresses}.parley("outbox", "retry")
+		person{t: t, version: old, home: filepath.Join(dir, "home-ada"), servers: s.Addresses}.parley("outbox", "retry")
 		before := readAll()
 		realnettest.Until(t, "the upgrade", func() bool { // it is refused until all servers have been heard
-			level, _ := realnet.UpgradeCluster(t.Context(), s.dirs[0])
+			level, _ := realnet.UpgradeCluster(t.Context(), s.Dirs[0])
 			return level >= uint32(chat.Teams)
 		})
-		for i := range s.dirs {
+		for i := range s.Dirs {
 			s.awaitPurge(i)
 		}
 		if after := readAll(); after != before || strings.Count(before, "\n") < 40 {
@@ -252,12 +252,12 @@ func TestUpgradeErasesNothingReadable(t *testing.T) {
 }
 
 func (s *servers) awaitPurge(i int) {
-	keys, err := realnet.ReadKeys(s.dirs[i])
+	keys, err := realnet.ReadKeys(s.Dirs[i])
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	realnettest.Until(s.t, "the sweep and the purge", func() bool {
-		st, _ := keys.AskStatus(s.t.Context(), s.addresses[i]) // without an answer it is asked again
+		st, _ := keys.AskStatus(s.t.Context(), s.Addresses[i]) // without an answer it is asked again
 		e := st.GetErasure()
 		return st.GetLevel() >= uint32(chat.Teams) && e != nil && !e.Blanking && e.Purged == e.Last
 	})

@@ -16,7 +16,7 @@ func TestReleasedClientsReadWhatIsScheduled(t *testing.T) {
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		r.promised(t, programsWork)
 		s := found(t, today, 1, "init", "--login-policy", "multi", "--send-rate", "0").serve(today)
-		today.operate(t, "upgrade", "--data", s.dirs[0])
+		today.operate(t, "upgrade", "--data", s.Dirs[0])
 		password := newFile(t, "password", "correct horse\n")
 		ada := s.person(today, "ada")
 		bob := s.person(today, "bob")
@@ -24,7 +24,7 @@ func TestReleasedClientsReadWhatIsScheduled(t *testing.T) {
 		ada.parley("signup", "ada", "--password-file", password)
 		bob.parley("signup", "bob", "--password-file", password)
 		old.parley("login", "bob", "--password-file", password)
-		today.operate(t, "user", "role", "ada", "admin", "--data", s.dirs[0])
+		today.operate(t, "user", "role", "ada", "admin", "--data", s.Dirs[0])
 		shows := func(text string, parts ...string) {
 			t.Helper()
 			for _, part := range parts {

@@ -40,16 +40,16 @@ func TestReleasedFilesOnAnotherDisk(t *testing.T) {
 		old, s, ada := startReleased(t, r)
 		plan := newFile(t, "plan.txt", "the plan")
 		ada.parley("send", "#general", "--file", plan)
-		s.end(0, syscall.SIGTERM)
-		files := filepath.Join(s.dirs[0], "files")
+		s.Stop(0, syscall.SIGTERM)
+		files := filepath.Join(s.Dirs[0], "files")
 		disk := filepath.Join(t.TempDir(), "disk")
 		check(t, errors.Join(os.Rename(files, disk), os.Symlink(disk, files)))
 		s.serve(old)
-		awaitFile(t, s.dirs[0], "files-disk")
-		s.end(0, syscall.SIGKILL)
+		awaitFile(t, s.Dirs[0], "files-disk")
+		s.Stop(0, syscall.SIGKILL)
 
 		check(t, errors.Join(os.Rename(disk, disk+"-away"), os.Mkdir(disk, 0o700)))
-		contains(t, proctest.Run(t, today.command(t, "parleyd", "verify", "--data", s.dirs[0])).Stderr, "is not mounted")
+		contains(t, proctest.Run(t, today.command(t, "parleyd", "verify", "--data", s.Dirs[0])).Stderr, "is not mounted")
 		check(t, errors.Join(os.Remove(disk), os.Rename(disk+"-away", disk)))
 		s.serve(today)
 		ada.parley("send", "#general", "--file", plan)
@@ -65,11 +65,11 @@ func TestReleasedFormerBackupFolder(t *testing.T) {
 	eachRelease(t, chat.Upkeep, func(t *testing.T, r release) {
 		old, s, _ := startReleased(t, r)
 		backUpInto := func(folder string) (backup string) {
-			s.end(0, syscall.SIGTERM)
+			s.Stop(0, syscall.SIGTERM)
 			s.serve(old, "--backups", folder)
 			backup = awaitFile(t, folder, "*.backup")
 			realnettest.Until(t, "the server's note of its backup", func() bool {
-				return objectsOf(t, textOf(t, s.dirs[0], "serve.json"))[0]["last-backup-folder"] == folder
+				return objectsOf(t, textOf(t, s.Dirs[0], "serve.json"))[0]["last-backup-folder"] == folder
 			})
 			return backup
 		}
@@ -77,8 +77,8 @@ func TestReleasedFormerBackupFolder(t *testing.T) {
 		present := backUpInto(t.TempDir())
 		s.killAndUpgrade()
 
-		contains(t, today.operate(t, "backup", "delete", "--data", s.dirs[0]), former)
-		today.operate(t, "backup", "delete", "--former-folders", "--yes", "--data", s.dirs[0])
+		contains(t, today.operate(t, "backup", "delete", "--data", s.Dirs[0]), former)
+		today.operate(t, "backup", "delete", "--former-folders", "--yes", "--data", s.Dirs[0])
 		if _, err := os.Stat(former); !os.IsNotExist(err) {
 			t.Errorf("%s is not deleted: %v", former, err)
 		}
@@ -108,8 +108,8 @@ func TestReleasedPreviews(t *testing.T) {
 			return sizes
 		}
 		want := sizes()
-		awaitFile(t, s.dirs[0], "files", "previews", "*", "*.square*")
-		s.end(0, syscall.SIGKILL)
+		awaitFile(t, s.Dirs[0], "files", "previews", "*", "*.square*")
+		s.Stop(0, syscall.SIGKILL)
 		v.page = s.servePage(today)
 		v.header.Set("Origin", v.page)
 		if got := sizes(); got != want {

@@ -28,8 +28,8 @@ func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 	page := realnettest.FreeAddresses(t, 1)[0]
 	s.startAll(old)
 	s.leader(old)
-	ada := person{t: t, version: old, home: filepath.Join(t.TempDir(), "ada"), servers: s.addresses}
-	bob, err := realnet.NewClient(realnet.ClientConfig{Servers: s.addresses, Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: realnettest.Patience})
+	ada := person{t: t, version: old, home: filepath.Join(t.TempDir(), "ada"), servers: s.Addresses}
+	bob, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: realnettest.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +47,7 @@ func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 	must(bob.Do(ctx, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops}))
 	must(bob.Do(ctx, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ada"}))
 	open := func() *realnet.Import {
-		im, err := realnet.OpenImport(ctx, s.dirs[0])
+		im, err := realnet.OpenImport(ctx, s.Dirs[0])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -69,11 +69,11 @@ func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 		}
 	}
 	refuses("older version")
-	s.end(0, syscall.SIGTERM)
+	s.Stop(0, syscall.SIGTERM)
 	s.start(0, today, "--web", page)
 	s.leader(today)
 	refuses("parleyd upgrade")
-	if _, err := realnet.UpgradeCluster(ctx, s.dirs[0]); err != nil {
+	if _, err := realnet.UpgradeCluster(ctx, s.Dirs[0]); err != nil {
 		t.Fatal(err)
 	}
 
@@ -110,8 +110,8 @@ func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 	must(replica.Reply{}, err)
 	verify := func() {
 		t.Helper()
-		s.end(0, syscall.SIGTERM)
-		if out := today.operate(t, "verify", "--deep", "--data", s.dirs[0]); !strings.Contains(out, "an empty cluster") {
+		s.Stop(0, syscall.SIGTERM)
+		if out := today.operate(t, "verify", "--deep", "--data", s.Dirs[0]); !strings.Contains(out, "an empty cluster") {
 			t.Errorf("the log was not replayed:\n%s", out)
 		}
 		s.start(0, today)

@@ -51,7 +51,7 @@ func continueImport(t *testing.T, r release) {
 	s := found(t, old, 1, "init", "--auth", "open").serve(old)
 	imports := func(version binaries, want string, args ...string) {
 		t.Helper()
-		sameObjects(t, version.operate(t, append([]string{"import", "slack", "--json", "--data", s.dirs[0]}, args...)...), want)
+		sameObjects(t, version.operate(t, append([]string{"import", "slack", "--json", "--data", s.Dirs[0]}, args...)...), want)
 	}
 	ada := s.person(old, "ada")
 	ada.parley("signup", "ada")
@@ -59,14 +59,14 @@ func continueImport(t *testing.T, r release) {
 	ada.parley("send", "#ops", "written here")
 	ada.parley("unsend", "#ops", "2")
 	if r.Level >= chat.Upkeep {
-		_, err := realnet.Operate(t.Context(), s.dirs[0], chat.UpdateImport{})
+		_, err := realnet.Operate(t.Context(), s.Dirs[0], chat.UpdateImport{})
 		check(t, err)
 		s.killWithRowIn("import_update")
 	} else {
-		s.end(0, syscall.SIGTERM)
+		s.Stop(0, syscall.SIGTERM)
 	}
 	s.serve(today)
-	_, err := realnet.UpgradeCluster(t.Context(), s.dirs[0])
+	_, err := realnet.UpgradeCluster(t.Context(), s.Dirs[0])
 	check(t, err)
 	ada.parley("read")
 
@@ -85,6 +85,6 @@ func continueImport(t *testing.T, r release) {
 		{"seq":5,"body":"written here"}
 		{"seq":6,"body":"second reply","thread":1}
 		{"seq":7,"body":"news for @ada"}`)
-	s.end(0, syscall.SIGTERM)
-	contains(t, today.operate(t, "verify", "--deep", "--data", s.dirs[0]), "an empty cluster") // from which it has replayed the log
+	s.Stop(0, syscall.SIGTERM)
+	contains(t, today.operate(t, "verify", "--deep", "--data", s.Dirs[0]), "an empty cluster") // from which it has replayed the log
 }

@@ -24,16 +24,16 @@ func TestReleasedBackupDatedAhead(t *testing.T) {
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
 		old, s, ada := startReleased(t, r)
 		folder := t.TempDir()
-		s.end(0, syscall.SIGTERM)
+		s.Stop(0, syscall.SIGTERM)
 		s.serve(old, "--backups", folder)
 		remembered := func(name string) string {
-			value, _ := objectsOf(t, textOf(t, s.dirs[0], "serve.json"))[0][name].(string)
+			value, _ := objectsOf(t, textOf(t, s.Dirs[0], "serve.json"))[0][name].(string)
 			return value
 		}
 		backupAfter := func(previous string) string {
 			realnettest.Until(t, "the next backup", func() bool {
 				last := remembered("last-backup")
-				return last != previous && strings.Contains(s.log(0), last)
+				return last != previous && strings.Contains(s.Log(0), last)
 			})
 			return remembered("last-backup")
 		}
@@ -51,7 +51,7 @@ func TestReleasedBackupDatedAhead(t *testing.T) {
 			ahead = redateBackup(t, folder, later, date)
 			later = backupAfter(later)
 		}
-		s.end(0, syscall.SIGKILL)
+		s.Stop(0, syscall.SIGKILL)
 		realnettest.Until(t, "the date of "+ahead, func() bool { return time.Now().After(date.Add(time.Second)) })
 
 		s.serve(today, "--backup-every", "1s", "--backup-keep", "1000")

@@ -29,9 +29,9 @@ func TestReleasedServerWithAReleasedBallast(t *testing.T) {
 		logs := t.TempDir()
 		s := newServers(t, []string{filepath.Join(disk, "n1")}, realnettest.FreeAddresses(t, 1))
 		s.expectedError = "the disk is full"
-		old.operate(t, "init", "--auth", "open", "--name", "n1", "--data", s.dirs[0], "--peers", "n1="+s.addresses[0])
+		old.operate(t, "init", "--auth", "open", "--name", "n1", "--data", s.Dirs[0], "--peers", "n1="+s.Addresses[0])
 		ballast := func() int64 {
-			info, err := os.Stat(filepath.Join(s.dirs[0], "ballast"))
+			info, err := os.Stat(filepath.Join(s.Dirs[0], "ballast"))
 			if err != nil {
 				return 0
 			}
@@ -39,7 +39,7 @@ func TestReleasedServerWithAReleasedBallast(t *testing.T) {
 		}
 		awaitSpace := func(version binaries, want string) {
 			realnettest.Until(t, "status to call the disk "+want, func() bool {
-				status := proctest.Run(t, version.command(t, "parleyd", "status", "--json", "--data", s.dirs[0]))
+				status := proctest.Run(t, version.command(t, "parleyd", "status", "--json", "--data", s.Dirs[0]))
 				return strings.Contains(status.Stdout, `"space":"`+want+`"`)
 			})
 		}
@@ -52,9 +52,9 @@ func TestReleasedServerWithAReleasedBallast(t *testing.T) {
 		realnettest.Until(t, "the ballast", func() bool { return ballast() == whole })
 		filler := fillDiskUpTo(t, disk, 512<<10) // with nothing left, the server would restart, and delete its ballast
 		awaitSpace(old, "full")
-		old.operate(t, "room", "delete", "first", "--confirm", "first", "--data", s.dirs[0])
+		old.operate(t, "room", "delete", "first", "--confirm", "first", "--data", s.Dirs[0])
 		realnettest.Until(t, "the release of some ballast", func() bool { return ballast() < whole })
-		s.end(0, syscall.SIGTERM)
+		s.Stop(0, syscall.SIGTERM)
 		left := ballast()
 		if released := replayReleasedBallast(t, awaitFile(t, logs, "*.diary")); left == 0 || released != whole-left {
 			t.Fatalf("%d of %d bytes of ballast are left, and the input log says that %d are released", left, whole, released)
@@ -67,7 +67,7 @@ func TestReleasedServerWithAReleasedBallast(t *testing.T) {
 		if got := ballast(); got != left {
 			t.Errorf("today's start has changed the ballast from %d to %d bytes", left, got)
 		}
-		today.operate(t, "room", "delete", "second", "--confirm", "second", "--data", s.dirs[0])
+		today.operate(t, "room", "delete", "second", "--confirm", "second", "--data", s.Dirs[0])
 
 		check(t, os.Remove(filler))
 		realnettest.Until(t, "the whole ballast", func() bool { return ballast() == whole })

@@ -23,7 +23,7 @@ func serveWithAda(t *testing.T, version binaries) (*servers, person) {
 
 // rowCounts returns the summary of a new backup, which counts the rows in each table.
 func (s *servers) rowCounts(version binaries) string {
-	return version.operate(s.t, "backup", "create", filepath.Join(s.t.TempDir(), "backup"), "--data", s.dirs[0])
+	return version.operate(s.t, "backup", "create", filepath.Join(s.t.TempDir(), "backup"), "--data", s.Dirs[0])
 }
 
 // A release restores a backup in place and confirms the restore. Today's server honours that confirmation by sending
@@ -37,18 +37,18 @@ func TestReleasedConfirmedRestore(t *testing.T) {
 		due := time.Now().Add(time.Minute)
 		ada.parley("send", "bob", "--at", due.Format(time.RFC3339), "from the backup")
 		backup := filepath.Join(t.TempDir(), "backup")
-		old.operate(t, "backup", "create", backup, "--data", s.dirs[0])
-		s.end(0, syscall.SIGTERM)
-		old.operate(t, "recover", "--from", backup, "--data", s.dirs[0])
+		old.operate(t, "backup", "create", backup, "--data", s.Dirs[0])
+		s.Stop(0, syscall.SIGTERM)
+		old.operate(t, "recover", "--from", backup, "--data", s.Dirs[0])
 		s.serve(old)
-		old.operate(t, "confirm-restore", "--yes", "--data", s.dirs[0])
+		old.operate(t, "confirm-restore", "--yes", "--data", s.Dirs[0])
 		contains(t, s.rowCounts(old), " scheduled 1,", " scheduled_restore 1,")
-		s.end(0, syscall.SIGTERM)
+		s.Stop(0, syscall.SIGTERM)
 
 		s.serve(today)
-		kept := awaitFile(t, s.dirs[0], "before-*")
-		contains(t, today.operate(t, "recover", "clean", "--data", s.dirs[0]), filepath.Base(kept))
-		today.operate(t, "recover", "clean", "--yes", "--data", s.dirs[0])
+		kept := awaitFile(t, s.Dirs[0], "before-*")
+		contains(t, today.operate(t, "recover", "clean", "--data", s.Dirs[0]), filepath.Base(kept))
+		today.operate(t, "recover", "clean", "--yes", "--data", s.Dirs[0])
 		if left, _ := filepath.Glob(kept); len(left) > 0 {
 			t.Errorf("recover clean left %q", left)
 		}
@@ -73,13 +73,13 @@ func TestReleasedLateItemsWithoutNotice(t *testing.T) {
 			want += fmt.Sprintf(`{"body":"item %d"}`, i)
 		}
 		first := objectsOf(t, ada.parley("later", "--json"))[0]["id"]
-		old.operate(t, "set", "send-rate", "1", "--data", s.dirs[0])
-		s.end(0, syscall.SIGTERM)
+		old.operate(t, "set", "send-rate", "1", "--data", s.Dirs[0])
+		s.Stop(0, syscall.SIGTERM)
 		<-time.After(time.Until(due) + time.Minute + time.Second) // an item counts as late after a minute
 		s.serve(old)
 		history := []string{"history", "bob", "--limit", "100", "--json"}
 		ada.awaitText("item 0", history...)
-		s.end(0, syscall.SIGTERM)
+		s.Stop(0, syscall.SIGTERM)
 		contains(t, s.rowCounts(old), fmt.Sprintf(" scheduled %d,", items)) // the notice deletes the items that were sent
 
 		s.serve(today)
@@ -95,13 +95,13 @@ func TestReleasedLegacyAPIFromAnUpgrade(t *testing.T) {
 		earlier := named("0.4").commands(t)
 		r.promised(t, programsWork, dataOpens)
 		s := found(t, earlier, 1, "init").serve(earlier)
-		earlier.operate(t, "bot", "create", "echo", "--data", s.dirs[0])
+		earlier.operate(t, "bot", "create", "echo", "--data", s.Dirs[0])
 		for i, version := range []binaries{r.commands(t), today} {
-			s.end(0, syscall.SIGTERM)
+			s.Stop(0, syscall.SIGTERM)
 			s.serve(version)
-			version.operate(t, "upgrade", "--data", s.dirs[0])
-			version.operate(t, "bot", "create", fmt.Sprint("newer", i), "--data", s.dirs[0])
-			echo, newer, _ := strings.Cut(version.operate(t, "bot", "list", "--json", "--data", s.dirs[0]), "newer0")
+			version.operate(t, "upgrade", "--data", s.Dirs[0])
+			version.operate(t, "bot", "create", fmt.Sprint("newer", i), "--data", s.Dirs[0])
+			echo, newer, _ := strings.Cut(version.operate(t, "bot", "list", "--json", "--data", s.Dirs[0]), "newer0")
 			if !strings.Contains(echo, `"legacy_api":true`) || strings.Contains(newer, `"legacy_api":true`) {
 				t.Errorf("want legacy-api only for echo:\n%snewer0%s", echo, newer)
 			}
@@ -114,13 +114,13 @@ func TestUpgradeStoresNoLegacy(t *testing.T) {
 	tier.Nightly(t, "promises")
 	old := named("0.5").commands(t)
 	s := found(t, old, 1, "init").serve(old)
-	old.operate(t, "bot", "create", "echo", "--data", s.dirs[0])
-	s.end(0, syscall.SIGTERM)
+	old.operate(t, "bot", "create", "echo", "--data", s.Dirs[0])
+	s.Stop(0, syscall.SIGTERM)
 	s.serve(today, "--no-legacy", "mentions")
-	today.operate(t, "upgrade", "--data", s.dirs[0])
-	s.end(0, syscall.SIGTERM)
+	today.operate(t, "upgrade", "--data", s.Dirs[0])
+	s.Stop(0, syscall.SIGTERM)
 	s.serve(today)
-	list := today.operate(t, "bot", "list", "--json", "--data", s.dirs[0])
+	list := today.operate(t, "bot", "list", "--json", "--data", s.Dirs[0])
 	if !strings.Contains(list, `"legacy_retries":true`) || strings.Contains(list, `"legacy_mentions":true`) {
 		t.Errorf("want legacy-retries without legacy-mentions:\n%s", list)
 	}

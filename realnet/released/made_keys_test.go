@@ -37,8 +37,8 @@ func TestReleasedKeysInARepeatWindow(t *testing.T) {
 		ada := s.person(old, "ada")
 		ada.parley("signup", "ada")
 		ada.parley("room", "create", "ops")
-		token := strings.TrimSpace(old.operate(t, "bot", "create", "echo", "--data", s.dirs[0]))
-		old.operate(t, "bot", "set", "echo", "repeat-window", "1h", "--data", s.dirs[0])
+		token := strings.TrimSpace(old.operate(t, "bot", "create", "echo", "--data", s.Dirs[0]))
+		old.operate(t, "bot", "set", "echo", "repeat-window", "1h", "--data", s.Dirs[0])
 		bot := newBot(t, page, token)
 		bot.succeeds("conversations.join", `{"channel":"ops"}`)
 
@@ -62,10 +62,10 @@ func TestReleasedKeysInARepeatWindow(t *testing.T) {
 		}
 		repeats("at the release")
 
-		s.end(0, syscall.SIGKILL)
+		s.Stop(0, syscall.SIGKILL)
 		bot.page = s.servePage(today)
 		repeats("at the release's level")
-		today.operate(t, "upgrade", "--data", s.dirs[0])
+		today.operate(t, "upgrade", "--data", s.Dirs[0])
 		repeats("at today's level")
 		bot.succeeds("chat.postMessage", `{"channel":"ops","text":"the build is done"}`)
 		sameObjects(t, ada.parley("history", "#ops", "--limit", "1", "--json"), `{"seq":6,"body":"the build is done"}`)
@@ -82,19 +82,19 @@ func TestReleasedRefreshTokensFromBelowLevel9(t *testing.T) {
 		earlier := named("0.4").commands(t) // it founds a cluster at level 8
 		provider := startTokenRecorder(t)
 		s := found(t, earlier, 1, "init").serve(earlier)
-		earlier.operate(t, "sso", "set", "--data", s.dirs[0], "--issuer", provider.Issuer, "--client-id", oidctest.ClientID,
+		earlier.operate(t, "sso", "set", "--data", s.Dirs[0], "--issuer", provider.Issuer, "--client-id", oidctest.ClientID,
 			"--client-secret-file", newFile(t, "secret", oidctest.ClientSecret), "--url", "http://localhost", "--allow-everybody")
 		sam := provider.signIn(t, s, "sam")
-		s.end(0, syscall.SIGTERM)
+		s.Stop(0, syscall.SIGTERM)
 		s.serve(old)
 		uma := provider.signIn(t, s, "uma")
-		old.operate(t, "upgrade", "--data", s.dirs[0])
-		status := proctest.Run(t, old.command(t, "parleyd", "status", "--json", "--data", s.dirs[0]))
+		old.operate(t, "upgrade", "--data", s.Dirs[0])
+		status := proctest.Run(t, old.command(t, "parleyd", "status", "--json", "--data", s.Dirs[0]))
 		sameObjects(t, status.Stdout, fmt.Sprintf(`{"feature_level":%d}`, r.Level))
-		s.end(0, syscall.SIGKILL)
+		s.Stop(0, syscall.SIGKILL)
 
 		rowsIn := func(version binaries) string {
-			return version.operate(t, "backup", "create", filepath.Join(t.TempDir(), "backup"), "--data", s.dirs[0])
+			return version.operate(t, "backup", "create", filepath.Join(t.TempDir(), "backup"), "--data", s.Dirs[0])
 		}
 		rows := rowsIn(old)
 		contains(t, rows, " provider_link 2")
@@ -104,8 +104,8 @@ func TestReleasedRefreshTokensFromBelowLevel9(t *testing.T) {
 		}
 
 		s.serve(today)
-		today.operate(t, "upgrade", "--data", s.dirs[0])
-		today.operate(t, "sso", "set", "--refresh-every", "2s", "--data", s.dirs[0])
+		today.operate(t, "upgrade", "--data", s.Dirs[0])
+		today.operate(t, "sso", "set", "--refresh-every", "2s", "--data", s.Dirs[0])
 		for _, what := range []string{"the stored tokens", "their replacements"} {
 			realnettest.Until(t, "the renewal of "+what, func() bool { return len(without(stored, provider.unspent())) == 2 })
 			stored = provider.unspent()
@@ -172,10 +172,10 @@ func (p *tokenRecorder) signIn(t *testing.T, s *servers, name string) *realnette
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
 	p.Add(name, nil)
-	device := realnettest.NewPerson(name, "", s.addresses)
+	device := realnettest.NewPerson(name, "", s.Addresses)
 	t.Cleanup(device.Close)
 	device.Secrets.Way = chat.ByProvider
-	device.Secrets.Proof = proofFrom(t, p.Provider, s.dirs[0], name)
+	device.Secrets.Proof = proofFrom(t, p.Provider, s.Dirs[0], name)
 	if reply, err := device.Command(ctx, chat.SignIn{}); err != nil || reply.Code != "" {
 		t.Fatalf("sign %s in: %q, %v", name, reply.Code, err)
 	}

@@ -22,8 +22,8 @@ func TestReplaceAfterUpgrade(t *testing.T) {
 		s.startAll(old)
 		s.leader(old)
 		dir := t.TempDir()
-		ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.addresses}
-		bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.addresses}
+		ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.Addresses}
+		bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.Addresses}
 		ada.parley("signup", "ada")
 		bob.parley("signup", "bob")
 		adas := talk(ada, "bob", filepath.Join(dir, "history"))
@@ -37,24 +37,24 @@ func TestReplaceAfterUpgrade(t *testing.T) {
 			return r.Stdout
 		}
 		for i := range 2 {
-			s.end(i, syscall.SIGTERM)
+			s.Stop(i, syscall.SIGTERM)
 			s.start(i, today)
-			realnettest.Until(t, "the new version", func() bool { return strings.Count(s.log(i), "server started") == 2 })
+			realnettest.Until(t, "the new version", func() bool { return strings.Count(s.Log(i), "server started") == 2 })
 			adas.more(20)
 		}
 		if r.Level < chat.Members {
-			parleyd("n3 runs an older version", "invite", "server", "--data", s.dirs[0])
+			parleyd("n3 runs an older version", "invite", "server", "--data", s.Dirs[0])
 		}
-		realnettest.Until(t, "bob to count as absent", func() bool { return strings.Contains(s.log(0)+s.log(1), "lease ended") })
-		s.end(2, syscall.SIGKILL)
-		token := parleyd("parleyd://", "invite", "server", "--instead-of", "n3", "--data", s.dirs[0])
-		s.dirs[2] = filepath.Join(filepath.Dir(s.dirs[2]), "n4")
-		parleyd("for server n4", "join", token, "--no-serve", "--data", s.dirs[2], "--listen", s.addresses[2])
+		realnettest.Until(t, "bob to count as absent", func() bool { return strings.Contains(s.Log(0)+s.Log(1), "lease ended") })
+		s.Stop(2, syscall.SIGKILL)
+		token := parleyd("parleyd://", "invite", "server", "--instead-of", "n3", "--data", s.Dirs[0])
+		s.Dirs[2] = filepath.Join(filepath.Dir(s.Dirs[2]), "n4")
+		parleyd("for server n4", "join", token, "--no-serve", "--data", s.Dirs[2], "--listen", s.Addresses[2])
 		s.start(2, today)
-		realnettest.Until(t, "n4 to vote", func() bool { return strings.Contains(s.log(2), `"voters [n1 n2 n4]"`) })
-		parleyd("n4 leads", "lead", "n4", "--data", s.dirs[0])
-		parleyd("2 of 2 needed", "members", "remove", "n1", "--data", s.dirs[2])
-		parleyd("closed", "set", "registration", "closed", "--data", s.dirs[1])
+		s.AwaitText(2, `"voters [n1 n2 n4]"`)
+		parleyd("n4 leads", "lead", "n4", "--data", s.Dirs[0])
+		parleyd("2 of 2 needed", "members", "remove", "n1", "--data", s.Dirs[2])
+		parleyd("closed", "set", "registration", "closed", "--data", s.Dirs[1])
 		sent := adas.stop()
 		received(t, bob.parley("read", "--json"), "ada", sent)
 	})

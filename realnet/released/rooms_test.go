@@ -24,9 +24,9 @@ func TestRoomsAndReleasedPrograms(t *testing.T) {
 	s := found(t, old, 1, "init", "--auth", "open", "--send-rate", "0")
 	s.startAll(old)
 	s.leader(old)
-	ada := person{t: t, version: old, home: filepath.Join(t.TempDir(), "ada"), servers: s.addresses}
+	ada := person{t: t, version: old, home: filepath.Join(t.TempDir(), "ada"), servers: s.Addresses}
 	ada.parley("signup", "ada")
-	bob, err := realnet.NewClient(realnet.ClientConfig{Servers: s.addresses, Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: realnettest.Patience})
+	bob, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: realnettest.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func TestRoomsAndReleasedPrograms(t *testing.T) {
 	tooOld(bob.Do(t.Context(), create))
 	must(chat.Send{To: "ada", Body: "before"})
 
-	s.end(0, syscall.SIGTERM)
+	s.Stop(0, syscall.SIGTERM)
 	s.start(0, today)
 	must(create, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ada"}, chat.Send{To: "#ops", Body: "hello"},
 		chat.Unsend{In: chat.Where{Name: "ada"}, Seq: 1}, chat.Send{To: "ada", Body: "after"})

@@ -70,7 +70,7 @@ func (r release) visitRoutes(t *testing.T, version binaries) *visitor {
 	for _, path := range []string{"/", "/join", "/icon.svg", "/api/session"} {
 		v.request(200, "GET", page+path, "")
 	}
-	if text := v.request(200, "GET", page+"/api/servers", ""); !strings.HasPrefix(text, "parley://"+s.addresses[0]+"/#") {
+	if text := v.request(200, "GET", page+"/api/servers", ""); !strings.HasPrefix(text, "parley://"+s.Addresses[0]+"/#") {
 		t.Errorf("/api/servers says %s", text)
 	}
 	v.request(404, "GET", page+"/nothing", "")
@@ -81,7 +81,7 @@ func (r release) visitRoutes(t *testing.T, version binaries) *visitor {
 	v.request(200, "POST", page+"/api/session", `{"signup":{"name":"ada"},"password":"right"}`)
 	session := objectsOf(t, v.request(200, "GET", page+"/api/session", ""))[0]
 	v.request(403, "GET", page+"/api/cluster", "")
-	version.operate(t, "user", "role", "ada", "admin", "--data", s.dirs[0])
+	version.operate(t, "user", "role", "ada", "admin", "--data", s.Dirs[0])
 	v.request(200, "GET", page+"/api/cluster", "")
 	socket := fmt.Sprint(page, "/api/socket?device=", session["device"])
 	steps := roomsFrames
@@ -100,7 +100,7 @@ func (r release) visitRoutes(t *testing.T, version binaries) *visitor {
 	if r.Level >= chat.Continuity {
 		v.request(200, "POST", page+"/api/signout", "")
 		v.request(200, "POST", page+"/api/filters", `{"words":"plan -draft has:file is:thread during:2020","forgiving":true}`)
-		version.operate(t, "bot", "create", "echo", "--data", s.dirs[0])
+		version.operate(t, "bot", "create", "echo", "--data", s.Dirs[0])
 		steps = slices.Concat(steps, continuityFrames)
 	}
 	v.socket(socket, withLogout(steps))

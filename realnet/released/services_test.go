@@ -39,9 +39,9 @@ func startReleased(t *testing.T, r release) (old binaries, s *servers, ada perso
 
 // killAndUpgrade replaces the only server by today's, at today's feature level.
 func (s *servers) killAndUpgrade() {
-	s.end(0, syscall.SIGKILL)
+	s.Stop(0, syscall.SIGKILL)
 	s.serve(today)
-	today.operate(s.t, "upgrade", "--data", s.dirs[0])
+	today.operate(s.t, "upgrade", "--data", s.Dirs[0])
 }
 
 // Files that a release has put into a bucket are read from there, and its backup in a bucket restores with them.
@@ -70,28 +70,28 @@ func TestReleasedBuckets(t *testing.T) {
 			awaitObject("files", fmt.Sprintf("%x", sha256.Sum256([]byte(text))))
 			return fmt.Sprint(objectsOf(t, out)[0]["seq"])
 		}
-		credentials := filepath.Join(s.dirs[0], "bucket-credentials")
+		credentials := filepath.Join(s.Dirs[0], "bucket-credentials")
 		check(t, os.WriteFile(credentials, []byte("AWS_ACCESS_KEY_ID=test\nAWS_SECRET_ACCESS_KEY=test\n"), 0o600))
-		old.operate(t, "files", "bucket", s3.URL+"/files?region=test", "--data", s.dirs[0])
+		old.operate(t, "files", "bucket", s3.URL+"/files?region=test", "--data", s.Dirs[0])
 		seq := send("before the upgrade")
-		s.end(0, syscall.SIGTERM)
+		s.Stop(0, syscall.SIGTERM)
 		s.serve(old, "--backups", s3.URL+"/backups?region=test")
 		backupURL := s3.URL + "/backups/" + awaitObject("backups", ".backup") + "?region=test"
 
-		s.end(0, syscall.SIGKILL)
-		check(t, os.RemoveAll(filepath.Join(s.dirs[0], "files"))) // the cache
+		s.Stop(0, syscall.SIGKILL)
+		check(t, os.RemoveAll(filepath.Join(s.Dirs[0], "files"))) // the cache
 		s.serve(today)
 		ada.version = today
 		contains(t, ada.parley("download", "#general", seq, "--output", "-"), "before the upgrade")
 		send("after the upgrade")
-		contains(t, today.operate(t, "backup", "schedule", "--data", s.dirs[0]), s3.URL+"/backups")
-		s.end(0, syscall.SIGTERM)
+		contains(t, today.operate(t, "backup", "schedule", "--data", s.Dirs[0]), s3.URL+"/backups")
+		s.Stop(0, syscall.SIGTERM)
 
 		s = newServers(t, []string{filepath.Join(t.TempDir(), "n1")}, realnettest.FreeAddresses(t, 1))
-		restore := today.command(t, "parleyd", "backup", "restore", backupURL, "--name", "n1", "--data", s.dirs[0], "--peers", "n1="+s.addresses[0])
+		restore := today.command(t, "parleyd", "backup", "restore", backupURL, "--name", "n1", "--data", s.Dirs[0], "--peers", "n1="+s.Addresses[0])
 		restore.Env = []string{"AWS_SHARED_CREDENTIALS_FILE=" + credentials}
 		proctest.Output(t, restore)
-		check(t, os.Link(credentials, filepath.Join(s.dirs[0], "bucket-credentials")))
+		check(t, os.Link(credentials, filepath.Join(s.Dirs[0], "bucket-credentials")))
 		ada = s.serve(today).person(today, "ada")
 		ada.parley("login", "ada")
 		contains(t, ada.parley("download", "#general", seq, "--output", "-"), "before the upgrade")
@@ -107,7 +107,7 @@ func TestReleasedPushSubscription(t *testing.T) {
 		service := pushtest.Start(t)
 		old, s, ada := startReleased(t, r)
 		set := func(version binaries, name, value string) {
-			version.operate(t, "set", name, value, "--data", s.dirs[0])
+			version.operate(t, "set", name, value, "--data", s.Dirs[0])
 		}
 		set(old, "push-hosts", service.Origin)
 		set(old, "push-delay", "1s")
@@ -131,8 +131,8 @@ func TestReleasedSharedAlert(t *testing.T) {
 	eachRelease(t, chat.Upkeep, func(t *testing.T, r release) {
 		service := pushtest.Start(t)
 		old, s, ada := startReleased(t, r)
-		old.operate(t, "set", "push-hosts", service.Origin, "--data", s.dirs[0])
-		old.operate(t, "set", "push-delay", "1s", "--data", s.dirs[0])
+		old.operate(t, "set", "push-hosts", service.Origin, "--data", s.Dirs[0])
+		old.operate(t, "set", "push-delay", "1s", "--data", s.Dirs[0])
 		bob := subscribe(t, s, service, "bob")
 		cleo := subscribe(t, s, service, "cleo")
 		bob.Answer(pushtest.Never)
@@ -148,14 +148,14 @@ func TestReleasedSharedAlert(t *testing.T) {
 // killWithRowIn kills the only server, and demands that it leaves one row in a table.
 func (s *servers) killWithRowIn(table string) {
 	s.t.Helper()
-	s.end(0, syscall.SIGKILL)
-	counts := today.operate(s.t, "backup", "create", filepath.Join(s.t.TempDir(), "backup"), "--data", s.dirs[0])
+	s.Stop(0, syscall.SIGKILL)
+	counts := today.operate(s.t, "backup", "create", filepath.Join(s.t.TempDir(), "backup"), "--data", s.Dirs[0])
 	contains(s.t, counts, " "+table+" 1")
 }
 
 // subscribe signs somebody up with a device that gets notifications. Names must differ in their first letter.
 func subscribe(t *testing.T, s *servers, service *pushtest.Service, name string) *pushtest.Device {
-	c, err := realnet.NewClient(realnet.ClientConfig{Servers: s.addresses, Device: [16]byte{name[0]}, Secret: [32]byte{1},
+	c, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: [16]byte{name[0]}, Secret: [32]byte{1},
 		Timeout: realnettest.Patience})
 	check(t, err)
 	defer c.Close()
@@ -184,9 +184,9 @@ func TestReleasedBotDirectory(t *testing.T) {
 	eachRelease(t, chat.Teams, func(t *testing.T, r release) {
 		old, s, ada := startReleased(t, r)
 		dir := filepath.Join(t.TempDir(), "echo")
-		token := strings.TrimSpace(old.operate(t, "bot", "create", "echo", "--data", s.dirs[0]))
+		token := strings.TrimSpace(old.operate(t, "bot", "create", "echo", "--data", s.Dirs[0]))
 		ada.parley("send", "echo", "one")
-		proctest.Output(t, exec.Command(r.builtThen(t, "echo"), dir, s.addresses[0], token))
+		proctest.Output(t, exec.Command(r.builtThen(t, "echo"), dir, s.Addresses[0], token))
 		ada.parley("send", "echo", "two")
 		s.killAndUpgrade()
 		proctest.Output(t, exec.Command(r.builtToday(t, "echo"), dir, "", ""))

@@ -29,7 +29,7 @@ func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
 		r.promised(t, programsWork)
 		old := r.commands(t)
 		s := found(t, today, 1, "init", "--login-policy", "multi").serve(today)
-		today.operate(t, "upgrade", "--data", s.dirs[0])
+		today.operate(t, "upgrade", "--data", s.Dirs[0])
 		signsIn := func(password, refusal string) person {
 			t.Helper()
 			p := s.person(old, "ada")
@@ -39,7 +39,7 @@ func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
 			}
 			return p
 		}
-		page := realnettest.NewPerson("ada", "correct horse", s.addresses)
+		page := realnettest.NewPerson("ada", "correct horse", s.Addresses)
 		defer page.Close()
 		gives := func(cmd chat.Command, way chat.Way, proof string) {
 			t.Helper()
@@ -66,7 +66,7 @@ func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
 		gives(chat.AddFactor{}, chat.ByNewFactor, app.Proof(onetime.Code(app.Seed, time.Now())))
 		needsSinglePassword("E_CODE_NEEDED|has a second factor") // clients before 0.4 have no words for the code
 
-		gives(chat.LinkProvider{}, chat.ByProvider, companyProof(t, s.dirs[0], "ada"))
+		gives(chat.LinkProvider{}, chat.ByProvider, companyProof(t, s.Dirs[0], "ada"))
 		needsSinglePassword(wrongPassword)
 		if reply, err := page.Query(t.Context(), replica.ListDevices{}); err != nil || len(reply.Devices.Devices) != 4 {
 			t.Errorf("the devices are %+v, %v; want two from before, and one for each single-use password", reply.Devices, err)

@@ -156,7 +156,7 @@ func (s *servers) awaitEndOfDoubts(version binaries) {
 		return
 	}
 	realnettest.Until(s.t, "the end of all doubts", func() bool {
-		return !strings.Contains(version.operate(s.t, "user", "list", "--json", "--data", s.dirs[0]), `"in_doubt":true`)
+		return !strings.Contains(version.operate(s.t, "user", "list", "--json", "--data", s.Dirs[0]), `"in_doubt":true`)
 	})
 }
 

@@ -55,9 +55,9 @@ func (s *storyRun) act(line string) {
 	case "found": // SERVER FLAGS: starts a founder, which waits for a cluster
 		s.start("found", first, others)
 	case "stop": // SERVER
-		s.servers.end(s.serverNamed(first), syscall.SIGTERM)
+		s.servers.Stop(s.serverNamed(first), syscall.SIGTERM)
 	case "kill": // SERVER
-		s.servers.end(s.serverNamed(first), syscall.SIGKILL)
+		s.servers.Stop(s.serverNamed(first), syscall.SIGKILL)
 
 	case "header": // NAME VALUE: for the next request
 		s.header.Set(first, others)
@@ -106,7 +106,7 @@ func (s *storyRun) crash(r reading, text string) {
 }
 
 func (s *storyRun) serverNamed(name string) int {
-	return slices.Index(s.servers.dirs, filepath.Join(s.dir, name))
+	return slices.Index(s.servers.Dirs, filepath.Join(s.dir, name))
 }
 
 // start runs a server with "parleyd serve" or "parleyd found", and waits until it listens.
@@ -116,18 +116,17 @@ func (s *storyRun) start(command, name, flags string) {
 	cmd := s.command(reading(line), false)
 	cmd.Env = s.environment()
 	earlier := 0
-	if s.servers.started[i] != nil {
-		earlier = s.servers.started[i].Log.Len()
+	if s.servers.Servers[i] != nil {
+		earlier = s.servers.Servers[i].Log.Len()
 	}
-	p := proctest.StartAfter(s.t, s.servers.started[i], cmd)
-	s.servers.started[i] = p
+	s.servers.Launch(i, cmd)
 	ready := "server started"
 	if strings.Contains(flags, "--web") {
 		ready = "chat in a browser"
 	} else if command == "found" {
 		ready = "holds no server yet"
 	}
-	realnettest.Until(s.t, ready, func() bool { return strings.Contains(p.Log.String()[earlier:], ready) })
+	s.servers.Servers[i].AwaitTextAfter(earlier, ready)
 }
 
 func (s *storyRun) startBucket() {
@@ -147,7 +146,7 @@ func (s *storyRun) startProvider() {
 }
 
 func (s *storyRun) link(name string) {
-	page := realnettest.NewPerson(name, storyPassword, s.servers.addresses[:1])
+	page := realnettest.NewPerson(name, storyPassword, s.servers.Addresses[:1])
 	defer page.Close()
 	gives := func(cmd chat.Command) {
 		reply, err := page.Command(s.t.Context(), cmd)
@@ -159,7 +158,7 @@ func (s *storyRun) link(name string) {
 	gives(chat.Prove{})
 	s.provider.Add(name, nil)
 	page.Secrets.Way = chat.ByProvider
-	page.Secrets.Proof = proofFrom(s.t, s.provider, s.servers.dirs[0], name)
+	page.Secrets.Proof = proofFrom(s.t, s.provider, s.servers.Dirs[0], name)
 	gives(chat.LinkProvider{})
 }
 

@@ -30,14 +30,14 @@ func storedTeam(t *testing.T, s *servers, dir string, who func(home string) pers
 		words := strings.Fields(line)
 		who("home-"+words[1]).printsExpected(t, dir, words[0], words[2:]...)
 	}
-	sameObjects(t, proctest.Run(t, today.command(t, "parleyd", "status", "--json", "--data", s.dirs[0])).Stdout,
+	sameObjects(t, proctest.Run(t, today.command(t, "parleyd", "status", "--json", "--data", s.Dirs[0])).Stdout,
 		`{"members":[{"id":"n1","role":"voter"},{"id":"n2","role":"voter"},{"id":"n4","role":"voter"}]}`)
 
 	// Bob gets all five files. n4 was down for the last, and fetches it.
 	if n := bob.downloadsAll(filepath.Join(dir, "sent"), "#ops", "#legacy", "ada,cleo", "#secret"); n != 5 {
 		t.Errorf("bob has %d files, want 5", n)
 	}
-	awaitFile(t, s.dirs[2], "files", "*", fmt.Sprintf("*-%x", sha256.Sum256([]byte(textOf(t, dir, "sent", "late.txt")))))
+	awaitFile(t, s.Dirs[2], "files", "*", fmt.Sprintf("*-%x", sha256.Sum256([]byte(textOf(t, dir, "sent", "late.txt")))))
 
 	// Ada is administrator on two devices. Her last message has arrived once, and her profile knows what she has sent under an id.
 	fromAda := `{"from":"ada","body":"unsettled"}`
@@ -68,7 +68,7 @@ func storedTeam(t *testing.T, s *servers, dir string, who func(home string) pers
 // accounts, so it comes last.
 func (s *servers) knowsImport(dir, export string, records int, bob person) {
 	out := today.operate(s.t, "import", "slack", filepath.Join(dir, export), "--match", filepath.Join(dir, "match.txt"),
-		"--data", s.dirs[0], "--json")
+		"--data", s.Dirs[0], "--json")
 	sameObjects(s.t, out, fmt.Sprintf(`{"imported":%d,"already":%[1]d}`, records))
 	sameObjects(s.t, bob.parley("history", "#legacy", "--json"), textOf(s.t, dir, "expected", "legacy.json"))
 }
@@ -76,7 +76,7 @@ func (s *servers) knowsImport(dir, export string, records int, bob person) {
 func (s *servers) hasSettings(wanted map[string]string) {
 	t := s.t
 	settings := map[any]any{}
-	for _, setting := range objectsOf(t, today.operate(t, "set", "--json", "--data", s.dirs[0]))[0]["settings"].([]any) {
+	for _, setting := range objectsOf(t, today.operate(t, "set", "--json", "--data", s.Dirs[0]))[0]["settings"].([]any) {
 		settings[setting.(map[string]any)["name"]] = setting.(map[string]any)["value"]
 	}
 	for name, want := range wanted {
@@ -163,7 +163,7 @@ func TestReleasedBackupsWithFilesAndExport(t *testing.T) {
 
 		s := found(t, today, 1, "init").serve(today)
 		export := filepath.Join(dir, "export.zip")
-		sameObjects(t, today.operate(t, "import", "slack", export, "--data", s.dirs[0], "--json"), r.exported)
+		sameObjects(t, today.operate(t, "import", "slack", export, "--data", s.Dirs[0], "--json"), r.exported)
 	})
 }
 

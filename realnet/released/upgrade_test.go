@@ -36,8 +36,8 @@ func rollingUpgrade(t *testing.T, r release) {
 
 	dir := t.TempDir()
 	h := &histories{dir: dir}
-	ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.addresses}
-	bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.addresses}
+	ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.Addresses}
+	bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.Addresses}
 	h.parley(ada, "signup", "ada")
 	h.parley(bob, "signup", "bob")
 	adas := talk(ada, "bob", h.next())
@@ -70,9 +70,9 @@ func TestRollingUpgradeWithRooms(t *testing.T) {
 
 		dir := t.TempDir()
 		h := &histories{dir: dir}
-		invite := strings.TrimSpace(old.operate(t, "invite", "--uses", "4", "--data", s.dirs[0]))
+		invite := strings.TrimSpace(old.operate(t, "invite", "--uses", "4", "--data", s.Dirs[0]))
 		join := func(name string, version binaries) person {
-			p := person{t: t, version: version, home: filepath.Join(dir, name), servers: s.addresses}
+			p := person{t: t, version: version, home: filepath.Join(dir, name), servers: s.Addresses}
 			h.parley(p, "join", invite, "--name", name, "--password-file", passwordFile(t))
 			if keys := textOf(t, p.home, "default", "keys"); !strings.Contains(keys, `"required":true`) {
 				t.Fatalf("%s may speak clear text: %s", name, keys)
@@ -166,7 +166,7 @@ func (s *servers) upgrade(old binaries, work func()) {
 	s.t.Helper()
 	versions := []binaries{old, old, old}
 	for i := range versions {
-		if code := s.end(i, syscall.SIGTERM); code != 0 {
+		if code := s.Stop(i, syscall.SIGTERM); code != 0 {
 			s.t.Errorf("n%d ends with exit code %d", i+1, code)
 		}
 		versions[i] = today
@@ -194,11 +194,11 @@ func (s *servers) lead(version binaries, versions []binaries) {
 		case versions[leader] == version:
 			return true
 		case lowest == "n3":
-			if r := proctest.Run(s.t, today.command(s.t, "parleyd", "lead", lowest, "--data", s.dirs[leader])); r.Code != 0 {
+			if r := proctest.Run(s.t, today.command(s.t, "parleyd", "lead", lowest, "--data", s.Dirs[leader])); r.Code != 0 {
 				s.t.Log(r.Stderr) // a server of 0.1 takes over, but cannot confirm it
 			}
 		default:
-			if code := s.end(leader, syscall.SIGTERM); code != 0 {
+			if code := s.Stop(leader, syscall.SIGTERM); code != 0 {
 				s.t.Errorf("%s ends with exit code %d", names[leader], code)
 			}
 			s.start(leader, versions[leader])
@@ -320,25 +320,25 @@ func TestSnapshotBetweenVersions(t *testing.T) {
 					s.start(2, old) // rooms need a word from every founder
 					s.level(today, 3)
 					dir := t.TempDir()
-					ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.addresses[:2]}
-					bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.addresses[:2]}
+					ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.Addresses[:2]}
+					bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.Addresses[:2]}
 					ada.parley("signup", "ada")
 					ada.parley("room", "create", "first")
-					s.end(2, syscall.SIGTERM)
+					s.Stop(2, syscall.SIGTERM)
 					bob.parley("signup", "bob")
 					r.useRooms(t, &histories{dir: dir}, "#ops", ada, bob)
 				}
-				load := exec.Command(filepath.Join(string(old), "parleybench"), "-server", strings.Join(s.addresses[:2], ","),
+				load := exec.Command(filepath.Join(string(old), "parleybench"), "-server", strings.Join(s.Addresses[:2], ","),
 					"-connections", "8", "-size", "16000", "-most", "2000", "-duration", "5m")
 				if r := proctest.Run(t, load); r.Code != 0 {
 					t.Fatalf("parleybench: exit code %d\n%s%s", r.Code, r.Stdout, r.Stderr)
 				}
 				realnettest.Until(t, "both to cut their logs", func() bool { // a leader keeps it a while for a peer that is away
-					return strings.Contains(s.log(0), "log compacted") && strings.Contains(s.log(1), "log compacted")
+					return strings.Contains(s.Log(0), "log compacted") && strings.Contains(s.Log(1), "log compacted")
 				})
 				s.start(2, c.receiver)
 				s.level(today, 3)
-				if log := s.log(2); !strings.Contains(log, "snapshot installed") {
+				if log := s.Log(2); !strings.Contains(log, "snapshot installed") {
 					t.Errorf("n3 has caught up without a snapshot")
 				}
 			})

@@ -23,7 +23,7 @@ func storedUpkeep(t *testing.T, s *servers, dir string, who func(home string) pe
 	s.hasSettings(map[string]string{"team-name": "Müller & Co", "edit": "always", "hide-names": "on",
 		"guest-daily-files": "20MiB", "session-max": "365d", "session-idle": "80d",
 		"backup-recipient": regexp.MustCompile(`age1\w+`).FindString(textOf(t, dir, "backup.key"))})
-	sameObjects(t, today.operate(t, "retention", "--json", "--data", s.dirs[0]), `{"imported":{"by_date":true}}`)
+	sameObjects(t, today.operate(t, "retention", "--json", "--data", s.Dirs[0]), `{"imported":{"by_date":true}}`)
 
 	// Fay has used the invite, so she is in #news. Only its owner begins messages there.
 	fay := who("home-fay")

@@ -60,7 +60,7 @@ func useWebAPI(t *testing.T, version binaries) []answer {
 	ada := s.person(version, "ada")
 	ada.parley("signup", "ada", "--password-file", passwordFile(t))
 	ada.parley("room", "create", "ops")
-	bot := newBot(t, page, strings.TrimSpace(version.operate(t, "bot", "create", "echo", "--data", s.dirs[0])))
+	bot := newBot(t, page, strings.TrimSpace(version.operate(t, "bot", "create", "echo", "--data", s.Dirs[0])))
 
 	self := bot.succeeds("auth.test", `{}`)
 	contains(t, bot.call("chat.postMessage", `{"channel":"ops","text":"early"}`), "not_in_channel")

@@ -56,7 +56,7 @@ const (
 )
 
 func (y *year) begin() {
-	invite := y.find(invitePattern, y.operator(0, "init", "--team", "--advertise", y.addresses[0]))
+	invite := y.find(invitePattern, y.operator(0, "init", "--team", "--advertise", y.Addresses[0]))
 	y.startServer(0)
 	y.await("1 of 1 up   leader", "status")
 	y.operator(0, "set", "send-rate", "0") // a year passes in minutes
@@ -84,7 +84,7 @@ func (y *year) upgrade() {
 	y.ada.version = today
 	y.bob.version = today
 	contains(y.t, y.operator(0, "upgrade"), "level 7 is in force", "still runs an older version")
-	y.end(0, syscall.SIGTERM)
+	y.Stop(0, syscall.SIGTERM)
 	y.startServer(0)
 	y.await("waits for parleyd upgrade", "status")
 	contains(y.t, y.operator(0, "import", "slack", y.laterExport(), "--dry-run"), "#ops-slack", "run parleyd upgrade first")
@@ -182,7 +182,7 @@ func (y *year) losePhone() {
 
 // Ada has not dealt with a warning when the company removes her.
 func (y *year) loseAdministrator() {
-	y.end(2, syscall.SIGTERM)
+	y.Stop(2, syscall.SIGTERM)
 	realnettest.Until(y.t, "a warning for ada", func() bool {
 		return strings.Contains(y.ada.try("history", "#parley").Stdout, "Warning: n3 does not answer")
 	})
@@ -205,8 +205,8 @@ func (y *year) loseAdministrator() {
 // It is the disk of n1, the only server that there was when Bob opened his terminal.
 func (y *year) fillDisk() {
 	var disk syscall.Statfs_t
-	check(y.t, syscall.Statfs(y.dirs[0], &disk))
-	filler := filepath.Join(filepath.Dir(y.dirs[0]), "filler")
+	check(y.t, syscall.Statfs(y.Dirs[0], &disk))
+	filler := filepath.Join(filepath.Dir(y.Dirs[0]), "filler")
 	file, err := os.Create(filler)
 	check(y.t, err)
 	check(y.t, syscall.Fallocate(int(file.Fd()), 0, 0, int64(disk.Bavail)*int64(disk.Bsize)-2<<20)) // with none left, the server would restart
@@ -222,8 +222,8 @@ func (y *year) fillDisk() {
 
 func (y *year) loseMachine() {
 	y.operator(0, "lead", "n2")
-	y.end(1, syscall.SIGKILL)
-	check(y.t, os.RemoveAll(y.dirs[1]))
+	y.Stop(1, syscall.SIGKILL)
+	check(y.t, os.RemoveAll(y.Dirs[1]))
 	y.say(y.cy, "#ops", "while the leader is dead")
 	y.alert(2, "n2 is down")
 	y.bobSees("Warning: n2 does not answer")
@@ -244,14 +244,14 @@ func (y *year) restore() {
 	y.user(y.bob, 0, "bot", "revoke", "echo")
 	y.terminal.Stop(syscall.SIGTERM)
 	for _, i := range []int{0, 2, 3} {
-		y.end(i, syscall.SIGKILL)
+		y.Stop(i, syscall.SIGKILL)
 	}
 	folder := y.t.TempDir()
 	check(y.t, os.CopyFS(folder, os.DirFS(filepath.Join(y.data, "backups"))))
 
-	y.data = y.dirs[4]
+	y.data = y.Dirs[4]
 	restore := func(code int, args ...string) string {
-		return y.operator(code, append([]string{"backup", "restore", "--name", "n1", "--peers", "n1=" + y.addresses[4]}, args...)...)
+		return y.operator(code, append([]string{"backup", "restore", "--name", "n1", "--peers", "n1=" + y.Addresses[4]}, args...)...)
 	}
 	newest := y.find(`/\S+\.backup`, restore(1, folder))
 	contains(y.t, restore(1, newest), "needs --identity FILE")

@@ -94,7 +94,7 @@ func (y *year) await(text string, args ...string) {
 
 func (y *year) bobSees(text string) {
 	y.t.Helper()
-	realnettest.Until(y.t, text+" at Bob's terminal", func() bool { return strings.Contains(y.terminal.Log.String(), text) })
+	y.terminal.AwaitText(text)
 }
 
 func (y *year) find(pattern, text string) string {
@@ -113,7 +113,7 @@ func (y *year) startServer(i int) {
 // addServer returns what the operator is told with the token.
 func (y *year) addServer(i int, flags ...string) string {
 	told := y.operator(0, append([]string{"invite", "server"}, flags...)...)
-	join := y.parleyd(y.dirs[i], "join", "--no-serve", "--advertise", y.addresses[i])
+	join := y.parleyd(y.Dirs[i], "join", "--no-serve", "--advertise", y.Addresses[i])
 	join.Stdin = strings.NewReader(y.find(`parleyd://\S+`, told) + "\n")
 	y.told(0, join)
 	y.startServer(i)
@@ -122,7 +122,7 @@ func (y *year) addServer(i int, flags ...string) string {
 
 func (y *year) giveSecret(i int) {
 	y.t.Helper()
-	contains(y.t, y.told(0, y.parleyd(y.dirs[i], "sso", "set", "--client-secret-file", y.secret)), "has stored the client secret")
+	contains(y.t, y.told(0, y.parleyd(y.Dirs[i], "sso", "set", "--client-secret-file", y.secret)), "has stored the client secret")
 }
 
 // keys is an invite without a code.
@@ -141,7 +141,7 @@ func (y *year) join(name, invite string) person {
 
 // openPage signs a device in that stands for a browser, and confirms its person.
 func (y *year) openPage(name string) *realnettest.Person {
-	page := realnettest.NewPerson(name, yearPassword, y.addresses[:3])
+	page := realnettest.NewPerson(name, yearPassword, y.Addresses[:3])
 	y.t.Cleanup(page.Close)
 	y.gives(page, chat.Login{Name: name}, chat.ByPassword, "")
 	y.gives(page, chat.Prove{}, chat.ByPassword, "")

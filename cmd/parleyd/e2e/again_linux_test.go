@@ -15,15 +15,15 @@ func TestADiskThatDoesNotAnswerIsTriedAgain(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 1)
-	unreadable := filepath.Join(s.dirs[0], "seen.json")
+	unreadable := filepath.Join(s.Dirs[0], "seen.json")
 	if err := os.Symlink("/proc/self/mem", unreadable); err != nil { // whose first bytes give EIO
 		t.Fatal(err)
 	}
 	s.start(0)
 	realnettest.Until(t, "a second try", func() bool {
-		return strings.Count(s.running[0].Log.String(), "the server cannot read or write its data, and tries again") >= 2
+		return strings.Count(s.Servers[0].Log.String(), "the server cannot read or write its data, and tries again") >= 2
 	})
-	if log := s.running[0].Log.String(); !strings.Contains(log, "seen.json: input/output error") {
+	if log := s.Servers[0].Log.String(); !strings.Contains(log, "seen.json: input/output error") {
 		t.Errorf("it does not say what failed:\n%s", log)
 	}
 	if err := os.Remove(unreadable); err != nil {

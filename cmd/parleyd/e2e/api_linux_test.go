@@ -72,7 +72,7 @@ func (c *apiCluster) pass(client net.Conn) {
 // asBot returns a command that has the token of a new member of #ops, and the cluster's address.
 func (c *apiCluster) asBot(bot, program string, args ...string) *exec.Cmd {
 	token, hash := trust.NewToken()
-	_, err := realnet.Operate(patient(c.t), c.dirs[c.leader()], chat.CreateBot{Name: bot, Hash: hash})
+	_, err := realnet.Operate(patient(c.t), c.Dirs[c.leader()], chat.CreateBot{Name: bot, Hash: hash})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func TestAPIWithCurl(t *testing.T) {
 	tier.Tool(t, "jq")
 	c := startAPI(t, "curl")
 	script := c.asBot("echo", "sh", "-ec", apiExample(t, "sh"))
-	c.kill(c.leader())
+	c.Kill(c.leader())
 	t.Log(proctest.Output(t, script))
 	c.ada.finds("#ops", "alerts|The backup is done.|Size: 12 GB.|", true)
 }
@@ -108,14 +108,14 @@ func TestAPIWithSlackGo(t *testing.T) {
 		{Op: chat.CreateUserGroup, Name: "oncall"},
 		{Op: chat.SetUserGroupManagers, Name: "oncall", People: "echo"},
 	} {
-		_, err := realnet.Operate(patient(t), c.dirs[c.leader()], cmd)
+		_, err := realnet.Operate(patient(t), c.Dirs[c.leader()], cmd)
 		wantNil(t, err)
 	}
 	proctest.Start(t, bot)
 	c.arrives("alerts||[file: a.txt]|")
 	c.ada.Say(t, "#ops", "@echo one")
 	c.arrives("pong @echo one")
-	c.kill(c.leader())
+	c.Kill(c.leader())
 	c.ada.Say(t, "#ops", "@echo two")
 	c.arrives("pong @echo two")
 }
@@ -129,7 +129,7 @@ func TestAPIWithPython(t *testing.T) {
 	proctest.Start(t, c.asBot("py", "slack-sdk", "-c", apiExample(t, "python")))
 	c.ada.Say(t, "#ops", "@py one")
 	c.arrives("You said: @py one")
-	c.kill(c.leader())
+	c.Kill(c.leader())
 	c.ada.Say(t, "#ops", "@py two")
 	c.arrives("You said: @py two")
 	if n := c.arrives("You said:"); n != 2 {
@@ -161,7 +161,7 @@ func TestAPIWithBolt(t *testing.T) {
 	for _, bot := range []string{"keyless", "windowed"} {
 		proctest.Start(t, c.asBot(bot, "bolt-js", "-e", regexp.MustCompile(`client_msg_id.*`).ReplaceAllString(source, "")))
 	}
-	_, err := realnet.Operate(patient(t), c.dirs[c.leader()], chat.SetBotOption{Name: "windowed", Option: chat.BotRepeatWindow, Value: 120})
+	_, err := realnet.Operate(patient(t), c.Dirs[c.leader()], chat.SetBotOption{Name: "windowed", Option: chat.BotRepeatWindow, Value: 120})
 	wantNil(t, err)
 	answered := map[string]map[uint64]bool{"keyed": {}, "keyless": {}, "windowed": {}}
 	repeated := map[string]int{}
@@ -190,7 +190,7 @@ func TestAPIWithBolt(t *testing.T) {
 				await(round*each + 1)
 				victim = []int{c.leader(), int(c.current.Load())}[round%2]
 			case 15:
-				c.kill(victim)
+				c.Kill(victim)
 				c.pages[victim].Store("") // another test's server may get its port
 			}
 		}
@@ -230,7 +230,7 @@ func TestAPIInANoisyRoom(t *testing.T) {
 				if atBot := int(c.current.Load()); atBot != leader {
 					t.Fatalf("the leader is %s, but the bot's socket is at %s", name(leader), name(atBot))
 				}
-				c.kill(leader)
+				c.Kill(leader)
 				c.pages[leader].Store("") // another test's server may get its port
 			}
 		}
@@ -242,7 +242,7 @@ func TestAPIInANoisyRoom(t *testing.T) {
 	}
 	t.Logf("how often the bot obeyed each of %d commands: %v", commands, counts)
 	var givenUp chat.GivenUp
-	for a, err := range realnet.ReadAccounts(patient(t), c.dirs[c.leader()], "deployer") {
+	for a, err := range realnet.ReadAccounts(patient(t), c.Dirs[c.leader()], "deployer") {
 		wantNil(t, err)
 		givenUp = a.GivenUp
 		break

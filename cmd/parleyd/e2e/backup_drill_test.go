@@ -17,7 +17,7 @@ func TestDrillDoesNotDeleteLiveBackups(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup")
 	s := found(t, 1)
 	serve := func(i int) (backups []string) {
-		s.launch(i, parleyd("serve", "--data", s.dirs[i], "--web", "off", "--ballast", "0", "--backups", folder))
+		s.Launch(i, parleyd("serve", "--data", s.Dirs[i], "--web", "off", "--ballast", "0", "--backups", folder))
 		realnettest.Until(t, "a scheduled backup", func() bool {
 			backups, _ = filepath.Glob(filepath.Join(folder, "*.backup"))
 			return len(backups) > i
@@ -25,19 +25,19 @@ func TestDrillDoesNotDeleteLiveBackups(t *testing.T) {
 		return backups
 	}
 	live := filepath.Base(serve(0)[0])
-	o := operator{t: t, dir: s.dirs[0]}
+	o := operator{t: t, dir: s.Dirs[0]}
 	o.sees("upgrade", cli.ExitOK, "")
 	o.sees("backup create "+file, cli.ExitOK, "")
 
 	const deletion = "backup delete --before-restore --yes"
 	drill := s.machine()
-	o.dir = s.dirs[drill]
-	o.sees("backup restore "+file+" --name n1 --peers n1="+s.addresses[drill], cli.ExitOK, "")
+	o.dir = s.Dirs[drill]
+	o.sees("backup restore "+file+" --name n1 --peers n1="+s.Addresses[drill], cli.ExitOK, "")
 	o.sees(deletion, cli.ExitNobody, "nothing was deleted")
 	serve(drill)
 	o.sees(deletion, cli.ExitNo, "never delete them in a drill")
 	o.sees("backup delete --before-restore", cli.ExitOK, live)
-	s.kill(0)
+	s.Kill(0)
 	o.sees("confirm-restore --yes", cli.ExitOK, "confirmed")
 	o.sees(deletion, cli.ExitOK, live)
 	if cli.Exists(folder, live) {

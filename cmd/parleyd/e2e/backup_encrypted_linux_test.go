@@ -26,12 +26,12 @@ func TestEncryptedBackupInVersionedBucket(t *testing.T) {
 	s3 := newSeaweed(t)
 	recipient, key := newBackupKey(t)
 	s3.shell("s3.bucket.versioning -name chat -enable")
-	servertest.GiveCredentials(t, a.s.dirs[0], servertest.BucketSecret)
+	servertest.GiveCredentials(t, a.s.Dirs[0], servertest.BucketSecret)
 	a.send(9 << 20)
 	a.s.on(0, "set", "backup-recipient", recipient)
 	a.restartWith("--backups", s3.url+"/backups")
 	a.until(0, "so pruned backups stay there", "status")
-	says(t, cli.ExitOK, "so erased files stay there", "files", "bucket", s3.url+"/files", "--data", a.s.dirs[0])
+	says(t, cli.ExitOK, "so erased files stay there", "files", "bucket", s3.url+"/files", "--data", a.s.Dirs[0])
 	a.until(0, "so erased files stay there", "status")
 	a.restoreFromBucket(s3.url+"/backups", key)
 }
@@ -81,13 +81,13 @@ func filledServer(b *testing.B, messages, files int) *servers {
 	var writing sync.WaitGroup
 	for i := range people {
 		name := fmt.Sprint("person", i)
-		p := realnettest.NewPerson(name, "", s.addresses)
+		p := realnettest.NewPerson(name, "", s.Addresses)
 		defer p.Close()
 		p.Signup(b)
 		for n := range files / people {
 			content := make([]byte, 1<<20)
 			_, _ = rand.Read(content)
-			if _, err := p.Upload(b.Context(), s.addresses[0], uint64(n+1), "photo", content); err != nil {
+			if _, err := p.Upload(b.Context(), s.Addresses[0], uint64(n+1), "photo", content); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -116,7 +116,7 @@ func BenchmarkEncryptedBackup(b *testing.B) {
 				for i, setting := range []string{"off", recipient} {
 					s.on(0, "set", "backup-recipient", setting)
 					dir := b.TempDir()
-					create := []string{"backup", "create", "--data", s.dirs[0]}
+					create := []string{"backup", "create", "--data", s.Dirs[0]}
 					if i == 1 {
 						create = append(create, "--recipient", recipient)
 					}

@@ -30,8 +30,8 @@ func newBackupKey(t testing.TB) (recipient, file string) {
 }
 
 func (a *album) restartWith(flags ...string) {
-	a.s.kill(0)
-	a.s.launch(0, parleyd(append([]string{"serve", "--data", a.s.dirs[0]}, flags...)...))
+	a.s.Kill(0)
+	a.s.Launch(0, parleyd(append([]string{"serve", "--data", a.s.Dirs[0]}, flags...)...))
 }
 
 // mustHide demands that nothing below dir has the bytes or the name of a file that was sent.
@@ -57,7 +57,7 @@ func TestEncryptedBackupNeedsItsKey(t *testing.T) {
 	second, _ := newBackupKey(t)
 	_, wrong := newBackupKey(t)
 	file := filepath.Join(dir, "b")
-	data := a.s.dirs[0]
+	data := a.s.Dirs[0]
 	next := filepath.Join(t.TempDir(), "n1")
 	small := a.send(100)
 	_ = a.send(300_000)
@@ -67,7 +67,7 @@ func TestEncryptedBackupNeedsItsKey(t *testing.T) {
 	says(t, cli.ExitOK, "if you lose the secret key", "backup", "create", file, "--data", data, "--recipient", first, "--recipient", second)
 	a.mustHide(dir)
 	_, piped, _ := outcome(t, "backup", "create", "-", "--data", data, "--recipient", first)
-	a.s.kill(0)
+	a.s.Kill(0)
 	a.must(os.Remove(a.copyOn(0, small)))
 	for _, c := range [][]string{
 		{"files: 2 files", "backup", "verify", file},
@@ -97,7 +97,7 @@ func TestScheduledBackupsAreEncrypted(t *testing.T) {
 	dir := t.TempDir()
 	url := servertest.NewFakeS3(t).URL + "/backups"
 	recipient, key := newBackupKey(t)
-	data := a.s.dirs[0]
+	data := a.s.Dirs[0]
 	f := a.send(100_000)
 	a.restartWith("--backups", dir)
 	a.until(0, "the last good backup", "status")
@@ -125,12 +125,12 @@ func TestScheduledBackupsAreEncrypted(t *testing.T) {
 // restoreFromBucket goes on with a cluster that is restored into a directory which has only the bucket's key.
 func (a *album) restoreFromBucket(url, key string) {
 	latest := regexp.MustCompile(`parley-\S+\.backup`).FindString(a.until(0, "  good\n", "backup", "schedule"))
-	a.s.kill(0)
+	a.s.Kill(0)
 	data := a.t.TempDir()
 	servertest.GiveCredentials(a.t, data, servertest.BucketSecret)
 	says(a.t, cli.ExitOK, "new backups do not go to this bucket", "backup", "restore", url+"/"+latest, "--identity", key,
-		"--name", "n1", "--peers", "n1="+a.s.addresses[0], "--data", data)
-	a.s.dirs[0] = data
+		"--name", "n1", "--peers", "n1="+a.s.Addresses[0], "--data", data)
+	a.s.Dirs[0] = data
 	a.s.start(0)
 	a.moveTo(a.s)
 	a.compare()

@@ -22,20 +22,20 @@ func TestBackupWithoutMajority(t *testing.T) {
 	tier.Nightly(t, "servers")
 	t.Parallel()
 	s := cluster(t, 3)
-	ada := realnettest.NewPerson("ada", "", s.addresses)
+	ada := realnettest.NewPerson("ada", "", s.Addresses)
 	defer ada.Close()
 	ada.Signup(t)
 	ada.Say(t, "ada", "the last word")
 	s.level()
-	s.kill(1)
-	s.kill(2)
+	s.Kill(1)
+	s.Kill(2)
 	realnettest.Until(t, "no leader", func() bool {
-		return status.AskOne(t.Context(), s.addresses[0], realnet.ClusterKeys{}).Health == "no leader"
+		return status.AskOne(t.Context(), s.Addresses[0], realnet.ClusterKeys{}).Health == "no leader"
 	})
 	for _, why := range []string{"reaches no majority", "does not answer"} {
 		dir := t.TempDir()
 		file := filepath.Join(dir, "ada's $backup")
-		code, _, stderr := outcome(t, "backup", "create", file, "--data", s.dirs[0])
+		code, _, stderr := outcome(t, "backup", "create", file, "--data", s.Dirs[0])
 		what, remedy, _ := strings.Cut(stderr, "\nhint: ")
 		if code != cli.ExitNobody || !strings.Contains(what, why) {
 			t.Fatalf("exit code %d, want %q in\n%s", code, why, stderr)
@@ -50,7 +50,7 @@ func TestBackupWithoutMajority(t *testing.T) {
 		if _, err := os.Stat(file); err != nil {
 			t.Error(err)
 		}
-		s.signal(0, syscall.SIGSTOP)
+		s.Signal(0, syscall.SIGSTOP)
 	}
 }
 
@@ -67,7 +67,7 @@ func TestBackupToBrokenOutput(t *testing.T) {
 	defer full.Close()
 	for why, out := range map[string]*os.File{"broken pipe": closed, "no space": full} {
 		var said strings.Builder
-		cmd := parleyd("backup", "create", "-", "--data", s.dirs[0], "--scratch", scratch)
+		cmd := parleyd("backup", "create", "-", "--data", s.Dirs[0], "--scratch", scratch)
 		cmd.Stdout = out
 		cmd.Stderr = &said
 		if err := cmd.Run(); cmd.ProcessState.ExitCode() != cli.ExitNo || !strings.Contains(said.String(), why) {

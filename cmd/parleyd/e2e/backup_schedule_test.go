@@ -17,18 +17,18 @@ func TestBackupScheduleOutlastsRestarts(t *testing.T) {
 	t.Parallel()
 	s := found(t, 1)
 	here := t.TempDir()
-	data := s.dirs[0]
+	data := s.Dirs[0]
 	serve := func(wd, awaited string, flags ...string) {
 		t.Helper()
-		if s.running[0].Running() {
-			s.signal(0, syscall.SIGTERM)
-			s.wait(0)
+		if s.Servers[0].Running() {
+			s.Signal(0, syscall.SIGTERM)
+			s.Wait(0)
 		}
 		cmd := parleyd(append([]string{"serve", "--data", data, "--ballast", "0"}, flags...)...)
 		cmd.Dir = wd
-		s.running[0] = nil
-		s.launch(0, cmd)
-		s.logs(0, awaited)
+		s.Servers[0] = nil
+		s.Launch(0, cmd)
+		s.AwaitText(0, awaited)
 	}
 	backups := func() []string {
 		files, _ := filepath.Glob(filepath.Join(here, "b", "parley-*"))
@@ -38,10 +38,10 @@ func TestBackupScheduleOutlastsRestarts(t *testing.T) {
 	says(t, cli.ExitConfig, "", "serve", "--data", data, "--backups", "off")
 	says(t, cli.ExitOK, "every 1d in ", "backup", "schedule", "--data", data)
 	first := backups()
-	s.kill(0)
+	s.Kill(0)
 	says(t, cli.ExitOK, "", "recover", "--data", data)
 	serve(t.TempDir(), "backup made")
-	s.logs(0, "backups are scheduled")
+	s.AwaitText(0, "backups are scheduled")
 	if left := backups(); len(first) != 1 || len(left) != 1 || left[0] == first[0] {
 		t.Errorf("before the recover there was %q, and after it %q", first, left)
 	}

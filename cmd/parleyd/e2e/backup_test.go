@@ -26,7 +26,7 @@ func TestABackupUnderLoadRestores(t *testing.T) {
 	tier.Again(t, "race")
 	t.Parallel()
 	old := cluster(t, 3)
-	b := &ledger{ada: realnettest.NewPerson("ada", "", old.addresses), bob: realnettest.NewPerson("bob", "", old.addresses),
+	b := &ledger{ada: realnettest.NewPerson("ada", "", old.Addresses), bob: realnettest.NewPerson("bob", "", old.Addresses),
 		acked: map[string]replica.Reply{}}
 	defer b.ada.Close()
 	defer b.bob.Close()
@@ -40,7 +40,7 @@ func TestABackupUnderLoadRestores(t *testing.T) {
 	before := answered.Load()
 	file := filepath.Join(t.TempDir(), "home.backup")
 	follower := (old.leader() + 1) % 3
-	code, said, stderr := outcome(t, "backup", "create", file, "--data", old.dirs[follower])
+	code, said, stderr := outcome(t, "backup", "create", file, "--data", old.Dirs[follower])
 	if code != 0 {
 		t.Fatalf("backup create: %d %s", code, stderr)
 	}
@@ -54,19 +54,19 @@ func TestABackupUnderLoadRestores(t *testing.T) {
 	if place == nil {
 		t.Fatalf("backup create says no position: %s", said)
 	}
-	for i := range old.running {
-		old.signal(i, syscall.SIGTERM)
+	for i := range old.Servers {
+		old.Signal(i, syscall.SIGTERM)
 	}
-	for i := range old.running {
-		old.wait(i)
+	for i := range old.Servers {
+		old.Wait(i)
 	}
 
-	follows(t, old.dirs[0], "an empty cluster", "--deep")
-	follows(t, old.dirs[follower], "the backup", "--since", file)
+	follows(t, old.Dirs[0], "an empty cluster", "--deep")
+	follows(t, old.Dirs[follower], "the backup", "--since", file)
 
 	next := restored(t, file, 3)
-	for i := range next.dirs {
-		code, out, stderr := outcome(t, "verify", "--deep", "--data", next.dirs[i])
+	for i := range next.Dirs {
+		code, out, stderr := outcome(t, "verify", "--deep", "--data", next.Dirs[i])
 		if code != 0 || !strings.Contains(out, "applied "+place[1]+", digest "+place[2]) || !strings.Contains(out, "sound:") {
 			t.Errorf("verify --deep of %s, want index %s and digest %s: %d %s%s", name(i), place[1], place[2], code, out, stderr)
 		}
@@ -74,13 +74,13 @@ func TestABackupUnderLoadRestores(t *testing.T) {
 	next.startAll()
 	next.level()
 	checkRestored(t, b, next, int(before))
-	next.kill(0)
-	follows(t, next.dirs[0], "the backup", "--since", file)
-	if code, _, stderr := outcome(t, "backup", "create", file+".next", "--data", next.dirs[0]); code != 0 {
+	next.Kill(0)
+	follows(t, next.Dirs[0], "the backup", "--since", file)
+	if code, _, stderr := outcome(t, "backup", "create", file+".next", "--data", next.Dirs[0]); code != 0 {
 		t.Fatal(stderr)
 	}
 	// Another entry stands there, or none is applied yet: that depends on when the old cluster stopped.
-	says(t, cli.ExitNo, "the log does not go on from", "verify", "--data", old.dirs[0], "--since", file+".next")
+	says(t, cli.ExitNo, "the log does not go on from", "verify", "--data", old.Dirs[0], "--since", file+".next")
 }
 
 // follows demands that a server's rows are what its log makes of an earlier state.
@@ -95,25 +95,13 @@ func follows(t *testing.T, dir, origin string, flags ...string) {
 // restored makes the directories of a cluster of a backup, and starts nothing.
 func restored(t *testing.T, file string, n int) *servers {
 	t.Helper()
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, n), running: make([]*proctest.Process, n)}
-	root := t.TempDir()
-	var peers []string
-	for i, a := range s.addresses {
-		s.dirs = append(s.dirs, filepath.Join(root, name(i)))
-		peers = append(peers, name(i)+"="+a)
-	}
-	code, token, stderr := outcome(t, "backup", "restore", file, "--name", "n1", "--data", s.dirs[0], "--peers", strings.Join(peers, ","))
-	if code != 0 {
-		t.Fatalf("restore n1: %d %s", code, stderr)
-	}
-	token = strings.TrimSpace(token)
-	for i := 1; i < n; i++ {
-		says(t, cli.ExitConfig, "begins with a backup", "init", "--name", name(i), "--data", s.dirs[i], "--cluster", token)
-		code, _, stderr := outcome(t, "backup", "restore", file, "--name", name(i), "--data", s.dirs[i], "--cluster", token)
-		if code != 0 {
-			t.Fatalf("restore %s: %d %s", name(i), code, stderr)
+	s := serversIn(t, proctest.ServerDirs(t, n)...)
+	s.Bootstrap(nil, func(i int, flags []string) string {
+		if i > 0 {
+			says(t, cli.ExitConfig, "begins with a backup", append([]string{"init"}, flags...)...)
 		}
-	}
+		return proctest.Output(t, parleyd(append([]string{"backup", "restore", file}, flags...)...))
+	})
 	return s
 }
 
@@ -121,7 +109,7 @@ func restored(t *testing.T, file string, n int) *servers {
 // before the backup. Who has seen more is told so, and new messages follow.
 func checkRestored(t *testing.T, b *ledger, next *servers, acknowledged int) {
 	t.Helper()
-	again := realnettest.NewPerson("bob", "", next.addresses)
+	again := realnettest.NewPerson("bob", "", next.Addresses)
 	defer again.Close()
 	r, err := again.Command(patient(t), chat.Login{Name: "bob", Takeover: true})
 	if err != nil || r.Code != "" {
@@ -150,7 +138,7 @@ func checkRestored(t *testing.T, b *ledger, next *servers, acknowledged int) {
 		t.Errorf("%d messages are restored; %d were acknowledged before the backup, %d in all", len(bodies), acknowledged, len(b.acked))
 	}
 	b.bob.Close()
-	b.bob.Servers = next.addresses
+	b.bob.Servers = next.Addresses
 	if r, err := b.bob.Query(patient(t), replica.Whoami{}); r.Code != string(replica.WrongEpoch) {
 		t.Errorf("one who has seen the old cluster's future asks the new one: %q %v, want %s", r.Code, err, replica.WrongEpoch)
 	}
@@ -167,13 +155,13 @@ func TestBackupRefusals(t *testing.T) {
 	s := found(t, 1, "--auth", "open")
 	dir := t.TempDir()
 	file := filepath.Join(dir, "b")
-	says(t, cli.ExitUsage, "takes one FILE", "backup", "create", "--data", s.dirs[0])
+	says(t, cli.ExitUsage, "takes one FILE", "backup", "create", "--data", s.Dirs[0])
 	says(t, cli.ExitUsage, "needs --data", "backup", "create", file)
 	says(t, cli.ExitConfig, "holds no server", "backup", "create", file, "--data", dir)
-	if code, _, stderr := outcome(t, "backup", "create", file, "--data", s.dirs[0]); code != 0 { // nobody runs: from the store
+	if code, _, stderr := outcome(t, "backup", "create", file, "--data", s.Dirs[0]); code != 0 { // nobody runs: from the store
 		t.Fatalf("backup of a server that does not run: %d %s", code, stderr)
 	}
-	says(t, cli.ExitConfig, "exists", "backup", "create", file, "--data", s.dirs[0])
+	says(t, cli.ExitConfig, "exists", "backup", "create", file, "--data", s.Dirs[0])
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -191,14 +179,14 @@ func TestBackupRefusals(t *testing.T) {
 		says(t, cli.ExitNo, what, "backup", "verify", path)
 		says(t, cli.ExitNo, what, "backup", "restore", path, "--name", "n1", "--data", filepath.Join(dir, "home"))
 	}
-	says(t, cli.ExitConfig, "choose another --data", "backup", "restore", file, "--name", "n1", "--data", s.dirs[0])
+	says(t, cli.ExitConfig, "choose another --data", "backup", "restore", file, "--name", "n1", "--data", s.Dirs[0])
 	says(t, cli.ExitOK, "", "backup", "verify", file)
 
 	// A founder of one restored cluster is not made of another backup.
 	_, token, _ := outcome(t, "backup", "restore", file, "--name", "n1", "--data", filepath.Join(dir, "n1"), "--peers", "n1=127.0.0.1:1,n2=127.0.0.1:2")
 	second := filepath.Join(dir, "second")
 	other := found(t, 1, "--auth", "open")
-	if code, _, stderr := outcome(t, "backup", "create", second, "--data", other.dirs[0]); code != 0 {
+	if code, _, stderr := outcome(t, "backup", "create", second, "--data", other.Dirs[0]); code != 0 {
 		t.Fatal(stderr)
 	}
 	says(t, cli.ExitConfig, "begins with backup", "backup", "restore", second, "--name", "n2", "--data", filepath.Join(dir, "n2"), "--cluster", strings.TrimSpace(token))
@@ -207,22 +195,22 @@ func TestBackupRefusals(t *testing.T) {
 // The log is listed without what people wrote, and every entry's place in the chain is checked.
 func TestLogInspect(t *testing.T) {
 	s := cluster(t, 1)
-	ada := realnettest.NewPerson("ada", "", s.addresses)
+	ada := realnettest.NewPerson("ada", "", s.Addresses)
 	defer ada.Close()
 	ada.Signup(t)
 	ada.Say(t, "ada", "nobody is to read this")
-	says(t, cli.ExitConfig, "in use", "log", "inspect", "--data", s.dirs[0])
-	says(t, cli.ExitConfig, "in use", "verify", "--deep", "--data", s.dirs[0])
-	s.signal(0, syscall.SIGTERM)
-	s.wait(0)
-	code, out, stderr := outcome(t, "log", "inspect", "--data", s.dirs[0])
+	says(t, cli.ExitConfig, "in use", "log", "inspect", "--data", s.Dirs[0])
+	says(t, cli.ExitConfig, "in use", "verify", "--deep", "--data", s.Dirs[0])
+	s.Signal(0, syscall.SIGTERM)
+	s.Wait(0)
+	code, out, stderr := outcome(t, "log", "inspect", "--data", s.Dirs[0])
 	if code != 0 || !strings.Contains(out, "chain intact") || !strings.Contains(out, "signup") || !strings.Contains(out, "send") {
 		t.Errorf("log inspect: %d %s%s", code, out, stderr)
 	}
 	if strings.Contains(out, "nobody") {
 		t.Errorf("the log shows what people wrote:\n%s", out)
 	}
-	says(t, cli.ExitUsage, "--limit is -1", "log", "inspect", "--data", s.dirs[0], "--limit", "-1")
+	says(t, cli.ExitUsage, "--limit is -1", "log", "inspect", "--data", s.Dirs[0], "--limit", "-1")
 	says(t, cli.ExitUsage, "needs --data", "log", "inspect")
 	says(t, cli.ExitUsage, "needs --data", "verify")
 }

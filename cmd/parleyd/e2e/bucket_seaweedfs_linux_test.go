@@ -129,7 +129,7 @@ type sentFile struct {
 const testCache = 1 << 20
 
 func (u *bucketUser) serve(i int, flags ...string) {
-	u.launch(i, parleyd(append([]string{"serve", "--data", u.dirs[i], "--ballast=0", "--web=off", "--file-cache=1MiB", "--file-grace=1s"}, flags...)...))
+	u.Launch(i, parleyd(append([]string{"serve", "--data", u.Dirs[i], "--ballast=0", "--web=off", "--file-cache=1MiB", "--file-grace=1s"}, flags...)...))
 }
 
 // runs runs a command with the credentials in its environment, and gives what it has printed.
@@ -147,9 +147,9 @@ func (u *bucketUser) runs(code int, want string, args ...string) string {
 
 func (u *bucketUser) until(what string, fact func(*status.View) bool) {
 	u.t.Helper()
-	keys, _ := realnet.ReadKeys(u.dirs[0])
+	keys, _ := realnet.ReadKeys(u.Dirs[0])
 	realnettest.Until(u.t, what, func() bool {
-		v := status.AskWithKeys(u.t.Context(), u.addresses, keys)
+		v := status.AskWithKeys(u.t.Context(), u.Addresses, keys)
 		return v.Files != nil && !slices.ContainsFunc(v.Members, func(m status.MemberView) bool { return m.Files == nil || m.Files.Scanning }) && fact(v)
 	})
 }
@@ -157,7 +157,7 @@ func (u *bucketUser) until(what string, fact func(*status.View) bool) {
 // connect makes the client of a new device.
 func (u *bucketUser) connect(device byte, first func(token [32]byte) chat.Command) {
 	secret := [32]byte{device}
-	c, err := realnet.NewClient(realnet.ClientConfig{Servers: u.addresses, Device: [16]byte{device}, Secret: secret, Timeout: realnettest.Patience})
+	c, err := realnet.NewClient(realnet.ClientConfig{Servers: u.Addresses, Device: [16]byte{device}, Secret: secret, Timeout: realnettest.Patience})
 	if err != nil {
 		u.t.Fatal(err)
 	}
@@ -208,7 +208,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	tier.Tool(t, "weed")
 	s3 := newSeaweed(t)
 	u := &bucketUser{servers: found(t, 3, "--auth", "open", "--send-rate", "0"), said: new(proctest.Log)}
-	for i := range u.dirs {
+	for i := range u.Dirs {
 		u.serve(i)
 	}
 	u.until("the newest level", func(v *status.View) bool { return v.Level == uint32(chat.NewestLevel) })
@@ -217,15 +217,15 @@ func TestWithSeaweedFS(t *testing.T) {
 	files := []sentFile{u.send(1), u.send(700 << 10), u.send(700 << 10), u.send(9 << 20)} // a backup sends the last in two parts
 
 	t.Log("a wrong secret is refused, and servers without credentials are named")
-	choose := []string{"files", "bucket", s3.url + "/files", "--data", u.dirs[0]}
-	servertest.GiveCredentials(t, u.dirs[0], servertest.BucketSecret+"wrong")
+	choose := []string{"files", "bucket", s3.url + "/files", "--data", u.Dirs[0]}
+	servertest.GiveCredentials(t, u.Dirs[0], servertest.BucketSecret+"wrong")
 	u.runs(cli.ExitNo, "the secret key is wrong", choose...)
-	servertest.GiveCredentials(t, u.dirs[0], servertest.BucketSecret)
+	servertest.GiveCredentials(t, u.Dirs[0], servertest.BucketSecret)
 	u.runs(cli.ExitOK, "all need credentials", choose...)
 	u.until("n3 to miss its credentials", func(v *status.View) bool { return v.Members[2].Files.BucketError != "" })
-	u.runs(cli.ExitNo, "n3 cannot use the bucket", "files", "bucket", "--data", u.dirs[0])
-	servertest.GiveCredentials(t, u.dirs[1], servertest.BucketSecret)
-	servertest.GiveCredentials(t, u.dirs[2], servertest.BucketSecret)
+	u.runs(cli.ExitNo, "n3 cannot use the bucket", "files", "bucket", "--data", u.Dirs[0])
+	servertest.GiveCredentials(t, u.Dirs[1], servertest.BucketSecret)
+	servertest.GiveCredentials(t, u.Dirs[2], servertest.BucketSecret)
 
 	t.Log("files move, the caches stay bounded, and evicted files can be downloaded")
 	files = append(files, u.send(700<<10))
@@ -235,7 +235,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	u.until("all files in the bucket, and small caches", small)
 	u.downloads(files...)
 	u.until("small caches again", small)
-	for _, dir := range u.dirs {
+	for _, dir := range u.Dirs {
 		realnettest.Until(t, "a small folder of files", func() bool { return storage.DirSize(filepath.Join(dir, "files")) <= testCache })
 	}
 	u.until("no server to complain", func(v *status.View) bool { return v.PrintBucket(u.said) })
@@ -250,21 +250,20 @@ func TestWithSeaweedFS(t *testing.T) {
 	realnettest.Until(t, "the object to go", func() bool { return !s3.has("files", gone) })
 
 	t.Log("a scheduled backup goes to the bucket, with its files")
-	u.kill(2)
+	u.Kill(2)
 	u.serve(2, "--backups", s3.url+"/backups")
 	u.until("a backup", func(v *status.View) bool { return v.Members[2].Backups != nil && v.Members[2].Backups.AgeMs >= 0 })
-	u.runs(cli.ExitOK, "good", "backup", "schedule", "--data", u.dirs[2])
+	u.runs(cli.ExitOK, "good", "backup", "schedule", "--data", u.Dirs[2])
 	url := regexp.MustCompile(`http\S+\.backup`).FindString(u.runs(cli.ExitUsage, "name one", "backup", "verify", s3.url+"/backups"))
 	u.runs(cli.ExitOK, "files: 4 files", "backup", "verify", url)
 	later := u.send(100)
 
 	t.Log("a cluster that is restored on a bare machine changes nothing in the bucket")
-	r := &bucketUser{servers: &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{filepath.Join(t.TempDir(), "n1")},
-		running: make([]*proctest.Process, 1)}, said: u.said}
+	r := &bucketUser{servers: serversIn(t, proctest.ServerDirs(t, 1)...), said: u.said}
 	filesBefore := s3.objects("files")
 	backupsBefore := s3.objects("backups")
-	r.runs(cli.ExitOK, "restored 4 files", "backup", "restore", url, "--name", "n1", "--data", r.dirs[0], "--peers", "n1="+r.addresses[0])
-	servertest.GiveCredentials(t, r.dirs[0], servertest.BucketSecret)
+	r.runs(cli.ExitOK, "restored 4 files", "backup", "restore", url, "--name", "n1", "--data", r.Dirs[0], "--peers", "n1="+r.Addresses[0])
+	servertest.GiveCredentials(t, r.Dirs[0], servertest.BucketSecret)
 	r.serve(0)
 	r.connect(3, func(token [32]byte) chat.Command { return chat.Login{Name: "ann", Token: token, Takeover: true} })
 	r.downloads(files...)
@@ -272,19 +271,19 @@ func TestWithSeaweedFS(t *testing.T) {
 	unsent := files[0]
 	r.unsend(unsent)
 	r.until("its own copy of an unsent file to go", func(v *status.View) bool { return v.Members[0].Files.Held == int64(len(files)) })
-	r.runs(cli.ExitUsage, "DELETES", "confirm-restore", "--data", r.dirs[0])
+	r.runs(cli.ExitUsage, "DELETES", "confirm-restore", "--data", r.Dirs[0])
 	if now := s3.objects("files"); !slices.Equal(now, filesBefore) {
 		t.Errorf("the bucket had %v, and has %v", filesBefore, now)
 	}
 	u.downloads(unsent, later)
 
 	t.Log("once confirmed it takes the files over, but leaves its ancestor's backups")
-	u.killAll()
-	r.runs(cli.ExitOK, "confirmed", "confirm-restore", "--yes", "--data", r.dirs[0])
+	u.KillAll()
+	r.runs(cli.ExitOK, "confirmed", "confirm-restore", "--yes", "--data", r.Dirs[0])
 	realnettest.Until(t, "the bucket to follow", func() bool { return s3.has("files", own) && !s3.has("files", unsent) && !s3.has("files", later) })
-	r.kill(0)
+	r.Kill(0)
 	r.serve(0, "--backups", s3.url+"/backups", "--backup-keep=1")
-	r.logs(0, "backup made and verified")
+	r.AwaitText(0, "backup made and verified")
 	if now := s3.objects("backups"); len(now) != len(backupsBefore)+2 { // a backup, and one new file
 		t.Errorf("the backups were %v, and are %v", backupsBefore, now)
 	}
@@ -300,14 +299,14 @@ func TestWithSeaweedFS(t *testing.T) {
 	fmt.Fprintln(u.said, err)
 	r.do(chat.Send{To: "bob", Body: "the chat goes on"})
 	r.downloads(cached)
-	r.runs(cli.ExitNo, "connection refused", "status", "--json", "--data", r.dirs[0])
+	r.runs(cli.ExitNo, "connection refused", "status", "--json", "--data", r.Dirs[0])
 	r.until("no file to be lost", func(v *status.View) bool { return v.Files.Lost == 0 })
 
 	t.Log("no output and no backup has the credentials")
 	file := filepath.Join(t.TempDir(), "backup")
-	_, _, _ = outcome(t, "backup", "create", file, "--data", r.dirs[0]) // it lacks the files that were evicted
+	_, _, _ = outcome(t, "backup", "create", file, "--data", r.Dirs[0]) // it lacks the files that were evicted
 	all, err := os.ReadFile(file)
-	for _, server := range append(u.running, r.running...) {
+	for _, server := range append(u.Servers, r.Servers...) {
 		all = append(all, server.Log.String()...)
 	}
 	if all = append(all, u.said.String()...); err != nil || bytes.Contains(all, []byte(servertest.BucketSecret)) || bytes.Contains(all, []byte(servertest.BucketKey)) {

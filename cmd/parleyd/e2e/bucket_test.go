@@ -18,7 +18,7 @@ import (
 // A URL with credentials is refused wherever one is taken, and is not repeated.
 func TestCredentialsInURLAreNotRepeated(t *testing.T) {
 	t.Parallel()
-	data := found(t, 1).dirs[0]
+	data := found(t, 1).Dirs[0]
 	for _, command := range []string{
 		"files bucket URL --data DIR", "serve --data DIR --backups URL", "backup create URL --data DIR", "backup verify URL",
 		"backup restore URL --name n1 --data DIR/new",

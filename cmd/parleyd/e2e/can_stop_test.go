@@ -24,18 +24,18 @@ func TestCanStop(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
-	wantCanStop(t, 0, "n2 may stop: n1 and n3 are a majority", "--data", s.dirs[1], "--wait", "1m")
-	wantCanStop(t, 0, `"server":"n3","can_stop":true`, "--server", s.addresses[2], "--wait", "1m", "--json")
-	wantCanStop(t, 1, "n7 is no member", "--data", s.dirs[1], "--of", "n7")
+	wantCanStop(t, 0, "n2 may stop: n1 and n3 are a majority", "--data", s.Dirs[1], "--wait", "1m")
+	wantCanStop(t, 0, `"server":"n3","can_stop":true`, "--server", s.Addresses[2], "--wait", "1m", "--json")
+	wantCanStop(t, 1, "n7 is no member", "--data", s.Dirs[1], "--of", "n7")
 
-	s.signal(2, syscall.SIGTERM)
-	s.wait(2)
-	wantCanStop(t, 0, "n3 may stop", "--data", s.dirs[2], "--wait", "1m")
-	wantCanStop(t, 1, "n3 does not answer", "--server", strings.Join(s.addresses, ","), "--of", s.addresses[1])
-	wantCanStop(t, 0, "n2 may not stop", "--data", s.dirs[1], "--insist")
+	s.Signal(2, syscall.SIGTERM)
+	s.Wait(2)
+	wantCanStop(t, 0, "n3 may stop", "--data", s.Dirs[2], "--wait", "1m")
+	wantCanStop(t, 1, "n3 does not answer", "--server", strings.Join(s.Addresses, ","), "--of", s.Addresses[1])
+	wantCanStop(t, 0, "n2 may not stop", "--data", s.Dirs[1], "--insist")
 
 	s.start(2)
-	wantCanStop(t, 0, "n1 may stop", "--data", s.dirs[0], "--wait", "1m", "--for", "500ms")
+	wantCanStop(t, 0, "n1 may stop", "--data", s.Dirs[0], "--wait", "1m", "--for", "500ms")
 }
 
 // An idle cluster saves nothing, so the question itself tests the disks. A server whose test hangs is not counted on, and may stop.
@@ -43,23 +43,23 @@ func TestCanStopSeesAStalledDiskInAnIdleCluster(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
-	wantCanStop(t, 0, "n2 may stop", "--data", s.dirs[1], "--wait", "1m")
-	probe := filepath.Join(s.dirs[2], "disk-probe")
+	wantCanStop(t, 0, "n2 may stop", "--data", s.Dirs[1], "--wait", "1m")
+	probe := filepath.Join(s.Dirs[2], "disk-probe")
 	// Opening a named pipe hangs until it has a reader, as opening a file hangs on a frozen file system.
 	realnettest.Until(t, "a pipe in place of the file", func() bool { return syscall.Mkfifo(probe, 0o600) == nil })
 	realnettest.Until(t, "a no because of the disk", func() bool {
-		code, _, errOut := outcome(t, "status", "--can-stop", "--data", s.dirs[1])
+		code, _, errOut := outcome(t, "status", "--can-stop", "--data", s.Dirs[1])
 		return code == 1 && strings.Contains(errOut, "n3 waits for its disk")
 	})
-	wantCanStop(t, 1, "n3 waits for its disk", "--server", strings.Join(s.addresses, ","), "--of", "n1")
-	wantCanStop(t, 0, "n3 may stop", "--data", s.dirs[2], "--wait", "1m")
+	wantCanStop(t, 1, "n3 waits for its disk", "--server", strings.Join(s.Addresses, ","), "--of", "n1")
+	wantCanStop(t, 0, "n3 may stop", "--data", s.Dirs[2], "--wait", "1m")
 
 	reader, err := os.OpenFile(probe, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer reader.Close()
-	wantCanStop(t, 0, "n2 may stop", "--data", s.dirs[1], "--wait", "1m")
+	wantCanStop(t, 0, "n2 may stop", "--data", s.Dirs[1], "--wait", "1m")
 }
 
 // The only server may stop. If nobody answers, the exit code says so.
@@ -67,12 +67,12 @@ func TestCanStopAlone(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 1)
-	wantCanStop(t, 0, "n1 may stop: it is the only voter", "--data", s.dirs[0], "--wait", "1m")
-	s.killAll()
-	wantCanStop(t, 69, "no server answers", "--data", s.dirs[0])
-	wantCanStop(t, 0, "no server answers", "--server", s.addresses[0], "--may-be-new")
-	wantCanStop(t, 64, "want a server's name", "--data", s.dirs[0], "--of", "second")
-	wantCanStop(t, 64, "does not go with --watch", "--data", s.dirs[0], "--watch")
+	wantCanStop(t, 0, "n1 may stop: it is the only voter", "--data", s.Dirs[0], "--wait", "1m")
+	s.KillAll()
+	wantCanStop(t, 69, "no server answers", "--data", s.Dirs[0])
+	wantCanStop(t, 0, "no server answers", "--server", s.Addresses[0], "--may-be-new")
+	wantCanStop(t, 64, "want a server's name", "--data", s.Dirs[0], "--of", "second")
+	wantCanStop(t, 64, "does not go with --watch", "--data", s.Dirs[0], "--watch")
 }
 
 // A directory that is in use needs a person. Under a supervisor it is tried again.
@@ -82,7 +82,7 @@ func TestSupervisedServerIsStartedAgain(t *testing.T) {
 	s := cluster(t, 1)
 	s.leader()
 	for flag, want := range map[string]int{"--supervised=false": 78, "--supervised": 75} {
-		if code, _, errOut := outcome(t, "serve", "--data", s.dirs[0], "--metrics", "off", flag); code != want {
+		if code, _, errOut := outcome(t, "serve", "--data", s.Dirs[0], "--metrics", "off", flag); code != want {
 			t.Errorf("%s: exit code %d, want %d:\n%s", flag, code, want, errOut)
 		}
 	}

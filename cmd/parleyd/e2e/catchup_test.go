@@ -36,8 +36,8 @@ func TestCatchUp(t *testing.T) {
 	s := cluster(t, 3)
 	leader := s.leader()
 	late := (leader + 1) % 3
-	s.signal(late, syscall.SIGTERM)
-	s.wait(late)
+	s.Signal(late, syscall.SIGTERM)
+	s.Wait(late)
 
 	var talkers []*talker
 	for i := range 4 {
@@ -51,7 +51,7 @@ func TestCatchUp(t *testing.T) {
 
 	before := measure(t, talkers, func(answered int64) bool { return answered >= min(8000, int64(*missed)/10) })
 	realnettest.Until(t, "both others to cut their logs", func() bool {
-		cut := func(i int) bool { return strings.Contains(s.running[i%3].Log.String(), "log compacted") }
+		cut := func(i int) bool { return strings.Contains(s.Servers[i%3].Log.String(), "log compacted") }
 		return cut(late+1) && cut(late+2)
 	})
 	begun = time.Now()
@@ -61,16 +61,16 @@ func TestCatchUp(t *testing.T) {
 	t.Logf("acknowledged before: %v; during the transfer: %v; the 99th percentile is %.1f times that of before",
 		before, during, float64(during.p99)/float64(before.p99))
 	s.level()
-	snapshots := strings.Count(s.running[late].Log.String(), "snapshot installed")
+	snapshots := strings.Count(s.Servers[late].Log.String(), "snapshot installed")
 	if t.Logf("snapshots needed: %d", snapshots); snapshots == 0 {
 		t.Error("none: this says nothing")
 	}
 	peaks := s.reportMemory("afterwards")
-	s.signal(late, syscall.SIGTERM)
-	s.wait(late)
+	s.Signal(late, syscall.SIGTERM)
+	s.Wait(late)
 	begun = time.Now()
 	s.start(late)
-	realnettest.Until(t, "it answers", func() bool { return status.Ask(patient(t), s.addresses).Up == 3 })
+	realnettest.Until(t, "it answers", func() bool { return status.Ask(patient(t), s.Addresses).Up == 3 })
 	t.Logf("started again, it answers after %v and %v of processor", time.Since(begun).Round(time.Millisecond), s.processor(late))
 	for i, peak := range peaks {
 		if peak > catchUpMemory {
@@ -88,7 +88,7 @@ func (s *servers) caughtUp(late int) func(int64) bool {
 			s.t.Errorf("%s does not catch up", name(late))
 			return true
 		}
-		v := status.Ask(patient(s.t), s.addresses)
+		v := status.Ask(patient(s.t), s.Addresses)
 		if goal == 0 {
 			goal = v.Index
 		}
@@ -104,7 +104,7 @@ func (s *servers) caughtUp(late int) func(int64) bool {
 // reportMemory tells what each process needed at most, and gives it.
 func (s *servers) reportMemory(when string) (peaks []int) {
 	text := ""
-	for i, r := range s.running {
+	for i, r := range s.Servers {
 		peak := 0
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.Pid())) // not everywhere, and not of the dead
 		for line := range strings.Lines(string(status)) {
@@ -119,7 +119,7 @@ func (s *servers) reportMemory(when string) (peaks []int) {
 
 // processor is what a process has used of it.
 func (s *servers) processor(i int) time.Duration {
-	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.running[i].Pid()))
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.Servers[i].Pid()))
 	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
 	if len(fields) < 13 {
 		return 0
@@ -139,7 +139,7 @@ func newTalker(t *testing.T, s *servers, i int) *talker {
 	t.Helper()
 	n := byte(i + 1)
 	client, err := realnet.NewClient(realnet.ClientConfig{
-		Servers: s.addresses, Device: session.DeviceID{n}, Secret: [32]byte{n}, Agent: "test"})
+		Servers: s.Addresses, Device: session.DeviceID{n}, Secret: [32]byte{n}, Agent: "test"})
 	if err != nil {
 		t.Fatal(err)
 	}

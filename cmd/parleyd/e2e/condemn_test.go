@@ -24,32 +24,32 @@ func TestOperatorSettlesADraw(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3)
 	s.killWhenLevel()
-	says(t, cli.ExitNo, "nothing is condemned", "condemn", "--data", s.dirs[0])
-	for i, dir := range s.dirs {
+	says(t, cli.ExitNo, "nothing is condemned", "condemn", "--data", s.Dirs[0])
+	for i, dir := range s.Dirs {
 		goAstray(t, dir, uint64(i))
 	}
 	s.startAll()
 	realnettest.Until(t, "the draw", func() bool {
-		_, _, stderr := outcome(t, "status", "--data", s.dirs[0])
+		_, _, stderr := outcome(t, "status", "--data", s.Dirs[0])
 		return strings.Contains(stderr, "parleyd condemn")
 	})
-	says(t, cli.ExitConfig, "in use", "condemn", "--data", s.dirs[1])
-	s.kill(1)
-	s.kill(2)
-	says(t, cli.ExitNo, "its rows are wrong: the log, replayed on an empty cluster, gives", "verify", "--deep", "--data", s.dirs[1])
+	says(t, cli.ExitConfig, "in use", "condemn", "--data", s.Dirs[1])
+	s.Kill(1)
+	s.Kill(2)
+	says(t, cli.ExitNo, "its rows are wrong: the log, replayed on an empty cluster, gives", "verify", "--deep", "--data", s.Dirs[1])
 	for _, wrong := range []int{1, 2} {
-		if code, out, stderr := outcome(t, "condemn", "--data", s.dirs[wrong]); code != 0 || !strings.Contains(out, "n1 has all of it") {
+		if code, out, stderr := outcome(t, "condemn", "--data", s.Dirs[wrong]); code != 0 || !strings.Contains(out, "n1 has all of it") {
 			t.Fatalf("%d %s%s", code, out, stderr)
 		}
 	}
 	s.start(1)
 	s.start(2)
 	s.level()
-	realnettest.Until(t, "health, once all have compared again", func() bool { return status.Ask(context.Background(), s.addresses).Health == "ok" })
-	for i := range s.dirs {
-		s.kill(i)
+	realnettest.Until(t, "health, once all have compared again", func() bool { return status.Ask(context.Background(), s.Addresses).Health == "ok" })
+	for i := range s.Dirs {
+		s.Kill(i)
 	}
-	for i, dir := range s.dirs {
+	for i, dir := range s.Dirs {
 		if !holdsAstray(t, dir, 0) || holdsAstray(t, dir, 1) || holdsAstray(t, dir, 2) {
 			t.Errorf("%s does not have the rows of n1", name(i))
 		}
@@ -61,11 +61,11 @@ func (s *servers) killWhenLevel() {
 	realnettest.Until(s.t, "equal logs", func() bool {
 		leader := s.leader()
 		s.level()
-		for i := range s.dirs {
-			s.kill((leader + 1 + i) % len(s.dirs))
+		for i := range s.Dirs {
+			s.Kill((leader + 1 + i) % len(s.Dirs))
 		}
 		ends := map[raft.Index]bool{}
-		for _, dir := range s.dirs {
+		for _, dir := range s.Dirs {
 			err := realnet.LookInto(dir, func(_ *realnet.Home, _ *sqlite.Store, rec replica.Recovered) error {
 				ends[rec.Raft.Applied], ends[rec.Raft.Entries[len(rec.Raft.Entries)-1].Index] = true, true
 				return nil

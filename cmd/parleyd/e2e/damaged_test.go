@@ -32,25 +32,25 @@ func TestADamagedLastCopyGivesWhatIsSound(t *testing.T) {
 
 func damagedLastCopy(t *testing.T, stored bool) {
 	s := cluster(t, 1)
-	ada := realnettest.NewPerson("ada", "", s.addresses)
+	ada := realnettest.NewPerson("ada", "", s.Addresses)
 	ada.Signup(t)
 	var entries []uint64
 	for i := range 40 {
 		entries = append(entries, uint64(ada.Say(t, "ada", fmt.Sprintf("word%03d", i+1)).Pos.Index))
 	}
-	s.kill(0)
+	s.Kill(0)
 	if stored { // who begins to lead stores the rows of all that was before
 		s.start(0)
 		realnettest.Until(t, "the rows to be stored", func() bool {
-			st, err := realnet.AskStatus(context.Background(), s.addresses[0])
+			st, err := realnet.AskStatus(context.Background(), s.Addresses[0])
 			return err == nil && st.GetDurable() >= entries[39]
 		})
-		s.kill(0)
+		s.Kill(0)
 	}
 	ada.Close()
 	changed := 0
 	for _, name := range []string{"node.db", "node.db-wal"} {
-		path := filepath.Join(s.dirs[0], "store", name)
+		path := filepath.Join(s.Dirs[0], "store", name)
 		b, err := os.ReadFile(path)
 		if err != nil {
 			continue // there need not be a WAL
@@ -63,11 +63,11 @@ func damagedLastCopy(t *testing.T, stored bool) {
 	if changed == 0 {
 		t.Fatal("the message is nowhere")
 	}
-	before := contents(t, s.dirs[0])
+	before := contents(t, s.Dirs[0])
 	file := filepath.Join(t.TempDir(), "b")
-	says(t, cli.ExitDisk, "--damaged", "backup", "create", file, "--data", s.dirs[0])
-	says(t, cli.ExitDisk, fmt.Sprintf("store %q", filepath.Join(s.dirs[0], "store")), "backup", "create", file, "--data", s.dirs[0])
-	code, out, stderr := outcome(t, "backup", "create", file, "--data", s.dirs[0], "--damaged")
+	says(t, cli.ExitDisk, "--damaged", "backup", "create", file, "--data", s.Dirs[0])
+	says(t, cli.ExitDisk, fmt.Sprintf("store %q", filepath.Join(s.Dirs[0], "store")), "backup", "create", file, "--data", s.Dirs[0])
+	code, out, stderr := outcome(t, "backup", "create", file, "--data", s.Dirs[0], "--damaged")
 	if code != 0 {
 		t.Fatalf("%d\n%s%s", code, out, stderr)
 	}
@@ -79,14 +79,14 @@ func damagedLastCopy(t *testing.T, stored bool) {
 	if err != nil || !strings.Contains(string(list), want) || !strings.Contains(stderr, want) || !strings.Contains(stderr, "a second factor") {
 		t.Errorf("the list of what is missing: %v\n%s\nsaid was:\n%s", err, list, stderr)
 	}
-	if after := contents(t, s.dirs[0]); !maps.Equal(before, after) {
+	if after := contents(t, s.Dirs[0]); !maps.Equal(before, after) {
 		t.Errorf("the server's directory was\n%v\nand is\n%v", before, after)
 	}
-	says(t, cli.ExitDisk, "--damaged", "serve", "--data", s.dirs[0])
+	says(t, cli.ExitDisk, "--damaged", "serve", "--data", s.Dirs[0])
 
 	next := restored(t, file, 2)
 	next.startAll()
-	again := realnettest.NewPerson("ada", "", next.addresses)
+	again := realnettest.NewPerson("ada", "", next.Addresses)
 	defer again.Close()
 	if r, err := again.Command(patient(t), chat.Login{Name: "ada", Takeover: true}); err != nil || r.Code != "" {
 		t.Fatalf("log in to the new cluster: %q %v", r.Code, err)

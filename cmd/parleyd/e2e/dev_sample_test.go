@@ -22,11 +22,11 @@ func TestDevSample(t *testing.T) {
 	addresses := realnettest.FreeAddresses(t, 1)
 	const ready = `sign in as ada, with the password "passwordpassword"`
 	d := startDev(t, data, addresses, "--sample", "--team")
-	d.says("the password of yusuf") // a wait of its own, because 50 hashes take long under the race detector
-	d.says(ready)
+	d.AwaitText("the password of yusuf") // a wait of its own, because 50 hashes take long under the race detector
+	d.AwaitText(ready)
 	d.end(syscall.SIGINT)
 	d = startDev(t, data, addresses, "--sample", "--team")
-	d.says(ready)
+	d.AwaitText(ready)
 	ada := realnettest.NewPerson("ada", "passwordpassword", addresses)
 	defer ada.Close()
 	must := func(r replica.Reply, err error) replica.Reply {

@@ -30,18 +30,9 @@ type devRun struct {
 
 func startDev(t *testing.T, data string, addresses []string, flags ...string) *devRun {
 	t.Helper()
-	var peers []string
-	for i, a := range addresses {
-		peers = append(peers, name(i)+"="+a)
-	}
-	d := &devRun{t: t, addresses: addresses, peers: strings.Join(peers, ",")}
+	d := &devRun{t: t, addresses: addresses, peers: proctest.Peers(addresses)}
 	d.Process = proctest.Start(t, parleyd(append([]string{"dev", "--data", data, "--peers", d.peers}, flags...)...))
 	return d
-}
-
-func (d *devRun) says(text string) {
-	d.t.Helper()
-	realnettest.Until(d.t, text, func() bool { return strings.Contains(d.Log.String(), text) })
 }
 
 func (d *devRun) up() int { return status.Ask(context.Background(), d.addresses).Up }
@@ -59,7 +50,7 @@ var startedAs = regexp.MustCompile(`msg="server started" node=(n\d).* pid=(\d+)`
 func TestDev(t *testing.T) {
 	data, addresses := filepath.Join(t.TempDir(), "data"), realnettest.FreeAddresses(t, 3)
 	d := startDev(t, data, addresses, "--auth", "open")
-	d.says("chat with  parley --server " + strings.Join(addresses, ",") + "   (try 1|ada)")
+	d.AwaitText("chat with  parley --server " + strings.Join(addresses, ",") + "   (try 1|ada)")
 	ada := realnettest.NewPerson("ada", "", addresses)
 	defer ada.Close()
 	ada.Signup(t)
@@ -75,7 +66,7 @@ func TestDev(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	d.says(victim[1] + "  has ended (signal: killed)")
+	d.AwaitText(victim[1] + "  has ended (signal: killed)")
 	ada.Say(t, "ada", "still here")
 	if code := d.end(syscall.SIGINT); code != 0 {
 		t.Errorf("dev ended with %d after Ctrl+C", code)
@@ -86,7 +77,7 @@ func TestDev(t *testing.T) {
 
 	says(t, cli.ExitConfig, "other settings", "dev", "--data", data, "--peers", d.peers, "--login-policy", "multi")
 	again := startDev(t, data, addresses)
-	again.says("chat with")
+	again.AwaitText("chat with")
 	ada.Say(t, "ada", "again")
 	again.end(syscall.SIGKILL)
 	realnettest.Until(t, "the children's end", func() bool { return again.up() == 0 })
@@ -107,13 +98,13 @@ func TestDev(t *testing.T) {
 func TestDevGoesOnMakingDirectories(t *testing.T) {
 	tier.Slow(t)
 	s := found(t, 3)
-	if err := errors.Join(os.RemoveAll(s.dirs[1]), os.Rename(filepath.Join(s.dirs[2], "node.json"), filepath.Join(s.dirs[2], "store", "node.json")),
-		os.Rename(filepath.Join(s.dirs[2], "store"), filepath.Join(s.dirs[2], ".init")),
-		os.Remove(filepath.Join(s.dirs[2], "key.pem")), os.Remove(filepath.Join(s.dirs[2], "keys.json"))); err != nil {
+	if err := errors.Join(os.RemoveAll(s.Dirs[1]), os.Rename(filepath.Join(s.Dirs[2], "node.json"), filepath.Join(s.Dirs[2], "store", "node.json")),
+		os.Rename(filepath.Join(s.Dirs[2], "store"), filepath.Join(s.Dirs[2], ".init")),
+		os.Remove(filepath.Join(s.Dirs[2], "key.pem")), os.Remove(filepath.Join(s.Dirs[2], "keys.json"))); err != nil {
 		t.Fatal(err)
 	}
-	d := startDev(t, filepath.Dir(s.dirs[0]), s.addresses)
-	d.says("chat with  parley")
+	d := startDev(t, filepath.Dir(s.Dirs[0]), s.Addresses)
+	d.AwaitText("chat with  parley")
 	s.leader()
 	d.end(syscall.SIGINT)
 }
@@ -122,8 +113,8 @@ func TestDevGoesOnMakingDirectories(t *testing.T) {
 func TestDevTeamLeadsToTheInvite(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, filepath.Join(t.TempDir(), "data"), realnettest.FreeAddresses(t, 1), "--team")
-	d.says("chat with  parley join")
-	d.says("backup made")
+	d.AwaitText("chat with  parley join")
+	d.AwaitText("backup made")
 	d.end(syscall.SIGINT)
 }
 
@@ -139,7 +130,7 @@ func TestDevAtATerminal(t *testing.T) {
 	data, addresses, out := filepath.Join(t.TempDir(), "data"), realnettest.FreeAddresses(t, 4), &screen{}
 	root := program.NewRoot(cli.Stdio{Out: out, Err: out})
 	root.SetArgs([]string{"dev", "--data", data, "--auth", "open", "--web", addresses[3], "--metrics", "off",
-		"--peers", "n1=" + addresses[0] + ",n2=" + addresses[1] + ",n3=" + addresses[2]})
+		"--peers", proctest.Peers(addresses[:3])})
 	ended := make(chan error, 1)
 	go func() { ended <- root.ExecuteContext(t.Context()) }()
 	t.Cleanup(func() {

@@ -18,20 +18,20 @@ func TestRenamedDrillDoesNotRevoke(t *testing.T) {
 	ca := httptest.NewTLSServer(http.NotFoundHandler())
 	defer ca.Close()
 	s := found(t, 1, "--domain", "chat.example.test", "--acme-directory", ca.URL)
-	serve := func(i int) { s.launch(i, parleyd("serve", "--data", s.dirs[i], "--web", "off", "--ballast", "0")) }
+	serve := func(i int) { s.Launch(i, parleyd("serve", "--data", s.Dirs[i], "--web", "off", "--ballast", "0")) }
 	serve(0)
-	realnettest.Until(t, "the cluster to take the domain", func() bool { return !cli.Exists(s.dirs[0], "domain-request.json") })
-	o := operator{t: t, dir: s.dirs[0]}
+	realnettest.Until(t, "the cluster to take the domain", func() bool { return !cli.Exists(s.Dirs[0], "domain-request.json") })
+	o := operator{t: t, dir: s.Dirs[0]}
 	for _, name := range []string{"first.test", "second.test"} {
 		file := filepath.Join(t.TempDir(), "backup")
 		next := s.machine()
 		o.sees("backup create "+file, cli.ExitOK, "")
 		o.sees("domain off --revoke", cli.ExitOK, "the domain is off")
 
-		o.dir = s.dirs[next]
-		o.sees("backup restore "+file+" --name n1 --peers n1="+s.addresses[next], cli.ExitOK, "")
+		o.dir = s.Dirs[next]
+		o.sees("backup restore "+file+" --name n1 --peers n1="+s.Addresses[next], cli.ExitOK, "")
 		serve(next)
-		s.logs(next, "server started")
+		s.AwaitText(next, "server started")
 		o.sees("domain off --revoke", cli.ExitNo, "never revoke in a drill")
 		o.sees("domain set "+name, cli.ExitOK, "")
 		o.sees("confirm-restore", cli.ExitOK, "add --yes")

@@ -47,21 +47,21 @@ func TestDomainOfInit(t *testing.T) {
 	t.Parallel()
 	s := found(t, 1, "--domain", "https://Chat.Example.Test/", "--acme-directory", "https://127.0.0.1:1/dir")
 	serve := func(want string, flags ...string) {
-		s.launch(0, parleyd(append([]string{"serve", "--data", s.dirs[0], "--web", "off"}, flags...)...))
+		s.Launch(0, parleyd(append([]string{"serve", "--data", s.Dirs[0], "--web", "off"}, flags...)...))
 		s.leader()
 		realnettest.Until(t, want, func() bool {
-			_, out, problem := outcome(t, "domain", "--data", s.dirs[0])
-			_, waits := os.Stat(filepath.Join(s.dirs[0], "domain-request.json"))
+			_, out, problem := outcome(t, "domain", "--data", s.Dirs[0])
+			_, waits := os.Stat(filepath.Join(s.Dirs[0], "domain-request.json"))
 			return strings.Contains(out+problem, want) && waits != nil
 		})
 	}
 	serve("domain chat.example.test, with certificates from https://127.0.0.1:1/dir")
-	says(t, cli.ExitOK, "n1.next.test", "domain", "set", "next.test", "--data", s.dirs[0])
-	s.kill(0)
+	says(t, cli.ExitOK, "n1.next.test", "domain", "set", "next.test", "--data", s.Dirs[0])
+	s.Kill(0)
 	serve("domain next.test, with certificates from https://127.0.0.1:1/dir")
-	s.kill(0)
+	s.Kill(0)
 	serve("has no domain", "--domain", "off")
-	says(t, cli.ExitNo, "parleyd domain set NAME", "domain", "renew", "--data", s.dirs[0])
+	says(t, cli.ExitNo, "parleyd domain set NAME", "domain", "renew", "--data", s.Dirs[0])
 }
 
 // A domain waits for feature level 7, also through a restart, and does not put that in force.
@@ -69,22 +69,22 @@ func TestDomainWaitsForUpgrade(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 1, "--domain", "chat.example.test")
-	home := filepath.Join(s.dirs[0], "node.json")
+	home := filepath.Join(s.Dirs[0], "node.json")
 	text, _ := os.ReadFile(home)
 	if err := os.WriteFile(home, regexp.MustCompile(`"level": \d+`).ReplaceAll(text, []byte(`"level": 6`)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	serve := func() {
-		s.launch(0, parleyd("serve", "--data", s.dirs[0], "--web", "off"))
+		s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--web", "off"))
 		s.leader()
 	}
 	serve()
-	s.logs(0, "the domain chat.example.test waits for parleyd upgrade")
-	s.kill(0)
+	s.AwaitText(0, "the domain chat.example.test waits for parleyd upgrade")
+	s.Kill(0)
 	serve()
-	says(t, cli.ExitNo, "waits for parleyd upgrade", "domain", "set", "other.test", "--data", s.dirs[0])
-	says(t, cli.ExitOK, "in force", "upgrade", "--data", s.dirs[0])
-	s.logs(0, "set the domain to chat.example.test")
+	says(t, cli.ExitNo, "waits for parleyd upgrade", "domain", "set", "other.test", "--data", s.Dirs[0])
+	says(t, cli.ExitOK, "in force", "upgrade", "--data", s.Dirs[0])
+	s.AwaitText(0, "set the domain to chat.example.test")
 }
 
 // Status names a server that cannot serve the domain for want of a page. A drill on a copy stays away from the domain, and restore
@@ -94,11 +94,11 @@ func TestDomainInADrill(t *testing.T) {
 	t.Parallel()
 	s := found(t, 1, "--domain", "chat.example.test", "--acme-directory", "https://127.0.0.1:1/dir")
 	file := filepath.Join(t.TempDir(), "backup")
-	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--web", "off", "--ballast", "0"))
-	realnettest.Until(t, "the cluster to take the domain", func() bool { return !cli.Exists(s.dirs[0], "domain-request.json") })
-	o := operator{t: t, dir: s.dirs[0]}
+	s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--web", "off", "--ballast", "0"))
+	realnettest.Until(t, "the cluster to take the domain", func() bool { return !cli.Exists(s.Dirs[0], "domain-request.json") })
+	o := operator{t: t, dir: s.Dirs[0]}
 	o.sees("domain", cli.ExitOK, "n1 does not serve the domain")
-	s.kill(0)
+	s.Kill(0)
 	o.sees("backup create "+file, cli.ExitOK, "")
 	operator{t: t, dir: t.TempDir()}.sees("backup restore "+file+" --name n1", cli.ExitOK, "For a drill, start it with --web off")
 

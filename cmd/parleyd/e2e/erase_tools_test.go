@@ -16,7 +16,6 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -144,8 +143,8 @@ func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 		}
 		o.sees("backup create "+o.dir+".backup "+how, cli.ExitOK, cli.Either(how == "", "verified", "nothing is known to be missing"))
 		o.sees("recover --trial --advertise "+address[0]+" "+how, cli.ExitOK, "recovered: n1")
-		s := &servers{t: t, addresses: address, dirs: []string{o.dir}, running: make([]*proctest.Process, 1)}
-		s.launch(0, parleyd("serve", "--data", o.dir, "--purge-after", "100ms", "--metrics", setup.Off, "--web", setup.Off))
+		s := serversAt(t, []string{o.dir}, address)
+		s.Launch(0, parleyd("serve", "--data", o.dir, "--purge-after", "100ms", "--metrics", setup.Off, "--web", setup.Off))
 		realnettest.Until(t, "the purge", func() bool {
 			keys, _ := realnet.ReadKeys(o.dir)
 			v := status.AskWithKeys(t.Context(), address, keys)
@@ -162,7 +161,7 @@ func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 		again.finds("#aged", "expired", false)
 		again.finds("#doomed", string(chat.NoSuchRoom), true)
 		again.Close()
-		s.kill(0)
+		s.Kill(0)
 		o.sees("verify --deep", cli.ExitOK, "its log begins after entry")
 	}
 }

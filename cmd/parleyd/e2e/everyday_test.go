@@ -20,12 +20,12 @@ func everydayTeam(t *testing.T, names ...string) (*servers, []*realnettest.Perso
 	saw := witness(t)
 	var people []*realnettest.Person
 	for _, name := range names {
-		p := realnettest.NewPerson(name, "", s.addresses)
+		p := realnettest.NewPerson(name, "", s.Addresses)
 		p.Record = saw
 		t.Cleanup(p.Close)
 		people = append(people, p)
 	}
-	for _, address := range s.addresses {
+	for _, address := range s.Addresses {
 		realnettest.Until(t, "the newest feature level", func() bool {
 			reply, _ := realnet.AskStatus(patient(t), address) // nil while the server starts
 			return reply.GetLevel() >= uint32(chat.Everyday)
@@ -87,7 +87,7 @@ func TestScheduledMessageSurvivesItsLeader(t *testing.T) {
 		}
 		return time.Until(due) < 50*time.Millisecond
 	})
-	s.kill(leader)
+	s.Kill(leader)
 	say("the leader, %s, is killed with kill -9", name(leader))
 
 	realnettest.Until(t, "the message", func() bool { return len(generalOf(t, bob)) > 0 })
@@ -116,7 +116,7 @@ func TestGroupMentionSurvivesItsLeader(t *testing.T) {
 	s, people := everydayTeam(t, names...)
 	ada := people[0]
 	dan := people[1]
-	if _, err := realnet.Operate(patient(t), s.dirs[0], chat.SetRole{Name: "ada", Admin: true}); err != nil {
+	if _, err := realnet.Operate(patient(t), s.Dirs[0], chat.SetRole{Name: "ada", Admin: true}); err != nil {
 		t.Fatal(err)
 	}
 	onDuty := map[uint64]string{} // from a position on
@@ -137,7 +137,7 @@ func TestGroupMentionSurvivesItsLeader(t *testing.T) {
 		mention("during the kill")
 		mention("during the kill, again")
 	})
-	s.kill(leader)
+	s.Kill(leader)
 	meanwhile.Wait()
 	mention("after the kill")
 	s.start(leader)

@@ -35,7 +35,7 @@ func talk(t testing.TB, s *servers) *conversation {
 	t.Helper()
 	c := &conversation{
 		t:   t,
-		ada: realnettest.NewPerson("ada", "", s.addresses), bob: realnettest.NewPerson("bob", "", s.addresses),
+		ada: realnettest.NewPerson("ada", "", s.Addresses), bob: realnettest.NewPerson("bob", "", s.Addresses),
 	}
 	saw := witness(t)
 	c.ada.Record, c.bob.Record = saw, saw
@@ -115,14 +115,14 @@ func TestT01LeaderEnds(t *testing.T) {
 			c.say(20)
 			feed, fed := c.listen(60)
 			leader := s.leader()
-			s.signal(leader, sig)
+			s.Signal(leader, sig)
 			c.longest = 0
 			c.say(20)
 			t.Logf("longest pause after %v: %v", sig, c.longest)
 			if c.longest > *quick {
 				t.Errorf("no acknowledgement for %v after %v", c.longest, sig)
 			}
-			code := s.wait(leader)
+			code := s.Wait(leader)
 			if want := map[syscall.Signal]int{syscall.SIGKILL: -1}[sig]; code != want {
 				t.Errorf("%s ended with %d, want %d", name(leader), code, want)
 			}
@@ -148,9 +148,9 @@ func TestT02FollowerEnds(t *testing.T) {
 		w := &watchful{t: t, s: s, c: c}
 		w.dial(s.leader())
 		follower := (w.leader + 1) % 3
-		s.signal(follower, sig)
+		s.Signal(follower, sig)
 		for running := true; running; {
-			running = s.running[follower].Running()
+			running = s.Servers[follower].Running()
 			w.say()
 		}
 		for range 20 {
@@ -178,14 +178,14 @@ func (w *watchful) dial(leader int) {
 	w.t.Helper()
 	w.leader, w.term = leader, w.currentTerm()
 	var err error
-	if w.puppet, err = realnettest.Dial(w.s.addresses[leader]); err != nil {
+	if w.puppet, err = realnettest.Dial(w.s.Addresses[leader]); err != nil {
 		w.t.Fatal(err)
 	}
 }
 
 func (w *watchful) currentTerm() uint64 {
 	w.s.leader()
-	return status.Ask(context.Background(), w.s.addresses).Term
+	return status.Ask(context.Background(), w.s.Addresses).Term
 }
 
 func (w *watchful) say() {
@@ -221,17 +221,17 @@ func TestT03StartedTogether(t *testing.T) {
 	s := cluster(t, 3)
 	for range *rounds {
 		s.leader()
-		for i := range s.running {
-			s.signal(i, syscall.SIGKILL)
+		for i := range s.Servers {
+			s.Signal(i, syscall.SIGKILL)
 		}
-		for i := range s.running {
-			s.wait(i)
+		for i := range s.Servers {
+			s.Wait(i)
 		}
 		s.startAll()
 	}
 	s.leader()
 	leaders := map[string]string{}
-	for i, r := range s.running {
+	for i, r := range s.Servers {
 		for _, m := range elected.FindAllStringSubmatch(r.Log.String(), -1) {
 			leader, term := m[2], m[3]
 			if other, known := leaders[term]; known && other != leader {
@@ -257,8 +257,8 @@ func TestT04AwayDuringFailovers(t *testing.T) {
 		c.say(334 - i/2)
 		if i < 2 {
 			leader := s.leader()
-			s.signal(leader, syscall.SIGKILL)
-			s.wait(leader)
+			s.Signal(leader, syscall.SIGKILL)
+			s.Wait(leader)
 			s.start(leader)
 		}
 	}
@@ -278,11 +278,11 @@ func TestT05StopAllStartAll(t *testing.T) {
 	c.say(50)
 	before := s.digest()
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-		for i := range s.running {
-			s.signal(i, sig)
+		for i := range s.Servers {
+			s.Signal(i, sig)
 		}
-		for i := range s.running {
-			if code := s.wait(i); sig == syscall.SIGTERM && code != 0 {
+		for i := range s.Servers {
+			if code := s.Wait(i); sig == syscall.SIGTERM && code != 0 {
 				t.Errorf("%s ended with %d", name(i), code)
 			}
 		}

@@ -44,7 +44,7 @@ func hangDisk(t *testing.T, stalls bool) {
 		delay = "30s"
 	}
 	strace := proctest.Start(t, exec.Command("strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=fsync,fdatasync",
-		"-e", "inject=fsync,fdatasync:delay_enter="+delay, "-p", fmt.Sprint(s.running[victim].Pid())))
+		"-e", "inject=fsync,fdatasync:delay_enter="+delay, "-p", fmt.Sprint(s.Servers[victim].Pid())))
 	defer strace.Stop(syscall.SIGTERM)
 	realnettest.Until(t, "another leader", func() bool {
 		if !strace.Running() {
@@ -55,7 +55,7 @@ func hangDisk(t *testing.T, stalls bool) {
 	})
 	c.say(20)
 	if stalls {
-		realnettest.Until(t, "the stall in the log", func() bool { return strings.Contains(s.running[victim].Log.Tail(), "the disk has stalled") })
+		realnettest.Until(t, "the stall in the log", func() bool { return strings.Contains(s.Servers[victim].Log.Tail(), "the disk has stalled") })
 	}
 	strace.Stop(syscall.SIGTERM) // the disk is well again
 	s.level()
@@ -72,9 +72,9 @@ func TestStoppedLeader(t *testing.T) {
 	for range 2 {
 		c.say(5)
 		victim := s.leader()
-		s.signal(victim, syscall.SIGSTOP)
+		s.Signal(victim, syscall.SIGSTOP)
 		c.say(20)
-		s.signal(victim, syscall.SIGCONT)
+		s.Signal(victim, syscall.SIGCONT)
 		s.level()
 	}
 	c.check(realnettest.NewFeed(c.bob))
@@ -87,14 +87,14 @@ func TestFullDisk(t *testing.T) {
 	tier.Nightly(t, "disks")
 	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
-	for i := range s.dirs {
-		s.dirs[i] = onSmallDisk(t, s.dirs[i])
+	for i := range s.Dirs {
+		s.Dirs[i] = onSmallDisk(t, s.Dirs[i])
 	}
 	s.startAll()
 	c := talk(t, s)
 	code, out, stderr := c.fillUntilSaid(s)
-	for i := range s.running {
-		if !s.running[i].Running() {
+	for i := range s.Servers {
+		if !s.Servers[i].Running() {
 			t.Fatalf("%s ended", name(i))
 		}
 	}
@@ -103,14 +103,14 @@ func TestFullDisk(t *testing.T) {
 	}
 	c.checkHistory()
 
-	for i := range s.dirs {
-		resize(t, s.dirs[i], 16)
+	for i := range s.Dirs {
+		resize(t, s.Dirs[i], 16)
 	}
-	for i := range s.dirs {
+	for i := range s.Dirs {
 		s.space(i, "ok")
 	}
 	victim := s.leader()
-	hog := filepath.Join(filepath.Dir(s.dirs[victim]), "hog")
+	hog := filepath.Join(filepath.Dir(s.Dirs[victim]), "hog")
 	brim(t, hog)
 	keepFull := func() {
 		realnettest.Until(t, "a full disk", func() bool {
@@ -123,7 +123,7 @@ func TestFullDisk(t *testing.T) {
 	keepFull()
 	realnettest.Until(t, "another leader", func() bool { return s.leader() != victim })
 	c.say(20)
-	s.kill(victim)
+	s.Kill(victim)
 	s.start(victim)
 	keepFull()
 	c.say(20)
@@ -202,7 +202,7 @@ func (c *conversation) fillUntilSaid(s *servers) (code int, out, stderr string) 
 	c.t.Helper()
 	for range 50 {
 		c.fill()
-		code, out, stderr = outcome(c.t, "status", "--data", s.dirs[0])
+		code, out, stderr = outcome(c.t, "status", "--data", s.Dirs[0])
 		if code != cli.ExitNoQuorum && (strings.Contains(out, "SHORT") || strings.Contains(out, "FULL")) { // a full leader hands over
 			return code, out, stderr
 		}
@@ -218,7 +218,7 @@ func (s *servers) space(i int, want string) {
 }
 
 func (s *servers) hasSpace(i int, want string) bool {
-	for _, m := range status.Ask(context.Background(), s.addresses).Members {
+	for _, m := range status.Ask(context.Background(), s.Addresses).Members {
 		if m.ID == name(i) && m.State != "down" && m.Space == want {
 			return true
 		}

@@ -18,17 +18,17 @@ import (
 func (a *album) untilWell() {
 	a.t.Helper()
 	realnettest.Until(a.t, "a status without problems", func() bool {
-		code, _, _ := outcome(a.t, "status", "--data", a.s.dirs[0])
+		code, _, _ := outcome(a.t, "status", "--data", a.s.Dirs[0])
 		return code == cli.ExitOK
 	})
 }
 
 func (a *album) wantUploadRefused(why string) {
 	a.t.Helper()
-	bob := realnettest.NewPerson("bob", "a long password", a.s.addresses)
+	bob := realnettest.NewPerson("bob", "a long password", a.s.Addresses)
 	defer bob.Close()
 	bob.Signup(a.t)
-	if _, err := bob.Upload(patient(a.t), a.s.addresses[0], 1, "note", []byte("text")); err == nil || !strings.Contains(err.Error(), why) {
+	if _, err := bob.Upload(patient(a.t), a.s.Addresses[0], 1, "note", []byte("text")); err == nil || !strings.Contains(err.Error(), why) {
 		a.t.Fatalf("the upload ends with %v, want %q", err, why)
 	}
 }
@@ -39,15 +39,15 @@ func TestFilesDiskNotMounted(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 1)
 	s := a.s
-	dir := a.s.dirs[0]
+	dir := a.s.Dirs[0]
 	a.send(100)
-	s.kill(0)
+	s.Kill(0)
 	folder := a.linkFiles(dir)
 	note := filepath.Join(dir, "files-disk")
 	s.start(0)
 	a.until(0, "free on the disk of its files", "status")
 	a.send(200)
-	s.kill(0)
+	s.Kill(0)
 	a.must(errors.Join(os.Rename(folder, folder+"-away"), os.Mkdir(folder, 0o700)))
 	says(t, cli.ExitConfig, "is not mounted", "verify", "--data", dir)
 	says(t, cli.ExitConfig, "is not mounted", "recover", "--data", dir)
@@ -71,8 +71,8 @@ func TestFilesDiskNotMounted(t *testing.T) {
 func TestFilesDiskFillsUp(t *testing.T) {
 	tier.Nightly(t, "disks")
 	a := newAlbum(t, 1)
-	folder := filepath.Join(a.s.dirs[0], "files")
-	a.s.kill(0)
+	folder := filepath.Join(a.s.Dirs[0], "files")
+	a.s.Kill(0)
 	a.must(os.MkdirAll(folder, 0o700))
 	if err := syscall.Mount("tmpfs", folder, "tmpfs", 0, "size=32m"); err != nil {
 		tier.Lacks(t, "root, to mount a disk: %v", err)
@@ -106,5 +106,5 @@ func TestFileQuotaWarns(t *testing.T) {
 	a.send(899)
 	a.untilWell()
 	a.send(1)
-	says(t, cli.ExitNo, "900 B of their quota of 1000 B", "status", "--data", a.s.dirs[0])
+	says(t, cli.ExitNo, "900 B of their quota of 1000 B", "status", "--data", a.s.Dirs[0])
 }

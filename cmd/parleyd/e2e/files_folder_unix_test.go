@@ -18,7 +18,6 @@ import (
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -46,12 +45,12 @@ func TestStoredFilesBelongToOneDirectory(t *testing.T) {
 	a := newAlbum(t, 1)
 	s := a.s
 	a.send(100)
-	s.kill(0)
-	folder := a.linkFiles(s.dirs[0])
+	s.Kill(0)
+	folder := a.linkFiles(s.Dirs[0])
 	address := realnettest.FreeAddresses(t, 1)[0]
-	says(t, cli.ExitConfig, "files is a link", "recover", "--trial", "--advertise", address, "--data", a.copyOf(s.dirs[0]))
-	says(t, cli.ExitConfig, "files is a link", "recover", "--data", a.copyOf(s.dirs[0]))
-	copied := a.copyOf(s.dirs[0])
+	says(t, cli.ExitConfig, "files is a link", "recover", "--trial", "--advertise", address, "--data", a.copyOf(s.Dirs[0]))
+	says(t, cli.ExitConfig, "files is a link", "recover", "--data", a.copyOf(s.Dirs[0]))
+	copied := a.copyOf(s.Dirs[0])
 	if _, err := realnet.OpenServer(realnet.ServerConfig{Dir: copied}); err == nil || !strings.Contains(err.Error(), "belongs to another") {
 		t.Fatalf("the copy opens with %v", err)
 	}
@@ -60,8 +59,8 @@ func TestStoredFilesBelongToOneDirectory(t *testing.T) {
 	a.must(errors.Join(os.Remove(filepath.Join(copied, "files")), os.CopyFS(filepath.Join(copied, "files"), os.DirFS(folder))))
 	says(t, cli.ExitOK, "kept 1 file", "recover", "--trial", "--advertise", address, "--data", copied)
 
-	a.must(os.Rename(s.dirs[0], s.dirs[0]+"-renamed"))
-	s.dirs[0] += "-renamed"
+	a.must(os.Rename(s.Dirs[0], s.Dirs[0]+"-renamed"))
+	s.Dirs[0] += "-renamed"
 	s.on(0, "recover")
 	s.start(0)
 	a.moveTo(s)
@@ -76,7 +75,7 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup")
 	f := a.send(100)
 	a.s.on(0, "backup", "create", file)
-	a.s.killAll()
+	a.s.KillAll()
 	folder := t.TempDir()
 	linked := t.TempDir()
 	second := t.TempDir()
@@ -87,8 +86,8 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 		t.Error("the file is not in the prepared folder")
 	}
 
-	next := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), running: make([]*proctest.Process, 1), dirs: []string{t.TempDir()}}
-	says(t, cli.ExitOK, "left out 1 file", "backup", "restore", file, "--name", "n1", "--data", next.dirs[0], "--peers", "n1="+next.addresses[0], "--without-files")
+	next := serversIn(t, t.TempDir())
+	says(t, cli.ExitOK, "left out 1 file", "backup", "restore", file, "--name", "n1", "--data", next.Dirs[0], "--peers", "n1="+next.Addresses[0], "--without-files")
 	next.startAll()
 	a.moveTo(next)
 	a.until(0, "parleyd files lost ID", "status")
@@ -116,7 +115,7 @@ func bucketAlbum(t *testing.T, tuning replica.Config) (a *album, c *realnettest.
 	t.Cleanup(func() { _ = ada.Close() })
 	_, err = ada.Do(patient(t), chat.Signup{Name: "ada", Token: sha256.Sum256([]byte{0: 1, 31: 0})}, "a long password")
 	a.must(err)
-	a.s = &servers{t: t, dirs: []string{c.Dir(0)}}
+	a.s = serversAt(t, []string{c.Dir(0)}, nil)
 	a.ada = ada
 	return a, c, s3, a.upload(100)
 }

@@ -33,7 +33,7 @@ func newAlbum(t *testing.T, servers int) *album {
 	t.Parallel()
 	a := &album{t: t, content: map[chat.FileID][]byte{}}
 	s := cluster(t, servers)
-	realnettest.Until(t, "the level of files", func() bool { return status.Ask(t.Context(), s.addresses).Level >= uint32(chat.Teams) })
+	realnettest.Until(t, "the level of files", func() bool { return status.Ask(t.Context(), s.Addresses).Level >= uint32(chat.Teams) })
 	a.use(s, chat.Signup{Name: "ada"})
 	return a
 }
@@ -41,7 +41,7 @@ func newAlbum(t *testing.T, servers int) *album {
 // use turns to a cluster, on a new device.
 func (a *album) use(s *servers, enter chat.Command) {
 	a.t.Helper()
-	cfg := client.Config{Servers: s.addresses, Timeout: realnettest.Patience}
+	cfg := client.Config{Servers: s.Addresses, Timeout: realnettest.Patience}
 	_, _ = rand.Read(cfg.Device[:])
 	_, _ = rand.Read(cfg.Secret[:])
 	c, err := client.New(cfg)
@@ -109,7 +109,7 @@ func copyIn(folder string, f chat.File) string {
 }
 
 func (a *album) copyOn(i int, f chat.File) string {
-	return copyIn(filepath.Join(a.s.dirs[i], "files"), f)
+	return copyIn(filepath.Join(a.s.Dirs[i], "files"), f)
 }
 
 // spoil changes a byte of a file, somewhere in the bytes of f.
@@ -132,7 +132,7 @@ func (a *album) until(i int, want string, args ...string) string {
 	}()
 	realnettest.Until(a.t, want, func() bool {
 		var out bytes.Buffer
-		run(append(args, "--data", a.s.dirs[i]), cli.Stdio{In: strings.NewReader(""), Out: &out, Err: &out})
+		run(append(args, "--data", a.s.Dirs[i]), cli.Stdio{In: strings.NewReader(""), Out: &out, Err: &out})
 		said = out.String()
 		return strings.Contains(said, want)
 	})
@@ -157,18 +157,18 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	a.until(2, "stored: 3 files (3.1 MiB)", "status")
 	good := filepath.Join(dir, "good")
 	stopped := filepath.Join(dir, "stopped")
-	says(t, cli.ExitOK, "files: 3 files (3.1 MiB)", "backup", "create", good, "--data", s.dirs[1])
+	says(t, cli.ExitOK, "files: 3 files (3.1 MiB)", "backup", "create", good, "--data", s.Dirs[1])
 
-	s.kill(2)
+	s.Kill(2)
 	a.spoil(a.copyOn(2, large), large)
 	a.must(os.Remove(a.copyOn(2, small)))
 	for _, flags := range [][]string{nil, {"--deep"}} {
-		code, out, stderr := outcome(t, append([]string{"verify", "--data", s.dirs[2]}, flags...)...)
+		code, out, stderr := outcome(t, append([]string{"verify", "--data", s.Dirs[2]}, flags...)...)
 		if code != cli.ExitNo || !strings.Contains(out, missingLine(small)) || !strings.Contains(out, missingLine(large)) || strings.Contains(out, missingLine(last)) {
 			t.Errorf("verify %v: %d %s%s", flags, code, out, stderr)
 		}
 	}
-	code, piped, stderr := outcome(t, "backup", "create", "-", "--data", s.dirs[2])
+	code, piped, stderr := outcome(t, "backup", "create", "-", "--data", s.Dirs[2])
 	a.must(os.WriteFile(stopped, []byte(piped), 0o600))
 	if code != cli.ExitOK {
 		t.Fatal(stderr)
@@ -177,17 +177,17 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 
 	s.start(2)
 	a.until(2, "n3 holds 3 files", "status", "--only")
-	outcome(t, "verify", "--data", s.dirs[2]) // unless the server has found the damage itself
+	outcome(t, "verify", "--data", s.Dirs[2]) // unless the server has found the damage itself
 	a.until(2, "files: 3 files", "verify")
 	a.untilEverywhere(2)
 	a.must(os.Remove(a.copyOn(2, last)))
-	says(t, cli.ExitNo, "no good copy of 1 file", "verify", "--data", s.dirs[2])
+	says(t, cli.ExitNo, "no good copy of 1 file", "verify", "--data", s.Dirs[2])
 	a.until(2, "files: 3 files", "verify")
 
-	s.killAll()
+	s.KillAll()
 	a.must(os.Remove(a.copyOn(2, last)))
-	says(t, cli.ExitNo, "was written, but it lacks 1 file", "backup", "create", filepath.Join(dir, "partial"), "--data", s.dirs[2])
-	says(t, cli.ExitOK, "files: 3 files", "backup", "verify", filepath.Join(dir, "partial"), "--files", s.dirs[0])
+	says(t, cli.ExitNo, "was written, but it lacks 1 file", "backup", "create", filepath.Join(dir, "partial"), "--data", s.Dirs[2])
+	says(t, cli.ExitOK, "files: 3 files", "backup", "verify", filepath.Join(dir, "partial"), "--files", s.Dirs[0])
 
 	a.must(os.WriteFile(filepath.Join(dir, "cut"), []byte(piped[:len(piped)-1000]), 0o600))
 	says(t, cli.ExitNo, "add --damaged", "backup", "restore", filepath.Join(dir, "cut"), "--name", "n1", "--data", filepath.Join(dir, "n1"))
@@ -201,9 +201,9 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	a.compare(large)
 	a.until(1, "files are lost: 1 file", "status")
 	a.until(1, fmt.Sprintf("NAME\n%-2d  3.0 MiB  lost   -        n1 n2 n3  -          %q\nto take", large.ID, large.Name), "files")
-	says(t, cli.ExitOK, fmt.Sprint("lost: file ", large.ID), "backup", "create", filepath.Join(dir, "later"), "--data", next.dirs[0])
-	says(t, cli.ExitNo, "still lacks 1 file", "files", "import", stopped, "--data", next.dirs[1])
-	says(t, cli.ExitOK, "imported 1 file", "files", "import", stopped, good, "--data", next.dirs[1])
+	says(t, cli.ExitOK, fmt.Sprint("lost: file ", large.ID), "backup", "create", filepath.Join(dir, "later"), "--data", next.Dirs[0])
+	says(t, cli.ExitNo, "still lacks 1 file", "files", "import", stopped, "--data", next.Dirs[1])
+	says(t, cli.ExitOK, "imported 1 file", "files", "import", stopped, good, "--data", next.Dirs[1])
 	a.untilEverywhere(0)
 	a.compare()
 }
@@ -217,9 +217,9 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 	shared := filepath.Join(dir, backupfiles.FolderName)
 	kept := a.send(5000)
 	dropped := a.upload(6000)
-	s.kill(0)
-	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--backups", dir, "--backup-every", "1s", "--backup-keep", "1"))
-	s.logs(0, "backup made")
+	s.Kill(0)
+	s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--backups", dir, "--backup-every", "1s", "--backup-keep", "1"))
+	s.AwaitText(0, "backup made")
 	first, err := os.Stat(copyIn(shared, kept))
 	a.must(err)
 	if !cli.Exists(copyIn(shared, dropped), "") {
@@ -227,7 +227,7 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 	}
 	a.do(chat.DropFile{File: dropped.ID})
 	realnettest.Until(t, "the file goes", func() bool { return !cli.Exists(copyIn(shared, dropped), "") })
-	s.kill(0)
+	s.Kill(0)
 	if now, err := os.Stat(copyIn(shared, kept)); err != nil || !os.SameFile(first, now) {
 		t.Errorf("the file was copied again: %v", err)
 	}
@@ -243,7 +243,7 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 	a.compare()
 
 	a.s = s
-	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--backup-every", "1h"))
+	s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--backup-every", "1h"))
 	a.until(0, "the last good backup of n1", "status")
 	a.must(os.RemoveAll(shared))
 	a.until(0, "the latest backup lacks 1 file", "status")
@@ -261,12 +261,12 @@ func TestStoredFilesAreKeptByRecover(t *testing.T) {
 	a.untilEverywhere(0)
 	a.do(chat.DropFile{File: unnamed.ID})
 	s.level()
-	s.killAll()
+	s.KillAll()
 	a.must(os.Remove(a.copyOn(0, elsewhere)))
 	a.spoil(a.copyOn(0, gone), gone)
 	a.must(os.Remove(a.copyOn(1, gone)))
-	report := s.on(0, "recover", "--files", s.dirs[1])
-	spared, _ := filepath.Glob(copyIn(filepath.Join(s.dirs[0], "files-before-recover-*"), unnamed))
+	report := s.on(0, "recover", "--files", s.Dirs[1])
+	spared, _ := filepath.Glob(copyIn(filepath.Join(s.Dirs[0], "files-before-recover-*"), unnamed))
 	if !strings.Contains(report, "kept 2 files (300 B), 1 of them fetched") || !strings.Contains(report, missingLine(gone)) || len(spared) != 1 {
 		t.Errorf("%q are spared, and the report is\n%s", spared, report)
 	}
@@ -274,8 +274,8 @@ func TestStoredFilesAreKeptByRecover(t *testing.T) {
 	a.moveTo(s)
 	a.compare(gone)
 	a.until(0, "files are lost: 1 file", "status")
-	s.kill(0)
-	says(t, cli.ExitOK, "imported 1 file", "files", "import", s.dirs[2], "--data", s.dirs[0])
+	s.Kill(0)
+	says(t, cli.ExitOK, "imported 1 file", "files", "import", s.Dirs[2], "--data", s.Dirs[0])
 	s.start(0)
 	a.untilEverywhere(0)
 	a.compare()
@@ -290,7 +290,7 @@ func TestStoredFilesKeepAChangeWaiting(t *testing.T) {
 	safe := a.send(100)
 	only := a.send(200)
 	a.untilEverywhere(0)
-	s.killAll()
+	s.KillAll()
 	a.must(os.Remove(a.copyOn(0, only)))
 	a.must(os.Remove(a.copyOn(1, only)))
 	s.start(0)
@@ -298,21 +298,19 @@ func TestStoredFilesKeepAChangeWaiting(t *testing.T) {
 	a.until(0, "n2 lacks 1 file (200 B)", "status")
 	a.until(0, fmt.Sprintf(`"id":%d,"sha256":"%x","size":200,"name":%q,"lost":false,"held_by":[],"lacking":["n1","n2"],"not_heard":["n3"]`, only.ID, only.Sum, only.Name), "files", "--json")
 
-	remove := proctest.Start(t, parleyd("members", "remove", "n3", "--data", s.dirs[0]))
-	realnettest.Until(t, "the removal waits", func() bool {
-		return strings.Contains(remove.Log.String(), "waiting: a majority of n1, n2 must have all files")
-	})
+	remove := proctest.Start(t, parleyd("members", "remove", "n3", "--data", s.Dirs[0]))
+	remove.AwaitText("waiting: a majority of n1, n2 must have all files")
 	if members := a.until(1, "a change of members waits", "members"); !strings.Contains(members, "lacks 1 file") || !strings.Contains(members, "parleyd files lost ID --data") {
 		t.Errorf("members says:\n%s", members)
 	}
-	says(t, cli.ExitUsage, "add --yes", "files", "lost", fmt.Sprint(only.ID), "--data", s.dirs[0])
-	says(t, cli.ExitUsage, "is no id", "files", "lost", "all", "--data", s.dirs[0])
-	says(t, cli.ExitNo, "a majority or the bucket has it", "files", "lost", fmt.Sprint(only.ID), fmt.Sprint(safe.ID), "--yes", "--data", s.dirs[0])
-	says(t, cli.ExitOK, "declared 1 file lost", "files", "lost", fmt.Sprint(only.ID), "--yes", "--data", s.dirs[0])
+	says(t, cli.ExitUsage, "add --yes", "files", "lost", fmt.Sprint(only.ID), "--data", s.Dirs[0])
+	says(t, cli.ExitUsage, "is no id", "files", "lost", "all", "--data", s.Dirs[0])
+	says(t, cli.ExitNo, "a majority or the bucket has it", "files", "lost", fmt.Sprint(only.ID), fmt.Sprint(safe.ID), "--yes", "--data", s.Dirs[0])
+	says(t, cli.ExitOK, "declared 1 file lost", "files", "lost", fmt.Sprint(only.ID), "--yes", "--data", s.Dirs[0])
 	if code := remove.Wait(); code != cli.ExitOK {
 		t.Errorf("the removal ended with %d", code)
 	}
-	says(t, cli.ExitOK, "imported 1 file", "files", "import", s.dirs[2], "--data", s.dirs[0])
+	says(t, cli.ExitOK, "imported 1 file", "files", "import", s.Dirs[2], "--data", s.Dirs[0])
 	a.untilEverywhere(1)
 	a.compare()
 }

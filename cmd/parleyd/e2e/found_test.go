@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -23,10 +22,11 @@ type founders struct {
 }
 
 func newFounders(t *testing.T, n int) founders {
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, n), running: make([]*proctest.Process, n)}
+	var dirs []string
 	for range n {
-		s.dirs = append(s.dirs, filepath.Join(t.TempDir(), "server"))
+		dirs = append(dirs, filepath.Join(t.TempDir(), "server"))
 	}
+	s := serversIn(t, dirs...)
 	return founders{s, mountedSecret(t, strings.Repeat("a", 32))}
 }
 
@@ -41,12 +41,12 @@ func mountedSecret(t *testing.T, text string) string {
 
 // restart starts a founder with an empty log.
 func (f founders) restart(i int, flags ...string) {
-	if f.running[i].Running() {
-		f.kill(i)
+	if f.Servers[i].Running() {
+		f.Kill(i)
 	}
-	f.running[i] = nil
-	f.launch(i, parleyd(append([]string{"found", "--founders", strings.Join(f.addresses, ","), "--advertise", f.addresses[i],
-		"--secret-file", f.secret, "--data", f.dirs[i], "--ballast", "0", "--metrics", "off", "--no-search"}, flags...)...))
+	f.Servers[i] = nil
+	f.Launch(i, parleyd(append([]string{"found", "--founders", strings.Join(f.Addresses, ","), "--advertise", f.Addresses[i],
+		"--secret-file", f.secret, "--data", f.Dirs[i], "--ballast", "0", "--metrics", "off", "--no-search"}, flags...)...))
 }
 
 // openToGroup does what fsGroup does to a volume.
@@ -65,30 +65,30 @@ func TestFoundFromOneSecret(t *testing.T) {
 	f.restart(0)
 	f.restart(1)
 	f.restart(2, "--secret-file", mountedSecret(t, strings.Repeat("b", 32)))
-	f.logs(0, "another founding secret")
+	f.AwaitText(0, "another founding secret")
 	f.restart(2, "--founders", realnettest.FreeAddresses(t, 1)[0])
-	f.logs(0, "start all with the same list")
+	f.AwaitText(0, "start all with the same list")
 	f.restart(2)
 	f.vote(0, 1, 2)
 
-	f.killAll()
-	f.dirs[0] = t.TempDir()
+	f.KillAll()
+	f.Dirs[0] = t.TempDir()
 	f.restart(0)
-	f.logs(0, "every founder must confirm")
-	openToGroup(t, f.dirs[1])
+	f.AwaitText(0, "every founder must confirm")
+	openToGroup(t, f.Dirs[1])
 	f.restart(1)
 	f.restart(2, "--secret-file", "")
-	f.logs(0, "invite server --instead-of n1")
-	f.logs(1, "server started")
-	if info, err := os.Stat(f.dirs[1]); err != nil || info.Mode().Perm() != 0o700 || cli.Exists(f.dirs[1], "founding.json") {
+	f.AwaitText(0, "invite server --instead-of n1")
+	f.AwaitText(1, "server started")
+	if info, err := os.Stat(f.Dirs[1]); err != nil || info.Mode().Perm() != 0o700 || cli.Exists(f.Dirs[1], "founding.json") {
 		t.Errorf("the directory is open to others, or still has the record of the founding: %v", err)
 	}
 	token := f.on(1, "invite", "server", "--instead-of", "n1")
-	operator{t: t, dir: f.dirs[1], stdin: token}.sees("found join", cli.ExitConfig, "no founder waits")
-	operator{t: t, dir: f.dirs[0], stdin: token}.sees("found join", cli.ExitOK, "joined as n4")
+	operator{t: t, dir: f.Dirs[1], stdin: token}.sees("found join", cli.ExitConfig, "no founder waits")
+	operator{t: t, dir: f.Dirs[0], stdin: token}.sees("found join", cli.ExitOK, "joined as n4")
 	f.vote(1, 2, 0)
 
-	for keep, want := range map[string]string{f.addresses[0]: "members remove n2 n3", strings.Join(f.addresses, ","): "all voters stay"} {
+	for keep, want := range map[string]string{f.Addresses[0]: "members remove n2 n3", strings.Join(f.Addresses, ","): "all voters stay"} {
 		if _, out, errs := outcome(t, "found", "check", "--keep", keep); !strings.Contains(out+errs, want) {
 			t.Errorf("a check of %s says %s%s", keep, out, errs)
 		}
@@ -105,8 +105,8 @@ func TestFoundersSurviveKills(t *testing.T) {
 		}
 		for i := range all {
 			realnettest.Until(t, "the founding to begin", func() bool {
-				record, _ := os.ReadFile(filepath.Join(f.dirs[0], "founding.json"))
-				return strings.Contains(string(record), `"Cluster":"parley`) || cli.Exists(f.dirs[0], "node.json")
+				record, _ := os.ReadFile(filepath.Join(f.Dirs[0], "founding.json"))
+				return strings.Contains(string(record), `"Cluster":"parley`) || cli.Exists(f.Dirs[0], "node.json")
 			})
 			f.restart(i)
 		}
@@ -120,9 +120,9 @@ func TestFounderWaitsForItsSecret(t *testing.T) {
 	t.Parallel()
 	f := newFounders(t, 1)
 	f.restart(0, "--secret-file", f.secret+".missing")
-	f.logs(0, "is missing")
-	f.signal(0, syscall.SIGTERM)
-	if code := f.wait(0); code != cli.ExitOK || cli.Exists(f.dirs[0], "node.json") {
+	f.AwaitText(0, "is missing")
+	f.Signal(0, syscall.SIGTERM)
+	if code := f.Wait(0); code != cli.ExitOK || cli.Exists(f.Dirs[0], "node.json") {
 		t.Errorf("it ends with %d, or has made a server", code)
 	}
 }
@@ -168,14 +168,14 @@ func TestPublicAddresses(t *testing.T) {
 	tier.Slow(t)
 	f := newFounders(t, 1)
 	public := realnettest.FreeAddresses(t, 1)[0]
-	t.Setenv("PARLEYD_PUBLIC_ADDRESSES", f.addresses[0]+"="+public)
+	t.Setenv("PARLEYD_PUBLIC_ADDRESSES", f.Addresses[0]+"="+public)
 	f.restart(0)
-	f.logs(0, "server started")
-	status, err := realnet.AskStatus(patient(t), f.addresses[0])
+	f.AwaitText(0, "server started")
+	status, err := realnet.AskStatus(patient(t), f.Addresses[0])
 	if err != nil || status.GetMembers()[0].GetAddress() != public {
 		t.Errorf("a client is told %v, %v", status.GetMembers(), err)
 	}
-	o := operator{t: t, dir: f.dirs[0]}
+	o := operator{t: t, dir: f.Dirs[0]}
 	o.sees("invite --no-code", cli.ExitOK, "parley://"+public+"/")
-	o.sees("invite server", cli.ExitOK, "parleyd://"+f.addresses[0]+"/")
+	o.sees("invite server", cli.ExitOK, "parleyd://"+f.Addresses[0]+"/")
 }

@@ -20,14 +20,14 @@ func fullServer(t *testing.T, ballast string) (a *album, hog string) {
 	disk := proctest.SmallDisk(t, "64m")
 	a.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#videos"}})
 	a.do(client.Attach(chat.Send{To: "#videos"}, a.upload(16<<20)))
-	s.kill(0)
+	s.Kill(0)
 	dir := filepath.Join(disk, "n1")
 	hog = filepath.Join(disk, "hog")
-	_ = os.Remove(filepath.Join(s.dirs[0], "admin.sock")) // which cannot be copied
-	a.must(os.RemoveAll(filepath.Join(s.dirs[0], "ballast")))
-	copyTree(t, s.dirs[0], dir)
-	s.dirs[0] = dir
-	s.launch(0, parleyd("serve", "--data", dir, "--ballast", ballast, "--file-grace", "1s", "--purge-after", "1s"))
+	_ = os.Remove(filepath.Join(s.Dirs[0], "admin.sock")) // which cannot be copied
+	a.must(os.RemoveAll(filepath.Join(s.Dirs[0], "ballast")))
+	copyTree(t, s.Dirs[0], dir)
+	s.Dirs[0] = dir
+	s.Launch(0, parleyd("serve", "--data", dir, "--ballast", ballast, "--file-grace", "1s", "--purge-after", "1s"))
 	a.untilWell()
 	realnettest.Until(t, "a full disk", func() bool {
 		brim(t, hog)
@@ -40,7 +40,7 @@ func fullServer(t *testing.T, ballast string) (a *album, hog string) {
 func TestSingleServerErasesOnAFullDisk(t *testing.T) {
 	tier.Nightly(t, "disks")
 	a, _ := fullServer(t, "8MiB")
-	dir := a.s.dirs[0]
+	dir := a.s.Dirs[0]
 	a.until(0, "parleyd room delete", "status")
 	says(t, cli.ExitNo, "the disk of "+dir, "export", filepath.Join(t.TempDir(), "all.zip"), "--data", dir)
 	a.s.on(0, "backup", "create", filepath.Join(t.TempDir(), "backup"))
@@ -53,7 +53,7 @@ func TestSingleServerErasesOnAFullDisk(t *testing.T) {
 func TestFullDiskWithoutBallast(t *testing.T) {
 	tier.Nightly(t, "disks")
 	a, hog := fullServer(t, "0")
-	says(t, cli.ExitNo, "the disk of "+a.s.dirs[0], "room", "delete", "videos", "--confirm", "videos", "--data", a.s.dirs[0])
+	says(t, cli.ExitNo, "the disk of "+a.s.Dirs[0], "room", "delete", "videos", "--confirm", "videos", "--data", a.s.Dirs[0])
 	a.must(os.Remove(hog))
 	a.s.space(0, "ok")
 	a.s.on(0, "room", "delete", "videos", "--confirm", "videos")

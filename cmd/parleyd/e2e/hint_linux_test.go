@@ -27,21 +27,21 @@ type follower struct {
 func newFollower(t *testing.T, n int) *follower {
 	t.Parallel()
 	f := &follower{found(t, n), t, nil}
-	for i, dir := range f.dirs {
-		f.dirs[i] = dir + " of the team's chat"
-		if err := os.Rename(dir, f.dirs[i]); err != nil {
+	for i, dir := range f.Dirs {
+		f.Dirs[i] = dir + " of the team's chat"
+		if err := os.Rename(dir, f.Dirs[i]); err != nil {
 			t.Fatal(err)
 		}
 	}
-	f.fill = map[string]string{"NAME": "n1", "FILE": filepath.Join(t.TempDir(), "a backup"), "BEST_DIR": f.dirs[0],
-		"NEW_DIR": filepath.Join(t.TempDir(), "new one"), "HOST:PORT": f.addresses[0]}
+	f.fill = map[string]string{"NAME": "n1", "FILE": filepath.Join(t.TempDir(), "a backup"), "BEST_DIR": f.Dirs[0],
+		"NEW_DIR": filepath.Join(t.TempDir(), "new one"), "HOST:PORT": f.Addresses[0]}
 	return f
 }
 
 // on runs a command for the first server, and gives all that it prints.
 func (f *follower) on(code int, line string) string {
 	f.t.Helper()
-	return f.run(code, append(strings.Fields(line), "--data", f.dirs[0]))
+	return f.run(code, append(strings.Fields(line), "--data", f.Dirs[0]))
 }
 
 func (f *follower) run(code int, args []string) string {
@@ -63,7 +63,7 @@ func (f *follower) follow(printed, where string) string {
 func (f *follower) serve(printed string) {
 	f.t.Helper()
 	args := hinttest.Command(f.t, printed, "parleyd serve", nil)
-	f.launch(0, parleyd(args...))
+	f.Launch(0, parleyd(args...))
 	realnettest.Until(f.t, "the server to run", func() bool { return realnet.Runs(args[len(args)-1]) })
 }
 
@@ -76,7 +76,7 @@ func TestHintsOfOneServerWork(t *testing.T) {
 		t.Errorf("status says nothing of new addresses:\n%s", start)
 	}
 	for line, code := range map[string]int{"status --only": cli.ExitNoQuorum, "user list": cli.ExitNobody, "upgrade": cli.ExitNobody, "lead n1": cli.ExitNobody} {
-		if got := hinttest.Command(t, f.on(code, line), "parleyd serve", nil); !slices.Equal(got, []string{"serve", "--data", f.dirs[0]}) {
+		if got := hinttest.Command(t, f.on(code, line), "parleyd serve", nil); !slices.Equal(got, []string{"serve", "--data", f.Dirs[0]}) {
 			t.Errorf("%s says to run %q", line, got)
 		}
 	}
@@ -103,9 +103,9 @@ func TestHintsOfOneServerWork(t *testing.T) {
 		}
 	}
 
-	f.run(cli.ExitOK, []string{"backup", "create", f.fill["FILE"], "--data", f.dirs[0]})
-	f.kill(0)
-	if err := os.RemoveAll(filepath.Join(f.dirs[0], "store")); err != nil {
+	f.run(cli.ExitOK, []string{"backup", "create", f.fill["FILE"], "--data", f.Dirs[0]})
+	f.Kill(0)
+	if err := os.RemoveAll(filepath.Join(f.Dirs[0], "store")); err != nil {
 		t.Fatal(err)
 	}
 	restored := f.follow(f.on(cli.ExitConfig, "serve"), "parleyd backup restore .* makes")
@@ -122,7 +122,7 @@ func TestHintsWithoutMajorityWork(t *testing.T) {
 	if !strings.Contains(printed, "n2 does not answer") {
 		t.Errorf("status hides the problems:\n%s", printed)
 	}
-	f.kill(0)
+	f.Kill(0)
 	recovered := f.follow(printed, "parleyd recover .* goes on")
 	f.serve(recovered)
 	f.follow(recovered, "parleyd invite server")
@@ -137,7 +137,7 @@ func TestUpgradeHintWorks(t *testing.T) {
 	c.Stop(0)
 	older = false
 	c.Restart(0)
-	f := &follower{&servers{dirs: []string{c.Dir(0)}}, t, nil}
+	f := &follower{serversAt(t, []string{c.Dir(0)}, nil), t, nil}
 	f.follow(f.on(cli.ExitNo, "set max-rooms 5"), "parleyd upgrade --data")
 	f.on(cli.ExitOK, "set max-rooms 5")
 }
@@ -149,16 +149,16 @@ func TestFrozenServerIsNamed(t *testing.T) {
 	f := newFollower(t, 1)
 	f.serve(f.on(cli.ExitNobody, "set"))
 	f.on(cli.ExitOK, "set")
-	f.signal(0, syscall.SIGSTOP)
+	f.Signal(0, syscall.SIGSTOP)
 	realnettest.Until(t, "the server to stop", func() bool {
-		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", f.running[0].Pid()))
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", f.Servers[0].Pid()))
 		return strings.Contains(string(stat), ") T ")
 	})
 	lines := []string{"set", "user list", "invite", "upgrade", "lead n1"}
 	printed := make([]string, len(lines))
 	var asking sync.WaitGroup
 	for i, line := range lines {
-		asking.Go(func() { _, _, printed[i] = outcome(t, append(strings.Fields(line), "--data", f.dirs[0])...) })
+		asking.Go(func() { _, _, printed[i] = outcome(t, append(strings.Fields(line), "--data", f.Dirs[0])...) })
 	}
 	asking.Wait()
 	for i, text := range printed {
@@ -166,7 +166,7 @@ func TestFrozenServerIsNamed(t *testing.T) {
 			t.Errorf("%s says:\n%s", lines[i], text)
 		}
 	}
-	f.kill(0)
+	f.Kill(0)
 	f.serve(printed[0])
 	f.on(cli.ExitOK, "set")
 }

@@ -15,7 +15,7 @@ func TestStopWhileTheDiskHangsAtTheStart(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 1)
-	fifo := filepath.Join(s.dirs[0], "seen.json") // whoever reads it waits for ever
+	fifo := filepath.Join(s.Dirs[0], "seen.json") // whoever reads it waits for ever
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -27,8 +27,8 @@ func TestStopWhileTheDiskHangsAtTheStart(t *testing.T) {
 		}
 		return err == nil
 	})
-	s.signal(0, syscall.SIGTERM)
-	if code := s.wait(0); code != 0 {
+	s.Signal(0, syscall.SIGTERM)
+	if code := s.Wait(0); code != 0 {
 		t.Errorf("it ended with %d", code)
 	}
 }

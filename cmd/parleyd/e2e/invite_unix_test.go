@@ -19,8 +19,8 @@ import (
 
 // The invite that init prints lets somebody in, and so does that of parleyd invite. Without one nobody signs up.
 func TestInitPrintsAnInvite(t *testing.T) {
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{t.TempDir()}, running: make([]*proctest.Process, 1)}
-	_, _, told := outcome(t, "init", "--name", "n1", "--data", s.dirs[0], "--peers", "n1="+s.addresses[0], "--registration", "invite", "--auth", "open")
+	s := serversIn(t, t.TempDir())
+	_, _, told := outcome(t, "init", "--name", "n1", "--data", s.Dirs[0], "--peers", "n1="+s.Addresses[0], "--registration", "invite", "--auth", "open")
 	_, _, toldOfTwo := outcome(t, "init", "--name", "n1", "--data", t.TempDir(), "--peers", "n1=127.0.0.1:1,n2=127.0.0.1:2")
 	if !strings.Contains(toldOfTwo, "--cluster -  and paste") || !strings.Contains(told, "parley join  and paste") {
 		t.Errorf("init recommends a secret on a command line:\n%s%s", told, toldOfTwo)
@@ -30,9 +30,9 @@ func TestInitPrintsAnInvite(t *testing.T) {
 	}
 	s.startAll()
 	s.leader()
-	_, later, _ := outcome(t, "invite", "--data", s.dirs[0])
-	_, codeless, _ := outcome(t, "invite", "--data", s.dirs[0], "--no-code")
-	_, status, _ := outcome(t, "status", "--data", s.dirs[0])
+	_, later, _ := outcome(t, "invite", "--data", s.Dirs[0])
+	_, codeless, _ := outcome(t, "invite", "--data", s.Dirs[0], "--no-code")
+	_, status, _ := outcome(t, "status", "--data", s.Dirs[0])
 	for i, text := range []string{regexp.MustCompile(`parley://\S+`).FindString(told), later, codeless} {
 		in, err := realnet.ParseInvitation(text)
 		if err != nil || !strings.Contains(status, in.Keys[0].String()) {
@@ -55,27 +55,23 @@ func TestInitPrintsAnInvite(t *testing.T) {
 func TestFilesArePrivate(t *testing.T) {
 	t.Parallel()
 	root := filepath.Join(t.TempDir(), "made")
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), running: make([]*proctest.Process, 1)}
+	s := serversIn(t, filepath.Join(root, "n1"))
 	careless := func(args ...string) *exec.Cmd {
 		inner := parleyd(append(args, "--data", filepath.Join(root, "n1"))...)
 		cmd := exec.Command("sh", append([]string{"-c", `umask 0; exec "$0" "$@"`}, inner.Args...)...)
 		cmd.Env = inner.Env
 		return cmd
 	}
-	run := func(args ...string) {
-		if out, err := careless(args...).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-	}
-	run("init", "--name", "n1", "--peers", "n1="+s.addresses[0])
-	s.launch(0, careless("serve", "--diary", filepath.Join(root, "inputs")))
+	run := func(args ...string) { proctest.Output(t, careless(args...)) }
+	run("init", "--name", "n1", "--peers", "n1="+s.Addresses[0])
+	s.Launch(0, careless("serve", "--diary", filepath.Join(root, "inputs")))
 	s.leader()
 	run("backup", "create", filepath.Join(root, "backup"))
 	realnettest.Until(t, "the search index", func() bool {
 		_, err := os.Stat(filepath.Join(root, "n1", "search", "index.db-wal"))
 		return err == nil
 	})
-	s.kill(0)
+	s.Kill(0)
 	err := filepath.Walk(root, func(path string, info fs.FileInfo, err error) error {
 		if err == nil && info.Mode().Perm()&0o077 != 0 {
 			t.Errorf("%s has mode %v", path, info.Mode())

@@ -28,12 +28,12 @@ func TestServerWithoutAReaderOfItsLog(t *testing.T) {
 			for _, err = w.Write(make([]byte, 4096)); err == nil; _, err = w.Write(make([]byte, 4096)) {
 			}
 		}
-		cmd := parleyd("serve", "--data", s.dirs[0])
+		cmd := parleyd("serve", "--data", s.Dirs[0])
 		cmd.Stderr = w
-		s.launch(0, cmd)
+		s.Launch(0, cmd)
 		s.leader()
-		s.signal(0, syscall.SIGTERM)
-		if code := s.wait(0); code != 0 {
+		s.Signal(0, syscall.SIGTERM)
+		if code := s.Wait(0); code != 0 {
 			t.Errorf("the reader has gone: %t: the server ended with %d", gone, code)
 		}
 	}

@@ -103,23 +103,23 @@ func newRestorer(t *testing.T, bin, backups string) *restorer {
 	r.on(oldMachine, "set", "push-hosts", "http://"+unused)
 	r.subscribe("bob", "http://"+unused)
 	r.subscribe("eve", "http://"+unused)
-	servertest.GiveCredentials(t, r.dirs[oldMachine], servertest.BucketSecret)
+	servertest.GiveCredentials(t, r.Dirs[oldMachine], servertest.BucketSecret)
 	r.sees(oldMachine, `cp "$PARLEYD_DATA/bucket-credentials" key.txt
 		for name in ada cy; do parleyd invite --no-code | parley --profile $name join --name $name; done
 		echo the plan | parley --profile ada send '#general' --file - --name plan.txt
 		parley --profile cy send '#general' forget me`, "")
-	r.kill(oldMachine)
+	r.Kill(oldMachine)
 	r.serve(oldMachine, "--backups", backups)
 	r.await(oldMachine, "parleyd status", "the last good backup of n1")
 	r.machine()
-	if err := os.Mkdir(r.dirs[restoredMachine], 0o700); err != nil { // as the package does
+	if err := os.Mkdir(r.Dirs[restoredMachine], 0o700); err != nil { // as the package does
 		t.Fatal(err)
 	}
 	return r
 }
 
 func (r *restorer) subscribe(name, service string) {
-	p := realnettest.NewPerson(name, "", r.addresses)
+	p := realnettest.NewPerson(name, "", r.Addresses)
 	defer p.Close()
 	p.Signup(r.t)
 	browser, _ := ecdh.P256().GenerateKey(rand.Reader)
@@ -165,15 +165,15 @@ func (r *restorer) follow(steps []string) error {
 func (r *restorer) followLine(machine int, line string) error {
 	files, _ := filepath.Glob(filepath.Join(r.backups, "*.backup")) // none in a bucket
 	filled := strings.NewReplacer(
-		cli.ServiceData, r.dirs[machine], "-o parley ", "", "HOST:2056", r.addresses[machine],
+		cli.ServiceData, r.Dirs[machine], "-o parley ", "", "HOST:2056", r.Addresses[machine],
 		" FILE", " "+strings.Join(files, " "), "URL", r.backups, "BACKUP", r.lastPrinted(`http://\S+\.backup`),
 		"confirm-restore", "confirm-restore --yes", "cy --erase", "cy --erase --confirm cy",
-		"parleyd join", fmt.Sprintf("parleyd join --listen %s <<<%q", r.addresses[machine], r.lastPrinted(`parleyd://\S+`)),
+		"parleyd join", fmt.Sprintf("parleyd join --listen %s <<<%q", r.Addresses[machine], r.lastPrinted(`parleyd://\S+`)),
 	).Replace(line)
 	wantCode := cli.ExitOK
 	switch {
 	case line == "sudo systemctl disable --now parleyd":
-		r.kill(oldMachine)
+		r.Kill(oldMachine)
 		return nil
 	case line == "sudo systemctl enable --now parleyd":
 		r.serve(machine)
@@ -208,8 +208,8 @@ func (r *restorer) checkRestored() {
 }
 
 func (r *restorer) serve(machine int, flags ...string) {
-	r.launch(machine, parleyd(append([]string{"serve", "--data", r.dirs[machine], "--web", "off", "--metrics", "off"}, flags...)...))
-	r.logs(machine, "server started")
+	r.Launch(machine, parleyd(append([]string{"serve", "--data", r.Dirs[machine], "--web", "off", "--metrics", "off"}, flags...)...))
+	r.AwaitText(machine, "server started")
 	if machine <= restoredMachine { // the only server of its cluster
 		r.vote(machine)
 	}
@@ -219,7 +219,7 @@ func (r *restorer) shell(machine int, script string) (output string, code int) {
 	const sudo = `sudo() { if [ "$1 $2" = "-u parley" ]; then shift 2; fi; "$@"; }` + "\n"
 	cmd := exec.CommandContext(patient(r.t), "bash", "-ec", sudo+script)
 	cmd.Dir = r.home
-	cmd.Env = []string{"PATH=" + r.bin + ":" + os.Getenv("PATH"), "HOME=" + r.home, "PARLEYD_TEST=1", cli.DataVariable + "=" + r.dirs[machine]}
+	cmd.Env = []string{"PATH=" + r.bin + ":" + os.Getenv("PATH"), "HOME=" + r.home, "PARLEYD_TEST=1", cli.DataVariable + "=" + r.Dirs[machine]}
 	out, _ := cmd.CombinedOutput() // the code says it
 	return string(out), cmd.ProcessState.ExitCode()
 }

@@ -18,7 +18,6 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -27,9 +26,9 @@ import (
 // on runs a command on a server, wants it to work, and gives its output.
 func (s *servers) on(i int, args ...string) string {
 	s.t.Helper()
-	code, stdout, stderr := outcome(s.t, append(args, "--data", s.dirs[i])...)
+	code, stdout, stderr := outcome(s.t, append(args, "--data", s.Dirs[i])...)
 	for tries := 0; tries < 5 && (code == cli.ExitNobody || code == cli.ExitNo); tries++ { // on a busy machine a server may seem to be down
-		code, stdout, stderr = outcome(s.t, append(args, "--data", s.dirs[i])...)
+		code, stdout, stderr = outcome(s.t, append(args, "--data", s.Dirs[i])...)
 	}
 	if code != 0 {
 		s.t.Fatalf("parleyd %q on %s: %d %s", args, name(i), code, stderr)
@@ -39,16 +38,16 @@ func (s *servers) on(i int, args ...string) string {
 
 // machine adds a place for a server, at a free address unless one is given.
 func (s *servers) machine(address ...string) int {
-	s.addresses = append(s.addresses, append(address, realnettest.FreeAddresses(s.t, 1)...)[0])
-	s.dirs = append(s.dirs, filepath.Join(filepath.Dir(s.dirs[0]), name(len(s.dirs))))
-	s.running = append(s.running, nil)
-	return len(s.dirs) - 1
+	s.Addresses = append(s.Addresses, append(address, realnettest.FreeAddresses(s.t, 1)...)[0])
+	s.Dirs = append(s.Dirs, filepath.Join(filepath.Dir(s.Dirs[0]), name(len(s.Dirs))))
+	s.Servers = append(s.Servers, nil)
+	return len(s.Dirs) - 1
 }
 
 // alone starts a cluster of one, and gives the token that init prints.
 func alone(t testing.TB) (*servers, string) {
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{filepath.Join(t.TempDir(), "n1")}, running: []*proctest.Process{nil}}
-	token := s.on(0, "init", "--listen", s.addresses[0], "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
+	s := serversIn(t, filepath.Join(t.TempDir(), "n1"))
+	token := s.on(0, "init", "--listen", s.Addresses[0], "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
 	s.start(0)
 	return s, token
 }
@@ -57,44 +56,32 @@ func alone(t testing.TB) (*servers, string) {
 func (s *servers) join(token string, address ...string) int {
 	s.t.Helper()
 	i := s.machine(address...)
-	cmd := parleyd("join", "--data", s.dirs[i], "--listen", s.addresses[i], "--share", "100")
+	cmd := parleyd("join", "--data", s.Dirs[i], "--listen", s.Addresses[i], "--share", "100")
 	cmd.Stdin = strings.NewReader("\ufeff\r\n" + token)
-	s.launch(i, cmd)
-	s.logs(i, "server started")
+	s.Launch(i, cmd)
+	s.AwaitText(i, "server started")
 	return i
-}
-
-func (s *servers) logs(i int, text string) {
-	s.t.Helper()
-	realnettest.Until(s.t, name(i)+" to say "+text, func() bool {
-		runs := s.running[i].Running()
-		said := strings.Contains(s.running[i].Log.String(), text)
-		if !said && !runs {
-			s.t.Fatalf("%s has ended", name(i))
-		}
-		return said
-	})
 }
 
 // vote waits until exactly these servers are members, vote, and follow one leader.
 func (s *servers) vote(voters ...int) {
 	s.t.Helper()
 	realnettest.Until(s.t, fmt.Sprint("voters ", voters), func() bool {
-		v := status.Ask(context.Background(), s.addresses[voters[0]:][:1])
+		v := status.Ask(context.Background(), s.Addresses[voters[0]:][:1])
 		return v.Leader != "" && slices.EqualFunc(v.Members, voters, func(m status.MemberView, i int) bool {
-			return m.Address == s.addresses[i] && m.Role == "voter" && status.AskOne(context.Background(), m.Address, realnet.ClusterKeys{}).Leader != ""
+			return m.Address == s.Addresses[i] && m.Role == "voter" && status.AskOne(context.Background(), m.Address, realnet.ClusterKeys{}).Leader != ""
 		})
 	})
 }
 
 // move starts a server again at another address.
 func (s *servers) move(i int, flags ...string) {
-	if s.running[i].Running() {
-		s.signal(i, syscall.SIGTERM)
-		s.wait(i)
+	if s.Servers[i].Running() {
+		s.Signal(i, syscall.SIGTERM)
+		s.Wait(i)
 	}
-	s.addresses[i] = realnettest.FreeAddresses(s.t, 1)[0]
-	s.launch(i, parleyd(append([]string{"serve", "--data", s.dirs[i], "--share", "100", "--advertise", s.addresses[i]}, flags...)...))
+	s.Addresses[i] = realnettest.FreeAddresses(s.t, 1)[0]
+	s.Launch(i, parleyd(append([]string{"serve", "--data", s.Dirs[i], "--share", "100", "--advertise", s.Addresses[i]}, flags...)...))
 }
 
 // writer sends numbered messages to itself with the real client. No request may fail.
@@ -180,7 +167,7 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 	tier.Nightly(t, "servers")
 	t.Parallel()
 	s, token := alone(t)
-	writers := []*writer{newWriter(t, "ada", s.addresses), newWriter(t, "bob", s.addresses)}
+	writers := []*writer{newWriter(t, "ada", s.Addresses), newWriter(t, "bob", s.Addresses)}
 	step := func(what string, do func()) {
 		t.Helper()
 		ctx, stop := context.WithCancel(t.Context())
@@ -197,8 +184,8 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 	step("one to three", func() { s.vote(0, s.join(token), s.join(token)) })
 	step("three to five", func() { s.vote(0, 1, 2, s.join(invite(1)), s.join(invite(2))) })
 	step("five to three", func() {
-		says(t, cli.ExitOK, "2 of 3 needed from now on", "members", "remove", "n2", "n3", "--data", s.dirs[1])
-		s.logs(2, "was removed")
+		says(t, cli.ExitOK, "2 of 3 needed from now on", "members", "remove", "n2", "n3", "--data", s.Dirs[1])
+		s.AwaitText(2, "was removed")
 	})
 	step("replace the running leader", func() {
 		s.on(3, "lead", "n1")
@@ -206,17 +193,17 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 	})
 	step("replace the killed leader", func() {
 		s.on(4, "lead", "n4")
-		s.kill(3)
-		s.vote(4, 5, s.join(invite(4, "--instead-of", "n4"), s.addresses[3]))
+		s.Kill(3)
+		s.vote(4, 5, s.join(invite(4, "--instead-of", "n4"), s.Addresses[3]))
 	})
 	for _, i := range []int{4, 5, 6} {
 		step("new address for "+name(i), func() { s.move(i); s.vote(4, 5, 6) })
 	}
 	step("lose two of three, recover", func() {
-		s.kill(4)
+		s.Kill(4)
 		writers[0].goesOn(t) // from now on n7 has all that is acknowledged
-		s.kill(5)
-		s.kill(6)
+		s.Kill(5)
+		s.Kill(6)
 		s.on(6, "recover")
 		s.start(6)
 	})
@@ -234,7 +221,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 	tier.Again(t, "race")
 	t.Parallel()
 	s, token := alone(t)
-	n1 := "--data=" + s.dirs[0]
+	n1 := "--data=" + s.Dirs[0]
 	spare := "--data=" + t.TempDir()
 	listen := func() string { return "--listen=" + realnettest.FreeAddresses(t, 1)[0] }
 	s.join(token)
@@ -242,23 +229,23 @@ func TestChangesThatAreRefused(t *testing.T) {
 	says(t, cli.ExitNo, "does not vote", "lead", "n2", n1)
 	says(t, cli.ExitNo, "no voter would be left", "members", "remove", "n1", n1)
 	says(t, cli.ExitNo, "n9 is no member", "members", "remove", "n9", n1)
-	says(t, cli.ExitNo, "--instead-of n2", "join", token, spare, "--no-serve", listen(), "--advertise", s.addresses[1])
+	says(t, cli.ExitNo, "--instead-of n2", "join", token, spare, "--no-serve", listen(), "--advertise", s.Addresses[1])
 	says(t, cli.ExitUsage, "cut off", "join", token[:len(token)-3], spare)
 	says(t, cli.ExitConfig, "needs an empty directory", "join", token, n1, listen())
-	says(t, cli.ExitOK, "has joined already", "join", token, "--no-serve", "--data", s.dirs[1])
+	says(t, cli.ExitOK, "has joined already", "join", token, "--no-serve", "--data", s.Dirs[1])
 	s.vote(0, 1, s.join(token))
 	says(t, cli.ExitNo, "used up", "join", token, spare, "--no-serve", listen())
-	s.kill(2)
+	s.Kill(2)
 	realnettest.Until(t, "n3 to be missed", func() bool {
-		v := status.Ask(t.Context(), s.addresses)
+		v := status.Ask(t.Context(), s.Addresses)
 		return v.Size == 3 && v.Members[2].HeardMs > 300
 	})
 	says(t, cli.ExitNo, "no majority without n3", "members", "remove", "n2", n1)
 	for range 2 {
 		says(t, cli.ExitOK, "2 of 2 needed", "members", "remove", "n3", n1)
-		says(t, cli.ExitConfig, "parleyd join", "serve", "--data", s.dirs[2])
+		says(t, cli.ExitConfig, "parleyd join", "serve", "--data", s.Dirs[2])
 	}
-	says(t, cli.ExitConfig, "was removed", "recover", "--data", s.dirs[2])
+	says(t, cli.ExitConfig, "was removed", "recover", "--data", s.Dirs[2])
 	for _, address := range []string{"0.0.0.0:22801", "[::]:1", ":22801", "127.0.0.1:0", "127.0.0.1:70000", " 127.0.0.1:1", "::1:2056"} {
 		says(t, cli.ExitUsage, address, "init", "--name", "n1", "--peers", "n1="+address, spare)
 		says(t, cli.ExitUsage, address, "init", "--advertise", address, spare)
@@ -278,9 +265,9 @@ func TestJoinNeedsItsCode(t *testing.T) {
 			t.Fatalf("join: %v", err)
 		}
 	}
-	says(t, cli.ExitOK, "down, never heard", "members", "--data", s.dirs[0])
+	says(t, cli.ExitOK, "down, never heard", "members", "--data", s.Dirs[0])
 	says(t, cli.ExitConfig, "has not got the cluster's data", "recover", "--force", "--data", again)
-	says(t, cli.ExitConfig, "is the address of n1", "serve", "--advertise", s.addresses[0], "--data", again)
+	says(t, cli.ExitConfig, "is the address of n1", "serve", "--advertise", s.Addresses[0], "--data", again)
 	token.Code[0]++
 	if _, err := realnet.JoinCluster(patient(t), t.TempDir(), token, "", "127.0.0.1:2"); err == nil || !strings.Contains(err.Error(), "not known") {
 		t.Errorf("with another code: %v", err)
@@ -293,18 +280,18 @@ func TestServerThatWasAway(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3)
 	s.level()
-	realnettest.Until(t, "n3 to know all keys", func() bool { keys, _ := realnet.ReadKeys(s.dirs[2]); return keys.Required })
-	s.kill(2)
+	realnettest.Until(t, "n3 to know all keys", func() bool { keys, _ := realnet.ReadKeys(s.Dirs[2]); return keys.Required })
+	s.Kill(2)
 	s.join(s.on(1, "invite", "server", "--instead-of", "n1"))
-	s.logs(0, "was removed")
+	s.AwaitText(0, "was removed")
 	s.join(s.on(3, "invite", "server", "--instead-of", "n2"))
-	s.logs(1, "was removed")
-	s.running[2] = nil // its next start begins a new log
+	s.AwaitText(1, "was removed")
+	s.Servers[2] = nil // its next start begins a new log
 	s.move(2)
-	s.logs(2, "connection refused")
-	s.logs(2, "there is no leader")
-	s.logs(2, "once with --peer")
-	s.move(2, "--peer", s.addresses[4])
+	s.AwaitText(2, "connection refused")
+	s.AwaitText(2, "there is no leader")
+	s.AwaitText(2, "once with --peer")
+	s.move(2, "--peer", s.Addresses[4])
 	s.vote(2, 3, 4)
 }
 
@@ -316,17 +303,17 @@ func TestTwoServersMoveAtOnce(t *testing.T) {
 	s := cluster(t, 5)
 	s.level()
 	for i := range 2 {
-		realnettest.Until(t, name(i)+" to know all keys", func() bool { keys, _ := realnet.ReadKeys(s.dirs[i]); return keys.Required })
+		realnettest.Until(t, name(i)+" to know all keys", func() bool { keys, _ := realnet.ReadKeys(s.Dirs[i]); return keys.Required })
 	}
-	s.kill(2) // so that it does not lead, and cannot commit the new addresses itself
+	s.Kill(2) // so that it does not lead, and cannot commit the new addresses itself
 	talk(t, s)
 	for _, i := range []int{0, 1, 3, 4} {
-		s.kill(i)
+		s.Kill(i)
 	}
 	s.move(0)
 	s.move(1)
 	s.start(2)
-	realnettest.Until(t, "a leader", func() bool { return status.Ask(t.Context(), s.addresses[:3]).Leader != "" })
+	realnettest.Until(t, "a leader", func() bool { return status.Ask(t.Context(), s.Addresses[:3]).Leader != "" })
 }
 
 // A directory that is copied while its server runs, and started elsewhere, does not displace that server.
@@ -337,20 +324,20 @@ func TestCopyOfRunningServer(t *testing.T) {
 	c := talk(t, s)
 	s.level()
 	for i := range 2 {
-		s.logs(i, `"peer linked" node=`+name(i)+" peer=n3")
+		s.AwaitText(i, `"peer linked" node=`+name(i)+" peer=n3")
 	}
 	twin := s.machine()
-	_ = os.Remove(filepath.Join(s.dirs[2], "admin.sock")) // which cannot be copied
-	s.signal(2, syscall.SIGSTOP)
-	if _, err := syscall.Wait4(s.running[2].Pid(), nil, syscall.WUNTRACED, nil); err != nil { // until all threads stand still
+	_ = os.Remove(filepath.Join(s.Dirs[2], "admin.sock")) // which cannot be copied
+	s.Signal(2, syscall.SIGSTOP)
+	if _, err := syscall.Wait4(s.Servers[2].Pid(), nil, syscall.WUNTRACED, nil); err != nil { // until all threads stand still
 		t.Fatal(err)
 	}
-	copyTree(t, s.dirs[2], s.dirs[twin])
-	s.signal(2, syscall.SIGCONT)
-	s.launch(twin, parleyd("serve", "--data", s.dirs[twin], "--advertise", s.addresses[twin]))
-	s.logs(twin, "runs twice")
+	copyTree(t, s.Dirs[2], s.Dirs[twin])
+	s.Signal(2, syscall.SIGCONT)
+	s.Launch(twin, parleyd("serve", "--data", s.Dirs[twin], "--advertise", s.Addresses[twin]))
+	s.AwaitText(twin, "runs twice")
 	s.untilCopyIsNamed("n3")
-	s.kill(twin)
-	s.kill(0)
+	s.Kill(twin)
+	s.Kill(0)
 	c.say(5)
 }

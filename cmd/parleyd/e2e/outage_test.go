@@ -144,7 +144,7 @@ func (o *outage) String() string {
 func (o *outage) run(c *conversation) {
 	o.t.Helper()
 	if o.starting {
-		o.kill(o.victim)
+		o.Kill(o.victim)
 		o.launchFailing()
 	} else {
 		o.attach()
@@ -160,7 +160,7 @@ func (o *outage) run(c *conversation) {
 		if o.complained() { // and so it will again
 			realnettest.Until(o.t, name(o.victim)+" to try again", func() bool { return len(o.complaints()) > 1 || o.up(o.victim) })
 		}
-		o.kill(o.victim)
+		o.Kill(o.victim)
 		o.start(o.victim)
 	} else {
 		o.over()
@@ -175,15 +175,15 @@ func (o *outage) run(c *conversation) {
 func (o *outage) work(c *conversation) {
 	c.say(3)
 	if o.file == "ballast" { // it is made again
-		_ = os.Remove(filepath.Join(o.dirs[o.victim], o.file))
+		_ = os.Remove(filepath.Join(o.Dirs[o.victim], o.file))
 	}
 	if o.starting {
 		return
 	}
-	_, _, _ = outcome(o.t, "backup", "create", filepath.Join(o.t.TempDir(), "backup"), "--data", o.dirs[o.victim])
+	_, _, _ = outcome(o.t, "backup", "create", filepath.Join(o.t.TempDir(), "backup"), "--data", o.Dirs[o.victim])
 	if strings.Contains(o.calls, "rename") {
 		other := (o.victim + 1) % 3
-		o.kill(other)
+		o.Kill(other)
 		o.start(other)
 	}
 }
@@ -191,14 +191,14 @@ func (o *outage) work(c *conversation) {
 // tracer are the arguments of strace that make the calls fail.
 func (o *outage) tracer() []string {
 	o.trace = filepath.Join(o.t.TempDir(), "trace")
-	o.begin = o.running[o.victim].Log.Len()
+	o.begin = o.Servers[o.victim].Log.Len()
 	when := fmt.Sprint(o.first)
 	if o.span != once {
 		when += "+"
 	}
 	args := []string{"-f", "-qq", "-I2", "-o", o.trace, "-e", "trace=" + o.calls,
 		"-e", fmt.Sprintf("inject=%s:error=%s:when=%s", o.calls, o.errno, when)}
-	for _, path := range filesOf(o.t, o.dirs[o.victim]) {
+	for _, path := range filesOf(o.t, o.Dirs[o.victim]) {
 		if strings.HasSuffix(path, o.file) {
 			args = append(args, "-P", path)
 		}
@@ -209,16 +209,16 @@ func (o *outage) tracer() []string {
 // launchFailing starts the server as a child of this process, with strace beside it.
 func (o *outage) launchFailing() {
 	o.t.Helper()
-	server := parleyd("serve", "--data", o.dirs[o.victim])
+	server := parleyd("serve", "--data", o.Dirs[o.victim])
 	cmd := exec.Command("strace", slices.Concat([]string{"-D"}, o.tracer(), server.Args)...)
 	cmd.Env = server.Env
-	o.launch(o.victim, cmd)
+	o.Launch(o.victim, cmd)
 }
 
 // attach lets calls of a server fail that runs.
 func (o *outage) attach() {
 	o.t.Helper()
-	pid := o.running[o.victim].Pid()
+	pid := o.Servers[o.victim].Pid()
 	strace := proctest.Start(o.t, exec.Command("strace", append(o.tracer(), "-p", fmt.Sprint(pid))...))
 	realnettest.Until(o.t, "strace to attach", func() bool {
 		if !strace.Running() {
@@ -231,13 +231,13 @@ func (o *outage) attach() {
 // over ends the outage. The server must come back by itself.
 func (o *outage) over() {
 	o.t.Helper()
-	pid := o.running[o.victim].Pid()
+	pid := o.Servers[o.victim].Pid()
 	if tracer := tracerOf(pid); tracer != 0 {
 		_ = syscall.Kill(tracer, syscall.SIGTERM)
 	}
 	realnettest.Until(o.t, "strace to let go", func() bool { return tracerOf(pid) == 0 })
 	realnettest.Until(o.t, name(o.victim)+" to go on", func() bool {
-		if !o.running[o.victim].Running() {
+		if !o.Servers[o.victim].Running() {
 			o.t.Errorf("%v: it ended, though its disk is well again. It said\n%s", o, o.said())
 			o.start(o.victim)
 		}
@@ -247,7 +247,7 @@ func (o *outage) over() {
 
 // up says whether a server runs and has saved all that was said.
 func (s *servers) up(i int) bool {
-	v := status.Ask(context.Background(), s.addresses)
+	v := status.Ask(context.Background(), s.Addresses)
 	return slices.ContainsFunc(v.Members, func(m status.MemberView) bool {
 		return m.ID == name(i) && m.State != "down" && m.Durable >= v.Index
 	})
@@ -275,14 +275,14 @@ func (o *outage) hits() (hits []string) {
 	return hits
 }
 
-func (o *outage) said() string { return o.running[o.victim].Log.String()[o.begin:] }
+func (o *outage) said() string { return o.Servers[o.victim].Log.String()[o.begin:] }
 
 // complaints are the lines in which the server says that something failed.
 func (o *outage) complaints() (lines []string) {
 	for line := range strings.Lines(o.said()) {
 		_, what, failed := strings.Cut(line, "level=ERROR ")
 		if failed || strings.HasPrefix(line, "parleyd: ") {
-			lines = append(lines, strings.ReplaceAll(strings.TrimSpace(cmp.Or(what, line)), o.dirs[o.victim], ""))
+			lines = append(lines, strings.ReplaceAll(strings.TrimSpace(cmp.Or(what, line)), o.Dirs[o.victim], ""))
 		}
 	}
 	return lines
@@ -304,13 +304,13 @@ func (o *outage) explained() {
 // untouched checks that a server has called nothing damaged and set nothing aside, since it had said so much.
 func (s *servers) untouched(i, since int) {
 	s.t.Helper()
-	said := s.running[i].Log.String()[since:]
+	said := s.Servers[i].Log.String()[since:]
 	for _, talk := range []string{"damaged store", "stored data is damaged"} {
 		if strings.Contains(said, talk) {
 			s.t.Errorf("%s takes its data for damaged:\n%s", name(i), said)
 		}
 	}
-	files, err := os.ReadDir(filepath.Join(s.dirs[i], "store"))
+	files, err := os.ReadDir(filepath.Join(s.Dirs[i], "store"))
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -360,27 +360,27 @@ func TestReadsFailAtEveryStart(t *testing.T) {
 		starts = []int{1, 3, 10, 20, 40, 60, 100, 150, 200, 300}
 	}
 	for _, first := range starts {
-		for i := range s.running {
-			s.kill(i)
+		for i := range s.Servers {
+			s.Kill(i)
 		}
 		met := 0
-		since := make([]int, len(s.running))
-		for i := range s.running {
-			since[i] = s.running[i].Log.Len()
+		since := make([]int, len(s.Servers))
+		for i := range s.Servers {
+			since[i] = s.Servers[i].Log.Len()
 			o := &outage{servers: s, victim: i, calls: "pread64", file: "node.db", errno: "EIO", first: first, starting: true, span: forever}
 			o.launchFailing()
 			realnettest.Until(t, "reads to fail", func() bool {
 				return o.complained() || strings.Contains(o.said(), `msg="server started"`)
 			})
 			met += len(o.hits())
-			s.kill(i)
+			s.Kill(i)
 			o.explained()
 		}
 		s.startAll()
 		if after := s.digest(); after != before {
 			t.Errorf("from read %d: digest %s before, %s after", first, before, after)
 		}
-		for i := range s.running {
+		for i := range s.Servers {
 			s.untouched(i, since[i])
 		}
 		t.Logf("from read %d: %d reads failed", first, met)
@@ -398,10 +398,10 @@ func TestReadsFailForEver(t *testing.T) {
 	s := cluster(t, 3)
 	c := talk(t, s)
 	c.say(5)
-	s.kill(0)
+	s.Kill(0)
 	o := &outage{servers: s, victim: 0, calls: "pread64", errno: "EIO", first: 1, starting: true, span: forever}
 	o.launchFailing()
-	code := s.wait(0)
+	code := s.Wait(0)
 	_, last, _ := strings.Cut(o.said(), "parleyd: ")
 	what, hint, ok := strings.Cut(last, "\nhint: ")
 	if code != cli.ExitDisk || !ok || !strings.Contains(what, "input/output error") || len(hint) < 20 {

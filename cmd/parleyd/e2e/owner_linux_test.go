@@ -63,26 +63,26 @@ func TestRootLeavesADirectoryToItsOwner(t *testing.T) {
 			}
 		}
 	}
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{data}, running: make([]*proctest.Process, 1)}
-	says(t, cli.ExitOK, "", "init", "--name", "n1", "--data", data, "--peers", "n1="+s.addresses[0])
+	s := serversIn(t, data)
+	says(t, cli.ExitOK, "", "init", "--name", "n1", "--data", data, "--peers", "n1="+s.Addresses[0])
 	belongs("init")
 	for _, args := range [][]string{{"verify"}, {"log", "inspect"}, {"backup", "create", filepath.Join(dir, "b")}, {"verify", "--deep"}} {
 		says(t, cli.ExitOK, "", append(args, "--data", data)...)
 		belongs(strings.Join(args, " "))
 	}
-	s.launch(0, as(0, program, "serve", "--data", data, "--ballast", "0"))
+	s.Launch(0, as(0, program, "serve", "--data", data, "--ballast", "0"))
 	realnettest.Until(t, "the last file of the search index to be the owner's", func() bool {
 		info, err := os.Stat(filepath.Join(data, "search", "index.db-wal"))
 		return err == nil && info.Sys().(*syscall.Stat_t).Uid == nobody
 	})
-	s.kill(0)
+	s.Kill(0)
 	belongs("kill -9")
 	for _, user := range []uint32{0, nobody} {
-		s.launch(0, as(user, program, "serve", "--data", data, "--ballast", "0"))
+		s.Launch(0, as(user, program, "serve", "--data", data, "--ballast", "0"))
 		s.leader()
-		s.signal(0, syscall.SIGTERM)
-		if code := s.wait(0); code != 0 {
-			t.Errorf("as user %d it ended with %d: %s", user, code, s.running[0].Log.Tail())
+		s.Signal(0, syscall.SIGTERM)
+		if code := s.Wait(0); code != 0 {
+			t.Errorf("as user %d it ended with %d: %s", user, code, s.Servers[0].Log.Tail())
 		}
 		belongs("serve")
 	}
@@ -101,7 +101,7 @@ func TestAnotherUsersDirectory(t *testing.T) {
 	dir, program := shared(t)
 	s := found(t, 1)
 	data := filepath.Join(dir, "n1")
-	copyTree(t, s.dirs[0], data)
+	copyTree(t, s.Dirs[0], data)
 	own := func(paths ...string) {
 		t.Helper()
 		for _, path := range paths {
@@ -165,15 +165,13 @@ func TestDirectoriesOfAllKinds(t *testing.T) {
 // A server that may open too few files waits, says how many it may have, and still ends when it is told to.
 func TestFewDescriptors(t *testing.T) {
 	s := found(t, 1)
-	server := parleyd("serve", "--data", s.dirs[0])
+	server := parleyd("serve", "--data", s.Dirs[0])
 	limited := exec.Command("sh", append([]string{"-c", `ulimit -n 12; exec "$@"`, "sh"}, server.Args...)...)
 	limited.Env = server.Env
-	s.launch(0, limited)
-	realnettest.Until(t, "the reason", func() bool {
-		return strings.Contains(s.running[0].Log.String(), "run out of file descriptors: this process may have 12")
-	})
-	s.signal(0, syscall.SIGTERM)
-	if code := s.wait(0); code != 0 {
+	s.Launch(0, limited)
+	s.AwaitText(0, "run out of file descriptors: this process may have 12")
+	s.Signal(0, syscall.SIGTERM)
+	if code := s.Wait(0); code != 0 {
 		t.Errorf("it ended with %d", code)
 	}
 	s.start(0)

@@ -8,9 +8,7 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/proctest"
 	"parley/internal/tier"
-	"parley/realnet/realnettest"
 )
 
 // As with sudo -u in a home directory: each command that takes a path says that its user may not enter the current directory.
@@ -20,9 +18,9 @@ func TestHintsInAFolderOfAnotherUser(t *testing.T) {
 	data := filepath.Join(dir, "n1")
 	home := filepath.Join(dir, "home")
 	wantNil(t, errors.Join(os.Mkdir(home, 0o700), os.Mkdir(data, 0o700), os.Chown(data, nobody, nobody)))
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{data}, running: make([]*proctest.Process, 1)}
-	says(t, cli.ExitOK, "", "init", "--name", "n1", "--data", data, "--peers", "n1="+s.addresses[0])
-	s.launch(0, as(nobody, program, "serve", "--data", data, "--ballast", "0", "--web", "off"))
+	s := serversIn(t, data)
+	says(t, cli.ExitOK, "", "init", "--name", "n1", "--data", data, "--peers", "n1="+s.Addresses[0])
+	s.Launch(0, as(nobody, program, "serve", "--data", data, "--ballast", "0", "--web", "off"))
 	s.leader()
 	t.Chdir(home)
 	fails := func(line, want string) {

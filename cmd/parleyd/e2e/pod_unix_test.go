@@ -35,17 +35,17 @@ func newPod(t *testing.T, s *servers) pod {
 
 func (p pod) command(args ...string) *exec.Cmd {
 	cmd := parleyd(args...)
-	cmd.Env = append(cmd.Env, podEnvironment(p.dirs[0])...)
+	cmd.Env = append(cmd.Env, podEnvironment(p.Dirs[0])...)
 	return cmd
 }
 
 // restart starts the container, with an empty log.
 func (p pod) restart(flags ...string) {
-	if p.running[0].Running() {
-		p.kill(0)
+	if p.Servers[0].Running() {
+		p.Kill(0)
 	}
-	p.running[0] = nil
-	p.launch(0, p.command(append([]string{"found", "--founders", p.addresses[0], "--advertise", p.addresses[0], "--data", p.dirs[0],
+	p.Servers[0] = nil
+	p.Launch(0, p.command(append([]string{"found", "--founders", p.Addresses[0], "--advertise", p.Addresses[0], "--data", p.Dirs[0],
 		"--hold-file", p.hold, "--metrics", p.metrics, "--ballast", "0", "--no-search"}, flags...)...))
 }
 
@@ -58,7 +58,7 @@ func (p pod) annotate(text string) {
 // exec demands an exit code and a text, and returns standard output.
 func (p pod) exec(line, stdin string, code int, want string) string {
 	p.t.Helper()
-	cmd := p.command(strings.Fields(strings.ReplaceAll(line, "DIR", p.dirs[0]))...)
+	cmd := p.command(strings.Fields(strings.ReplaceAll(line, "DIR", p.Dirs[0]))...)
 	cmd.Stdin = strings.NewReader(stdin)
 	r := proctest.Run(p.t, cmd)
 	if r.Code != code || !strings.Contains(r.Stdout+r.Stderr, want) {
@@ -69,8 +69,8 @@ func (p pod) exec(line, stdin string, code int, want string) string {
 
 func (p pod) awaitHeld() {
 	p.t.Helper()
-	p.logs(0, "this server is held")
-	p.logs(0, "kubectl -n team annotate pod chat-0 parley/hold-")
+	p.AwaitText(0, "this server is held")
+	p.AwaitText(0, "kubectl -n team annotate pod chat-0 parley/hold-")
 	realnettest.Until(p.t, "a healthy pod", func() bool {
 		r, err := http.Get("http://" + p.metrics + "/healthz")
 		if err != nil {
@@ -79,7 +79,7 @@ func (p pod) awaitHeld() {
 		defer r.Body.Close()
 		return r.StatusCode == http.StatusOK
 	})
-	if realnet.Runs(p.dirs[0]) {
+	if realnet.Runs(p.Dirs[0]) {
 		p.t.Fatal("the server runs")
 	}
 }
@@ -90,9 +90,9 @@ func TestHeldPodIsRestoredFromItsOwnVolume(t *testing.T) {
 	a := newAlbum(t, 1)
 	file := a.send(1000)
 	p := newPod(t, a.s)
-	data := a.s.dirs[0]
+	data := a.s.Dirs[0]
 	p.restart("--backups", filepath.Join(data, "backups"))
-	p.logs(0, "backup made")
+	p.AwaitText(0, "backup made")
 	for _, command := range []string{"recover --from -", "recover", "condemn", "verify --deep"} {
 		p.exec(command+" --data DIR", "", cli.ExitConfig, "annotate --overwrite pod chat-0 parley/hold=true")
 	}
@@ -107,10 +107,10 @@ func TestHeldPodIsRestoredFromItsOwnVolume(t *testing.T) {
 	copy(damaged[4096:], bytes.Repeat([]byte{0xff}, len(damaged)))
 	a.must(errors.Join(os.WriteFile(store, damaged, 0o600), os.Remove(a.copyOn(0, file))))
 	p.annotate("false")
-	if code := p.wait(0); code == cli.ExitOK {
+	if code := p.Wait(0); code == cli.ExitOK {
 		t.Fatal("the damaged server ends without an error")
 	}
-	p.logs(0, "kubectl -n team annotate --overwrite pod chat-0 parley/hold=true")
+	p.AwaitText(0, "kubectl -n team annotate --overwrite pod chat-0 parley/hold=true")
 	damaged, err = os.ReadFile(store) // the server has opened it
 	a.must(err)
 
@@ -138,7 +138,7 @@ func TestHeldPodIsRestoredFromItsOwnVolume(t *testing.T) {
 	p.exec("files import -", whole, cli.ExitOK, "imported 1 file")
 
 	a.must(os.Remove(p.hold))
-	p.logs(0, "server started")
+	p.AwaitText(0, "server started")
 	a.use(a.s, chat.Login{Name: "ada", Takeover: true})
 	a.compare()
 	p.exec("recover clean --yes --data DIR", "", cli.ExitOK, "deleted")
@@ -158,7 +158,7 @@ func TestHeldPodIsCondemned(t *testing.T) {
 	p.exec("recover --data DIR", "", cli.ExitConfig, "hold")
 	p.exec("condemn --data DIR", "", cli.ExitOK, "n1 is condemned")
 	p.annotate("")
-	p.logs(0, "server started")
+	p.AwaitText(0, "server started")
 	s.level()
 }
 
@@ -173,8 +173,8 @@ func TestEncryptedBackupThroughStreams(t *testing.T) {
 	a.s.on(0, "set", "backup-recipient", recipient)
 	p := newPod(t, a.s)
 	p.restart("--backups", t.TempDir())
-	p.logs(0, "backup made")
-	p.kill(0)
+	p.AwaitText(0, "backup made")
+	p.Kill(0)
 	p.exec("backup cat", "", cli.ExitNo, "--identity - < FILE")
 	whole := p.exec("backup cat --identity -", string(key), cli.ExitOK, "age-encryption.org/v1")
 	p.exec("backup verify - --identity -", string(key)+whole, cli.ExitOK, "files: 1 file")
@@ -190,15 +190,15 @@ func TestHeldPodWithAnEmptyDirectory(t *testing.T) {
 	p.annotate("yes")
 	p.restart("--secret-file", f.secret)
 	p.awaitHeld()
-	if cli.Exists(p.dirs[0], "") {
+	if cli.Exists(p.Dirs[0], "") {
 		t.Error("the directory was made")
 	}
 	p.annotate("\ufefffalse\r\n")
-	p.logs(0, "server started")
+	p.AwaitText(0, "server started")
 	p.annotate("true")
-	realnettest.Until(t, "a second hold", func() bool { return strings.Count(p.running[0].Log.String(), "this server is held") == 2 })
-	p.signal(0, syscall.SIGTERM)
-	if code := p.wait(0); code != cli.ExitOK {
+	realnettest.Until(t, "a second hold", func() bool { return strings.Count(p.Servers[0].Log.String(), "this server is held") == 2 })
+	p.Signal(0, syscall.SIGTERM)
+	if code := p.Wait(0); code != cli.ExitOK {
 		t.Errorf("it ends with %d", code)
 	}
 	p.exec("found --founders a:1 --advertise a:1 --data DIR --hold-file DIR", "", cli.ExitConfig, "not a regular file")

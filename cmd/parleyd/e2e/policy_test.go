@@ -7,7 +7,6 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -56,27 +55,27 @@ func TestInitTeam(t *testing.T) {
 func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{filepath.Join(t.TempDir(), "n1")}, running: []*proctest.Process{nil}}
-	token := s.on(0, "init", "--team", "--registration", "open", "--listen", s.addresses[0])
-	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--ballast", "0", "--backups", "off", "--min-password", "0"))
+	s := serversIn(t, filepath.Join(t.TempDir(), "n1"))
+	token := s.on(0, "init", "--team", "--registration", "open", "--listen", s.Addresses[0])
+	s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--ballast", "0", "--backups", "off", "--min-password", "0"))
 	s.join(token)
-	first := operator{t, s.dirs[0], "short\n"}
-	joined := operator{t, s.dirs[1], "short\n"}
-	s.logs(1, "backup made")
+	first := operator{t, s.Dirs[0], "short\n"}
+	joined := operator{t, s.Dirs[1], "short\n"}
+	s.AwaitText(1, "backup made")
 	joined.sees("backup schedule", cli.ExitOK, "every 1d in "+filepath.Join(joined.dir, "backups")+", and keeps 7")
 	first.sees("backup schedule", cli.ExitOK, "makes no backups")
 	joined.sees("set min-password 12", cli.ExitOK, "min-password is 12")
-	ada := realnettest.NewPerson("ada", "short", s.addresses[:1])
+	ada := realnettest.NewPerson("ada", "short", s.Addresses[:1])
 	defer ada.Close()
 	if r, err := ada.Command(patient(t), chat.Signup{Name: "ada"}); err != nil || r.Code != "" {
 		t.Fatalf("a signup at the server that takes any password: %q, %v", r.Code, err)
 	}
 	joined.sees("user passwd ada", cli.ExitNo, "at least 12 characters")
 	first.sees("set backup-every off", cli.ExitOK, "backup-every is off")
-	s.logs(1, "no more backups go to this folder")
+	s.AwaitText(1, "no more backups go to this folder")
 	late := s.join(token)
-	s.logs(late, "this server makes no backups")
-	if strings.Contains(s.running[late].Log.String(), "backup made") {
+	s.AwaitText(late, "this server makes no backups")
+	if strings.Contains(s.Servers[late].Log.String(), "backup made") {
 		t.Error("a server that joins makes a backup, although the cluster has turned them off")
 	}
 }

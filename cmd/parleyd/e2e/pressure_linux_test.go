@@ -138,16 +138,16 @@ func (p *pressure) guesses() {
 
 func underPressure(b *testing.B, press func(*pressure)) {
 	s := found(b, 3, "--send-rate", "0")
-	for i := range s.running {
-		s.launch(i, parleyd("serve", "--data", s.dirs[i], "--max-per-address", "16384"))
+	for i := range s.Servers {
+		s.Launch(i, parleyd("serve", "--data", s.Dirs[i], "--max-per-address", "16384"))
 		if *cgroups != "" {
-			if err := os.WriteFile(filepath.Join(*cgroups, name(i), "cgroup.procs"), fmt.Append(nil, s.running[i].Pid()), 0); err != nil {
+			if err := os.WriteFile(filepath.Join(*cgroups, name(i), "cgroup.procs"), fmt.Append(nil, s.Servers[i].Pid()), 0); err != nil {
 				b.Fatal(err)
 			}
 		}
 	}
 	signup := func(name string) *realnettest.Person {
-		who := realnettest.NewPerson(name, "right", s.addresses)
+		who := realnettest.NewPerson(name, "right", s.Addresses)
 		b.Cleanup(who.Close)
 		who.Signup(b)
 		return who
@@ -168,7 +168,7 @@ func underPressure(b *testing.B, press func(*pressure)) {
 	defer p.running.Wait()
 	defer cancel()
 	p.ctx = ctx
-	p.address = s.addresses[s.leader()]
+	p.address = s.Addresses[s.leader()]
 	p.running.Go(func() {
 		press(p)
 		time.AfterFunc(10*time.Second, cancel)
@@ -179,7 +179,7 @@ func underPressure(b *testing.B, press func(*pressure)) {
 // standBy has ada send, read a page, and now and then log in, and reports what she and the servers went through.
 func standBy(ctx context.Context, b *testing.B, s *servers, ada *realnettest.Person) {
 	took := map[string][]time.Duration{}
-	files := make([]int, len(s.running))
+	files := make([]int, len(s.Servers))
 	timed := func(what string, ask func(context.Context) (replica.Reply, error)) {
 		begin := time.Now()
 		if r, err := ask(patient(b)); err != nil || r.Code != "" {
@@ -199,7 +199,7 @@ func standBy(ctx context.Context, b *testing.B, s *servers, ada *realnettest.Per
 			continue
 		}
 		timed("login", func(ctx context.Context) (replica.Reply, error) { return ada.Command(ctx, chat.Login{Name: "ada"}) })
-		for i, r := range s.running {
+		for i, r := range s.Servers {
 			open, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", r.Pid()))
 			files[i] = max(files[i], len(open))
 		}
@@ -210,7 +210,7 @@ func standBy(ctx context.Context, b *testing.B, s *servers, ada *realnettest.Per
 		b.ReportMetric(list[len(list)/2].Seconds()*1000, what+"-p50-ms")
 		b.ReportMetric(list[len(list)-1].Seconds()*1000, what+"-max-ms")
 	}
-	for i, r := range s.running {
+	for i, r := range s.Servers {
 		peak := gauge.PeakMB(r.Pid())
 		if peak == 0 {
 			b.Errorf("%s has ended", name(i))

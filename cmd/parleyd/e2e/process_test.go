@@ -5,14 +5,11 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"parley/cmd/parleyd/internal/program"
 	"parley/cmd/parleyd/internal/status"
-	"parley/core/raft"
 	"parley/internal/proctest"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -44,37 +41,32 @@ func outcome(t testing.TB, args ...string) (code int, stdout, stderr string) {
 
 // servers are the processes of one cluster. Its methods are for one goroutine, except as noted.
 type servers struct {
-	t         testing.TB
-	addresses []string
-	dirs      []string
-	running   []*proctest.Process
+	*proctest.Cluster
+	t testing.TB
+}
+
+// serversAt describes servers with these directories and addresses. It neither creates nor starts them.
+func serversAt(t testing.TB, dirs, addresses []string) *servers {
+	return &servers{proctest.NewCluster(t, dirs, addresses), t}
+}
+
+// serversIn is serversAt with free addresses.
+func serversIn(t testing.TB, dirs ...string) *servers {
+	t.Helper()
+	return serversAt(t, dirs, realnettest.FreeAddresses(t, len(dirs)))
 }
 
 // found makes directories with parleyd init, as a person would, and starts nothing.
 func found(t testing.TB, n int, flags ...string) *servers {
 	t.Helper()
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, n), running: make([]*proctest.Process, n)}
-	root := t.TempDir()
-	var peers []string
-	for i, a := range s.addresses {
-		s.dirs = append(s.dirs, filepath.Join(root, name(i)))
-		peers = append(peers, name(i)+"="+a)
-	}
-	args := append([]string{"init", "--name", "n1", "--data", s.dirs[0], "--peers", strings.Join(peers, ",")}, flags...)
-	code, token, stderr := outcome(t, args...)
-	if code != 0 {
-		t.Fatalf("init n1: %d %s", code, stderr)
-	}
-	for i := 1; i < n; i++ {
-		code, _, stderr := outcome(t, "init", "--name", name(i), "--data", s.dirs[i], "--cluster", strings.TrimSpace(token))
-		if code != 0 {
-			t.Fatalf("init %s: %d %s", name(i), code, stderr)
-		}
-	}
+	s := serversIn(t, proctest.ServerDirs(t, n)...)
+	s.Bootstrap(flags, func(_ int, flags []string) string {
+		return proctest.Output(t, parleyd(append([]string{"init"}, flags...)...))
+	})
 	return s
 }
 
-func name(i int) string { return realnet.NodeName(raft.ID(i + 1)) }
+func name(i int) string { return proctest.ServerName(i) }
 
 // cluster is found, with all servers started.
 func cluster(t testing.TB, n int, flags ...string) *servers {
@@ -86,7 +78,7 @@ func cluster(t testing.TB, n int, flags ...string) *servers {
 
 func (s *servers) startAll() {
 	s.t.Helper()
-	for i := range s.running {
+	for i := range s.Servers {
 		s.start(i)
 	}
 }
@@ -94,38 +86,7 @@ func (s *servers) startAll() {
 // start does not wait.
 func (s *servers) start(i int) {
 	s.t.Helper()
-	s.launch(i, parleyd("serve", "--data", s.dirs[i], "--share", "100")) // few accounts stand for many
-}
-
-// launch starts a server with a command of its own.
-func (s *servers) launch(i int, cmd *exec.Cmd) {
-	s.t.Helper()
-	s.running[i] = proctest.StartAfter(s.t, s.running[i], cmd)
-}
-
-func (s *servers) signal(i int, sig os.Signal) {
-	s.t.Helper()
-	s.running[i].Signal(sig)
-}
-
-// wait waits for a process to end and gives its exit code, -1 if a signal ended it.
-func (s *servers) wait(i int) int {
-	s.t.Helper()
-	return s.running[i].Wait()
-}
-
-// kill ends a server, if it has not ended already.
-func (s *servers) kill(i int) {
-	s.t.Helper()
-	s.running[i].Kill()
-}
-
-func (s *servers) killAll() {
-	for _, p := range s.running {
-		if p.Running() {
-			p.Kill()
-		}
-	}
+	s.Launch(i, parleyd("serve", "--data", s.Dirs[i], "--share", "100")) // few accounts stand for many
 }
 
 // leader waits for one that a majority follows.
@@ -133,9 +94,9 @@ func (s *servers) leader() int {
 	s.t.Helper()
 	leader := -1
 	realnettest.Until(s.t, "a leader", func() bool {
-		v := status.Ask(context.Background(), s.addresses)
-		lowest := slices.IndexFunc(s.running, (*proctest.Process).Running)
-		for i := range s.running {
+		v := status.Ask(context.Background(), s.Addresses)
+		lowest := slices.IndexFunc(s.Servers, (*proctest.Process).Running)
+		for i := range s.Servers {
 			if v.Leader == name(i) && (i == lowest || v.LeadsMs > 500) { // any other may hand over in its first moments
 				leader = i
 			}
@@ -149,8 +110,8 @@ func (s *servers) leader() int {
 func (s *servers) level() {
 	s.t.Helper()
 	realnettest.Until(s.t, "all servers level", func() bool {
-		v := status.Ask(context.Background(), s.addresses)
-		if v.Up != len(s.running) || v.Leader == "" || v.Index == 0 { // who leads has an entry of its own
+		v := status.Ask(context.Background(), s.Addresses)
+		if v.Up != len(s.Servers) || v.Leader == "" || v.Index == 0 { // who leads has an entry of its own
 			return false
 		}
 		for _, m := range v.Members {
@@ -169,7 +130,7 @@ func (s *servers) level() {
 func (s *servers) digest() string {
 	s.t.Helper()
 	s.level()
-	reply, err := realnet.AskStatus(patient(s.t), s.addresses[0])
+	reply, err := realnet.AskStatus(patient(s.t), s.Addresses[0])
 	if err != nil || len(reply.GetDigest()) == 0 {
 		s.t.Fatalf("n1 tells no digest: %v", err)
 	}

@@ -26,7 +26,7 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
-	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.addresses, Device: session.DeviceID{1}, FollowRestore: true})
+	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: session.DeviceID{1}, FollowRestore: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,14 +51,14 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	await(say())
 	s.level()
 	last := s.leader()
-	dir := s.dirs[last]
+	dir := s.Dirs[last]
 	lost := []int{(last + 1) % 3, (last + 2) % 3}
-	s.kill(lost[0])
-	s.kill(lost[1])
+	s.Kill(lost[0])
+	s.Kill(lost[1])
 	inLog := say() // unless the leader has stepped down already
 	says(t, cli.ExitConfig, "in use", "recover", "--data", dir)
-	says(t, cli.ExitConfig, "--force", "recover", "--data", s.dirs[lost[0]])
-	s.kill(last)
+	says(t, cli.ExitConfig, "--force", "recover", "--data", s.Dirs[lost[0]])
+	s.Kill(last)
 	pending := say()
 	if code, out, stderr := outcome(t, "recover", "--data", dir); code != 0 || !strings.Contains(out, "before-recover-") {
 		t.Fatalf("recover: %d\n%s%s", code, out, stderr)
@@ -66,9 +66,9 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	s.start(last)
 	await(inLog)
 	await(pending)
-	says(t, cli.ExitConfig, "recovered already", "recover", "--data", s.dirs[lost[0]])
+	says(t, cli.ExitConfig, "recovered already", "recover", "--data", s.Dirs[lost[0]])
 
-	s.kill(last)
+	s.Kill(last)
 	s.start(lost[0])
 	s.start(lost[1])
 	pending = say()
@@ -97,7 +97,7 @@ func TestLateSettleAfterRecover(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.addresses, Device: session.DeviceID{1}, FollowRestore: true})
+	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: session.DeviceID{1}, FollowRestore: true})
 	ok(ada, err)
 	defer ada.Close()
 	ok(ada.Do(ctx, chat.Signup{Name: "ada"}))
@@ -114,8 +114,8 @@ func TestLateSettleAfterRecover(t *testing.T) {
 	})
 	ok(ahead, err)
 
-	s.kill(0)
-	if code, out, stderr := outcome(t, "recover", "--force", "--data", s.dirs[0]); code != 0 {
+	s.Kill(0)
+	if code, out, stderr := outcome(t, "recover", "--force", "--data", s.Dirs[0]); code != 0 {
 		t.Fatalf("recover: %d\n%s%s", code, out, stderr)
 	}
 	s.start(0)
@@ -137,17 +137,17 @@ func TestLateSettleAfterRecover(t *testing.T) {
 // Of a damaged last copy recover takes what is sound, and names the rest. The settings are those of today.
 func TestRecoverDamagedServer(t *testing.T) {
 	s := cluster(t, 1)
-	dir := s.dirs[s.leader()]
+	dir := s.Dirs[s.leader()]
 	says(t, cli.ExitOK, "", "set", "registration", "invite", "--data", dir)
 	says(t, cli.ExitOK, "", "set", "registration", "open", "--data", dir)
 	says(t, cli.ExitOK, "", "set", "login-policy", "multi", "--data", dir)
-	ada := realnettest.NewPerson("ada", "", s.addresses)
+	ada := realnettest.NewPerson("ada", "", s.Addresses)
 	defer ada.Close()
 	ada.Signup(t)
 	for i := range 10 {
 		ada.Say(t, "ada", fmt.Sprint("word", i))
 	}
-	s.kill(0)
+	s.Kill(0)
 	files, _ := filepath.Glob(filepath.Join(dir, "store", "node.db*"))
 	for _, path := range files {
 		b, err := os.ReadFile(path)

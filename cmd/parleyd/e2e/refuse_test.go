@@ -45,21 +45,21 @@ func TestRefusals(t *testing.T) {
 	says(t, cli.ExitUsage, "both have address", "init", "--name", "n1", "--peers", "n1=a:1,n2=a:1", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitUsage, "is in the token already", "init", "--name", "n2", "--cluster", "x", "--auth", "open")
 	says(t, cli.ExitConfig, "not a member", "init", "--name", "n9", "--data", filepath.Join(empty, "x"))
-	says(t, cli.ExitConfig, "there is data already", "init", "--name", "n1", "--data", s.dirs[0])
+	says(t, cli.ExitConfig, "there is data already", "init", "--name", "n1", "--data", s.Dirs[0])
 	says(t, cli.ExitConfig, "holds no server", "serve", "--data", empty)
-	says(t, cli.ExitNoQuorum, "no server answers", "status", "--data", s.dirs[0])
+	says(t, cli.ExitNoQuorum, "no server answers", "status", "--data", s.Dirs[0])
 	if entries, err := os.ReadDir(empty); err != nil || len(entries) > 0 {
 		t.Errorf("something was left behind: %v %v", entries, err)
 	}
 
 	// A store of another cluster under this server's name; a store that is gone; one in use.
 	foreign := filepath.Join(t.TempDir(), "n1")
-	copyTree(t, s.dirs[0], foreign)
+	copyTree(t, s.Dirs[0], foreign)
 	if err := os.RemoveAll(filepath.Join(foreign, "store")); err != nil {
 		t.Fatal(err)
 	}
 	says(t, cli.ExitConfig, "no store", "serve", "--data", foreign)
-	copyTree(t, filepath.Join(other.dirs[0], "store"), filepath.Join(foreign, "store"))
+	copyTree(t, filepath.Join(other.Dirs[0], "store"), filepath.Join(foreign, "store"))
 	says(t, cli.ExitConfig, "belongs to cluster", "serve", "--data", foreign)
 	if err := os.Chmod(filepath.Join(foreign, "node.json"), 0o644); err != nil {
 		t.Fatal(err)
@@ -67,7 +67,7 @@ func TestRefusals(t *testing.T) {
 	says(t, cli.ExitConfig, "is open to others", "serve", "--data", foreign)
 	s.startAll()
 	s.leader()
-	says(t, cli.ExitConfig, "in use", "serve", "--data", s.dirs[0], "--listen", "127.0.0.1:0")
+	says(t, cli.ExitConfig, "in use", "serve", "--data", s.Dirs[0], "--listen", "127.0.0.1:0")
 }
 
 // A server whose directory was wiped and made again under its old name has forgotten what it
@@ -81,14 +81,14 @@ func TestWipedDirectoryRefused(t *testing.T) {
 	c.say(10)
 	s.level()
 	victim := s.leader()
-	s.signal(victim, syscall.SIGKILL)
-	s.wait(victim)
-	token := tokenOf(t, s.dirs[(victim+1)%3])
-	if err := os.RemoveAll(s.dirs[victim]); err != nil {
+	s.Signal(victim, syscall.SIGKILL)
+	s.Wait(victim)
+	token := tokenOf(t, s.Dirs[(victim+1)%3])
+	if err := os.RemoveAll(s.Dirs[victim]); err != nil {
 		t.Fatal(err)
 	}
-	says(t, cli.ExitConfig, "holds no server", "serve", "--data", s.dirs[victim])
-	says(t, 0, "made", "init", "--name", name(victim), "--data", s.dirs[victim], "--cluster", token)
+	says(t, cli.ExitConfig, "holds no server", "serve", "--data", s.Dirs[victim])
+	says(t, 0, "made", "init", "--name", name(victim), "--data", s.Dirs[victim], "--cluster", token)
 	s.start(victim)
 	s.refused(victim, "made anew")
 	c.say(10)
@@ -101,7 +101,7 @@ func TestWipedDirectoryRefused(t *testing.T) {
 // refused waits until a server has ended because others have seen more of its store.
 func (s *servers) refused(i int, why string) {
 	s.t.Helper()
-	code, log := s.wait(i), s.running[i].Log.String()
+	code, log := s.Wait(i), s.Servers[i].Log.String()
 	if code != cli.ExitDisk || !strings.Contains(log, why) || !strings.Contains(log, "hint: keep this server off") {
 		s.t.Errorf("%s ended with %d, and did not say %q:\n%s", name(i), code, why, log)
 	}
@@ -117,15 +117,15 @@ func TestRestoredDirectoryRefused(t *testing.T) {
 	c := talk(t, s)
 	c.say(10)
 	victim := s.leader()
-	s.signal(victim, syscall.SIGTERM)
-	s.wait(victim)
-	dir, older, newest := s.dirs[victim], filepath.Join(t.TempDir(), "older"), filepath.Join(t.TempDir(), "newest")
+	s.Signal(victim, syscall.SIGTERM)
+	s.Wait(victim)
+	dir, older, newest := s.Dirs[victim], filepath.Join(t.TempDir(), "older"), filepath.Join(t.TempDir(), "newest")
 	copyTree(t, dir, older)
 	s.start(victim)
 	c.say(10)
 	s.level()
-	s.signal(victim, syscall.SIGKILL)
-	s.wait(victim)
+	s.Signal(victim, syscall.SIGKILL)
+	s.Wait(victim)
 
 	move := func(from, to string) {
 		t.Helper()
@@ -157,14 +157,14 @@ func TestTwinRefused(t *testing.T) {
 	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0")
 	twin := filepath.Join(t.TempDir(), "twin")
-	copyTree(t, s.dirs[0], twin)
+	copyTree(t, s.Dirs[0], twin)
 	s.startAll()
 	c := talk(t, s)
 	c.say(10)
 	s.level()
 	says(t, cli.ExitDisk, "runs twice", "serve", "--data", twin, "--listen", "127.0.0.1:0")
 	s.untilCopyIsNamed("n1")
-	if r, err := realnet.AskStatus(t.Context(), s.addresses[1]); err != nil || len(r.GetWarnings()) > 0 {
+	if r, err := realnet.AskStatus(t.Context(), s.Addresses[1]); err != nil || len(r.GetWarnings()) > 0 {
 		t.Errorf("a status without the secret has the warnings %q (%v), so its exit code changes", r.GetWarnings(), err)
 	}
 	c.say(10)
@@ -182,9 +182,9 @@ func TestForeignPeerRefused(t *testing.T) {
 	s.start(1)
 	s.leader()
 	// n3 of the other cluster comes to the address of n3, and knows nobody else's.
-	stranger := proctest.Start(t, parleyd("serve", "--data", other.dirs[2], "--listen", s.addresses[2]))
+	stranger := proctest.Start(t, parleyd("serve", "--data", other.Dirs[2], "--listen", s.Addresses[2]))
 	realnettest.Until(t, "the refusal", func() bool {
-		return strings.Contains(s.running[0].Log.String(), "another cluster") &&
+		return strings.Contains(s.Servers[0].Log.String(), "another cluster") &&
 			strings.Contains(stranger.Log.String(), "refused a peer")
 	})
 	s.leader()
@@ -213,7 +213,7 @@ func tokenOf(t *testing.T, dir string) string {
 // Whatever ends a server or keeps it from starting has a remedy, and that is true for one server and for several. A disk
 // that failed is told from a wrong directory.
 func TestOpenError(t *testing.T) {
-	several, alone := found(t, 3).dirs[0], found(t, 1).dirs[0]
+	several, alone := found(t, 3).Dirs[0], found(t, 1).Dirs[0]
 	for _, c := range []struct {
 		err            error
 		code           int
@@ -249,7 +249,7 @@ func TestOpenError(t *testing.T) {
 func (s *servers) untilCopyIsNamed(of string) {
 	s.t.Helper()
 	realnettest.Until(s.t, "a status that names the copy", func() bool {
-		_, _, said := outcome(s.t, "status", "--data", s.dirs[1])
+		_, _, said := outcome(s.t, "status", "--data", s.Dirs[1])
 		return strings.Count(said, "a copy of "+of+" was started at ") == 1
 	})
 }

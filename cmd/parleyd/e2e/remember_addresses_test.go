@@ -30,16 +30,16 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 	taken := free[3]
 	start := func(wd, flags string, awaited ...string) {
 		t.Helper()
-		if s.running[0].Running() {
-			s.signal(0, syscall.SIGTERM)
-			s.wait(0)
+		if s.Servers[0].Running() {
+			s.Signal(0, syscall.SIGTERM)
+			s.Wait(0)
 		}
-		cmd := parleyd(append([]string{"serve", "--data", s.dirs[0], "--ballast", "0"}, strings.Fields(flags)...)...)
+		cmd := parleyd(append([]string{"serve", "--data", s.Dirs[0], "--ballast", "0"}, strings.Fields(flags)...)...)
 		cmd.Dir = wd
-		s.running[0] = nil
-		s.launch(0, cmd)
+		s.Servers[0] = nil
+		s.Launch(0, cmd)
 		for _, text := range awaited {
-			s.logs(0, text)
+			s.AwaitText(0, text)
 		}
 	}
 	occupy := func(address string) {
@@ -51,7 +51,7 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 	}
 	start(certificates, fmt.Sprintf("--listen %s --web %s --web-cert both --metrics %s --insecure --profiles --diary %s --peer %s --web-proxy 127.0.0.2",
 		listen, page, metrics, t.TempDir(), taken), "server started")
-	if r, err := setup.Recall(s.dirs[0]); len(r) != 5 {
+	if r, err := setup.Recall(s.Dirs[0]); len(r) != 5 {
 		t.Errorf("remembered is %v, %v; want the four flags, and the advertised address", r, err)
 	}
 	occupy(taken)
@@ -63,20 +63,20 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 		answer.Body.Close()
 	}
 
-	s.kill(0)
+	s.Kill(0)
 	occupy(metrics)
 	if err := os.Remove(filepath.Join(certificates, "both")); err != nil {
 		t.Fatal(err)
 	}
 	start("", "", "--metrics "+metrics+" is remembered from an earlier start, and fails", "the page runs without its remembered flags", "url=http://127.0.0.1")
-	s.kill(0)
+	s.Kill(0)
 	occupy(listen)
-	says(t, cli.ExitConfig, "--listen "+listen+" is remembered", "serve", "--data", s.dirs[0])
-	start("", "--listen default --metrics off --web-cert off --web-url off --web default", "address="+s.addresses[0])
-	if r, err := setup.Recall(s.dirs[0]); len(r) != 1 || r["metrics"] != setup.Off {
+	says(t, cli.ExitConfig, "--listen "+listen+" is remembered", "serve", "--data", s.Dirs[0])
+	start("", "--listen default --metrics off --web-cert off --web-url off --web default", "address="+s.Addresses[0])
+	if r, err := setup.Recall(s.Dirs[0]); len(r) != 1 || r["metrics"] != setup.Off {
 		t.Errorf("remembered is %v, %v; want only --metrics off", r, err)
 	}
-	if log := s.running[0].Log.String(); strings.Contains(log, "--web-proxy") {
+	if log := s.Servers[0].Log.String(); strings.Contains(log, "--web-proxy") {
 		t.Errorf("a server without flags for its page warns of a proxy:\n%s", log)
 	}
 }

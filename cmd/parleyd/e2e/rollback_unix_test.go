@@ -40,7 +40,7 @@ func rollBackLeader(t *testing.T) rolledBackLeader {
 		}
 	}
 	s := cluster(t, 3)
-	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.addresses, Device: session.DeviceID{1}})
+	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: session.DeviceID{1}})
 	must(err)
 	t.Cleanup(func() { ada.Close() })
 	_, err = ada.Do(patient(t), chat.Signup{Name: "ada"})
@@ -48,18 +48,18 @@ func rollBackLeader(t *testing.T) rolledBackLeader {
 	s.level()
 	leader := s.leader()
 	c := rolledBackLeader{servers: s, restored: leader, laggard: (leader + 1) % 3, holder: (leader + 2) % 3, ada: ada}
-	s.kill(c.laggard)
+	s.Kill(c.laggard)
 	snapshot := filepath.Join(t.TempDir(), "snapshot")
-	s.signal(leader, syscall.SIGSTOP)
-	copyRunning(t, s.dirs[leader], snapshot)
-	s.signal(leader, syscall.SIGCONT)
+	s.Signal(leader, syscall.SIGSTOP)
+	copyRunning(t, s.Dirs[leader], snapshot)
+	s.Signal(leader, syscall.SIGCONT)
 	for _, body := range messagesAfterSnapshot {
 		_, err = ada.Do(patient(t), chat.Send{To: "ada", Body: body})
 		must(err)
 	}
-	s.kill(leader)
-	must(os.RemoveAll(s.dirs[leader]))
-	must(os.Rename(snapshot, s.dirs[leader]))
+	s.Kill(leader)
+	must(os.RemoveAll(s.Dirs[leader]))
+	must(os.Rename(snapshot, s.Dirs[leader]))
 	return c
 }
 
@@ -67,14 +67,12 @@ func TestRolledBackLeaderWaitsForASlowPeer(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	c := rollBackLeader(t)
-	logged := c.running[c.restored].Log.Len()
-	c.signal(c.holder, syscall.SIGSTOP)
+	logged := c.Servers[c.restored].Log.Len()
+	c.Signal(c.holder, syscall.SIGSTOP)
 	c.start(c.restored)
 	c.start(c.laggard)
-	realnettest.Until(t, "the restored server to report its wait", func() bool {
-		return strings.Contains(c.running[c.restored].Log.String()[logged:], "waiting before voting")
-	})
-	c.signal(c.holder, syscall.SIGCONT)
+	c.Servers[c.restored].AwaitTextAfter(logged, "waiting before voting")
+	c.Signal(c.holder, syscall.SIGCONT)
 	r, err := c.ada.Ask(patient(t), replica.History{With: "ada", Limit: 10}, false)
 	if err != nil || r.Thread == nil || len(r.Thread.Messages) != len(messagesAfterSnapshot) {
 		t.Errorf("history: %+v, code %q, %v", r.Thread, r.Code, err)
@@ -87,29 +85,29 @@ func TestOnlyCopyCanBeRetrievedAfterARollback(t *testing.T) {
 	c := rollBackLeader(t)
 	term := func() uint64 {
 		var highest uint64
-		for _, m := range status.Ask(t.Context(), c.addresses).Members {
+		for _, m := range status.Ask(t.Context(), c.Addresses).Members {
 			highest = max(highest, m.Term)
 		}
 		return highest
 	}
 	var holdersTerm uint64
 	realnettest.Until(t, "the holder's term", func() bool { holdersTerm = term(); return holdersTerm > 0 })
-	c.kill(c.holder)
+	c.Kill(c.holder)
 	c.start(c.restored)
 	c.start(c.laggard)
 	for leader := c.leader(); term() <= holdersTerm; leader = c.leader() { // otherwise the holder could still win
-		outcome(t, "lead", name(c.restored+c.laggard-leader), "--data", c.dirs[leader])
+		outcome(t, "lead", name(c.restored+c.laggard-leader), "--data", c.Dirs[leader])
 	}
-	says(t, cli.ExitOK, "", "set", "max-body", "1000", "--data", c.dirs[c.laggard])
+	says(t, cli.ExitOK, "", "set", "max-body", "1000", "--data", c.Dirs[c.laggard])
 	for range 2 { // a supervisor may restart it
-		says(t, cli.ExitDisk, "parleyd recover --trial", "serve", "--data", c.dirs[c.holder])
+		says(t, cli.ExitDisk, "parleyd recover --trial", "serve", "--data", c.Dirs[c.holder])
 	}
 
 	dir := filepath.Join(t.TempDir(), "copy")
 	export := filepath.Join(t.TempDir(), "lost.zip")
-	copyRunning(t, c.dirs[c.holder], dir)
+	copyRunning(t, c.Dirs[c.holder], dir)
 	says(t, cli.ExitOK, "", "recover", "--trial", "--advertise", realnettest.FreeAddresses(t, 1)[0], "--data", dir)
-	c.launch(c.holder, parleyd("serve", "--data", dir, "--web", "off"))
+	c.Launch(c.holder, parleyd("serve", "--data", dir, "--web", "off"))
 	realnettest.Until(t, "the export", func() bool {
 		code, _, _ := outcome(t, "export", export, "--private", "--data", dir)
 		return code == cli.ExitOK

@@ -20,9 +20,9 @@ func TestScheduledForOperators(t *testing.T) {
 	t.Parallel()
 	s, _ := alone(t)
 	s.leader()
-	o := operator{t: t, dir: s.dirs[0]}
-	realnettest.Until(t, "the newest level", func() bool { return status.Ask(t.Context(), s.addresses).Level == uint32(chat.NewestLevel) })
-	ada := realnettest.NewPerson("", "", s.addresses)
+	o := operator{t: t, dir: s.Dirs[0]}
+	realnettest.Until(t, "the newest level", func() bool { return status.Ask(t.Context(), s.Addresses).Level == uint32(chat.NewestLevel) })
+	ada := realnettest.NewPerson("", "", s.Addresses)
 	defer ada.Close()
 	later := chat.Schedule{Kind: chat.ScheduledMessage, Due: time.Now().Add(time.Hour).UnixMilli(), To: "ada", Body: "SECRET"}
 	for _, cmd := range []chat.Command{chat.Signup{Name: "ada"}, later} {
@@ -31,8 +31,8 @@ func TestScheduledForOperators(t *testing.T) {
 		}
 	}
 	o.sees("status", cli.ExitOK, "scheduled messages and reminders: 1 waiting, 0 failed, 0 held")
-	s.signal(0, syscall.SIGTERM)
-	s.wait(0)
+	s.Signal(0, syscall.SIGTERM)
+	s.Wait(0)
 	if shown := s.on(0, "log", "inspect"); strings.Contains(shown, "SECRET") || !strings.Contains(shown, "schedule") {
 		t.Errorf("the text is shown, or its entry is not listed:\n%s", shown)
 	}
@@ -40,8 +40,8 @@ func TestScheduledForOperators(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup")
 	next := s.machine()
 	s.on(0, "backup", "create", file)
-	o.dir = s.dirs[next]
-	o.sees("backup restore "+file+" --name n2 --peers n2="+s.addresses[next], cli.ExitOK, "holds scheduled messages until you confirm")
+	o.dir = s.Dirs[next]
+	o.sees("backup restore "+file+" --name n2 --peers n2="+s.Addresses[next], cli.ExitOK, "holds scheduled messages until you confirm")
 	s.start(next)
 	s.on(next, "set", "max-scheduled", "5") // waits for a leader
 	o.sees("status", cli.ExitNo, "holds the scheduled messages and reminders of its backup")

@@ -28,7 +28,7 @@ func nothingIn(t *testing.T, dir string) {
 // A scratch folder with as much room as the error names is large enough.
 func TestScratchFigureIsEnough(t *testing.T) {
 	tier.Nightly(t, "disks")
-	dir := found(t, 1).dirs[0]
+	dir := found(t, 1).Dirs[0]
 	file := filepath.Join(t.TempDir(), "b")
 	for _, args := range [][]string{
 		{"backup", "create", file, "--data", dir}, {"backup", "verify", file}, {"verify", "--deep", "--data", dir},
@@ -52,19 +52,19 @@ func TestScratchWithoutRoom(t *testing.T) {
 	roomy := t.TempDir()
 	t.Setenv("TMPDIR", tiny)
 	file := filepath.Join(roomy, "b")
-	says(t, cli.ExitOK, "", "backup", "create", file, "--data", s.dirs[0])
+	says(t, cli.ExitOK, "", "backup", "create", file, "--data", s.Dirs[0])
 	says(t, cli.ExitOK, "", "backup", "verify", file)
 	for _, args := range [][]string{
-		{"backup", "create", filepath.Join(tiny, "b"), "--data", s.dirs[0]},
-		{"backup", "create", "-", "--data", s.dirs[0]},
-		{"backup", "create", file + "2", "--data", s.dirs[0], "--scratch", tiny},
+		{"backup", "create", filepath.Join(tiny, "b"), "--data", s.Dirs[0]},
+		{"backup", "create", "-", "--data", s.Dirs[0]},
+		{"backup", "create", file + "2", "--data", s.Dirs[0], "--scratch", tiny},
 		{"backup", "verify", file, "--scratch", tiny},
-		{"verify", "--deep", "--data", s.dirs[0]},
+		{"verify", "--deep", "--data", s.Dirs[0]},
 	} {
 		says(t, cli.ExitDisk, "no room for temporary data in "+tiny, args...)
 		nothingIn(t, tiny)
 	}
-	says(t, cli.ExitOK, "", "verify", "--deep", "--data", s.dirs[0], "--scratch", roomy)
+	says(t, cli.ExitOK, "", "verify", "--deep", "--data", s.Dirs[0], "--scratch", roomy)
 	restore := func(scratch ...string) (int, string) {
 		t.Helper()
 		cmd := parleyd(append([]string{"backup", "restore", "-", "--name", "n1", "--data", filepath.Join(t.TempDir(), "n1")}, scratch...)...)
@@ -92,7 +92,7 @@ func TestScratchWithoutRoom(t *testing.T) {
 // A backup goes through a pipe: what comes out of one end was verified, and all words are on standard error.
 func TestABackupThroughAPipe(t *testing.T) {
 	s := found(t, 1)
-	code, text, stderr := outcome(t, "backup", "create", "-", "--data", s.dirs[0])
+	code, text, stderr := outcome(t, "backup", "create", "-", "--data", s.Dirs[0])
 	if code != 0 || !strings.HasPrefix(text, "PARLBKUP") || !strings.Contains(stderr, "standard output: cluster home") {
 		t.Fatalf("%d %.20q %s", code, text, stderr)
 	}
@@ -144,9 +144,9 @@ func TestWaitingForABackupIsInterrupted(t *testing.T) {
 func TestABackupIsInterrupted(t *testing.T) {
 	s := found(t, 3)
 	s.start(0) // alone it cannot tell what is acknowledged: the backup waits
-	realnettest.Until(t, "the server", func() bool { return strings.Contains(s.running[0].Log.String(), "server started") })
+	s.AwaitText(0, "server started")
 	dir := t.TempDir()
-	cmd := parleyd("backup", "create", filepath.Join(dir, "b"), "--data", s.dirs[0])
+	cmd := parleyd("backup", "create", filepath.Join(dir, "b"), "--data", s.Dirs[0])
 	var said bytes.Buffer
 	cmd.Stderr = &said
 	if code := stopAtWork(t, cmd, dir); code != cli.ExitNo || !strings.Contains(said.String(), "interrupted") {

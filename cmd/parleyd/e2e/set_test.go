@@ -89,8 +89,8 @@ func TestLongPathEditedFileAndHangup(t *testing.T) {
 	signal.Notify(caught, syscall.SIGHUP) // under nohup the server would inherit that it is ignored
 	defer signal.Stop(caught)
 	s := found(t, 1)
-	o := operator{t: t, dir: s.dirs[0] + strings.Repeat("-long", 30)}
-	if err := os.Rename(s.dirs[0], o.dir); err != nil {
+	o := operator{t: t, dir: s.Dirs[0] + strings.Repeat("-long", 30)}
+	if err := os.Rename(s.Dirs[0], o.dir); err != nil {
 		t.Fatal(err)
 	}
 	path := filepath.Join(o.dir, "node.json")
@@ -98,13 +98,13 @@ func TestLongPathEditedFileAndHangup(t *testing.T) {
 	if err := os.WriteFile(path, bytes.Replace(text, []byte(`"MultiLogin": false`), []byte(`"MultiLogin": true, "Colour": 1`), 1), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s.dirs[0] = o.dir
+	s.Dirs[0] = o.dir
 	s.start(0)
 	s.leader()
 	o.sees("set login-policy", cli.ExitOK, "exclusive")
-	s.signal(0, syscall.SIGHUP)
-	code := s.wait(0)
-	log := s.running[0].Log.String()
+	s.Signal(0, syscall.SIGHUP)
+	code := s.Wait(0)
+	log := s.Servers[0].Log.String()
 	for _, want := range []string{"Colour", "setting=login-policy", "hangup", "server stopped"} {
 		if code != cli.ExitOK || !strings.Contains(log, want) {
 			t.Fatalf("exit %d, want %q in\n%s", code, want, log)

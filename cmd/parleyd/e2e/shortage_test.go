@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"parley/internal/tier"
@@ -21,21 +20,21 @@ func TestStartOnAFullDisk(t *testing.T) {
 	tier.Nightly(t, "disks")
 	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0")
-	s.dirs[0] = onSmallDisk(t, s.dirs[0])
-	bare := func() { s.launch(0, parleyd("serve", "--data", s.dirs[0], "--ballast", "0", "--no-search")) }
+	s.Dirs[0] = onSmallDisk(t, s.Dirs[0])
+	bare := func() { s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--ballast", "0", "--no-search")) }
 	bare()
 	s.start(1)
 	s.start(2)
 	c := talk(t, s)
 	c.say(20)
 	s.level()
-	s.kill(0)
-	if err := os.Remove(filepath.Join(s.dirs[0], "store/node.db-shm")); err != nil {
+	s.Kill(0)
+	if err := os.Remove(filepath.Join(s.Dirs[0], "store/node.db-shm")); err != nil {
 		t.Fatal(err)
 	}
-	hog := filepath.Join(filepath.Dir(s.dirs[0]), "hog")
+	hog := filepath.Join(filepath.Dir(s.Dirs[0]), "hog")
 	brim(t, hog)
-	since := s.running[0].Log.Len()
+	since := s.Servers[0].Log.Len()
 	bare()
 	s.waits(0, since, "no space left on device")
 	c.say(5)
@@ -54,7 +53,7 @@ func TestDescriptorsRunOut(t *testing.T) {
 	c := talk(t, s)
 	c.say(20)
 	victim := s.leader()
-	since := s.running[victim].Log.Len()
+	since := s.Servers[victim].Log.Len()
 	s.limit(victim, "1:")
 	c.checkHistory() // reading opens the database once more
 	s.waits(victim, since, "too many open files")
@@ -69,24 +68,22 @@ func TestDescriptorsRunOut(t *testing.T) {
 // waits waits until a server has said that it lacks something, and still runs.
 func (s *servers) waits(i, since int, what string) {
 	s.t.Helper()
-	realnettest.Until(s.t, name(i)+" to say: "+what, func() bool {
-		s.runs(i, since)
-		return strings.Contains(s.running[i].Log.String()[since:], what)
-	})
+	s.Servers[i].AwaitTextAfter(since, what)
+	s.runs(i, since)
 }
 
 // runs fails the test if a server has ended.
 func (s *servers) runs(i, since int) {
 	s.t.Helper()
-	if !s.running[i].Running() {
-		s.t.Fatalf("%s does not wait. It said\n%s", name(i), s.running[i].Log.String()[since:])
+	if !s.Servers[i].Running() {
+		s.t.Fatalf("%s does not wait. It said\n%s", name(i), s.Servers[i].Log.String()[since:])
 	}
 }
 
 // limit sets how many descriptors a process may have, as SOFT:HARD. What it has open it keeps.
 func (s *servers) limit(i int, files string) {
 	s.t.Helper()
-	out, err := exec.Command("prlimit", "--pid", fmt.Sprint(s.running[i].Pid()), "--nofile="+files).CombinedOutput()
+	out, err := exec.Command("prlimit", "--pid", fmt.Sprint(s.Servers[i].Pid()), "--nofile="+files).CombinedOutput()
 	if err != nil {
 		tier.Lacks(s.t, "prlimit, and root to raise a limit again: %v %s", err, out)
 	}

@@ -17,21 +17,21 @@ func TestStatusTellsOfAnUnreachablePage(t *testing.T) {
 	s := found(t, 1)
 	page := realnettest.FreeAddresses(t, 1)[0]
 	serve := func(flags ...string) {
-		s.launch(0, parleyd(append([]string{"serve", "--data", s.dirs[0], "--ballast", "0"}, flags...)...))
+		s.Launch(0, parleyd(append([]string{"serve", "--data", s.Dirs[0], "--ballast", "0"}, flags...)...))
 	}
 	await := func(want int, text string) {
 		t.Helper()
 		realnettest.Until(t, text, func() bool {
-			code, out, problem := outcome(t, "status", "--data", s.dirs[0])
+			code, out, problem := outcome(t, "status", "--data", s.Dirs[0])
 			return code == want && strings.Contains(out+problem, text)
 		})
 	}
 	serve("--web", page, "--web-proxy", "127.0.0.1", "--web-url", "https://chat.example.test")
 	await(cli.ExitOK, "page of n1")
-	s.kill(0)
+	s.Kill(0)
 	serve()
 	await(cli.ExitNo, "this start lacks --web-proxy")
-	s.kill(0)
+	s.Kill(0)
 	other, err := net.Listen("tcp", page)
 	if err != nil {
 		t.Fatal(err)

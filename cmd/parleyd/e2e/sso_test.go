@@ -41,11 +41,11 @@ func startCompany(t *testing.T, size int) *company {
 	c.provider.Add("bob", nil)
 	c.startAll()
 	realnettest.Until(t, "all servers, at the newest level", func() bool {
-		v := status.Ask(t.Context(), c.addresses)
+		v := status.Ask(t.Context(), c.Addresses)
 		return v.Level == uint32(chat.NewestLevel) && len(v.Pages) == size
 	})
 	t.Cleanup(func() {
-		for i, p := range c.running {
+		for i, p := range c.Servers {
 			if strings.Contains(p.Log.String(), oidctest.SecretPrefix) {
 				t.Errorf("the log of %s has a secret", name(i))
 			}
@@ -56,7 +56,7 @@ func startCompany(t *testing.T, size int) *company {
 
 // operator has the client secret on standard input, as an editor on Windows would save it.
 func (c *company) operator(i int) operator {
-	return operator{t: c.test, dir: c.dirs[i], stdin: "\ufeff" + oidctest.ClientSecret + "\r\n"}
+	return operator{t: c.test, dir: c.Dirs[i], stdin: "\ufeff" + oidctest.ClientSecret + "\r\n"}
 }
 
 func (c *company) setCommand() string {
@@ -67,7 +67,7 @@ func (c *company) setCommand() string {
 func (c *company) redirect(i int, name string) string {
 	c.t.Helper()
 	proof := openid.NewProof()
-	reply, err := realnet.AskProvider(patient(c.t), c.dirs[i], &wire.ProviderRequest{Challenge: proof.Challenge()})
+	reply, err := realnet.AskProvider(patient(c.t), c.Dirs[i], &wire.ProviderRequest{Challenge: proof.Challenge()})
 	if reply.GetAddress() == "" {
 		c.t.Fatalf("no address: %v, %s", err, reply.GetProblem())
 	}
@@ -78,7 +78,7 @@ func (c *company) redirect(i int, name string) string {
 // open gives the first command of a new device.
 func (c *company) open(cmd chat.Command, secrets wire.Secrets, want chat.Code) *realnettest.Person {
 	c.t.Helper()
-	p := realnettest.NewPerson("", "", c.addresses)
+	p := realnettest.NewPerson("", "", c.Addresses)
 	c.t.Cleanup(p.Close)
 	secrets.Device = p.Secrets.Device
 	p.Secrets = secrets
@@ -100,8 +100,8 @@ func (c *company) isSignedOut(p *realnettest.Person) bool {
 }
 
 func (c *company) warns(i int, text string) bool {
-	keys, _ := realnet.ReadKeys(c.dirs[i])
-	return slices.ContainsFunc(status.AskWithKeys(c.t.Context(), c.addresses, keys).Wrong, func(wrong string) bool { return strings.Contains(wrong, text) })
+	keys, _ := realnet.ReadKeys(c.Dirs[i])
+	return slices.ContainsFunc(status.AskWithKeys(c.t.Context(), c.Addresses, keys).Wrong, func(wrong string) bool { return strings.Contains(wrong, text) })
 }
 
 func (c *company) awaitWarning(i int, text string) {
@@ -148,7 +148,7 @@ func TestCompanySignInOutlivesTheLeader(t *testing.T) {
 	leader := c.leader()
 	proof := c.redirect(leader, "ada")
 	other := (leader + 1) % 3
-	c.kill(leader)
+	c.Kill(leader)
 	c.leader()
 	ada := c.signIn(proof, chat.OK)
 	c.signIn(proof, chat.ProofSpent)
@@ -173,11 +173,11 @@ func TestProviderIsAway(t *testing.T) {
 	proof := c.redirect(0, "bob")
 
 	c.fail("", oidctest.Hang)
-	c.kill(0)
+	c.Kill(0)
 	c.start(0)
 	ada.Say(t, "bob", "after a restart")
 	c.signIn(proof, chat.ProviderAway)
-	c.logs(0, "no answer in time")
+	c.AwaitText(0, "no answer in time")
 	rescue := wire.Secrets{Way: chat.ByRescue, Invite: c.codeOfLink(c.on(0, "user", "rescue", "ada"))}
 	c.open(chat.SignIn{Name: "ada"}, rescue, chat.OK).Say(t, "bob", "rescued")
 	c.open(chat.SignIn{Name: "ada"}, rescue, chat.NoSuchReset)
@@ -208,7 +208,7 @@ func TestBadSignInsAreLogged(t *testing.T) {
 	refused := func(proof string, code chat.Code, cause string) {
 		t.Helper()
 		c.signIn(proof, code)
-		c.logs(0, cause)
+		c.AwaitText(0, cause)
 	}
 	for cause, claims := range map[string]oidctest.Claims{
 		"different provider": {"iss": "https://other.test"}, "audience": {"aud": "other"}, "nonce": {"nonce": "other"}, "it expired": {"exp": 1},
@@ -224,7 +224,7 @@ func TestBadSignInsAreLogged(t *testing.T) {
 	refused("{", chat.BadProof, "has not sent a code")
 	c.fail(oidctest.TokenPath, oidctest.Endless)
 	refused(proof, chat.ProviderAway, "longer than 256 KiB")
-	os.Remove(filepath.Join(c.dirs[0], openid.SecretFile))
+	os.Remove(filepath.Join(c.Dirs[0], openid.SecretFile))
 	refused(proof, chat.ProviderAway, `reason="n1 lacks the client secret`)
 	c.operator(0).sees("user list --json", cli.ExitOK, `"accounts":[]`)
 }
@@ -235,7 +235,7 @@ func TestBackChannelLogout(t *testing.T) {
 	t.Parallel()
 	c := startCompany(t, 3)
 	follower := (c.leader() + 1) % 3
-	page := status.Ask(t.Context(), c.addresses).Pages[follower].URL
+	page := status.Ask(t.Context(), c.Addresses).Pages[follower].URL
 	post := func(token string, want int) {
 		t.Helper()
 		answer, err := http.PostForm(page+openid.LogoutPath, url.Values{"logout_token": {token}})
@@ -245,7 +245,7 @@ func TestBackChannelLogout(t *testing.T) {
 		answer.Body.Close()
 	}
 	post(c.provider.LogoutToken("ada", nil), http.StatusBadRequest)
-	for i := range c.dirs {
+	for i := range c.Dirs {
 		c.operator(i).sees(c.setCommand(), cli.ExitOK, "")
 	}
 	ada := c.signIn(c.redirect(0, "ada"), chat.OK)
@@ -261,7 +261,7 @@ func TestBackChannelLogout(t *testing.T) {
 	}
 	bob = c.signIn(c.redirect(0, "bob"), chat.OK)
 	post(token, http.StatusBadRequest)
-	c.logs(follower, "it is a replay")
+	c.AwaitText(follower, "it is a replay")
 	bob.Say(t, "ada", "back")
 	ada.Say(t, "bob", "never gone")
 }
@@ -275,7 +275,7 @@ func (c *company) trial(name string, code int, wants ...string) {
 // trialWith adds --removal unless remove is nil, and calls it when the command asks. Standard input stays open.
 func (c *company) trialWith(remove func(), name string, code int, wants ...string) {
 	c.t.Helper()
-	cmd := parleyd("sso", "test", "--data", c.dirs[0])
+	cmd := parleyd("sso", "test", "--data", c.Dirs[0])
 	if remove != nil {
 		cmd.Args = append(cmd.Args, "--removal")
 	}
@@ -371,13 +371,13 @@ func TestRestoreRefreshesNothingUntilConfirmed(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup")
 	next := c.machine()
 	c.on(0, "backup", "create", file)
-	c.kill(0)
+	c.Kill(0)
 	if strings.Contains(c.on(0, "log", "inspect"), oidctest.SecretPrefix) {
 		t.Error("log inspect shows a token")
 	}
 	o := c.operator(next)
 	before := c.provider.Requests(oidctest.TokenPath)
-	o.sees("backup restore "+file+" --name n2 --peers n2="+c.addresses[next], cli.ExitOK, "renews no company sign-ins")
+	o.sees("backup restore "+file+" --name n2 --peers n2="+c.Addresses[next], cli.ExitOK, "renews no company sign-ins")
 	c.start(next)
 	c.awaitWarning(next, "n2 lacks the client secret")
 	o.sees("sso set --client-secret-file - --refresh-every 1s", cli.ExitOK, "")
@@ -434,12 +434,12 @@ func TestSuspendedNameIsExplained(t *testing.T) {
 	c := startCompany(t, 1)
 	o := c.operator(0)
 	o.sees(c.setCommand(), cli.ExitOK, "/signin")
-	ada := realnettest.NewPerson("ada", "a password", c.addresses)
+	ada := realnettest.NewPerson("ada", "a password", c.Addresses)
 	defer ada.Close()
 	ada.Signup(t)
 	o.sees("user offboard ada --yes", cli.ExitOK, "at the provider too")
 	c.signIn(c.redirect(0, "ada"), chat.NotAdmitted)
-	c.logs(0, "has the name of a suspended account")
+	c.AwaitText(0, "has the name of a suspended account")
 	c.trial("ada", cli.ExitNo, "the suspended account ada", "invite")
 }
 
@@ -449,9 +449,9 @@ func TestClientSecretFromOutside(t *testing.T) {
 	t.Parallel()
 	c := startCompany(t, 1)
 	c.operator(0).sees(c.setCommand(), cli.ExitOK, "")
-	c.kill(0)
-	os.Remove(filepath.Join(c.dirs[0], openid.SecretFile))
-	c.launch(0, parleyd("serve", "--data", c.dirs[0], "--client-secret-file", mountedSecret(t, oidctest.ClientSecret)))
+	c.Kill(0)
+	os.Remove(filepath.Join(c.Dirs[0], openid.SecretFile))
+	c.Launch(0, parleyd("serve", "--data", c.Dirs[0], "--client-secret-file", mountedSecret(t, oidctest.ClientSecret)))
 	c.leader()
 	c.signIn(c.redirect(0, "ada"), chat.OK)
 }

@@ -54,7 +54,7 @@ func TestSSOTestSaysWhatItHasSeen(t *testing.T) {
 	}
 	c.refuseWith(http.StatusTooManyRequests, "", "")
 	c.trial("ada", cli.ExitOK, "gets no refusal (status 429)")
-	operator{t: t, dir: c.dirs[0], stdin: "/signin?error=invalid_scope"}.sees("sso test", cli.ExitNo, "keep offline_access")
+	operator{t: t, dir: c.Dirs[0], stdin: "/signin?error=invalid_scope"}.sees("sso test", cli.ExitNo, "keep offline_access")
 }
 
 // sso test --removal names a time only for a removal that the provider has shown.
@@ -107,7 +107,7 @@ func TestSignInWithoutUserInfo(t *testing.T) {
 	c := startCompany(t, 1)
 	o := c.operator(0)
 	o.sees(c.setCommand()+"--allow-group staff --refresh-every 1s", cli.ExitOK, "")
-	leaver := realnettest.NewPerson("leaver", "a password", c.addresses)
+	leaver := realnettest.NewPerson("leaver", "a password", c.Addresses)
 	defer leaver.Close()
 	leaver.Signup(t)
 	o.sees("user offboard leaver --yes --refuse-address lea@example.com", cli.ExitOK, "")

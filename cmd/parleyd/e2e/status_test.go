@@ -17,17 +17,17 @@ func TestStatus(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3)
 	realnettest.Until(t, "status to say that all is well", func() bool {
-		code, out, _ := outcome(t, "status", "--server", s.addresses[1])
+		code, out, _ := outcome(t, "status", "--server", s.Addresses[1])
 		t.Logf("code %d\n%s", code, out)
 		return code == 0 && strings.Contains(out, "3 of 3 up") && strings.Contains(out, "can lose 1 more") && strings.Count(out, "ok at ") == 3
 	})
 	for i := range 2 {
-		s.signal(i, syscall.SIGKILL)
-		s.wait(i)
+		s.Signal(i, syscall.SIGKILL)
+		s.Wait(i)
 		want := 1 + i
 		var v status.View
 		realnettest.Until(t, "the verdict", func() bool {
-			code, out, _ := outcome(t, "status", "--json", "--data", s.dirs[2])
+			code, out, _ := outcome(t, "status", "--json", "--data", s.Dirs[2])
 			v = status.View{}
 			if err := json.Unmarshal([]byte(out), &v); err != nil {
 				t.Fatalf("%v: %s", err, out)

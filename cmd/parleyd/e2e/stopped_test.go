@@ -24,34 +24,34 @@ func TestABackupOfAStoppedServerHasTheWholeLog(t *testing.T) {
 	t.Parallel()
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 		s := cluster(t, 1)
-		ada := realnettest.NewPerson("ada", "", s.addresses)
+		ada := realnettest.NewPerson("ada", "", s.Addresses)
 		ada.Signup(t)
 		for range 5 {
 			ada.Say(t, "ada", "hello")
 		}
-		s.signal(0, sig)
-		s.wait(0)
+		s.Signal(0, sig)
+		s.Wait(0)
 		ada.Close()
 
-		before := contents(t, s.dirs[0])
+		before := contents(t, s.Dirs[0])
 		file := filepath.Join(t.TempDir(), "b")
-		code, out, stderr := outcome(t, "backup", "create", file, "--data", s.dirs[0])
+		code, out, stderr := outcome(t, "backup", "create", file, "--data", s.Dirs[0])
 		if code != 0 || !regexp.MustCompile(`\baccount 1\b.*\bmessage 5\b`).MatchString(out) {
 			t.Errorf("after %v: %d\n%s%s", sig, code, out, stderr)
 		}
-		if after := contents(t, s.dirs[0]); !maps.Equal(before, after) {
+		if after := contents(t, s.Dirs[0]); !maps.Equal(before, after) {
 			t.Errorf("the server's directory was\n%v\nand is\n%v", before, after)
 		}
 		if left := contents(t, filepath.Dir(file)); len(left) != 2 { // the directory and the backup
 			t.Errorf("something is left beside the backup: %v", left)
 		}
 
-		if code, _, stderr := outcome(t, "verify", "--data", s.dirs[0]); code != cli.ExitOK || stderr != "" {
+		if code, _, stderr := outcome(t, "verify", "--data", s.Dirs[0]); code != cli.ExitOK || stderr != "" {
 			t.Errorf("verify exits with %d, and tells a pipe %q", code, stderr)
 		}
-		says(t, cli.ExitOK, "the log of n1 ends with entry", "log", "inspect", "--data", s.dirs[0])
-		follows(t, s.dirs[0], "an empty cluster", "--deep")
-		follows(t, s.dirs[0], "the backup", "--since", file)
+		says(t, cli.ExitOK, "the log of n1 ends with entry", "log", "inspect", "--data", s.Dirs[0])
+		follows(t, s.Dirs[0], "an empty cluster", "--deep")
+		follows(t, s.Dirs[0], "the backup", "--since", file)
 	}
 }
 
@@ -62,10 +62,10 @@ func TestABackupOfOneOfSeveralSaysWhoHasMore(t *testing.T) {
 	s := cluster(t, 3)
 	s.leader()
 	s.level()
-	for i := range s.dirs {
-		s.kill(i)
+	for i := range s.Dirs {
+		s.Kill(i)
 	}
-	code, out, stderr := outcome(t, "backup", "create", filepath.Join(t.TempDir(), "b"), "--data", s.dirs[0])
+	code, out, stderr := outcome(t, "backup", "create", filepath.Join(t.TempDir(), "b"), "--data", s.Dirs[0])
 	if code != 0 || !strings.Contains(stderr, "look at 2 of the servers' directories") || !strings.Contains(stderr, "of n1 ends with entry") {
 		t.Errorf("%d\n%s%s", code, out, stderr)
 	}

@@ -19,8 +19,8 @@ import (
 func downCluster(t *testing.T) *servers {
 	s := cluster(t, 3)
 	s.level()
-	for i := range s.running {
-		s.kill(i)
+	for i := range s.Servers {
+		s.Kill(i)
 	}
 	return s
 }
@@ -30,7 +30,7 @@ func (s *servers) startAndWait(i int) {
 	s.t.Helper()
 	s.start(i)
 	realnettest.Until(s.t, name(i)+" to answer", func() bool {
-		_, err := realnet.AskStatus(patient(s.t), s.addresses[i])
+		_, err := realnet.AskStatus(patient(s.t), s.Addresses[i])
 		return err == nil
 	})
 }
@@ -38,12 +38,12 @@ func (s *servers) startAndWait(i int) {
 // superseded waits until a server has stopped for good. It has known no leader since its log was so long.
 func (s *servers) superseded(i, since int) {
 	s.t.Helper()
-	code := s.wait(i)
-	log := s.running[i].Log.String()[since:]
+	code := s.Wait(i)
+	log := s.Servers[i].Log.String()[since:]
 	if code != cli.ExitConfig || !strings.Contains(log, "stopped for good") || strings.Contains(log, "leader elected") {
 		s.t.Errorf("%s ended with %d:\n%s", name(i), code, log)
 	}
-	if !strings.Contains(log, "parleyd backup create FILE --data "+s.dirs[i]+" saves") {
+	if !strings.Contains(log, "parleyd backup create FILE --data "+s.Dirs[i]+" saves") {
 		s.t.Errorf("the hint of %s lacks its directory:\n%s", name(i), log)
 	}
 }
@@ -53,7 +53,7 @@ func (s *servers) returns(old ...int) {
 	s.t.Helper()
 	var since []int
 	for _, i := range old {
-		since = append(since, s.running[i].Log.Len())
+		since = append(since, s.Servers[i].Log.Len())
 		s.start(i)
 	}
 	for n, i := range old {
@@ -65,8 +65,8 @@ func (s *servers) returns(old ...int) {
 func (s *servers) warns(i int, text string, want bool) {
 	s.t.Helper()
 	realnettest.Until(s.t, "the warning on "+text, func() bool {
-		keys, _ := realnet.ReadKeys(s.dirs[i])
-		r, err := keys.AskStatus(patient(s.t), s.addresses[i])
+		keys, _ := realnet.ReadKeys(s.Dirs[i])
+		r, err := keys.AskStatus(patient(s.t), s.Addresses[i])
 		return err == nil && want == slices.ContainsFunc(r.GetWarnings(), func(w string) bool { return strings.Contains(w, text) })
 	})
 }
@@ -78,16 +78,16 @@ func TestOldServersStopForGood(t *testing.T) {
 	t.Parallel()
 	s := downCluster(t)
 	s.on(2, "recover")
-	s.addresses[2] = realnettest.FreeAddresses(t, 1)[0]
-	s.on(2, "recover", "--advertise", s.addresses[2])
+	s.Addresses[2] = realnettest.FreeAddresses(t, 1)[0]
+	s.on(2, "recover", "--advertise", s.Addresses[2])
 	s.startAndWait(2)
 	s.returns(0)
 	s.warns(2, "n1 of the cluster before this one was started", true)
 
-	says(t, cli.ExitConfig, "stopped for good", "status", "--data", s.dirs[0])
+	says(t, cli.ExitConfig, "stopped for good", "status", "--data", s.Dirs[0])
 
-	s.kill(2)
-	since := s.running[1].Log.Len()
+	s.Kill(2)
+	since := s.Servers[1].Log.Len()
 	s.startAndWait(1)
 	s.returns(0)
 	s.superseded(1, since)
@@ -106,8 +106,8 @@ func TestRestoreAtAnOldAddressStopsOldServers(t *testing.T) {
 	s := downCluster(t)
 	file := filepath.Join(t.TempDir(), "backup")
 	s.on(0, "backup", "create", file)
-	restored := s.machine(s.addresses[2])
-	s.on(restored, "backup", "restore", file, "--name", "n1", "--peers", "n1="+s.addresses[2])
+	restored := s.machine(s.Addresses[2])
+	s.on(restored, "backup", "restore", file, "--name", "n1", "--peers", "n1="+s.Addresses[2])
 	s.startAndWait(restored)
 	s.returns(0, 1)
 }
@@ -120,33 +120,34 @@ func TestDrillsStopNobody(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup")
 	s.on(0, "backup", "create", file)
 	copied := s.machine()
-	if err := os.Remove(filepath.Join(s.dirs[2], "admin.sock")); err != nil && !os.IsNotExist(err) {
+	if err := os.Remove(filepath.Join(s.Dirs[2], "admin.sock")); err != nil && !os.IsNotExist(err) {
 		t.Fatal(err)
 	}
-	copyTree(t, s.dirs[2], s.dirs[copied])
-	if err := errors.Join(os.Remove(filepath.Join(s.dirs[copied], "contact.json")), setup.Remember(s.dirs[copied], setup.Remembered{"backups": t.TempDir()})); err != nil {
+	copyTree(t, s.Dirs[2], s.Dirs[copied])
+	if err := errors.Join(os.Remove(filepath.Join(s.Dirs[copied], "contact.json")), setup.Remember(s.Dirs[copied], setup.Remembered{"backups": t.TempDir()})); err != nil {
 		t.Fatal(err) // version 0.2 leaves no such file, so nothing shows that this is a copy
 	}
-	s.on(copied, "recover", "--advertise", s.addresses[copied])
-	if r, err := setup.Recall(s.dirs[copied]); r["backups"] != "" || r["spare-earlier-backups"] == "" {
+	s.on(copied, "recover", "--advertise", s.Addresses[copied])
+	if r, err := setup.Recall(s.Dirs[copied]); r["backups"] != "" || r["spare-earlier-backups"] == "" {
 		t.Errorf("the copy remembers %v, %v: it would delete the original's backups", r, err)
 	}
 	s.startAndWait(copied)
 	s.start(0)
 	s.start(1)
-	old := &servers{t: t, addresses: s.addresses[:2], running: s.running[:2]}
+	old := serversAt(t, s.Dirs[:2], s.Addresses[:2])
+	old.Servers = s.Servers[:2]
 	old.leader()
 
-	restored := s.machine(s.addresses[2])
-	s.on(restored, "backup", "restore", file, "--name", "n1", "--peers", "n1="+s.addresses[2])
+	restored := s.machine(s.Addresses[2])
+	s.on(restored, "backup", "restore", file, "--name", "n1", "--peers", "n1="+s.Addresses[2])
 	s.start(restored)
-	s.logs(0, "counts as a trial")
+	s.AwaitText(0, "counts as a trial")
 	s.warns(restored, "n1 of the cluster before this one runs", true)
-	s.kill(0)
-	s.kill(1)
+	s.Kill(0)
+	s.Kill(1)
 	s.warns(restored, "n1 of the cluster before this one runs", false)
 	s.startAndWait(0)
 	s.start(1)
-	old.running = s.running[:2]
+	old.Servers = s.Servers[:2]
 	old.leader()
 }

@@ -32,22 +32,22 @@ func TestSystemdReadiness(t *testing.T) {
 	serve := func(dir string) {
 		cmd := parleyd("serve", "--ballast", "0", "--data", dir)
 		cmd.Env = append(cmd.Env, "NOTIFY_SOCKET="+socket.LocalAddr().String())
-		s.launch(0, cmd)
+		s.Launch(0, cmd)
 	}
 	serve(t.TempDir())
-	if code := s.wait(0); code != cli.ExitConfig {
+	if code := s.Wait(0); code != cli.ExitConfig {
 		t.Fatalf("an empty directory: exit code %d", code)
 	}
-	serve(s.dirs[0])
+	serve(s.Dirs[0])
 	expect("READY=1")
-	keys, _ := realnet.ReadKeys(s.dirs[0])
-	if r, err := keys.AskStatus(patient(t), s.addresses[0]); err != nil || r.GetVersion() != realnet.BuildVersion() {
+	keys, _ := realnet.ReadKeys(s.Dirs[0])
+	if r, err := keys.AskStatus(patient(t), s.Addresses[0]); err != nil || r.GetVersion() != realnet.BuildVersion() {
 		t.Fatalf("status: %v, %v", r, err)
 	}
-	expect("STATUS=n1 listens on " + s.addresses[0])
-	s.signal(0, syscall.SIGTERM)
+	expect("STATUS=n1 listens on " + s.Addresses[0])
+	s.Signal(0, syscall.SIGTERM)
 	expect("STOPPING=1")
-	if code, log := s.wait(0), s.running[0].Log.String(); code != cli.ExitOK || !strings.Contains(log, "version="+realnet.BuildVersion()) {
+	if code, log := s.Wait(0), s.Servers[0].Log.String(); code != cli.ExitOK || !strings.Contains(log, "version="+realnet.BuildVersion()) {
 		t.Errorf("exit code %d, log:\n%s", code, log)
 	}
 }

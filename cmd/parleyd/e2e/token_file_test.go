@@ -11,7 +11,6 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
-	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -24,31 +23,31 @@ func TestServersWithoutATerminal(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	free := realnettest.FreeAddresses(t, 3)
-	s := &servers{t: t, addresses: free[:2], dirs: []string{filepath.Join(root, "n1"), filepath.Join(root, "n2")}, running: make([]*proctest.Process, 2)}
+	s := serversAt(t, []string{filepath.Join(root, "n1"), filepath.Join(root, "n2")}, free[:2])
 	file := filepath.Join(root, "token")
-	first := []string{"init", "--serve", "--token-file", file, "--advertise", free[0], "--data", s.dirs[0], "--ballast", "0"}
-	second := []string{"join", "--token-file", file, "--advertise", free[1], "--data", s.dirs[1], "--ballast", "0"}
+	first := []string{"init", "--serve", "--token-file", file, "--advertise", free[0], "--data", s.Dirs[0], "--ballast", "0"}
+	second := []string{"join", "--token-file", file, "--advertise", free[1], "--data", s.Dirs[1], "--ballast", "0"}
 
 	printed := s.on(0, "init", "--advertise", free[0])
-	s.launch(1, parleyd(append(second, "--no-serve", "--metrics", free[2])...))
-	s.logs(1, "waiting up to")
-	s.launch(0, parleyd(first...))
-	if code := s.wait(1); code != cli.ExitOK {
+	s.Launch(1, parleyd(append(second, "--no-serve", "--metrics", free[2])...))
+	s.AwaitText(1, "waiting up to")
+	s.Launch(0, parleyd(first...))
+	if code := s.Wait(1); code != cli.ExitOK {
 		t.Fatalf("join ends with %d", code)
 	}
-	if written, err := os.ReadFile(file); string(written) != printed || strings.Contains(s.running[0].Log.String(), "parleyd://") {
+	if written, err := os.ReadFile(file); string(written) != printed || strings.Contains(s.Servers[0].Log.String(), "parleyd://") {
 		t.Errorf("the token is not the first one, or it is in the log: %v", err)
 	}
 
 	s.on(0, "invite", "server", "--token-file", file)
 	later, _ := os.ReadFile(file)
-	s.kill(0)
-	operator{t: t, dir: s.dirs[0]}.sees("health", cli.ExitNo, "start it")
-	s.launch(0, parleyd(first...))
-	s.launch(1, parleyd(second...))
-	s.logs(1, "url=http://"+free[2])
-	realnettest.Until(t, "n2 to be healthy", func() bool { code, _, _ := outcome(t, "health", "--data", s.dirs[1]); return code == cli.ExitOK })
-	home, err := realnet.LoadHome(s.dirs[1])
+	s.Kill(0)
+	operator{t: t, dir: s.Dirs[0]}.sees("health", cli.ExitNo, "start it")
+	s.Launch(0, parleyd(first...))
+	s.Launch(1, parleyd(second...))
+	s.AwaitText(1, "url=http://"+free[2])
+	realnettest.Until(t, "n2 to be healthy", func() bool { code, _, _ := outcome(t, "health", "--data", s.Dirs[1]); return code == cli.ExitOK })
+	home, err := realnet.LoadHome(s.Dirs[1])
 	if now, unread := os.ReadFile(file); errors.Join(err, unread) != nil || len(home.Servers()) != 2 || !bytes.Equal(now, later) || string(now) == printed {
 		t.Errorf("a restart has changed the members or the token: %+v, %v, %v", home, err, unread)
 	}

@@ -54,7 +54,7 @@ func TestOperatorManagesAccountsAndRooms(t *testing.T) {
 	next := restored(t, file, 2)
 	next.startAll()
 	for _, want := range []string{"", "E_NO_SUCH_RESET"} {
-		p := realnettest.NewPerson("bob", "chosen", next.addresses)
+		p := realnettest.NewPerson("bob", "chosen", next.Addresses)
 		t.Cleanup(p.Close)
 		p.Secrets.Invite = string(link.Invitation.Code)
 		if r, err := p.Command(patient(t), chat.UseReset{Name: link.Name}); err != nil || r.Code != want {

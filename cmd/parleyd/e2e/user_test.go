@@ -53,9 +53,9 @@ func TestUserRoleSurvivesRestore(t *testing.T) {
 
 	next := restored(t, file, 2)
 	next.startAll()
-	first(next.addresses, chat.Signup{Name: "eve"}, nil, chat.InviteNeeded)
-	first(next.addresses, chat.Signup{Name: "cat"}, c.Birth.FirstInvite(), chat.OK)
-	bob := first(next.addresses, chat.Login{Name: "bob", Takeover: true}, nil, chat.OK)
+	first(next.Addresses, chat.Signup{Name: "eve"}, nil, chat.InviteNeeded)
+	first(next.Addresses, chat.Signup{Name: "cat"}, c.Birth.FirstInvite(), chat.OK)
+	bob := first(next.Addresses, chat.Login{Name: "bob", Takeover: true}, nil, chat.OK)
 	if r, err := bob.Command(patient(t), chat.Suspend{Name: "cat"}); err != nil || r.Code != "" {
 		t.Errorf("bob suspends cat: %q, %v", r.Code, err)
 	}

@@ -15,24 +15,24 @@ func TestAdministratorsHearOfADeadServer(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 3, "--auth", "open")
-	start := func(i int) { s.launch(i, parleyd("serve", "--data", s.dirs[i], "--warn-after", "2s")) }
+	start := func(i int) { s.Launch(i, parleyd("serve", "--data", s.Dirs[i], "--warn-after", "2s")) }
 	for i := range 3 {
 		start(i)
 	}
-	ada := newWriter(t, "ada", s.addresses)
+	ada := newWriter(t, "ada", s.Addresses)
 	s.on(0, "user", "role", "ada", "admin")
-	s.kill(2)
+	s.Kill(2)
 	heard := func(word string) (n int) {
 		r, _ := ada.client.Ask(patient(t), replica.History{With: chat.WarningRoom}, false)
 		for i := 0; r.Thread != nil && i < len(r.Thread.Messages); i++ {
-			if r.Thread.Messages[i].Body == word+": n3 does not answer at "+s.addresses[2] {
+			if r.Thread.Messages[i].Body == word+": n3 does not answer at "+s.Addresses[2] {
 				n++
 			}
 		}
 		return n
 	}
 	realnettest.Until(t, "the warning", func() bool { return heard("Warning") > 0 })
-	s.kill(0)
+	s.Kill(0)
 	start(0)
 	s.leader()
 	start(2)
@@ -47,7 +47,7 @@ func TestWarningsOfAServerBehindNAT(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 1)
-	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--listen", realnettest.FreeAddresses(t, 1)[0], "--ballast", "0",
-		"--warn-after", "1s", "--backups", filepath.Join(s.dirs[0], "key.pem", "backups")))
-	s.logs(0, `topic="n1 backups"`)
+	s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--listen", realnettest.FreeAddresses(t, 1)[0], "--ballast", "0",
+		"--warn-after", "1s", "--backups", filepath.Join(s.Dirs[0], "key.pem", "backups")))
+	s.AwaitText(0, `topic="n1 backups"`)
 }

@@ -22,15 +22,15 @@ func TestWebPushForOperators(t *testing.T) {
 	t.Parallel()
 	s, _ := alone(t)
 	s.leader()
-	o := operator{t: t, dir: s.dirs[0]}
+	o := operator{t: t, dir: s.Dirs[0]}
 	host := "http://" + realnettest.FreeAddresses(t, 1)[0]
 	o.sees("set push maybe", cli.ExitUsage, "want on or off")
 	o.sees("set push-delay 0s", cli.ExitUsage, "want 1s to 1h")
 	o.sees("set push-hosts http://push.test", cli.ExitUsage, "want HOST, HOST:PORT")
-	realnettest.Until(t, "the newest level", func() bool { return status.Ask(t.Context(), s.addresses).Level == uint32(chat.NewestLevel) })
+	realnettest.Until(t, "the newest level", func() bool { return status.Ask(t.Context(), s.Addresses).Level == uint32(chat.NewestLevel) })
 	o.sees("set push-hosts HTTPS://Push.test/,"+host, cli.ExitOK, "push-hosts is push.test,"+host)
 
-	ada := realnettest.NewPerson("", "", s.addresses)
+	ada := realnettest.NewPerson("", "", s.Addresses)
 	defer ada.Close()
 	do := func(cmd chat.Command) chat.Result {
 		r, err := ada.Command(patient(t), cmd)
@@ -47,8 +47,8 @@ func TestWebPushForOperators(t *testing.T) {
 	})
 	o.sees("status", cli.ExitOK, host+": 1 subscription; 0 accepted")
 	shown := s.on(0, "status", "--json") + s.on(0, "set")
-	s.signal(0, syscall.SIGTERM)
-	s.wait(0)
+	s.Signal(0, syscall.SIGTERM)
+	s.Wait(0)
 	if shown += s.on(0, "log", "inspect"); strings.Contains(shown, "SECRET") || !strings.Contains(shown, "setpushkey") {
 		t.Errorf("a subscription is shown, or the key's entry is not listed:\n%s", shown)
 	}
@@ -56,8 +56,8 @@ func TestWebPushForOperators(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup")
 	next := s.machine()
 	s.on(0, "backup", "create", file)
-	o.dir = s.dirs[next]
-	o.sees("backup restore "+file+" --name n2 --peers n2="+s.addresses[next], cli.ExitOK, "the new cluster sends no notifications until you confirm")
+	o.dir = s.Dirs[next]
+	o.sees("backup restore "+file+" --name n2 --peers n2="+s.Addresses[next], cli.ExitOK, "the new cluster sends no notifications until you confirm")
 	s.start(next)
 	s.on(next, "set", "push-delay", "1m") // waits for a leader
 	o.sees("confirm-restore", cli.ExitUsage, "sends notifications to the devices")

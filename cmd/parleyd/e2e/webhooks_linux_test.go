@@ -41,19 +41,19 @@ func startHooked(t *testing.T, program string) *hookedCluster {
 	tier.Tool(t, program)
 	t.Parallel()
 	c := &hookedCluster{servers: cluster(t, 3)}
-	for _, address := range c.addresses {
+	for _, address := range c.Addresses {
 		realnettest.Until(t, "the newest level", func() bool {
 			status, _ := realnet.ClusterKeys{}.AskStatus(t.Context(), address)
 			return status.GetLevel() == uint32(chat.NewestLevel)
 		})
 	}
-	c.ada = signUp(t, "ada", c.addresses)
+	c.ada = signUp(t, "ada", c.Addresses)
 	c.ada.changes(chat.CreateRoom, "#ops")
 	token, hash := trust.NewToken()
 	c.ada.does(chat.CreateHook{Room: chat.Where{Name: "#ops"}, Name: "alerts", Hash: hash})
 	c.token = token
 	t.Cleanup(func() {
-		for i, r := range c.running {
+		for i, r := range c.Servers {
 			if strings.Contains(r.Log.String(), token) {
 				t.Errorf("the log of %s has the token", name(i))
 			}
@@ -65,7 +65,7 @@ func startHooked(t *testing.T, program string) *hookedCluster {
 // page is the address at which a server takes webhooks.
 func (c *hookedCluster) page(i int) (url string) {
 	realnettest.Until(c.t, "a page", func() bool {
-		url = status.AnyPage(c.t.Context(), realnet.ClusterKeys{}, c.addresses[i:i+1], "http://127.0.0.1:", realnettest.Patience)
+		url = status.AnyPage(c.t.Context(), realnet.ClusterKeys{}, c.Addresses[i:i+1], "http://127.0.0.1:", realnettest.Patience)
 		return url != ""
 	})
 	return url
@@ -165,7 +165,7 @@ func TestWebhookOfAlertmanager(t *testing.T) {
 	a.tell("ParleyDiskFillsUp", "n2 has < 1 GiB free.", time.Hour)
 	c.arrives(texts[0])
 
-	c.kill(leader)
+	c.Kill(leader)
 	a.tell("ParleyServerDown", "The leader does not serve.", time.Hour)
 	a.tell("ParleyDiskFillsUp", "n2 has < 1 GiB free.", -time.Minute)
 	texts = append(texts, "The leader does not serve.", "🟢 *[ParleyDiskFillsUp is resolved]")
@@ -174,7 +174,7 @@ func TestWebhookOfAlertmanager(t *testing.T) {
 	failed := a.requests("failed_total")
 	t.Logf("%d requests have failed while the leader changed", failed)
 
-	c.kill(third)
+	c.Kill(third)
 	a.tell("ParleyNoLeader", "There is no leader.", time.Hour)
 	realnettest.Until(t, "a refusal", func() bool { return a.requests("failed_total") > failed })
 	c.start(leader)
@@ -260,9 +260,7 @@ func startGitea(t *testing.T) string {
 		return cmd
 	}
 	for _, args := range []string{"migrate", "admin user create --username ada --password of-this-test --email ada@example.test --must-change-password=false"} {
-		if said, err := gitea(args).CombinedOutput(); err != nil {
-			t.Fatalf("gitea %s: %v: %s", args, err, said)
-		}
+		proctest.Output(t, gitea(args))
 	}
 	startSender(t, gitea("web"))
 	api := "http://ada:of-this-test@" + address + "/api/v1"

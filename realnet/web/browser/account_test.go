@@ -55,7 +55,7 @@ func TestInvitesAndTheClusterView(t *testing.T) {
 func TestInviteIsALink(t *testing.T) {
 	tier.Slow(t)
 	c := startCluster(t, 1)
-	c.stop()
+	c.Interrupt()
 	c.restart(1, "--web-proxy", "127.0.0.1", "--web-url", "https://chat.example/")
 	if said := run(t, program(t, "parleyd"), "invite", "--data", c.dir(1)); !strings.HasPrefix(said, "https://chat.example/join#") {
 		t.Errorf("got %s", said)

@@ -55,7 +55,7 @@ func TestReleasedPageLeaderLacksAdministration(t *testing.T) {
 	follower := c.leader()%3 + 1
 	c.kill(follower)
 	upgrade()
-	ada := open(t, c.restart(follower).says(`in a browser" .*url=(\S+) `)).signIn("ada", password)
+	ada := open(t, c.restart(follower).AwaitMatch(`in a browser" .*url=(\S+) `)).signIn("ada", password)
 	ada.clicks("Administration", "bob", "Reset password", "Create a reset link")
 	ada.sees(".error", "parleyd upgrade")
 	ada.clicks("Close", "Settings", "Shortest password")

@@ -181,7 +181,7 @@ func TestRestoreNoticeOffersAllLostMessages(t *testing.T) {
 		}
 		p.allAnswered()
 	}
-	c.stop()
+	c.Interrupt()
 	restore()
 	serveAgain()
 	bob.sees("#notice", "Repeat any recent sign-out")

@@ -77,7 +77,7 @@ func BenchmarkActivityMemory(b *testing.B) {
 	c := startCluster(b, 1)
 	metrics := realnettest.FreeAddresses(b, 1)[0]
 	bob := c.person(chat.Signup{Name: "bob"})
-	c.stop()
+	c.Interrupt()
 	c.restart(1, "--metrics", metrics)
 	bob.say(chat.General, "hello")
 	b.ReportMetric(liveHeapMB(b, metrics), "MB-new")

@@ -342,7 +342,7 @@ func TestPageApprovesTerminals(t *testing.T) {
 	tier.Nightly(t, "signin")
 	c := startCompany(startCluster(t, 1), 1)
 	c.give(chat.Set{Name: "login-policy", Value: "multi"})
-	login := func(parley string, flags ...string) *process {
+	login := func(parley string, flags ...string) *proctest.Process {
 		t.Setenv("PARLEY_HOME", filepath.Join(t.TempDir(), "parley"))
 		return startCommand(t, exec.Command(parley, append([]string{"login", "ada", "--server", c.addresses[0]}, flags...)...))
 	}
@@ -352,12 +352,12 @@ func TestPageApprovesTerminals(t *testing.T) {
 	ada.sees(".caution", "Never enter a code that somebody else gave you")
 	ada.look("approve")
 	terminal := login(program(t, "parley"), "--browser")
-	code := terminal.says(`((?:[A-Z2-7]{4}-){3}[A-Z2-7]{4})`)
+	code := terminal.AwaitMatch(`((?:[A-Z2-7]{4}-){3}[A-Z2-7]{4})`)
 	ada.submit("code", code[1:])
 	ada.sees(".error", "16 letters")
 	ada.submit("code", strings.ToLower(code))
 	ada.click("Done")
-	terminal.says(`(Login successful)`)
+	terminal.AwaitText("Login successful")
 
 	ada.forgetProof()
 	ada.openWays("Create a single-use password")
@@ -370,6 +370,6 @@ func TestPageApprovesTerminals(t *testing.T) {
 	ada.click("Done")
 	ada.hasNoCopyOf(single)
 	released := filepath.Join(proctest.Named("0.3").Commands(t), "parley")
-	login(released, "--password-file", file).says(`(Login successful)`)
-	login(released, "--password-file", file).says(`(?i)(wrong)`)
+	login(released, "--password-file", file).AwaitText("Login successful")
+	login(released, "--password-file", file).AwaitMatch(`(?i)(wrong)`)
 }

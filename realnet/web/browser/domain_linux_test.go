@@ -107,7 +107,7 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	n3.kill()
 	n3.serve("serve")
 	n3.serves(teamName, shared) // without a majority
-	n3.server.stop()
+	n3.server.Interrupt()
 	n3.parleyd([]string{"recover"})
 	n3.serve("serve")
 	n3.serves(teamName, shared)
@@ -132,7 +132,7 @@ func TestDomainWithBadInput(t *testing.T) {
 	})
 	m.serve("serve", "--domain", teamName, "--acme-directory", acmeDirectory, "--metrics", m.ip+":2057")
 	m.status(1, "address already in use", "End the program that has the port", `"`+own+" A "+m.ip+`" is missing: create it`)
-	other.stop()
+	other.Interrupt()
 	m.status(1, teamName+" has no certificate: no CA answers at "+acmeDirectory, "connection refused")
 
 	ca, _ := n.startCA(90*24*time.Hour, refused)
@@ -156,7 +156,7 @@ func TestDomainWithBadInput(t *testing.T) {
 	m.status(1, refused+" has no certificate: the CA refuses")
 	m.serves(teamName, nil)
 	m.parleyd([]string{"domain", "set", teamName})
-	ca.stop()
+	ca.Interrupt()
 	m.parleyd([]string{"domain", "renew"})
 	m.status(1, "the certificate of "+teamName+" is not renewed", "no CA answers")
 	if _, metrics := get(m.ip, "http://n1:2057/metrics", nil); !strings.Contains(metrics, `parley_certificate_order_failed{name="`+teamName+`"} 1`) {

@@ -86,7 +86,7 @@ func TestDomainIsRecalledChangedAndRevoked(t *testing.T) {
 	restored.parleyd(revoke, "is deactivated", "the domain is off") // a repeat, with the same keys
 	m.parleyd(append([]string{"domain", "set", next}, n.caFlags()...))
 	n.until("a new certificate", func() bool { return !m.serves(next, nil).Equal(leaves[1]) })
-	ca.stop()
+	ca.Interrupt()
 	refused(m, "the domain and its keys stay")
 	m.serves(next, nil)
 }

@@ -19,7 +19,7 @@ func TestDoubtInThePage(t *testing.T) {
 	c.makeAdmin("ada")
 	refuse := oidctest.Refuse(http.StatusBadRequest, "invalid_grant", "")
 	c.provider.Behave(oidctest.Behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: refuse}})
-	c.says(`(?s)(refused to renew.*){4}`)
+	c.AwaitMatch(`(?s)(refused to renew.*){4}`)
 	lea.say("still here")
 	ada.shows("still here")
 	ada.until("dispatchEvent(new Event('focus')), all('#administration').length")

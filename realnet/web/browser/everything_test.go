@@ -96,7 +96,7 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	for css, shown := range map[string]string{".body b": "Release 2.4", ".body i": "ready", ".body code": "migrate", ".body a": "the notes", ".body": "🎉"} {
 		bob.sees(css, shown)
 	}
-	plan := cysWatch.says(`"seq":(\d+),.*"body":"\*Release 2.4\* is _ready_ :tada:`)
+	plan := cysWatch.AwaitMatch(`"seq":(\d+),.*"body":"\*Release 2.4\* is _ready_ :tada:`)
 	cy.run("send", "#launch", text("> checklist\n- ~backup~\n- 2*3*4 hosts\n```make deploy```"))
 	for css, shown := range map[string]string{".body blockquote": "checklist", ".body li s": "backup", ".body li": "2*3*4 hosts", ".body pre": "make deploy"} {
 		zoe.sees(css, shown)
@@ -175,7 +175,7 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	zoe.keys("@Youn")
 	zoe.offers("*Cy Young")
 	zoe.keys("\tplease watch the graphs\r")
-	cysWatch.says(`"body":"(` + text("@cy please watch the graphs") + `)".*"mention":true`)
+	cysWatch.AwaitMatch(`"body":"(` + text("@cy please watch the graphs") + `)".*"mention":true`)
 	cy.prints(`^.*@cy please watch the graphs\n$`, "mentions")
 	bob.presses("Conversations", "Mentions")
 	bob.until("texts('.listed .excerpt').join() === '@here ten minutes to go'")
@@ -197,7 +197,7 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	bob.sees("#title", renamed)
 	cy.run("send", "#launch", text("My script still says launch"))
 	dora.run("send", "#launch", text("So does my old client"))
-	cysWatch.says(`"conv":"(` + renamed + `)".*"body":"My script`)
+	cysWatch.AwaitMatch(`"conv":"(` + renamed + `)".*"body":"My script`)
 	bob.sees(".body", "So does my old client")
 	t.Logf("rename: the room is %s, and both terminals still write to #launch", renamed)
 
@@ -315,12 +315,12 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 // mortalCluster is three servers that can be killed again and again.
 type mortalCluster struct {
 	*cluster
-	servers map[int]*process // by number
+	servers map[int]*proctest.Process // by number
 }
 
 func startMortalCluster(t *testing.T) *mortalCluster {
-	c := &mortalCluster{startCluster(t, 3), map[int]*process{}}
-	c.stop() // dev has founded the cluster, and would not start a server again
+	c := &mortalCluster{startCluster(t, 3), map[int]*proctest.Process{}}
+	c.Interrupt() // dev has founded the cluster, and would not start a server again
 	for node := 1; node <= 3; node++ {
 		c.servers[node] = c.restart(node)
 	}
@@ -361,7 +361,7 @@ func (c *mortalCluster) killLeaderDuring(what string, command *exec.Cmd, act fun
 		act()
 		c.servers[leader].Signal(syscall.SIGKILL)
 	}()
-	c.servers[leader].stop()
+	c.servers[leader].Interrupt()
 	if code := running.Wait(); code != 0 {
 		c.t.Fatalf("%v: exit code %d", command.Args[1:], code)
 	}
@@ -521,10 +521,13 @@ func (u terminal) prints(pattern string, args ...string) {
 }
 
 // watcher is a running parley watch. Its log has standard output and standard error.
-type watcher struct{ *process }
+type watcher struct {
+	*proctest.Process
+	t testing.TB
+}
 
 func (u terminal) start(args ...string) watcher {
-	return watcher{startCommand(u.t, u.command(args...))}
+	return watcher{startCommand(u.t, u.command(args...)), u.t}
 }
 
 func (w watcher) output() string { return w.Log.String() }
@@ -533,8 +536,8 @@ func (w watcher) output() string { return w.Log.String() }
 // must be the history.
 func (w watcher) hasPrinted(history []message) []message {
 	w.t.Helper()
-	w.says(fmt.Sprintf(`"t":"msg","pos":(%d),`, history[len(history)-1].Pos))
-	w.stop()
+	w.AwaitMatch(fmt.Sprintf(`"t":"msg","pos":(%d),`, history[len(history)-1].Pos))
+	w.Interrupt()
 	printed := slices.DeleteFunc(messagesIn(w.t, w.output()), func(m message) bool { return m.Conv[0] != '#' || m.Conv == "#general" })
 	if !slices.EqualFunc(printed, history, func(a, b message) bool { return a.Seq == b.Seq && a.From == b.From && a.Body == b.Body }) {
 		w.t.Fatalf("watch has printed\n%swant %+v", w.output(), history)

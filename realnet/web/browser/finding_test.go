@@ -123,7 +123,7 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	bob.say("#dev-ops", "more")
 	ada.sees("#rooms a", "#dev-ops, 2 unread")
 	ada.until("all('.presence.online').length > 0")
-	c.stop()
+	c.Interrupt()
 	ada.isOnline(false)
 	ada.until("all('.presence.online').length === 0") // the page no longer knows who is
 	ada.openSwitcher()

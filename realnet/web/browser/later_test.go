@@ -202,7 +202,7 @@ func TestReleasedPendingScheduledText(t *testing.T) {
 		room.sendLater("online", "in 2 days")
 		ada.hasScheduled("online")
 		ada.hasKept()
-		c.stop()
+		c.Interrupt()
 		room.sendLater("offline", "in 3 days")
 		room.waitsWith("offline")
 		ada.is("await caches.delete('page'), true") // so that only today's code reads the outbox
@@ -228,7 +228,7 @@ func TestReleasedTabSharesScheduledLines(t *testing.T) {
 	old.hasKept()
 	old.is("document.documentElement.classList.add('uploading'), true") // so that it does not update, even if it is hidden
 	released := old.version()
-	c.stop()
+	c.Interrupt()
 	upgrade()
 	serveAgain()
 	run(t, program(t, "parleyd"), "upgrade", "--data", c.dir(1))
@@ -238,7 +238,7 @@ func TestReleasedTabSharesScheduledLines(t *testing.T) {
 	today.sees("#later", "Later")
 	today.until("all('.send-later').length")
 
-	c.stop()
+	c.Interrupt()
 	plan := onDisk(t, "plan.txt", noise(10))
 	room.sendLater("plain", "in 2 days")
 	room.choose(plan)
@@ -387,7 +387,7 @@ func TestLaterListAfterARestore(t *testing.T) {
 	restore := backUpBeforeDue(c, ada)
 	room.sendLater("lost", "in 2 days")
 	ada.allAnswered()
-	c.stop()
+	c.Interrupt()
 	restore()
 	serveAgain()
 	ada.sees(".failed", "restored from a backup")

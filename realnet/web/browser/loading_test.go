@@ -253,7 +253,7 @@ func TestReloadNeedsNoFiles(t *testing.T) {
 	}
 	ada.until("(await (await caches.open('page')).keys()).every((r) => !r.url.includes('/api'))")
 	ada.canResume("#general")
-	c.stop()
+	c.Interrupt()
 	ada.reloadAndWait()
 	ada.sees("#rooms", "general")
 }

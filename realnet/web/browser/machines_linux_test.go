@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/proctest"
 	"parley/internal/tier"
 )
 
@@ -91,7 +92,7 @@ func (n *internet) caFlags() []string {
 }
 
 // startCA runs Pebble, which validates each order anew. It returns the file with the root of what Pebble issues.
-func (n *internet) startCA(life time.Duration, refused ...string) (_ *process, rootFile string) {
+func (n *internet) startCA(life time.Duration, refused ...string) (_ *proctest.Process, rootFile string) {
 	config, _ := json.Marshal(map[string]any{"pebble": map[string]any{
 		"listenAddress": routerAddress + ":14000", "managementListenAddress": routerAddress + ":15000", "tlsPort": 443, "httpPort": 80,
 		"certificate": filepath.Join(n.dir, "fullchain.pem"), "privateKey": filepath.Join(n.dir, "privkey.pem"), "keyAlgorithm": "ecdsa",
@@ -135,8 +136,8 @@ func get(ip, url string, roots *x509.CertPool) (_ *http.Response, body string) {
 type machine struct {
 	*internet
 	name, ip, data string
-	holder         *process // keeps the namespace
-	server         *process
+	holder         *proctest.Process // keeps the namespace
+	server         *proctest.Process
 }
 
 func (n *internet) newMachine(number int) *machine {
@@ -184,13 +185,13 @@ func hasAll(out string, texts []string) bool {
 
 func (m *machine) serve(args ...string) {
 	m.server = startCommand(m.t, m.parleydCommand(args...))
-	m.server.says("(server started)")
+	m.server.AwaitText("server started")
 }
 
 // kill ends the server with kill -9.
 func (m *machine) kill() {
 	m.server.Signal(syscall.SIGKILL)
-	m.server.stop()
+	m.server.Interrupt()
 }
 
 // status waits until parleyd status has this exit code, and all the given texts.

@@ -75,6 +75,6 @@ func (s *site) replace(old int) {
 	s.addresses = append(s.addresses, realnettest.FreeAddresses(s.t, 1)...)
 	node := len(s.addresses)
 	s.serve(node, "join", invite, "--advertise", s.addresses[node-1])
-	s.servers[old].says(`(was removed)`)
-	s.servers[old].stop()
+	s.servers[old].AwaitText("was removed")
+	s.servers[old].Interrupt()
 }

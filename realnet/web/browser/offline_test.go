@@ -39,7 +39,7 @@ func TestPageStartsOffline(t *testing.T) {
 	ada.draft("a first word")
 	ada.openConversation("#ops")
 	ada.canResume("star:")
-	c.stop()
+	c.Interrupt()
 	ada.say("late")
 	ada.sees("#pending", "late")
 
@@ -104,7 +104,7 @@ func TestOfflineStartMeetsAnotherCluster(t *testing.T) {
 			bob := c.person(chat.Signup{Name: "bob"})
 			restore := c.backUp()
 			image := t.TempDir()
-			c.stop()
+			c.Interrupt()
 			run(t, "cp", "-a", c.dir(1), image)
 			serveAgain()
 			bob.createRoom("#vanishing", "ada")
@@ -113,7 +113,7 @@ func TestOfflineStartMeetsAnotherCluster(t *testing.T) {
 			if told == "Sign in" {
 				c.operate("user", "suspend", "ada")
 			}
-			c.stop()
+			c.Interrupt()
 			check(t, ada.window.navigate(c.url))
 			ada.sees("#rooms", "vanishing")
 			switch told {
@@ -149,7 +149,7 @@ func TestArrivedMessagesAreReadableOffline(t *testing.T) {
 	bob.say("ada", "after it")
 	bob.say("#general", "the last")
 	ada.sees(".body", "the last")
-	c.stop()
+	c.Interrupt()
 	ada.isOnline(false)
 
 	ada.openConversation("bob")

@@ -80,7 +80,7 @@ func TestSleepAndWake(t *testing.T) {
 	first := bob.say("#general", "frist")
 	ada.shows("frist")
 	devtools(ada, page.SetWebLifecycleState, `{"state":"frozen"}`)
-	c.stop()
+	c.Interrupt()
 	serveAgain()
 	bob.do(chat.Edit{In: chat.Where{ID: first.Conversation}, Seq: first.Seq, Body: "first"})
 	bob.say("#general", "second")

@@ -33,7 +33,7 @@ func (c *cluster) goesOffline(p *tab, conversation string) {
 	p.t.Helper()
 	p.canResume(conversation)
 	p.outboxIsEmpty()
-	c.stop()
+	c.Interrupt()
 	p.isOnline(false)
 }
 
@@ -326,7 +326,7 @@ func TestWriterIsToldWhenTextIsSent(t *testing.T) {
 		{ childList: true }), true`)
 	unseen := c.serveUnseen()
 	bob.do(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: chat.Where{Name: "#old"}})
-	unseen.stop()
+	unseen.Interrupt()
 	serveAgain()
 	for _, told := range []string{"Not sent to #old", "@nobody reached nobody", "Nora Vik is not"} {
 		ada.until("toasts.join().includes($[0])", told)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"os/exec"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -29,23 +28,12 @@ func startLemonLDAP(t *testing.T, names ...string) *lemonLDAP {
 	l.awaitLevel()
 	args := []string{t.TempDir(), oidctest.ClientID, oidctest.ClientSecret, strings.TrimSuffix(l.pageOf(1), "/") + "/signin"}
 	l.portal = proctest.Start(t, exec.Command(tool, append(args, names...)...))
-	l.issuer = awaitMatch(t, l.portal, `issuer (http://\S+)\n`)
+	l.issuer = l.portal.AwaitMatch(`issuer (http://\S+)\n`)
 	set := l.command("sso", "set", "--issuer", l.issuer, "--client-id", oidctest.ClientID, "--client-secret-file", "-",
 		"--name", "Acme", "--allow-group", "staff", "--scopes", "openid,email,profile,groups,offline_access")
 	set.Stdin = strings.NewReader(oidctest.ClientSecret)
 	proctest.Output(t, set)
 	return l
-}
-
-// awaitMatch waits until a process has written a pattern, and returns its last group.
-func awaitMatch(t testing.TB, p *proctest.Process, pattern string) string {
-	t.Helper()
-	var match []string
-	realnettest.Until(t, pattern, func() bool {
-		match = regexp.MustCompile(pattern).FindStringSubmatch(p.Log.String())
-		return match != nil
-	})
-	return match[len(match)-1]
 }
 
 func (l *lemonLDAP) command(args ...string) *exec.Cmd {
@@ -128,11 +116,11 @@ func TestTrialRemovalAtLemonLDAP(t *testing.T) {
 	typed, err := cmd.StdinPipe()
 	check(t, err)
 	trial := proctest.Start(t, cmd)
-	p := open(t, awaitMatch(t, trial, `(http://\S+)\n`))
+	p := open(t, trial.AwaitMatch(`(http://\S+)\n`))
 	p.signInAtLemonLDAP("lea")
 	p.sees("body", "This is a trial sign-in")
 	fmt.Fprintln(typed, value[string](p, "all('[name=address]')[0].value"))
-	awaitMatch(t, trial, `(?s)dead token: .*invalid_request.*press Enter`)
+	trial.AwaitMatch(`(?s)dead token: .*invalid_request.*press Enter`)
 	l.control("/remove?name=lea")
 	fmt.Fprintln(typed)
 	if code := trial.Wait(); code != 0 || !strings.Contains(trial.Log.String(), "removal: seen") {

@@ -5,7 +5,6 @@ package browser
 import (
 	"net/http"
 	"os/exec"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -33,13 +32,10 @@ func TestRealProviders(t *testing.T) {
 			c := startCluster(t, 1)
 			c.awaitLevel()
 			page := strings.TrimSuffix(c.pageOf(1), "/")
-			log := proctest.Start(t, exec.Command(tool, oidctest.ClientID, oidctest.ClientSecret, page+"/signin")).Log
-			var issuer []string
-			realnettest.Until(t, "the provider to listen", func() bool {
-				issuer = regexp.MustCompile(`issuer (http://\S+)\n`).FindStringSubmatch(log.String())
-				return issuer != nil
-			})
-			set := exec.Command(program(t, "parleyd"), "sso", "set", "--data", c.dir(1), "--issuer", issuer[1], "--client-id", oidctest.ClientID,
+			server := proctest.Start(t, exec.Command(tool, oidctest.ClientID, oidctest.ClientSecret, page+"/signin"))
+			log := server.Log
+			issuer := server.AwaitMatch(`issuer (http://\S+)\n`)
+			set := exec.Command(program(t, "parleyd"), "sso", "set", "--data", c.dir(1), "--issuer", issuer, "--client-id", oidctest.ClientID,
 				"--client-secret-file", "-", "--name", "Acme", "--allow-domain", "example.com,zitadel.ch", "--refresh-every", "1s")
 			set.Stdin = strings.NewReader(oidctest.ClientSecret)
 			proctest.Output(t, set)
@@ -67,7 +63,7 @@ func TestRealProviders(t *testing.T) {
 			p.say("still here")
 			p.shows("still here")
 
-			answer, err := http.Post(strings.TrimSuffix(issuer[1], "/")+"/remove?name="+name, "", nil)
+			answer, err := http.Post(strings.TrimSuffix(issuer, "/")+"/remove?name="+name, "", nil)
 			check(t, err)
 			answer.Body.Close()
 			p.sees("#signin", "signed out by")

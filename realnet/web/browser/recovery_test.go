@@ -55,7 +55,7 @@ func TestPageGoesOnAfterARestore(t *testing.T) {
 	ada.say("lost")
 	ada.shows("kept", "lost")
 	ada.allAnswered()
-	c.stop()
+	c.Interrupt()
 	ada.say("pending")
 	ada.sees("#pending", "pending")
 	restore()
@@ -78,14 +78,14 @@ func TestRestoreDoesNotHideARollback(t *testing.T) {
 	ada.say("kept")
 	ada.shows("kept")
 	ada.allAnswered()
-	c.stop()
+	c.Interrupt()
 	image := t.TempDir()
 	run(t, "cp", "-a", c.dir(1), image)
 	serveAgain()
 	ada.say("lost")
 	ada.shows("kept", "lost")
 	ada.allAnswered()
-	c.stop()
+	c.Interrupt()
 
 	c.data = image
 	unseen := c.serveUnseen()
@@ -93,7 +93,7 @@ func TestRestoreDoesNotHideARollback(t *testing.T) {
 		bob.say("bob", "note")
 	}
 	restore := c.backUp()
-	unseen.stop()
+	unseen.Interrupt()
 	restore()
 	serveAgain()
 	ada.sees(".failed", "older copy")
@@ -120,7 +120,7 @@ func TestUploadsAfterARestore(t *testing.T) {
 	ada.until(keptFiles + " === 0")
 	room.choose(waiting)
 	ada.hasStored(1)
-	c.stop()
+	c.Interrupt()
 	room.press("Send")
 	ada.until("(await (await import('/net/sender.js')).unsentTexts())[0]?.command.send.files")
 	const noteFiles = `((send) => WebSocket.prototype.send = function (frame) {
@@ -150,7 +150,7 @@ func TestPageNoticesARollback(t *testing.T) {
 	carl := c.person(chat.Signup{Name: "carl"})
 	ada.say("kept")
 	bob.shows("kept")
-	c.stop()
+	c.Interrupt()
 	image := t.TempDir()
 	run(t, "cp", "-a", c.dir(1), image)
 	serveAgain()
@@ -163,7 +163,7 @@ func TestPageNoticesARollback(t *testing.T) {
 	ada.keys("\r")
 	thread.holds("lost", "reply")
 	ada.allAnswered()
-	c.stop()
+	c.Interrupt()
 
 	c.data = image
 	unseen := c.serveUnseen()
@@ -171,7 +171,7 @@ func TestPageNoticesARollback(t *testing.T) {
 		carl.say("carl", "note")
 	}
 	carl.say("#general", "new")
-	unseen.stop()
+	unseen.Interrupt()
 	serveAgain()
 	for _, tab := range []*tab{ada, bob} {
 		tab.sees("#notice", "went back in time")
@@ -205,7 +205,7 @@ func TestRestoreReusesMessageNumbers(t *testing.T) {
 	ada.shows("kept", "lost")
 	ada.allAnswered()
 	ada.hasNoCopyOf("lots")
-	c.stop()
+	c.Interrupt()
 	ada.isOnline(false)
 	ada.say("another")
 	ada.act("lost", "Quote")
@@ -236,11 +236,11 @@ func TestPageGoesOnAfterRecoverAndJoin(t *testing.T) {
 	third := c.restart(3) // rooms need a word from every founder
 	ada.say("before")
 	ada.shows("before")
-	second.stop()
-	third.stop()
+	second.Interrupt()
+	third.Interrupt()
 	ada.say("without a majority")
 	ada.sees("#pending", "without a majority")
-	c.stop()
+	c.Interrupt()
 	c.operate("recover")
 	serveAgain()
 	ada.shows("before", "without a majority")
@@ -248,7 +248,7 @@ func TestPageGoesOnAfterRecoverAndJoin(t *testing.T) {
 	var joined string
 	for _, address := range realnettest.FreeAddresses(t, 2) {
 		p := startProcess(t, "join", c.operate("invite", "server"), "--data", filepath.Join(t.TempDir(), "new"), "--listen", address, "--ballast", "0")
-		joined = p.says(`server started" node=(\S+) `)
+		joined = p.AwaitMatch(`server started" node=(\S+) `)
 	}
 	c.operate("lead", joined)
 	ada.say("after")

@@ -29,7 +29,7 @@ func TestReleasedCachedFiles(t *testing.T) {
 		ada.until(wakeUp+", "+keeps, released)
 		ada.hasKept()
 		ada.do(chromedp.Navigate("about:blank"))
-		c.stop()
+		c.Interrupt()
 
 		upgrade()
 		serveAgain()
@@ -55,7 +55,7 @@ func TestReleasedCachedFiles(t *testing.T) {
 		ada.updatesItself(today)
 		ada.until(keeps, today)
 		ada.hasSent(fmt.Sprint("the plan ", plan))
-		c.stop()
+		c.Interrupt()
 		f.answer(badGateway)
 		ada.reloadsWithoutServer(today)
 	})

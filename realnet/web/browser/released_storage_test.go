@@ -63,12 +63,12 @@ func startStoredServers(t *testing.T, r proctest.Release, lockAddress string) (d
 			t.Logf("BROKEN PROMISE of %s (%s): data stored by it opens whole", r.Name, r.Commit)
 		}
 	})
-	serve := func(name string) *process {
+	serve := func(name string) *proctest.Process {
 		return startProcess(t, "serve", "--data", filepath.Join(dir, name), "--ballast", "0")
 	}
 	serve("n2")
 	serve("n4")
-	serve("n1").says("(in a browser)")
+	serve("n1").AwaitText("in a browser")
 	return dir
 }
 

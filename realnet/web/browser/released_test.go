@@ -47,7 +47,7 @@ func TestReleasedPage(t *testing.T) {
 	upgrade := install(t, proctest.Named("0.2"))
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
-	version := func() string { return c.says(`server started" .* version=(\S+)`) }
+	version := func() string { return c.AwaitMatch(`server started" .* version=(\S+)`) }
 	released := version()
 	bob := c.person(chat.Signup{Name: "bob"})
 	ada := open(t, c.url).signUp("ada")
@@ -67,7 +67,7 @@ func TestReleasedPage(t *testing.T) {
 	ada.shows("hello", "sent")
 	ada.allAnswered()
 
-	c.stop()
+	c.Interrupt()
 	ada.say("pending {one}")
 	ada.say("pending two")
 	ada.until("texts('#pending p').join() === 'pending {one},pending two'")
@@ -151,7 +151,7 @@ func TestReleasedWorkerDraftsAndUploads(t *testing.T) {
 		startURL := value[string](closed, "(await (await fetch('/manifest.json')).json()).start_url")
 		stillOpen.staysInUse()
 
-		c.stop()
+		c.Interrupt()
 		for _, p := range tabs {
 			p.say("pending")
 			p.sees("#pending", "pending")
@@ -186,7 +186,7 @@ func TestReleasedWorkerDraftsAndUploads(t *testing.T) {
 			inRoom = append(inRoom, fmt.Sprint("a draft ", plan))
 			p.hasSent(inRoom...)
 		}
-		c.stop()
+		c.Interrupt()
 		for _, p := range tabs {
 			p.reloadsWithoutServer(today)
 		}
@@ -208,7 +208,7 @@ func TestReleasedPendingChoice(t *testing.T) {
 		ada.listsConversations("#general bob")
 		ada.hasKept()
 
-		c.stop()
+		c.Interrupt()
 		ada.click("Star")
 		ada.say("pending") // the outbox stores it after the star
 		ada.sees("#pending", "pending")
@@ -232,7 +232,7 @@ func TestReleasedPageAfterDowngrade(t *testing.T) {
 	serveAgain := c.serveAlone()
 	ada := open(t, c.url).signUp("ada")
 	ada.hasKept()
-	c.stop()
+	c.Interrupt()
 	ada.say("pending")
 	ada.sees("#pending", "pending")
 	ada.write("textarea", "a draft")

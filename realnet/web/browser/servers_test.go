@@ -8,9 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 
 	"parley/core/chat"
@@ -31,60 +29,34 @@ func program(t testing.TB, name string) string { return proctest.Build(t, scratc
 
 func run(t testing.TB, name string, args ...string) string {
 	t.Helper()
-	out, err := exec.Command(name, args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s %v: %v\n%s", name, args, err, out)
-	}
-	return string(out)
+	return proctest.CombinedOutput(t, exec.Command(name, args...))
 }
 
-// process is a program that runs until the test ends, or until stop.
-type process struct {
-	*proctest.Process
-	t testing.TB
-}
-
-func startProcess(t testing.TB, args ...string) *process {
+func startProcess(t testing.TB, args ...string) *proctest.Process {
 	return startCommand(t, exec.Command(program(t, "parleyd"), args...))
 }
 
-func startCommand(t testing.TB, cmd *exec.Cmd) *process {
-	p := &process{proctest.Start(t, cmd), t}
-	t.Cleanup(p.stop)
+// startCommand interrupts the process when the test ends, so that parleyd dev waits for its servers to exit.
+func startCommand(t testing.TB, cmd *exec.Cmd) *proctest.Process {
+	p := proctest.Start(t, cmd)
+	t.Cleanup(func() { p.Interrupt() })
 	return p
-}
-
-// stop is Ctrl+C, after which dev waits for its servers to end.
-func (p *process) stop() { p.Stop(os.Interrupt) }
-
-// says waits for output, and gives the pattern's group.
-func (p *process) says(pattern string) string {
-	p.t.Helper()
-	var found []string
-	re := regexp.MustCompile(pattern)
-	realnettest.Until(p.t, pattern, func() bool {
-		found = re.FindStringSubmatch(p.Log.String())
-		return found != nil
-	})
-	return found[1]
 }
 
 // cluster is parleyd dev.
 type cluster struct {
-	*process
+	*proctest.Process
+	t         testing.TB
 	url, data string
 	addresses []string
 }
 
 func startCluster(t testing.TB, size int, flags ...string) *cluster {
 	needBrowser(t)
-	c := &cluster{data: t.TempDir(), addresses: realnettest.FreeAddresses(t, size)}
-	var peers []string
-	for i, address := range c.addresses {
-		peers = append(peers, fmt.Sprintf("n%d=%s", i+1, address))
-	}
-	c.process = startProcess(t, append([]string{"dev", "--data", c.data, "--peers", strings.Join(peers, ","), "--send-rate", "0"}, flags...)...)
-	c.url = c.says(`or open +(\S+) `)
+	c := &cluster{t: t, data: t.TempDir(), addresses: realnettest.FreeAddresses(t, size)}
+	args := []string{"dev", "--data", c.data, "--peers", proctest.Peers(c.addresses), "--send-rate", "0"}
+	c.Process = startProcess(t, append(args, flags...)...)
+	c.url = c.AwaitMatch(`or open +(\S+) `)
 	for node := range size {
 		c.pageOf(node + 1)
 	}
@@ -95,11 +67,11 @@ func (c *cluster) dir(node int) string { return filepath.Join(c.data, fmt.Sprint
 
 // pageOf is the page of one server. c.url leads to the first that answers.
 func (c *cluster) pageOf(node int) string {
-	return c.says(fmt.Sprintf(`in a browser" node=n%d url=(\S+) `, node))
+	return c.AwaitMatch(fmt.Sprintf(`in a browser" node=n%d url=(\S+) `, node))
 }
 
 func (c *cluster) pid(node int) int {
-	pid, _ := strconv.Atoi(c.says(fmt.Sprintf(`server started" node=n%d .* pid=(\d+) `, node)))
+	pid, _ := strconv.Atoi(c.AwaitMatch(fmt.Sprintf(`server started" node=n%d .* pid=(\d+) `, node)))
 	return pid
 }
 
@@ -108,27 +80,27 @@ func (c *cluster) kill(node int) {
 	p, err := os.FindProcess(c.pid(node))
 	check(c.t, err)
 	check(c.t, p.Kill())
-	c.says(fmt.Sprintf(`(n%d)  has ended`, node))
+	c.AwaitMatch(fmt.Sprintf(`(n%d)  has ended`, node))
 }
 
-func (c *cluster) restart(node int, flags ...string) *process {
+func (c *cluster) restart(node int, flags ...string) *proctest.Process {
 	p := startProcess(c.t, append([]string{"serve", "--data", c.dir(node), "--ballast", "0"}, flags...)...)
-	p.says("(in a browser)")
+	p.AwaitText("in a browser")
 	return p
 }
 
 // serveAlone replaces dev, which ends with its last server, by n1 alone. It returns what starts n1 again at the same URL.
 func (c *cluster) serveAlone() (again func()) {
-	c.stop()
+	c.Interrupt()
 	address := realnettest.FreeAddresses(c.t, 1)[0]
 	c.url = "http://" + address
-	again = func() { c.process = c.restart(1, "--web", address) }
+	again = func() { c.Process = c.restart(1, "--web", address) }
 	again()
 	return again
 }
 
 // serveUnseen starts n1 where no open page finds it. Without the flag it would serve the page at the address that it remembers.
-func (c *cluster) serveUnseen() *process {
+func (c *cluster) serveUnseen() *proctest.Process {
 	return c.restart(1, "--web", realnettest.FreeAddresses(c.t, 1)[0])
 }
 

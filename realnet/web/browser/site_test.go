@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/internal/proctest"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -34,36 +35,34 @@ var (
 
 // site is three servers that an operator has set up one by one, in the network of .ci/isolate.
 type site struct {
-	cluster // its process has only t
+	cluster // without a Process
 	layout  layout
 	ca      *x509.CertPool
-	servers map[int]*process // by number
-	pids    sync.Map         // by number, for the relays
+	servers map[int]*proctest.Process // by number
+	pids    sync.Map                  // by number, for the relays
 }
 
 // startSite founds a cluster. With relays, what n1 sends to other servers comes from 127.0.1.1, and so on.
 func startSite(t testing.TB, l layout, relays bool) *site {
 	onlyIsolated(t)
-	s := &site{cluster: cluster{process: &process{t: t}, url: l.url, data: t.TempDir(), addresses: realnettest.FreeAddresses(t, 3)},
-		layout: l, servers: map[int]*process{}}
+	s := &site{cluster: cluster{t: t, url: l.url, data: t.TempDir(), addresses: realnettest.FreeAddresses(t, 3)},
+		layout: l, servers: map[int]*proctest.Process{}}
 	s.ca = issueCertificate(t, s.data)
-	founding := []string{"--send-rate", "0", "--peers", fmt.Sprintf("n1=%s,n2=%s,n3=%s", s.addresses[0], s.addresses[1], s.addresses[2])}
-	for i, address := range s.addresses {
-		listen := address
+	servers := proctest.NewCluster(t, []string{s.dir(1), s.dir(2), s.dir(3)}, s.addresses)
+	servers.Bootstrap([]string{"--send-rate", "0"}, func(i int, flags []string) string {
+		listen := s.addresses[i]
 		if relays {
-			listen = strings.Replace(address, "127.0.0.1", fmt.Sprint("127.0.1.", i+1), 1)
-			relay(t, address, listen, s.sourceOf)
+			listen = strings.Replace(listen, "127.0.0.1", fmt.Sprint("127.0.1.", i+1), 1)
+			relay(t, s.addresses[i], listen, s.sourceOf)
 		}
-		out := s.parleyd(i+1, append([]string{"init", "--name", fmt.Sprint("n", i+1), "--listen", listen}, founding...)...)
-		if i == 0 {
-			founding = []string{"--cluster", founderToken.FindString(out)}
-		}
-	}
+		args := append([]string{"init", "--listen", listen}, flags...)
+		return founderToken.FindString(run(t, program(t, "parleyd"), args...))
+	})
 	for node := 1; node <= 3; node++ {
 		s.serve(node, "serve")
 	}
 	if s.url == "" {
-		s.url = s.servers[1].says(`in a browser" .*url=(\S+) `)
+		s.url = s.servers[1].AwaitMatch(`in a browser" .*url=(\S+) `)
 	}
 	s.leader()
 	return s
@@ -85,7 +84,7 @@ func (s *site) serve(node int, args ...string) {
 	p := startProcess(s.t, append(args, s.layout.flags(s.data, node)...)...)
 	s.servers[node] = p
 	s.pids.Store(node, p.Pid())
-	p.says("(in a browser)")
+	p.AwaitText("in a browser")
 }
 
 // sourceOf gives the address of the server that ss names as a socket's process, or another one for all clients.
@@ -133,7 +132,7 @@ type fault struct {
 var (
 	killed = fault{name: "killed", cause: func(s *site, node int) func() {
 		s.signal(node, syscall.SIGKILL)
-		s.servers[node].stop()
+		s.servers[node].Interrupt()
 		return func() { s.serve(node, "serve") }
 	}}
 	frozen = fault{name: "frozen", cause: func(s *site, node int) func() {
@@ -143,7 +142,7 @@ var (
 		return heal
 	}}
 	cutFromBrowser = fault{name: "cut off from the browser", cause: func(s *site, node int) func() {
-		host, port, _ := net.SplitHostPort(s.servers[node].says(`in a browser" .*listen=(\S+)`))
+		host, port, _ := net.SplitHostPort(s.servers[node].AwaitMatch(`in a browser" .*listen=(\S+)`))
 		return dropPackets(s.t, "ip daddr "+host+" tcp dport "+port, "ip saddr "+host+" tcp sport "+port)
 	}}
 	cutFromServers = fault{name: "cut off from the servers", relays: true, cause: func(s *site, node int) func() {

@@ -166,7 +166,7 @@ func TestDialogsAnswerWhileOffline(t *testing.T) {
 	ada, _ := withSecret(t, c)
 	ada.click("Details")
 	ada.sees("h3", "2 members")
-	c.stop()
+	c.Interrupt()
 	ada.until("document.getElementById('banner').textContent")
 	ada.click("Make member")
 	ada.click("Make member")

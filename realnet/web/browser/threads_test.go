@@ -216,7 +216,7 @@ func TestThreadOutlastsAnOutageAndARename(t *testing.T) {
 	thread.holds("root")
 	ada.until("!(await import('/lib/state.js')).state.open.unread")
 	ada.allAnswered()
-	c.stop()
+	c.Interrupt()
 	ada.isOnline(false)
 	thread.draft("pending")
 	ada.keys("\r")
@@ -229,7 +229,7 @@ func TestThreadOutlastsAnOutageAndARename(t *testing.T) {
 	bob.do(chat.ConfigureRoom{Op: chat.RenameRoom, Room: in, Name: "#新しい名前"})
 	bob.do(chat.ConfigureRoom{Op: chat.FreeRoomName, Room: in, Name: "#old"})
 	bob.createRoom("#old", "ada")
-	unseen.stop()
+	unseen.Interrupt()
 	serveAgain()
 	// The text is refused if the outbox tries it before the page has heard of the new name.
 	ada.until(`texts('#thread .failed').join().includes('#新しい名前') && all('#thread .failed button')[0].click(), texts('#thread .body').length === 3`)
@@ -309,7 +309,7 @@ func TestReleasedPageServerLacksThreads(t *testing.T) {
 	ada.visit("#/c/%d/t/%d", last.Conversation, last.Seq)
 	ada.sees("#thread .beginning", "once this server is upgraded")
 
-	c.stop()
+	c.Interrupt()
 	serveAgain()
 	ada.reloadAnew()
 	thread.holds("message 120")

@@ -224,10 +224,10 @@ func (r *reader) startService(machine string) {
 	check(r.t, err)
 	m := r.machines[machine]
 	if m.server != nil {
-		m.server.stop()
+		m.server.Interrupt()
 	}
 	m.server = startCommand(r.t, r.shell(machine, ". /etc/default/parleyd && exec "+unitCommand.FindStringSubmatch(string(unit))[1]))
-	m.server.says("(server started)")
+	m.server.AwaitText("server started")
 }
 
 // switchOff cuts the machine's link first, so that nobody hears its connections close.

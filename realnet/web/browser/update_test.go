@@ -65,7 +65,7 @@ func TestReleasedTabInRollingUpgrade(t *testing.T) {
 	release := proctest.Named("0.3")
 	upgrade := install(t, release)
 	c := startCluster(t, 3)
-	restart := func(node int) *process {
+	restart := func(node int) *proctest.Process {
 		return c.restart(node, "--web", strings.TrimPrefix(c.pageOf(node), "http://"))
 	}
 	f := startFileProxy(t, c)
@@ -115,8 +115,8 @@ func TestReleasedTabInRollingUpgrade(t *testing.T) {
 	bob.sees(".devices", "This device")
 
 	// Without a majority, all that Ada writes is still in her browser when the tab updates.
-	c.stop()
-	n2.stop()
+	c.Interrupt()
+	n2.Interrupt()
 	ada.say("pending")
 	ada.sees("#pending", "pending")
 	room.choose(video)
@@ -126,7 +126,7 @@ func TestReleasedTabInRollingUpgrade(t *testing.T) {
 	room.draft("a draft")
 	ada.runsVersion(released)
 	ada.updatesItself(today)
-	n1.stop()
+	n1.Interrupt()
 	f.answer(badGateway)
 	ada.reloadsWithoutServer(today)
 

@@ -42,7 +42,7 @@ type webKitWindow struct {
 }
 
 func newWebKitWindow(t testing.TB, path string) webKitWindow {
-	display := startCommand(t, exec.Command(tier.Tool(t, "Xvfb"), "-displayfd", "1", "-nolisten", "tcp", "-screen", "0", "1400x900x24")).says(`(?m)^(\d+)$`)
+	display := startCommand(t, exec.Command(tier.Tool(t, "Xvfb"), "-displayfd", "1", "-nolisten", "tcp", "-screen", "0", "1400x900x24")).AwaitMatch(`(?m)^(\d+)$`)
 	proxy := httptest.NewServer(http.NotFoundHandler()) // keeps WebKit on this machine
 	t.Cleanup(proxy.Close)
 	free, err := net.Listen("tcp", "127.0.0.1:0")
