@@ -1,4 +1,11 @@
-// Package proctest builds, starts and kills the programs that tests run as processes: today's, and those of each release.
+// Package proctest is the harness for tests that run programs as separate processes.
+//
+// [Build] compiles a program from the current source, and [Release] provides the programs and stored data of a released
+// version. [Run] and [Output] run a command to completion. [Start] returns a [Process], which collects the command's
+// output and is killed when the test ends. [Cluster] bootstraps and tracks a set of parleyd servers. On Linux, the
+// package also provides pseudo-terminals and disks that a test can fill or freeze.
+//
+// To run servers inside the test's own process, use package realnettest instead.
 package proctest
 
 import (

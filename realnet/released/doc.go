@@ -1,8 +1,8 @@
-// Package released holds the two promises to those who use a released version, as tests: programs written against it go on
-// working, and data stored by it opens whole. testdata has a directory for each released commit, with data that it stored and
-// programs that were written against it.
+// Package released tests backward compatibility: programs written against a released version must keep working, and
+// data stored by that version must open intact. The testdata directory contains such data and programs for each
+// released commit.
 //
-// The plain tier opens the data of all releases in the test's own process. The other tiers run today's programs on it, and beside
-// the released ones, which package proctest builds. The slow tier does that for the newest release, and the nightly tier for all.
-// .ci/promises compares exported names.
+// The plain tier opens every release's data in the test process. The other tiers run the current binaries on that data
+// and alongside the released binaries, which package proctest builds. The slow tier covers the newest release, and the
+// nightly tier covers all releases. Exported names are checked separately by .ci/promises.
 package released

@@ -1,5 +1,7 @@
-// Package browser has only tests. They drive the page in a real Chromium or Firefox, against parleyd in processes of its own.
+// Package browser contains the end-to-end tests of the web app. They drive a real browser against parleyd processes
+// and are only built with the slow or nightly tag.
 //
-// The browser is Chromium, or Firefox with -browser firefox. It is the one that PARLEY_CHROMIUM or PARLEY_FIREFOX names, or one on
-// PATH. The tests are built only with the tag slow or nightly. Tests with names, proxies or dropped packets run only under .ci/isolate.
+// The tests use Chromium by default, or Firefox with -browser firefox. They look for the browser on PATH unless
+// PARLEY_CHROMIUM or PARLEY_FIREFOX is set. Tests that need DNS names, proxies or dropped packets only run under
+// .ci/isolate.
 package browser
