@@ -15,7 +15,7 @@ import (
 )
 
 // The ballast really takes room, goes when there is none, and what it held counts as missing until it is
-// back. (TestFullDisk in cmd/parleyd has a disk that is really full.)
+// back. (TestFullDisk in cmd/parleyd/e2e has a disk that is really full.)
 func TestBallast(t *testing.T) {
 	dir := t.TempDir()
 	s := newSpace(disk.System{}, dir, 1<<20, slog.New(slog.DiscardHandler))

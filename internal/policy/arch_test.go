@@ -294,8 +294,10 @@ var rooms = []room{
 		"cmd/internal/suggest core/chat core/feed core/replica " +
 		"core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
-	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
-		"cmd/internal/hinttest internal/onetime internal/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
+	{name: "cmd/parley", ours: inParley("verbs")},
+	{name: "cmd/parley/e2e",
+		tests: inParley("app verbs cluster demo exit format profile render") +
+			"cmd/internal/hinttest internal/onetime internal/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
 
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest", ours: "cmd/internal/bucket",
@@ -335,8 +337,10 @@ var rooms = []room{
 		"cmd/internal/suggest realnet realnet/progress",
 		modules: "github.com/spf13", tests: "cmd/internal/hinttest"},
 	{name: "cmd/parleyd/parleydtest", ours: inParleyd("cli program")},
-	{name: "cmd/parleyd", ours: inParleyd("cli program"),
-		tests: inParleyd("status setup admin storage slack serve servertest") + "realnet realnet/progress github.com/spf13 " +
+	{name: "cmd/parleyd", ours: inParleyd("program")},
+	{name: "cmd/parleyd/e2e",
+		tests: inParleyd("cli program status setup admin storage slack serve servertest") +
+			"realnet realnet/progress github.com/spf13 " +
 			"filippo.io/age cmd/internal/backupfiles cmd/internal/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites cmd/internal/slackexport " +
 			"cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},

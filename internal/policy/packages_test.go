@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 // pkg is what go list says about a package.
 type pkg struct {
 	ImportPath, Dir, Name, Export string
-	GoFiles                       []string
+	GoFiles, TestGoFiles          []string
 	Imports                       []string
 	TestImports, XTestImports     []string
 	Standard                      bool
@@ -38,7 +38,7 @@ type pkg struct {
 
 func goList(t *testing.T, args ...string) []pkg {
 	t.Helper()
-	fields := "-json=ImportPath,Dir,Name,Export,GoFiles,Imports,TestImports,XTestImports,Standard,Module"
+	fields := "-json=ImportPath,Dir,Name,Export,GoFiles,TestGoFiles,Imports,TestImports,XTestImports,Standard,Module"
 	cmd := exec.Command("go", append([]string{"list", fields}, args...)...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
@@ -73,8 +73,12 @@ func TestOnePackageDoc(t *testing.T) {
 	tier.Slow(t)
 	_, packages := ours(t)
 	for name, p := range packages {
+		files := p.GoFiles
+		if len(files) == 0 { // the package contains only tests
+			files = p.TestGoFiles
+		}
 		var docs []string
-		for _, f := range p.GoFiles {
+		for _, f := range files {
 			file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, f), nil, parser.PackageClauseOnly|parser.ParseComments)
 			if err != nil {
 				t.Fatal(err)
