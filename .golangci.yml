@@ -25,9 +25,15 @@ linters:
       - ^.ci/determinism$
       - ^.ci/rename$
       - ^.ci/run$
-      - ^cmd/parley/acceptance_test.go$
-      - ^cmd/parley/check_test.go$
-      - ^cmd/parley/cuts_test.go$
+      - ^cmd/parley/e2e/acceptance_test.go$
+      - ^cmd/parley/e2e/check_test.go$
+      - ^cmd/parley/e2e/cuts_test.go$
+      - ^cmd/parley/e2e/main_test.go$
+      - ^cmd/parley/e2e/proxy_test.go$
+      - ^cmd/parley/e2e/pty_linux_test.go$
+      - ^cmd/parley/e2e/record_test.go$
+      - ^cmd/parley/e2e/script_test.go$
+      - ^cmd/parley/e2e/servers_test.go$
       - ^cmd/parley/internal/app/link.go$
       - ^cmd/parley/internal/app/record.go$
       - ^cmd/parley/internal/app/settings.go$
@@ -72,12 +78,6 @@ linters:
       - ^cmd/parley/internal/verbs/root.go$
       - ^cmd/parley/internal/verbs/send.go$
       - ^cmd/parley/internal/verbs/watch.go$
-      - ^cmd/parley/main_test.go$
-      - ^cmd/parley/proxy_test.go$
-      - ^cmd/parley/pty_linux_test.go$
-      - ^cmd/parley/record_test.go$
-      - ^cmd/parley/script_test.go$
-      - ^cmd/parley/servers_test.go$
       - ^cmd/parleybench/bench_test.go$
       - ^cmd/parleybench/cluster.go$
       - ^cmd/parleybench/compare/cell.go$
@@ -113,12 +113,16 @@ linters:
       - ^cmd/parleybench/sweep.go$
       - ^cmd/parleybench/tally.go$
       - ^cmd/parleybench/watcher.go$
-      - ^cmd/parleyd/backup_test.go$
-      - ^cmd/parleyd/catchup_test.go$
-      - ^cmd/parleyd/condemn_test.go$
-      - ^cmd/parleyd/dev_test.go$
-      - ^cmd/parleyd/failover_test.go$
-      - ^cmd/parleyd/faults_test.go$
+      - ^cmd/parleyd/e2e/backup_test.go$
+      - ^cmd/parleyd/e2e/catchup_test.go$
+      - ^cmd/parleyd/e2e/condemn_test.go$
+      - ^cmd/parleyd/e2e/dev_test.go$
+      - ^cmd/parleyd/e2e/failover_test.go$
+      - ^cmd/parleyd/e2e/faults_test.go$
+      - ^cmd/parleyd/e2e/process_test.go$
+      - ^cmd/parleyd/e2e/refuse_test.go$
+      - ^cmd/parleyd/e2e/status_test.go$
+      - ^cmd/parleyd/e2e/witness_test.go$
       - ^cmd/parleyd/internal/cli/refusal.go$
       - ^cmd/parleyd/internal/cli/size.go$
       - ^cmd/parleyd/internal/cli/size_test.go$
@@ -133,10 +137,6 @@ linters:
       - ^cmd/parleyd/internal/storage/log.go$
       - ^cmd/parleyd/internal/storage/verify.go$
       - ^cmd/parleyd/main.go$
-      - ^cmd/parleyd/process_test.go$
-      - ^cmd/parleyd/refuse_test.go$
-      - ^cmd/parleyd/status_test.go$
-      - ^cmd/parleyd/witness_test.go$
       - ^cmd/parleysim/ablate.go$
       - ^cmd/parleysim/crashes.go$
       - ^cmd/parleysim/explore.go$
