@@ -328,7 +328,7 @@ const holdChange = timing.HoldCalls * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000
 
 // changeLimit lets a change wait three times as long as the measured delays could make a read take.
 func (k *Checks) changeLimit(s *view.Server) time.Duration {
-	return max(holdChange, min(3*k.readTime(s)*slowestClock/1_000_000, timing.LongestReadWait))
+	return max(holdChange, min(scale(3*k.readTime(s), slowestClock), timing.LongestReadWait))
 }
 
 // changesStepped looks at what a step does with a change that it has not carried out, and at the members that it gives its shell.

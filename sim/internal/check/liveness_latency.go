@@ -12,6 +12,12 @@ import (
 // The checkers' own measurements of the delays that a run has inflicted on a server. Adaptive timeouts may grow only in
 // proportion to them. Times are on that server's clock.
 
+// scale multiplies d by a number of millionths. It divides first, because a server's clock can jump by days and the
+// product would overflow.
+func scale(d, millionths time.Duration) time.Duration {
+	return d/1_000_000*millionths + d%1_000_000*millionths/1_000_000
+}
+
 // recentDelay is the longest recent delay. It decays to zero within timing.SlowPeriodMemory.
 type recentDelay struct{ took, at time.Duration }
 
@@ -88,7 +94,7 @@ func (k *Checks) abandonsSilent(s *view.Server, in replica.Input) {
 
 // isOutpaced reports whether another voter has saved more than the leader, in a third of the time that the leader has waited.
 func (k *Checks) isOutpaced(s *view.Server, waited time.Duration) bool {
-	waited = waited * (1_000_000 - timing.MaxDriftPpm) / 1_000_000
+	waited = scale(waited, 1_000_000-timing.MaxDriftPpm)
 	for i, a := range k.facts[s.ID].leading.answers {
 		if id := raft.ID(i); a.saved > s.Status.Raft.Saved && !a.full && s.InForce().Votes(id) && waited >= 3*k.ackTime(s, id) {
 			return true
@@ -125,7 +131,7 @@ func (k *Checks) QuorumWait(s *view.Server) time.Duration {
 		return 0
 	}
 	waited := k.facts[s.ID].leading.quorum.value(k.w.LocalTime(s))
-	return min(3*waited*slowestClock/1_000_000, timing.LongestQuorumWait)
+	return min(scale(3*waited, slowestClock), timing.LongestQuorumWait)
 }
 
 // clockLatency is how long voters take to report their wall clocks to a leader.
@@ -152,7 +158,7 @@ func (k *Checks) timeClocks(step view.Step) {
 // readingLife is how long a leader may rely on clock readings: a second, or twice as long as they took to arrive.
 func (k *Checks) readingLife(lead *view.Server) time.Duration {
 	c := &k.facts[lead.ID].leading.clocks
-	return max(readingGoodFor, 2*c.value(c.askedAt)*slowestClock/1_000_000)
+	return max(readingGoodFor, scale(2*c.value(c.askedAt), slowestClock))
 }
 
 // readLatency holds the delays that a linearizable read on one server has to wait for.
