@@ -19,7 +19,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// providerWorkers ask the company's provider what the replica wants to know (core/replica/proof.go and refresh.go).
+// providerWorkers ask the company's provider what the replica wants to know (core/replica/proof.go and refresh_host.go).
 // Nothing here waits in the loop, and no error here stops the server.
 type providerWorkers struct {
 	server *Server

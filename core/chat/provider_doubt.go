@@ -7,7 +7,7 @@ import (
 )
 
 // A renewal that fails puts its account in doubt. The doubt ends when the provider confirms the person, when the leader
-// finds that the refusal is meant (core/replica/refresh_inquiry.go), or after the setting unconfirmed-max.
+// finds that the refusal is meant (core/replica/internal/refresh), or after the setting unconfirmed-max.
 
 // TokenFailure says how a renewal has failed. 0 means that it has not.
 type TokenFailure uint8

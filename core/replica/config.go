@@ -60,7 +60,7 @@ type Config struct {
 	// chat.State.ResetEvadesRules. Input logs before format 7 are replayed without.
 	CheckResetLinks bool
 
-	CompareRenewals bool // see refresh_inquiry.go. Without it, as in input logs before format 7, each invalid_grant is final
+	CompareRenewals bool // see internal/refresh. Without it, as in input logs before format 7, each invalid_grant is final
 
 	// Input logs before format 7 are replayed without these three.
 	TrackLost   bool          // the replica notes which members are lost, and is more patient without a spare: see lost.go

@@ -76,6 +76,11 @@
 //   - drain.go, resign.go: moving readers away and handing over, before a stop.
 //   - lost.go, admission.go: which members are lost, and how fast their clients come to the others.
 //
+// # Parts in their own packages
+//
+//   - host.go: what all parts may ask of the replica.
+//   - refresh_host.go: internal/refresh.
+//
 // # Parts that own their state
 //
 // Each part below keeps its state in one field of Machine, and adds no method to Machine. Other files use only its entry points and its
@@ -150,17 +155,6 @@
 // readers, survey, previewFetched, pinCount, pinsFetched.
 //
 // Uses: clockedAt, courier, door, feeds, files, log, overlay, raft, store, turns.
-//
-// # Refreshing sign-ins
-//
-//   - refresh.go: the leader asks the identity provider whether it still knows each linked account.
-//   - refresh_inquiry.go: it judges a refusal beside the answers for other accounts.
-//
-// State: refresher.
-//
-// Entry points: tend, deadline, applied, clone, summary, done, warning, signedIn.
-//
-// Uses: comparing, raft, ready, room.
 //
 // # Relayed posts
 //

@@ -570,7 +570,7 @@ type Output struct {
 	Purge *Purge // see purge.go
 
 	Proofs    []CheckProof // see proof.go
-	Refreshes []Refresh    // see refresh.go
+	Refreshes []Refresh    // see internal/refresh
 }
 
 // Reset empties o and keeps its capacity.
