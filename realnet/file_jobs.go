@@ -20,7 +20,7 @@ import (
 	"parley/realnet/internal/transfer"
 )
 
-// files moves the bytes of people's files, as the replica decides (core/replica/files.go). Nothing here waits in the loop, and no
+// files moves the bytes of people's files, as the replica decides (core/replica/internal/files). Nothing here waits in the loop, and no
 // error here stops the server.
 //
 //   - file_jobs.go: the replica's jobs.

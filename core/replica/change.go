@@ -7,6 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/core/replica/internal/part"
 )
 
 // The rules by which one configuration follows another. members.go has how a Change gets to the leader.
@@ -75,7 +76,7 @@ func ticketOf(c *raft.Members, hash [32]byte) int {
 }
 
 func noMember(c *raft.Members, id raft.ID) string {
-	return fmt.Sprintf("%v is no member: the members are %s", id, names(c.IDs()))
+	return fmt.Sprintf("%v is no member: the members are %s", id, part.ServerNames(c.IDs()))
 }
 
 func planInvite(from *raft.Members, t raft.Ticket, dateMs int64) (*raft.Members, string) {

@@ -79,6 +79,7 @@
 // # Parts in their own packages
 //
 //   - host.go: what all parts may ask of the replica.
+//   - files_host.go, files_shell.go, files_queries.go: internal/files.
 //   - refresh_host.go: internal/refresh.
 //
 // # Parts that own their state
@@ -88,24 +89,6 @@
 // TestReplicaPartsOwnTheirState reads these lists, and compares them with the code.
 //
 // Common: applied, cfg, chat, now, outcome, rout.
-//
-// # Files
-//
-// The bytes of files never pass through the log. file-safety.md has the protocol.
-//
-//   - files.go, files_input.go: the copies on this disk, and the jobs that the shell is doing.
-//   - files_calls.go: uploads and downloads.
-//   - files_pull.go: fetching what the rows name and this disk lacks. That is replication, repair, joining and restore.
-//   - files_reports.go: who holds what. The leader commits "stored" by that, and changes of voters wait for it.
-//   - files_remove.go: the only place that deletes.
-//   - files_bucket.go: moving files to a bucket, and comparing it with the rows.
-//
-// State: files.
-//
-// Entry points: tend, deadline, applied, installed, deposed, status, clone, summary, started, hear, jobDone, spaceMeasured,
-// reported, isShort, proposeReservation, reservationApplied, delaysChange, hasOrphans, addOrphansTo.
-//
-// Uses: aside, comparing, raft, resigning, role, room.
 //
 // # Notifications
 //

@@ -410,8 +410,8 @@ type PeerMessage struct {
 	Changed  *ChangeAnswer    // … back: see members.go
 	Typist   *Typist          // to all: see typing.go
 
-	Files   *FileReport       // to all: see files_reports.go
-	Reserve *chat.ReserveFile // to the leader: see files_calls.go
+	Files   *FileReport       // to all: see internal/files
+	Reserve *chat.ReserveFile // to the leader: see internal/files
 	Relay   *Relay            // to the leader: see relay.go
 
 	Clock *ClockMessage // from the leader, and back: see clock.go
@@ -562,7 +562,7 @@ type Output struct {
 
 	Matches []Match
 
-	FileJobs []FileJob // see files_input.go
+	FileJobs []FileJob // see files_shell.go
 
 	Notifications []Notification // see notify_input.go
 	Clock         *ClockQuery    // see clock.go

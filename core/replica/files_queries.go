@@ -1,0 +1,125 @@
+package replica
+
+import (
+	"parley/core/chat"
+	"parley/core/replica/internal/files"
+)
+
+// Any replica accepts uploads and downloads. Only its shell sends these queries, because the shell vouches for the
+// bytes. The call carries the device of the user on whose behalf it is made. Each query may be retried, and E_BUSY
+// asks for a retry, because a transfer can take longer than a call.
+
+// MayUpload asks whether a file would be taken, before its first byte is sent. Here and for OpenFile, Result.UID tells who asks.
+type MayUpload struct {
+	Key       uint64 // as in Upload
+	Size      int64
+	Receiving int64 // bytes that other uploads at this server have yet to write
+
+	ByOperator bool // as in Upload
+}
+
+// Upload says that the shell has received and synced a file. The answer is Reply.File, once the file is stored.
+type Upload struct {
+	Key  uint64 // drawn by the client. With the same key, name and bytes, an upload at any server comes to the same file
+	Temp uint64 // the shell's name for the bytes: see KeepFile
+
+	Size          int64
+	Sum           [32]byte
+	Name          string // it is made fit here
+	Type          string
+	Width, Height uint32
+
+	ByOperator bool // it is for an import, and needs no device
+}
+
+// OpenFile asks for a file that the person may read. The answer is Reply.File, once there is a copy on this disk.
+type OpenFile struct {
+	ID       chat.FileID
+	Describe bool // the answer comes at once, because the bytes may not be needed
+
+	ByOperator bool // it needs no device, and may be any file
+}
+
+// SurveyFiles asks for the files behind After that are lost, or that some member is not known to hold. It needs no device.
+type SurveyFiles struct {
+	After chat.FileID
+	Limit int
+}
+
+// FileSurvey is the response to SurveyFiles. List is one page of files, and More is true if others follow.
+type FileSurvey = files.FileSurvey
+
+// SurveyedFile is a chat.File with the members that have recently reported having it (Holders) or not having it
+// (Lackers). The other members have not reported.
+type SurveyedFile = files.SurveyedFile
+
+// BucketFailed means that an upload or download failed because of a problem with the S3 bucket. `Reply.Why` contains the reason.
+// Not applied: try again later. Operators can see the error in `parleyd status`.
+const BucketFailed Code = "E_BUCKET"
+
+func (MayUpload) fromShell()                           {}
+func (MayUpload) level() uint8                         { return chat.FirstLevel }
+func (MayUpload) price(*Machine) (messages, bytes int) { return 0, 0 }
+
+func (Upload) fromShell()                           {}
+func (Upload) level() uint8                         { return chat.FirstLevel }
+func (Upload) price(*Machine) (messages, bytes int) { return 0, 0 }
+
+func (OpenFile) fromShell()                           {}
+func (OpenFile) level() uint8                         { return chat.FirstLevel }
+func (OpenFile) price(*Machine) (messages, bytes int) { return 0, 0 }
+
+func (SurveyFiles) fromShell()                           {}
+func (SurveyFiles) level() uint8                         { return chat.FirstLevel }
+func (SurveyFiles) price(*Machine) (messages, bytes int) { return 0, 0 }
+
+// servesFiles reports whether a query about files can be served now. If not, it responds with an error.
+func (m *Machine) servesFiles(a asking) bool {
+	switch {
+	case m.chat.Level() < chat.Teams:
+		m.refuseBelow(chat.Teams, a.call, a.out)
+	case !m.files.Prepare(m.filesHost()):
+		m.refuseFor(a.call, Busy, busyAfter, a.out)
+	default:
+		return true
+	}
+	return false
+}
+
+func (q MayUpload) answer(m *Machine, a asking) {
+	if m.servesFiles(a) {
+		h := m.filesHost()
+		h.Respond(a.call, m.files.MayUpload(h, a.uid, q.Key, q.Size, q.Receiving))
+	}
+}
+
+func (q Upload) answer(m *Machine, a asking) {
+	if !m.servesFiles(a) {
+		return
+	}
+	wants := chat.ReserveFile{
+		Upload: chat.Upload{Owner: a.uid, Key: q.Key, Size: q.Size, Sum: q.Sum, Name: chat.FileName(q.Name)},
+		Type:   q.Type, Width: q.Width, Height: q.Height,
+	}
+	m.files.Upload(m.filesHost(), new(*a.call), wants, q.Temp)
+}
+
+func (q OpenFile) answer(m *Machine, a asking) {
+	if !m.servesFiles(a) {
+		return
+	}
+	switch f := m.chat.File(q.ID); {
+	case f == nil || f.State == chat.FileReserved || (!q.ByOperator && !m.chat.MayReadFile(a.uid, q.ID)):
+		m.rejectQuery(a.call, chat.NoSuchFile, a.out)
+	case m.files.Open(m.filesHost(), f) || q.Describe:
+		m.answerNow(a, Reply{File: new(f.File), Result: chat.Result{UID: a.uid}})
+	default:
+		m.files.Download(m.filesHost(), new(*a.call), q.ID)
+	}
+}
+
+func (q SurveyFiles) answer(m *Machine, a asking) {
+	if m.servesFiles(a) {
+		m.answerNow(a, Reply{Survey: m.files.Survey(m.filesHost(), q.After, clampPage(q.Limit, 100, 1000))})
+	}
+}
