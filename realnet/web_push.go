@@ -13,7 +13,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// notifier hands notifications to push services and reads the wall clock, as the replica decides (core/replica/notify.go).
+// notifier hands notifications to push services and reads the wall clock, as the replica decides (core/replica/internal/notify).
 // Nothing here waits in the loop, and no error here stops the server.
 type notifier struct {
 	server *Server

@@ -13,7 +13,7 @@ import (
 //
 //   - web_push.go: the cluster's key, and the push services that it may use.
 //   - subscription.go: the devices that get Web Push.
-//   - alert.go: the messages that wait to be sent to them. core/replica/notify.go sends.
+//   - alert.go: the messages that wait to be sent to them. core/replica/internal/notify sends.
 
 // notifying is all that an account has of notifications.
 type notifying struct {

@@ -184,7 +184,7 @@ func (c *wallClock) read(m *Machine, in ClockRead, out *Output) {
 	}
 	if asked.local != nil {
 		c.local = localTimes{read: in, readAt: m.now, covered: asked.local}
-		m.notifier.clockRead()
+		m.notifier.Wake()
 	}
 	if asked.rules != nil {
 		c.keepRules(asked, in)

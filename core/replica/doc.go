@@ -80,6 +80,7 @@
 //
 //   - host.go: what all parts may ask of the replica.
 //   - files_host.go, files_shell.go, files_queries.go: internal/files.
+//   - notify_host.go, notify_shell.go, notify_calls.go: internal/notify.
 //   - refresh_host.go: internal/refresh.
 //
 // # Parts that own their state
@@ -89,20 +90,6 @@
 // TestReplicaPartsOwnTheirState reads these lists, and compares them with the code.
 //
 // Common: applied, cfg, chat, now, outcome, rout.
-//
-// # Notifications
-//
-//   - notify.go, notify_input.go: what the leader sends to push services, and when.
-//   - notify_content.go: what a notification says.
-//   - notify_services.go: what each service has answered.
-//   - notify_calls.go: the queries of clients.
-//
-// State: notifier.
-//
-// Entry points: tend, deadline, applied, installed, deposed, status, clone, summary, reader, done, clockRead, keepSpare,
-// offerPushKey, leadConfirmed, leadUnconfirmed.
-//
-// Uses: door, feeds, wall.
 //
 // # The wall clock
 //

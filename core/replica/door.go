@@ -231,7 +231,7 @@ func (m *Machine) propose(now time.Duration, out *Output) {
 	if d.batch = later; len(batch) == 0 {
 		return
 	}
-	m.notifier.offerPushKey(m, batch, out)
+	m.offerPushKey(batch)
 	m.stepRaft(now, raft.Propose{Data: m.entries(batch)}, out)
 	p := m.rout.Proposed
 	if p.Refused != raft.NotRefused {

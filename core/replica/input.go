@@ -564,7 +564,7 @@ type Output struct {
 
 	FileJobs []FileJob // see files_shell.go
 
-	Notifications []Notification // see notify_input.go
+	Notifications []Notification // see notify_shell.go
 	Clock         *ClockQuery    // see clock.go
 
 	Purge *Purge // see purge.go

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/replica/internal/notify"
 	"parley/core/session"
 )
 
@@ -31,7 +32,8 @@ func (ShowNotify) answer(m *Machine, a asking) {
 	sub, _ := m.chat.SubscriptionOf(chat.DeviceID(a.call.Device))
 	m.answerNow(a, Reply{Notify: &NotifyState{
 		Settings: m.chat.NotifySettings(a.uid), Levels: m.chat.NotifyLevels(a.uid),
-		ServerKey: w.Key.Public, Endpoint: sub.Endpoint, Off: w.Off, Unconfirmed: pushUnconfirmed(m), DelayMs: w.DelayNs() / 1e6,
+		ServerKey: w.Key.Public, Endpoint: sub.Endpoint, Off: w.Off, DelayMs: w.DelayNs() / 1e6,
+		Unconfirmed: notify.IsUnconfirmed(m.notifyHost()),
 	}})
 }
 
@@ -50,17 +52,14 @@ func pushNotifyChanged(m *Machine, out *Output) {
 	}
 }
 
-// keepSpare takes a key that the shell has drawn, for offerPushKey.
-func (n *notifier) keepSpare(key chat.PushKey) { n.spare = key }
-
 // offerPushKey puts the spare key into the log before the first commands that ask for a key.
-func (n *notifier) offerPushKey(m *Machine, batch []waiting, out *Output) {
-	if !notifies(m) || m.chat.WebPush().Key != (chat.PushKey{}) || n.spare == (chat.PushKey{}) {
+func (m *Machine) offerPushKey(batch []waiting) {
+	if !m.notifier.NeedsKey(m.notifyHost()) {
 		return
 	}
 	for i := range batch {
 		if _, asks := batch[i].call.Command.(chat.AskPushKey); asks {
-			m.proposeOwn(m.now, chat.SetPushKey{Key: n.spare, Epoch: m.cfg.Epoch}, out)
+			m.notifier.ProposeKey(m.notifyHost())
 			return
 		}
 	}
@@ -87,9 +86,6 @@ const (
 	testEvery = 10 * time.Second
 )
 
-// maxTesters is how many calls can wait for the same test.
-const maxTesters = 8
-
 func (TryNotify) level() uint8                         { return chat.Teams }
 func (TryNotify) price(*Machine) (messages, bytes int) { return 0, 0 }
 
@@ -98,27 +94,33 @@ func (TryNotify) answer(m *Machine, a asking) {
 		m.reply(a.call, Reply{Class: session.Rejected, Code: string(code), Pos: m.pos(m.applied), Why: why}, a.out)
 	}
 	n := &m.notifier
-	caller := key{a.call.Conn, a.call.ID}
+	caller := notify.Tester{Conn: uint64(a.call.Conn), ID: a.call.ID}
 	sub, subscribed := m.chat.SubscriptionOf(chat.DeviceID(a.call.Device))
-	switch out := slices.IndexFunc(n.requests, func(r request) bool { return r.subscription == sub.ID && r.testers != nil }); {
+	switch {
 	case a.call.Stale: // the device may have ended
 		refuse(Code(session.Misuse), "a test cannot be a stale read")
 	case m.chat.WebPush().Off:
 		refuse(Code(chat.PushOff), "the setting push is off")
-	case pushUnconfirmed(m):
+	case notify.IsUnconfirmed(m.notifyHost()):
 		refuse(Code(chat.PushOff), "the cluster was restored from a backup, and sends nothing until its operator confirms that")
 	case !subscribed:
 		refuse(NotSubscribed, "this device has no subscription")
-	case out >= 0 && len(n.requests[out].testers) < maxTesters: // a client repeats a query after a short silence
-		n.requests[out].testers = append(slices.Clip(n.requests[out].testers), caller)
-	case n.service(sub.Service.Name).out >= maxRequests:
+	case n.JoinTest(&sub, caller): // a client repeats a query after a short silence
+	case n.IsSaturated(sub.Service.Name):
 		refuse(PushFailed, sub.Service.Name+" has not answered the server's earlier requests yet")
 	default:
 		if after := m.door.spend(m.now, usage{a.uid, testingPush}, testEvery, testBurst); after != 0 {
 			m.refuseFor(a.call, Rate, after, a.out)
 			return
 		}
-		m.notifier.startNotification(m, a.uid, &sub, Content{Kind: OfTest}, true, []key{caller}, a.out)
+		n.StartTest(m.notifyHost(), a.uid, &sub, caller)
+	}
+}
+
+// notificationDone passes a result to the notifier, and responds to the calls that were waiting for it.
+func (m *Machine) notificationDone(in NotificationDone, out *Output) {
+	for _, tester := range m.notifier.Done(m.notifyHost(), notify.NotificationDone(in)) {
+		testDone(m, key{Conn(tester.Conn), tester.ID}, &in, out)
 	}
 }
 

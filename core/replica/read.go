@@ -29,7 +29,7 @@ type pendingRead struct {
 	waiting *waiting // … a command at the door, with
 	refusal string   // what it will be told; empty: its password is to be checked
 
-	forNotifier bool // none of these: see stillLeads
+	forNotifier bool // none of these: see notifyHost.ConfirmLead
 }
 
 // askAgain is the pause before a read index is asked for again.
@@ -144,7 +144,7 @@ func (m *Machine) askRaft(now time.Duration, out *Output) {
 func (m *Machine) serve(now time.Duration, p *pendingRead, out *Output) {
 	switch {
 	case p.forNotifier:
-		m.notifier.leadConfirmed(m, p)
+		m.notifier.LeadConfirmed(p.until - m.cfg.HoldCalls)
 	case p.attach != nil:
 		m.attachConfirmed(*p.attach, out)
 	case p.query == nil:
@@ -159,7 +159,7 @@ func (m *Machine) giveUp(p *pendingRead, out *Output) {
 		return
 	}
 	if p.forNotifier {
-		m.notifier.leadUnconfirmed()
+		m.notifier.LeadUnconfirmed()
 		return
 	}
 	c := p.query

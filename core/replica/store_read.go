@@ -44,7 +44,7 @@ func (m *Machine) readers(yield func(reader) bool) {
 		}
 	}
 	sweeper, expirer := m.erasure.readers()
-	for _, r := range [...]reader{m.notifier.reader(), sweeper, expirer} {
+	for _, r := range [...]reader{&m.notifier, sweeper, expirer} {
 		if !yield(r) {
 			return
 		}

@@ -1,4 +1,4 @@
-package replica
+package notify
 
 import (
 	"time"
@@ -6,23 +6,15 @@ import (
 	"parley/core/chat"
 )
 
-// What a replica and its shell say to each other about notifications. The shell encrypts and sends. It decides nothing.
+// The types in this file are exchanged with the shell, which encrypts and sends, and makes no decisions.
 
-type (
-	// SpareKey is a random key, which the shell gives at the start of each life. It becomes the cluster's if that needs its first one.
-	SpareKey struct{ Key chat.PushKey }
-
-	// NotificationDone answers a Notification.
-	NotificationDone struct {
-		ID         uint64
-		Outcome    NotificationOutcome
-		RetryAfter time.Duration // that the service has asked for; 0: none
-		Why        string        // for people. It never has the endpoint's path
-	}
-)
-
-func (SpareKey) isInput()         {}
-func (NotificationDone) isInput() {}
+// NotificationDone is the result of a Notification.
+type NotificationDone struct {
+	ID         uint64
+	Outcome    NotificationOutcome
+	RetryAfter time.Duration // that the service has asked for; 0: none
+	Why        string        // for people. It never has the endpoint's path
+}
 
 // Notification asks the shell for one request to a push service. The shell begins it at once, because rights were checked just now. It
 // gives up after Timeout. Trying again is left to the replica.

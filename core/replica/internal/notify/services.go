@@ -1,4 +1,4 @@
-package replica
+package notify
 
 import (
 	"cmp"
@@ -25,7 +25,7 @@ type service struct {
 const failureEnds = 2 * longestRetry
 
 // service finds or makes one.
-func (n *notifier) service(name string) *service {
+func (n *Notifier) service(name string) *service {
 	i, found := slices.BinarySearchFunc(n.services, name, func(s service, name string) int { return cmp.Compare(s.name, name) })
 	if !found {
 		n.services = slices.Insert(n.services, i, service{name: name})
@@ -58,8 +58,9 @@ func (s *service) isFailing(now time.Duration) bool {
 	return s.failure != "" && now-s.lastFailed < failureEnds
 }
 
-func (n *notifier) status(m *Machine) WebPushStatus {
-	status := WebPushStatus{Off: m.chat.WebPush().Off, Unconfirmed: pushUnconfirmed(m), Waiting: m.chat.AlertCount()}
+// Status describes the waiting alerts and the results from each push service.
+func (n *Notifier) Status(h Host) WebPushStatus {
+	status := WebPushStatus{Off: h.Chat().WebPush().Off, Unconfirmed: IsUnconfirmed(h), Waiting: h.Chat().AlertCount()}
 	line := func(name string) *ServiceStatus {
 		for i := range status.Services {
 			if status.Services[i].Name == name {
@@ -78,13 +79,13 @@ func (n *notifier) status(m *Machine) WebPushStatus {
 		l.Accepted = s.accepted
 		l.Gone = s.gone
 		l.Failed = s.failed
-		if s.isFailing(m.now) {
+		if s.isFailing(h.Now()) {
 			l.FailingFor = s.lastFailed - s.first
 			l.Failure = s.failure
 		}
 	}
-	for _, uid := range m.chat.Subscribers() {
-		for _, sub := range m.chat.Subscriptions(uid) {
+	for _, uid := range h.Chat().Subscribers() {
+		for _, sub := range h.Chat().Subscriptions(uid) {
 			l := line(sub.Service.Name)
 			l.Subscriptions++
 			onlyAnother := func(s service) bool { return s.name == l.Name && s.account != 0 && s.account != uid }

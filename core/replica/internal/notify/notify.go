@@ -1,4 +1,4 @@
-package replica
+package notify
 
 import (
 	"cmp"
@@ -7,16 +7,13 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/replica/internal/part"
 )
 
-// The leader sends the chat's alerts to push services (core/chat/rules/notifications.md). Two rules give guarantee G18:
-//
-//   - It moves a subscription's position with chat.Notified only after the service has accepted. The next leader goes on from there, so
-//     a notification may be repeated, but is not lost.
-//   - It decides from the state at the moment of sending, and only while a recent read index shows that it still leads.
+// Notifier decides which notifications to send, and when. Its state is not persisted.
+type Notifier struct {
+	holdCalls time.Duration // replica.Config.HoldCalls
 
-// notifier is all that a replica remembers of notifications. None of it is stored.
-type notifier struct {
 	spare    chat.PushKey
 	lastID   uint64
 	requests []request // that are out, by id
@@ -36,6 +33,9 @@ type leading struct {
 	next       chat.UID // where the next round begins, so that everybody has a turn at a busy service
 }
 
+// New returns a Notifier whose leadership lease lasts twice holdCalls.
+func New(holdCalls time.Duration) Notifier { return Notifier{holdCalls: holdCalls} }
+
 // request is a Notification that is out.
 type request struct {
 	id           uint64
@@ -45,7 +45,7 @@ type request struct {
 	conversation chat.ConversationID // 0: a summary, or a test
 	message      uint64
 	short        bool
-	testers      []key // the calls that wait for a test
+	testers      []Tester // the calls that wait for a test
 }
 
 // target is how far the leader is with one subscription.
@@ -84,61 +84,63 @@ const (
 )
 
 // notifies says that this replica is the one to send.
-func notifies(m *Machine) bool {
-	return m.decides() && !m.chat.WebPush().Off && !pushUnconfirmed(m)
+func notifies(h Host) bool {
+	return h.Decides() && !h.Chat().WebPush().Off && !IsUnconfirmed(h)
 }
 
-// pushUnconfirmed says that the cluster was restored, and that the key is still its ancestor's.
-func pushUnconfirmed(m *Machine) bool {
-	w := m.chat.WebPush()
-	return w.Key != (chat.PushKey{}) && w.Epoch != m.cfg.Epoch
+// IsUnconfirmed reports whether the cluster was restored from a backup and the operator has not yet confirmed that.
+func IsUnconfirmed(h Host) bool {
+	w := h.Chat().WebPush()
+	return w.Key != (chat.PushKey{}) && w.Epoch != h.Epoch()
 }
 
-func (n *notifier) deadline(m *Machine) time.Duration {
-	if m.chat.AlertCount()+len(n.targets) == 0 || !notifies(m) {
-		return never
+// Deadline returns the time at which Tend next has work.
+func (n *Notifier) Deadline(h Host) time.Duration {
+	if h.Chat().AlertCount()+len(n.targets) == 0 || !notifies(h) {
+		return part.Never
 	}
-	return max(n.lookAt, m.now)
+	return max(n.lookAt, h.Now())
 }
 
-func (n *notifier) soon(at time.Duration) { n.lookAt = min(n.lookAt, at) }
+func (n *Notifier) soon(at time.Duration) { n.lookAt = min(n.lookAt, at) }
 
 // nextRound is when to go on with notifications that are due. They yield to broadcasts, which need the same processors.
-func nextRound(m *Machine) time.Duration {
-	if m.now < m.door.broadcastUntil {
-		return m.now + 5*lookAgain
+func nextRound(h Host) time.Duration {
+	if h.Broadcasting() {
+		return h.Now() + 5*lookAgain
 	}
-	return m.now + lookAgain
+	return h.Now() + lookAgain
 }
 
-// tend makes a round through all subscriptions, if one is due.
-func (n *notifier) tend(m *Machine, now time.Duration, out *Output) {
-	if now < n.deadline(m) {
+// Tend runs a round through all subscriptions, if one is due.
+func (n *Notifier) Tend(h Host) {
+	now := h.Now()
+	if now < n.Deadline(h) {
 		return
 	}
 	n.lookAt = now + lookEvery
 	for i := range n.services {
 		n.services[i].begun = 0
 	}
-	subscribers := m.chat.Subscribers()
+	subscribers := h.Chat().Subscribers()
 	first, _ := slices.BinarySearch(subscribers, n.next)
 	for _, uid := range slices.Concat(subscribers[first:], subscribers[:first]) {
-		if len(m.chat.Alerts(uid)) == 0 {
+		if len(h.Chat().Alerts(uid)) == 0 {
 			continue
 		}
-		silent := isSilent(m, uid)
-		for _, sub := range m.chat.Subscriptions(uid) {
-			n.serveSubscription(m, uid, &sub, silent, out)
+		silent := isSilent(h, uid)
+		for _, sub := range h.Chat().Subscriptions(uid) {
+			n.serveSubscription(h, uid, &sub, silent)
 		}
 	}
-	m.wall.endLocalTimes()
-	n.fetchTexts(m, out)
-	n.commitNotified(m, out)
+	h.EndLocalTimes()
+	n.fetchTexts(h)
+	n.commitNotified(h)
 }
 
 // serveSubscription sends the next notification to a device, if there is one and nothing is in the way.
-func (n *notifier) serveSubscription(m *Machine, uid chat.UID, sub *chat.Subscription, silent bool, out *Output) {
-	alerts := m.chat.Alerts(uid)
+func (n *Notifier) serveSubscription(h Host, uid chat.UID, sub *chat.Subscription, silent bool) {
+	alerts := h.Chat().Alerts(uid)
 	if alerts[len(alerts)-1].Message <= sub.Through {
 		return
 	}
@@ -147,17 +149,17 @@ func (n *notifier) serveSubscription(m *Machine, uid chat.UID, sub *chat.Subscri
 		return
 	}
 	service := n.service(sub.Service.Name)
-	blocked := silent || m.now < t.sendAt || service.out >= maxRequests || service.begun == maxInRound
-	due := dueAlerts(m, t, sub.Device, alerts, blocked)
+	blocked := silent || h.Now() < t.sendAt || service.out >= maxRequests || service.begun == maxInRound
+	due := dueAlerts(h, t, sub.Device, alerts, blocked)
 	if len(due) == 0 || blocked {
 		return
 	}
-	content, complete := n.contentOf(m, uid, due)
-	if n.stillLeads(m) && complete {
-		t.request = n.startNotification(m, uid, sub, content, t.short, nil, out)
+	content, complete := n.contentOf(h, uid, due)
+	if n.stillLeads(h) && complete {
+		t.request = n.startNotification(h, uid, sub, content, t.short, nil)
 		n.next = uid + 1
 		if service.begun++; service.begun == maxInRound {
-			n.soon(nextRound(m))
+			n.soon(nextRound(h))
 		}
 	}
 }
@@ -167,7 +169,7 @@ func compareTarget(t target, subscription uint64) int {
 }
 
 // target finds or makes the one of a subscription.
-func (n *notifier) target(uid chat.UID, sub *chat.Subscription) *target {
+func (n *Notifier) target(uid chat.UID, sub *chat.Subscription) *target {
 	i, found := slices.BinarySearchFunc(n.targets, sub.ID, compareTarget)
 	if !found {
 		n.targets = slices.Insert(n.targets, i, target{account: uid, subscription: sub.ID})
@@ -179,76 +181,79 @@ func (n *notifier) target(uid chat.UID, sub *chat.Subscription) *target {
 
 // dueAlerts lists what is to be sent to a device now, the oldest first. It moves t.through up to the first alert that needs sending.
 // With onlyFirst it stops there: a round must not go through all that waits for a dead service.
-func dueAlerts(m *Machine, t *target, dev chat.DeviceID, alerts []chat.Alert, onlyFirst bool) (due []*chat.Alert) {
-	now := m.clusterNow(m.now)
-	delay := m.chat.WebPush().DelayNs()
+func dueAlerts(h Host, t *target, dev chat.DeviceID, alerts []chat.Alert, onlyFirst bool) (due []*chat.Alert) {
+	now := h.ClusterNow()
+	delay := h.Chat().WebPush().DelayNs()
 	i, _ := slices.BinarySearchFunc(alerts, t.through+1, func(a chat.Alert, message uint64) int { return cmp.Compare(a.Message, message) })
 	for ; i < len(alerts) && now-alerts[i].Time >= delay && !(onlyFirst && len(due) > 0); i++ {
-		if alert := &alerts[i]; !t.hasHanded(alert) && m.chat.Notifies(dev, alert, now) {
+		if alert := &alerts[i]; !t.hasHanded(alert) && h.Chat().Notifies(dev, alert, now) {
 			due = append(due, alert)
 		} else if len(due) == 0 {
 			t.through = alert.Message
 		}
 	}
-	t.handed = slices.DeleteFunc(t.handed, func(h handed) bool { return h.message <= t.through })
+	t.handed = slices.DeleteFunc(t.handed, func(done handed) bool { return done.message <= t.through })
 	return due
 }
 
 func (t *target) hasHanded(alert *chat.Alert) bool {
-	return slices.ContainsFunc(t.handed, func(h handed) bool { return h.conversation == alert.Conversation && alert.Message <= h.message })
+	return slices.ContainsFunc(t.handed, func(done handed) bool {
+		return done.conversation == alert.Conversation && alert.Message <= done.message
+	})
 }
 
 // stillLeads says that a majority has lately taken this replica for the leader. A leader that is cut off has an old state: it might
 // send to a device that has ended. It asks again before the last answer is too old.
-func (n *notifier) stillLeads(m *Machine) bool {
-	if !n.confirming && m.now+m.cfg.HoldCalls >= n.leadsUntil {
+func (n *Notifier) stillLeads(h Host) bool {
+	if !n.confirming && h.Now()+n.holdCalls >= n.leadsUntil {
 		n.confirming = true
-		m.askRead(m.now, pendingRead{forNotifier: true})
+		h.ConfirmLead()
 	}
-	return m.now < n.leadsUntil
+	return h.Now() < n.leadsUntil
 }
 
-// leadConfirmed takes the read index that stillLeads has asked for. It counts for twice Config.HoldCalls from the asking.
-func (n *notifier) leadConfirmed(m *Machine, p *pendingRead) {
+// LeadConfirmed renews the lease after Host.ConfirmLead has succeeded. The lease starts when Raft was first asked.
+func (n *Notifier) LeadConfirmed(askedAt time.Duration) {
 	if n.confirming {
 		n.confirming = false
-		n.leadsUntil = p.until + m.cfg.HoldCalls
+		n.leadsUntil = askedAt + 2*n.holdCalls
 		n.lookAt = 0
 	}
 }
 
-// leadUnconfirmed notes that no read index has come. The next round asks again.
-func (n *notifier) leadUnconfirmed() { n.confirming = false }
+// LeadUnconfirmed notes that Host.ConfirmLead has failed. The next round asks again.
+func (n *Notifier) LeadUnconfirmed() { n.confirming = false }
 
-func (n *notifier) startNotification(m *Machine, uid chat.UID, sub *chat.Subscription, content Content, short bool, testers []key, out *Output) uint64 {
+func (n *Notifier) startNotification(h Host, uid chat.UID, sub *chat.Subscription, content Content, short bool, testers []Tester) uint64 {
 	n.lastID++
 	n.service(sub.Service.Name).out++
 	n.requests = append(n.requests, request{n.lastID, sub.Service.Name, uid, sub.ID, content.Conversation, content.Index, short, testers})
-	content.Badge = m.chat.Badge(uid)
-	out.Notifications = append(out.Notifications, Notification{
+	content.Badge = h.Chat().Badge(uid)
+	h.Send(Notification{
 		ID: n.lastID, Account: uid, Device: sub.Device, Service: sub.Service.Name, Trusted: sub.Service.Added,
-		Endpoint: sub.Endpoint, PublicKey: sub.PublicKey, Auth: sub.Auth, Page: sub.Page, Key: m.chat.WebPush().Key,
+		Endpoint: sub.Endpoint, PublicKey: sub.PublicKey, Auth: sub.Auth, Page: sub.Page, Key: h.Chat().WebPush().Key,
 		Short: short, Content: content,
 	})
 	return n.lastID
 }
 
-func (n *notifier) done(m *Machine, in NotificationDone, out *Output) {
+// Done handles the result of a Notification. If that was a test, Done returns the calls that are waiting for it.
+func (n *Notifier) Done(h Host, in NotificationDone) []Tester {
 	i, found := slices.BinarySearchFunc(n.requests, in.ID, func(r request, id uint64) int { return cmp.Compare(r.id, id) })
-	invariant(found, "notification %d is not out", in.ID)
+	if !found {
+		panic(fmt.Sprintf("replica: notification %d is not out", in.ID))
+	}
 	r := n.requests[i]
 	n.requests = slices.Delete(n.requests, i, i+1)
 	if in.Outcome == TooLong && r.short {
 		in.Outcome = Failed
 	}
-	n.service(r.service).count(r.account, &in, m.now)
-	for _, tester := range r.testers {
-		testDone(m, tester, &in, out)
-	}
+	n.service(r.service).count(r.account, &in, h.Now())
 	if i, found := slices.BinarySearchFunc(n.targets, r.subscription, compareTarget); found && n.targets[i].request == r.id {
-		n.targets[i].take(&r, &in, m.now)
+		n.targets[i].take(&r, &in, h.Now())
 	}
-	n.soon(nextRound(m))
+	n.soon(nextRound(h))
+	return r.testers
 }
 
 // take notes what has come of a target's request.
@@ -274,49 +279,49 @@ func (t *target) take(r *request, in *NotificationDone, now time.Duration) {
 }
 
 // commitNotified proposes the positions that have moved, and forgets the targets that have nothing left to remember.
-func (n *notifier) commitNotified(m *Machine, out *Output) {
-	if m.now < n.commitAt {
+func (n *Notifier) commitNotified(h Host) {
+	if h.Now() < n.commitAt {
 		return
 	}
 	var items []chat.NotifiedItem
 	n.targets = slices.DeleteFunc(n.targets, func(t target) bool {
-		list := m.chat.Subscriptions(t.account)
-		alerts := m.chat.Alerts(t.account)
+		list := h.Chat().Subscriptions(t.account)
+		alerts := h.Chat().Alerts(t.account)
 		i := slices.IndexFunc(list, func(sub chat.Subscription) bool { return sub.ID == t.subscription })
 		if i >= 0 && (t.gone || t.through > list[i].Through) {
 			items = append(items, chat.NotifiedItem{Account: t.account, Subscription: t.subscription, Through: t.through, Gone: t.gone})
 			return false
 		}
 		caughtUp := len(alerts) == 0 || alerts[len(alerts)-1].Message <= t.through
-		return i < 0 || (t.request == 0 && m.now >= t.sendAt && caughtUp)
+		return i < 0 || (t.request == 0 && h.Now() >= t.sendAt && caughtUp)
 	})
-	n.commitAt = m.now + commitEvery
-	for part := range slices.Chunk(items, chat.MaxItems) {
-		m.proposeOwn(m.now, chat.Notified{Items: part}, out)
+	n.commitAt = h.Now() + commitEvery
+	for chunk := range slices.Chunk(items, chat.MaxItems) {
+		h.Propose(chat.Notified{Items: chunk})
 	}
 }
 
-// applied follows the entry just applied.
-func (n *notifier) applied(m *Machine, out *Output) {
-	pushNotifyChanged(m, out)
-	n.texts.forget(m.outcome.Edited)
-	if m.outcome.ErasedChanged {
+// Applied discards the cached texts that a log entry has just edited or erased.
+func (n *Notifier) Applied(outcome *chat.Outcome) {
+	n.texts.forget(outcome.Edited)
+	if outcome.ErasedChanged {
 		n.texts.list = nil
 	}
 }
 
-// installed forgets all texts, because the snapshot may have edited or erased them.
-func (n *notifier) installed() { n.texts = messageTexts{} }
+// Installed discards all cached texts, because a snapshot may have edited or erased them.
+func (n *Notifier) Installed() { n.texts = messageTexts{} }
 
-// deposed forgets what only a leader knows. Its requests stay out until the shell answers them.
-func (n *notifier) deposed() {
+// Deposed discards the state that only a leader needs. Requests remain open until the shell responds to them.
+func (n *Notifier) Deposed() {
 	n.leading = leading{}
 	for i := range n.services {
 		n.services[i].failure = ""
 	}
 }
 
-func (n *notifier) clone() notifier {
+// Clone returns a copy that shares no mutable state with n.
+func (n *Notifier) Clone() Notifier {
 	c := *n
 	c.requests = slices.Clone(n.requests)
 	c.services = slices.Clone(n.services)
@@ -325,15 +330,14 @@ func (n *notifier) clone() notifier {
 		c.targets[i].handed = slices.Clone(c.targets[i].handed)
 	}
 	c.texts.list = slices.Clone(n.texts.list)
-	c.texts.asked = slices.Clone(n.texts.asked)
 	c.texts.wanted = slices.Clone(n.texts.wanted)
 	return c
 }
 
-// summary is for Machine.Hash. It is empty as long as there was nothing to send.
-func (n *notifier) summary() string {
+// Summary describes the state for the replica's hash. It is empty until there has been something to send.
+func (n *Notifier) Summary() string {
 	if n.lastID == 0 && n.lookAt == 0 {
 		return ""
 	}
-	return fmt.Sprint(n.lastID, len(n.requests), n.targets, n.lookAt, n.commitAt, n.leadsUntil, len(n.texts.list), n.texts.read.id)
+	return fmt.Sprint(n.lastID, len(n.requests), n.targets, n.lookAt, n.commitAt, n.leadsUntil, len(n.texts.list))
 }

@@ -1,0 +1,43 @@
+package notify
+
+import (
+	"slices"
+
+	"parley/core/chat"
+)
+
+// KeepSpare stores a random key from the shell for ProposeKey.
+func (n *Notifier) KeepSpare(key chat.PushKey) { n.spare = key }
+
+// NeedsKey reports whether the cluster has no push key yet and this replica can propose one.
+func (n *Notifier) NeedsKey(h Host) bool {
+	return notifies(h) && h.Chat().WebPush().Key == (chat.PushKey{}) && n.spare != (chat.PushKey{})
+}
+
+// ProposeKey proposes the spare key as the cluster's push key. NeedsKey must be true.
+func (n *Notifier) ProposeKey(h Host) { h.Propose(chat.SetPushKey{Key: n.spare, Epoch: h.Epoch()}) }
+
+// Tester identifies a call that is waiting for the result of a test notification.
+type Tester struct{ Conn, ID uint64 }
+
+// maxTesters is how many calls can wait for the same test.
+const maxTesters = 8
+
+// JoinTest adds a call to the test that is already running for a subscription. It returns false if there is no such
+// test, or if too many calls are waiting for it.
+func (n *Notifier) JoinTest(sub *chat.Subscription, t Tester) bool {
+	i := slices.IndexFunc(n.requests, func(r request) bool { return r.subscription == sub.ID && r.testers != nil })
+	if i < 0 || len(n.requests[i].testers) >= maxTesters {
+		return false
+	}
+	n.requests[i].testers = append(slices.Clip(n.requests[i].testers), t)
+	return true
+}
+
+// IsSaturated reports whether a push service has reached the limit for open requests.
+func (n *Notifier) IsSaturated(service string) bool { return n.service(service).out >= maxRequests }
+
+// StartTest sends a test notification. Unlike alerts, tests are sent by any replica.
+func (n *Notifier) StartTest(h Host, uid chat.UID, sub *chat.Subscription, t Tester) {
+	n.startNotification(h, uid, sub, Content{Kind: OfTest}, true, []Tester{t})
+}

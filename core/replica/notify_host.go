@@ -1,0 +1,106 @@
+package replica
+
+import (
+	"cmp"
+	"fmt"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica/internal/notify"
+	"parley/core/row"
+)
+
+// notifier is the notify.Notifier together with its read of the store. It implements reader.
+type notifier struct {
+	notify.Notifier
+	texts textRead
+}
+
+// textRead is the read that fetches the messages of some alerts.
+type textRead struct {
+	storeRead
+	alerts []chat.Alert // never modified, so clones can share it
+}
+
+func (n *notifier) deposed() {
+	n.Deposed()
+	n.texts = textRead{}
+}
+
+func (n *notifier) installed() {
+	n.Installed()
+	n.texts = textRead{}
+}
+
+func (n *notifier) clone() notifier { return notifier{n.Clone(), n.texts} }
+
+func (n *notifier) summary() string {
+	if s := n.Summary(); s != "" {
+		return fmt.Sprint(s, " ", n.texts.id)
+	}
+	return ""
+}
+
+// Each message is validated separately. The next round asks again for the texts that are still missing.
+func (n *notifier) pending() *storeRead            { return &n.texts.storeRead }
+func (n *notifier) needs() need                    { return need{} }
+func (n *notifier) overtaken(*Machine, raft.Index) {}
+
+func (n *notifier) take(m *Machine, v view, _ *Output) {
+	asked := n.texts.alerts
+	n.texts.alerts = nil
+	n.Wake()
+	for _, alert := range asked {
+		own, ok := v.next(m, len(rangesOf(&alert)), need{conversation: alert.Conversation, from: alert.Seq})
+		if !ok {
+			continue
+		}
+		msg, err := revisedMessage(m, own.current())
+		if err != nil {
+			m.stop("read message %d of conversation %d: %v; verify the store", alert.Seq, alert.Conversation, err)
+			return
+		}
+		n.TextFetched(&alert, &msg)
+	}
+}
+
+// rangesOf asks for an alert's message, and then for its newest text.
+func rangesOf(alert *chat.Alert) []row.Range {
+	return append([]row.Range{chat.MessageAt(alert.Message)}, chat.RevisionRanges(alert.Conversation, alert.Seq, alert.Seq)...)
+}
+
+// revisedMessage reads the rows of rangesOf.
+func revisedMessage(m *Machine, rows []row.Row) (chat.Message, error) {
+	if len(rows) == 0 {
+		return chat.Message{}, errRowMissing
+	}
+	msg, err := chat.MessageOf(rows[0])
+	revisions, revisionErr := chat.RevisionsOf(rows[1:])
+	return m.chat.Revised(msg, revisions), cmp.Or(err, revisionErr)
+}
+
+// notifyHost implements notify.Host.
+type notifyHost struct{ host }
+
+func (m *Machine) notifyHost() notifyHost { return notifyHost{host{m}} }
+
+func (h notifyHost) ConfirmLead()        { h.m.askRead(h.m.now, pendingRead{forNotifier: true}) }
+func (h notifyHost) Broadcasting() bool  { return h.m.now < h.m.door.broadcastUntil }
+func (h notifyHost) EndLocalTimes()      { h.m.wall.endLocalTimes() }
+func (h notifyHost) Send(n Notification) { h.m.out.Notifications = append(h.m.out.Notifications, n) }
+
+func (h notifyHost) LocalTime(zone string, fallback int) (date int64, offset int, known bool) {
+	return h.m.wall.localTime(h.m, zone, fallback)
+}
+
+func (h notifyHost) FetchTexts(alerts []chat.Alert) {
+	m := h.m
+	if m.notifier.texts.id != 0 {
+		return
+	}
+	var ranges []row.Range
+	for i := range alerts {
+		ranges = append(ranges, rangesOf(&alerts[i])...)
+	}
+	m.notifier.texts = textRead{m.startRead(ranges, m.out), alerts}
+}
