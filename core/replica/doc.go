@@ -81,6 +81,7 @@
 //   - host.go: what all parts may ask of the replica.
 //   - files_host.go, files_shell.go, files_queries.go: internal/files.
 //   - notify_host.go, notify_shell.go, notify_calls.go: internal/notify.
+//   - clock_host.go: internal/wallclock.
 //   - refresh_host.go: internal/refresh.
 //
 // # Parts that own their state
@@ -91,16 +92,6 @@
 //
 // Common: applied, cfg, chat, now, outcome, rout.
 //
-// # The wall clock
-//
-//   - clock.go: what a replica asks its shell about the date and time zones, and the date that a majority's clocks have reached.
-//
-// State: wall.
-//
-// Entry points: ask, read, hear, deposed, summary, localTime, endLocalTimes, zone, offsetSec, majorityDate, beginRound, nextRoundAt.
-//
-// Uses: date, notifier, raft, role, scheduler.
-//
 // # Scheduled messages and reminders
 //
 //   - scheduler.go: the leader proposes what is due.
@@ -109,7 +100,7 @@
 //
 // Entry points: tend, deadline, applied, deposed, status, clone, summary, clockRead, ownEntry, entryOf.
 //
-// Uses: date, door, room, store, wall.
+// Uses: date, door, role, room, store, wall.
 //
 // # Erasure
 //

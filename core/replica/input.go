@@ -414,7 +414,7 @@ type PeerMessage struct {
 	Reserve *chat.ReserveFile // to the leader: see internal/files
 	Relay   *Relay            // to the leader: see relay.go
 
-	Clock *ClockMessage // from the leader, and back: see clock.go
+	Clock *ClockMessage // from the leader, and back: see internal/wallclock
 
 	Survey  *LogSurvey    // from a restarted replica, and back: see rejoin.go
 	History *HistoryCheck // to the sender of a snapshot, and back: see arriving_history.go
@@ -565,7 +565,7 @@ type Output struct {
 	FileJobs []FileJob // see files_shell.go
 
 	Notifications []Notification // see notify_shell.go
-	Clock         *ClockQuery    // see clock.go
+	Clock         *ClockQuery    // see clock_host.go
 
 	Purge *Purge // see purge.go
 

@@ -86,11 +86,11 @@ func (m *Machine) notifyHost() notifyHost { return notifyHost{host{m}} }
 
 func (h notifyHost) ConfirmLead()        { h.m.askRead(h.m.now, pendingRead{forNotifier: true}) }
 func (h notifyHost) Broadcasting() bool  { return h.m.now < h.m.door.broadcastUntil }
-func (h notifyHost) EndLocalTimes()      { h.m.wall.endLocalTimes() }
+func (h notifyHost) EndLocalTimes()      { h.m.wall.EndLocalTimes() }
 func (h notifyHost) Send(n Notification) { h.m.out.Notifications = append(h.m.out.Notifications, n) }
 
 func (h notifyHost) LocalTime(zone string, fallback int) (date int64, offset int, known bool) {
-	return h.m.wall.localTime(h.m, zone, fallback)
+	return h.m.wall.LocalTime(h.m.clockHost(), zone, fallback)
 }
 
 func (h notifyHost) FetchTexts(alerts []chat.Alert) {

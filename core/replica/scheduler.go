@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/replica/internal/wallclock"
 	"parley/core/session"
 )
 
-// The leader proposes a chat.Fire for each item that is due by the majority's date (clock.go), and a chat.TellWriter for each account
+// The leader proposes a chat.Fire for each item that is due by the majority's date (internal/wallclock), and a chat.TellWriter for each account
 // that has to hear of one. It remembers nothing that the next leader would need: what is still in the state is still to be done, and
 // Apply ignores an entry that comes twice or too late (G23).
 //
@@ -56,7 +57,7 @@ func (s *scheduler) deadline(m *Machine) time.Duration {
 func (s *scheduler) soon(at time.Duration) { s.lookAt = min(s.lookAt, at) }
 
 // tend takes up what is due, and has the clocks asked when more may be.
-func (s *scheduler) tend(m *Machine, out *Output) {
+func (s *scheduler) tend(m *Machine) {
 	if m.now < s.deadline(m) {
 		return
 	}
@@ -65,23 +66,23 @@ func (s *scheduler) tend(m *Machine, out *Output) {
 		_, underWay := m.door.waiting[f.ask]
 		return !underWay
 	})
-	date, usableIn := m.wall.majorityDate(m)
+	date, usableIn := m.wall.MajorityDate(m.clockHost())
 	if usableIn == 0 {
 		s.takeUp(m, date)
 	} else if usableIn != never {
 		s.soon(m.now + usableIn)
 	}
 	if m.now >= s.nextRoundAt(m, date) {
-		m.wall.beginRound(m, out)
+		m.wall.BeginRound(m.clockHost(), m.role.Term)
 	}
 	s.soon(s.nextRoundAt(m, date))
 }
 
 func (s *scheduler) nextRoundAt(m *Machine, date int64) time.Duration {
 	l := m.chat.Schedules()
-	at := m.wall.nextRoundAt(m, l.NextWriterDue(date))
+	at := m.wall.NextRoundAt(m.clockHost(), l.NextWriterDue(date))
 	if l.FirstDue() <= date || len(l.Untold()) > 0 { // there is work for which the date must stay usable
-		at = min(at, m.wall.nextRoundAt(m, 0))
+		at = min(at, m.wall.NextRoundAt(m.clockHost(), 0))
 	}
 	return at
 }
@@ -147,12 +148,12 @@ func (s *scheduler) fire(m *Machine, uid chat.UID, date int64, room *flightRoom)
 	for c, repeat := range l.DueOf(uid, date, firedOfOne) {
 		c.Fork = m.cfg.Fork
 		if repeat != (chat.Repeat{}) {
-			zone, known := m.wall.zone(repeat.Zone, date)
+			zone, known := m.wall.Zone(repeat.Zone, date)
 			if !known {
 				return
 			}
 			if zone != nil {
-				c.Next = repeat.Next(date, zone.offsetSec)
+				c.Next = repeat.Next(date, func(at int64) int { return wallclock.OffsetSec(zone, at) })
 			}
 		}
 		send := l.SendOf(uid, c.ID)

@@ -1,4 +1,4 @@
-package replica
+package wallclock
 
 import (
 	"fmt"
@@ -6,79 +6,44 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/core/replica/internal/part"
 )
 
-// A replica has no wall clock. Each call brings the date, and for all else it asks its shell, here and nowhere else.
-//
-// One wall clock can be wrong. So before the leader does anything that is bound to a date, it asks all voters for theirs, in a round.
-// The majority's date is the highest one that a quorum has reached in that round. A minority of clocks can neither advance it, nor hold
-// it back while the others answer. No reading is counted on from, so this rests on no assumption about the speed of clocks.
-
-// ClockQuery asks the shell for the wall clock, and about some time zones. One is out at a time.
-type ClockQuery struct {
-	Zones  []string
-	Around int64 // if it is not 0, the answer also has the zones' Rules around this date
+// Host is the replica as the clock sees it.
+type Host interface {
+	// Now returns the monotonic time of the current step.
+	Now() time.Duration
+	// Members returns the membership that is in force.
+	Members() *raft.Members
+	// Send sends a message to a peer, which passes it to Hear. The message may be lost.
+	Send(to raft.ID, msg *ClockMessage)
+	// LocalTimesChanged is called when LocalTime has new results.
+	LocalTimesChanged()
+	// DatesChanged is called when MajorityDate or Zone may have a new result.
+	DatesChanged()
 }
 
-// ZonesBeforeMs and ZonesAfterMs say how far ZoneRules must reach from ClockQuery.Around. That covers a monthly repetition.
-const (
-	ZonesBeforeMs int64 = 3 * dayMs
-	ZonesAfterMs  int64 = 40 * dayMs
-
-	dayMs = 24 * 3600 * 1000
-)
-
-// ClockRead answers a ClockQuery. Zones that the shell does not know are left out.
-type ClockRead struct {
-	Date    int64 // Unix milliseconds
-	Offsets []ZoneOffset
+// Config contains the settings that are fixed while a replica runs.
+type Config struct {
+	ID       raft.ID
+	Base     time.Duration // as in raft.Config
+	Adaptive bool          // as in raft.Config
 }
 
-func (ClockRead) isInput() {}
+// Clock is everything that a replica knows about dates and time zones. Its slices are never modified in place, so
+// copying a Clock clones it.
+type Clock struct {
+	cfg Config
 
-// ZoneOffset says how many minutes a time zone is east of UTC now.
-type ZoneOffset struct {
-	Zone    string
-	Minutes int
-
-	Rules *ZoneRules // nil without ClockQuery.Around
-}
-
-// ZoneRules has the offsets of a zone over some time.
-type ZoneRules struct {
-	Spans []ZoneSpan // at least one, in order. The first also stands for all dates before it
-}
-
-// ZoneSpan says how many seconds a zone is east of UTC from a date on.
-type ZoneSpan struct {
-	From    int64
-	Seconds int
-}
-
-// offsetSec is for chat.Repeat.Next.
-func (z *ZoneRules) offsetSec(date int64) int {
-	i := len(z.Spans) - 1
-	for i > 0 && z.Spans[i].From > date {
-		i--
-	}
-	return z.Spans[i].Seconds
-}
-
-// ClockMessage is the leader's question for a voter's wall clock, or the answer.
-type ClockMessage struct {
-	Round  uint64
-	Date   int64 // in an answer: read after the question came
-	Answer bool
-}
-
-// wallClock is all that a replica knows of wall clocks and zones. No list in it is changed in place, so a copy is a clone.
-type wallClock struct {
 	wanted clockNeeds // of the next ClockQuery
 	asked  clockNeeds // of the one that is out …
 	out    bool       // … if one is
 
 	leaderClock
 }
+
+// New returns a Clock that has not been read yet.
+func New(cfg Config) Clock { return Clock{cfg: cfg} }
 
 type leaderClock struct {
 	pace  roundPace
@@ -92,8 +57,8 @@ type leaderClock struct {
 
 // clockNeeds says who waits for a ClockQuery.
 type clockNeeds struct {
-	local  []string // zones for localTime, sorted
-	rules  []string // zones for zone, …
+	local  []string // zones for LocalTime, sorted
+	rules  []string // zones for Zone, …
 	around int64    // … around this date
 	askers []asker
 }
@@ -111,15 +76,16 @@ type roundPace struct {
 	late bool          // a response missed its round
 }
 
-// next is the pace of the following round. Only late responses lengthen a round, because silence may be an outage.
-func (p roundPace) next(m *Machine) roundPace {
+// nextPace is the pace of the following round. Only late responses lengthen a round, because silence may be an outage.
+func (c *Clock) nextPace() roundPace {
+	p := c.pace
 	switch {
-	case !m.cfg.Raft.Adaptive:
+	case !c.cfg.Adaptive:
 		return roundPace{}
 	case p.took != 0:
 		p.life = 2 * p.took
 	case p.late:
-		p.life = 2 * roundLife(m)
+		p.life = 2 * c.roundLife()
 	}
 	return roundPace{life: min(p.life, longestRound)}
 }
@@ -129,7 +95,7 @@ type localTimes struct {
 	read     ClockRead
 	readAt   time.Duration
 	covered  []string // the zones that it was asked for; nil: there is no answer yet
-	needed   []string // since the last endLocalTimes …
+	needed   []string // since the last EndLocalTimes …
 	outdated bool     // … and whether the answer was too old, or lacked one of them
 }
 
@@ -158,44 +124,42 @@ const (
 )
 
 // roundLife is how long the answers of a round count, from its beginning. A longer election timeout means slow links.
-func roundLife(m *Machine) time.Duration { return max(time.Second, m.cfg.Raft.Base, m.wall.pace.life) }
+func (c *Clock) roundLife() time.Duration { return max(time.Second, c.cfg.Base, c.pace.life) }
 
-// ask gives the shell a query, if somebody waits and none is out.
-func (c *wallClock) ask(out *Output) {
+// Ask returns the next query for the shell, or nil if nothing is needed or a query is already open.
+func (c *Clock) Ask() *ClockQuery {
 	w := &c.wanted
 	if c.out || len(w.local)+len(w.rules)+len(w.askers) == 0 {
-		return
+		return nil
 	}
 	zones := slices.Concat(w.local, w.rules)
 	slices.Sort(zones)
-	out.Clock = &ClockQuery{Zones: slices.Compact(zones), Around: w.around}
+	query := &ClockQuery{Zones: slices.Compact(zones), Around: w.around}
 	c.asked = c.wanted
 	c.wanted = clockNeeds{}
 	c.out = true
+	return query
 }
 
-// read takes the shell's answer.
-func (c *wallClock) read(m *Machine, in ClockRead, out *Output) {
+// Read handles the shell's response to the open query.
+func (c *Clock) Read(h Host, in ClockRead) {
 	asked := c.asked
 	c.asked = clockNeeds{}
 	c.out = false
-	if m.knowsEveryday() {
-		m.date = in.Date
-	}
 	if asked.local != nil {
-		c.local = localTimes{read: in, readAt: m.now, covered: asked.local}
-		m.notifier.Wake()
+		c.local = localTimes{read: in, readAt: h.Now(), covered: asked.local}
+		h.LocalTimesChanged()
 	}
 	if asked.rules != nil {
 		c.keepRules(asked, in)
-		m.scheduler.clockRead()
+		h.DatesChanged()
 	}
 	for _, a := range asked.askers {
 		answer := &ClockMessage{Round: a.round, Date: in.Date, Answer: true}
-		if a.leader == m.cfg.Raft.ID {
-			c.hear(m, a.leader, answer)
+		if a.leader == c.cfg.ID {
+			c.Hear(h, a.leader, answer)
 		} else {
-			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: a.leader, Clock: answer})
+			h.Send(a.leader, answer)
 		}
 	}
 }
@@ -207,25 +171,25 @@ func findZone(list []ZoneOffset, name string) (ZoneOffset, bool) {
 	return ZoneOffset{Zone: name}, false
 }
 
-// localTime returns the date by this replica's own clock, and a zone's offset in minutes. fallback serves if the shell does not know
-// the zone. While known is false, the shell has to be asked first: see endLocalTimes.
-func (c *wallClock) localTime(m *Machine, zone string, fallback int) (date int64, offset int, known bool) {
+// LocalTime returns the date by this replica's own clock, and a zone's offset in minutes. fallback serves if the shell does not know
+// the zone. While known is false, the shell has to be asked first: see EndLocalTimes.
+func (c *Clock) LocalTime(h Host, zone string, fallback int) (date int64, offset int, known bool) {
 	l := &c.local
 	if i, found := slices.BinarySearch(l.needed, zone); !found {
 		l.needed = slices.Insert(slices.Clip(l.needed), i, zone)
 	}
-	if _, covered := slices.BinarySearch(l.covered, zone); !covered || m.now-l.readAt >= clockGoodFor {
+	if _, covered := slices.BinarySearch(l.covered, zone); !covered || h.Now()-l.readAt >= clockGoodFor {
 		l.outdated = true
 		return 0, 0, false
 	}
 	if z, found := findZone(l.read.Offsets, zone); found {
 		fallback = z.Minutes
 	}
-	return l.read.Date + (m.now - l.readAt).Milliseconds(), fallback, true
+	return l.read.Date + (h.Now() - l.readAt).Milliseconds(), fallback, true
 }
 
-// endLocalTimes has the shell asked for all zones that were needed since the last call, if one of them was not known.
-func (c *wallClock) endLocalTimes() {
+// EndLocalTimes schedules a query for all zones passed to LocalTime since the last call, if any of them was not known.
+func (c *Clock) EndLocalTimes() {
 	if c.local.outdated && c.asked.local == nil {
 		c.wanted.local = c.local.needed
 	}
@@ -233,8 +197,8 @@ func (c *wallClock) endLocalTimes() {
 	c.local.outdated = false
 }
 
-// zone returns the rules of a zone around a date, or nil if the shell does not know it. While known is false, the shell is being asked.
-func (c *wallClock) zone(name string, date int64) (rules *ZoneRules, known bool) {
+// Zone returns the rules of a zone around a date, or nil if the shell does not know it. While known is false, the shell is being asked.
+func (c *Clock) Zone(name string, date int64) (rules *ZoneRules, known bool) {
 	isNear := max(date-c.rulesAround, c.rulesAround-date) < dayMs
 	if z, found := findZone(c.rules, name); found && isNear {
 		return z.Rules, true
@@ -252,7 +216,7 @@ func (c *wallClock) zone(name string, date int64) (rules *ZoneRules, known bool)
 	return nil, false
 }
 
-func (c *wallClock) keepRules(asked clockNeeds, in ClockRead) {
+func (c *Clock) keepRules(asked clockNeeds, in ClockRead) {
 	if asked.around != c.rulesAround || len(c.rules) >= maxKnownZones {
 		c.rules = nil
 	}
@@ -263,23 +227,23 @@ func (c *wallClock) keepRules(asked clockNeeds, in ClockRead) {
 	}
 }
 
-// beginRound asks all voters for their dates.
-func (c *wallClock) beginRound(m *Machine, out *Output) {
-	c.pace = c.pace.next(m)
-	c.round = clockRound{id: max(c.round.id, uint64(m.role.Term)<<32) + 1, began: m.now}
-	self := m.cfg.Raft.ID
+// BeginRound asks all voters for their dates. The caller must be the leader of the term.
+func (c *Clock) BeginRound(h Host, term raft.Term) {
+	c.pace = c.nextPace()
+	c.round = clockRound{id: max(c.round.id, uint64(term)<<32) + 1, began: h.Now()}
+	self := c.cfg.ID
 	question := &ClockMessage{Round: c.round.id}
-	members := m.raft.Members()
+	members := h.Members()
 	for _, s := range members.Servers {
 		if s.ID != self && members.Votes(s.ID) {
-			out.Sends = append(out.Sends, PeerMessage{From: self, To: s.ID, Clock: question})
+			h.Send(s.ID, question)
 		}
 	}
-	c.hear(m, self, question)
+	c.Hear(h, self, question)
 }
 
-// hear takes a question or an answer. Any replica answers any other, because an answer only says what time it is.
-func (c *wallClock) hear(m *Machine, from raft.ID, msg *ClockMessage) {
+// Hear handles a request or a response. Any replica responds to any other, because a response only states the time.
+func (c *Clock) Hear(h Host, from raft.ID, msg *ClockMessage) {
 	r := &c.round
 	switch {
 	case !msg.Answer:
@@ -287,13 +251,13 @@ func (c *wallClock) hear(m *Machine, from raft.ID, msg *ClockMessage) {
 		if !slices.ContainsFunc(others, func(a asker) bool { return a.leader == from }) {
 			c.wanted.askers = append(others, asker{from, msg.Round})
 		}
-	case msg.Round == r.id && m.now < r.began+roundLife(m) && !r.hasAnswered(from):
+	case msg.Round == r.id && h.Now() < r.began+c.roundLife() && !r.hasAnswered(from):
 		r.answers = append(slices.Clip(r.answers), clockAnswer{from, msg.Date})
-		if c.pace.took == 0 && m.raft.Members().Quorum(r.hasAnswered) {
-			c.pace.took = max(m.now-r.began, 1)
+		if c.pace.took == 0 && h.Members().Quorum(r.hasAnswered) {
+			c.pace.took = max(h.Now()-r.began, 1)
 			c.pace.life = min(c.pace.life, 2*c.pace.took)
 		}
-		m.scheduler.clockRead()
+		h.DatesChanged()
 	case !r.hasAnswered(from):
 		c.pace.late = true
 	}
@@ -321,52 +285,52 @@ func (r *clockRound) isComplete(members *raft.Members) bool {
 	return !slices.ContainsFunc(members.Servers, func(s raft.Server) bool { return members.Votes(s.ID) && !r.hasAnswered(s.ID) })
 }
 
-// majorityDate returns the date of the last round. It is 0 while no quorum has answered. usableIn is how long the leader still has to
-// wait for the other voters, or never if the round is too old.
-func (c *wallClock) majorityDate(m *Machine) (date int64, usableIn time.Duration) {
+// MajorityDate returns the date of the last round. It is 0 while no quorum has answered. usableIn is how long the leader still has to
+// wait for the other voters, or part.Never if the round is too old.
+func (c *Clock) MajorityDate(h Host) (date int64, usableIn time.Duration) {
 	r := &c.round
-	members := m.raft.Members()
+	members := h.Members()
 	switch date = r.agreed(members); {
-	case date == 0 || m.now >= r.began+roundLife(m):
-		return date, never
+	case date == 0 || h.Now() >= r.began+c.roundLife():
+		return date, part.Never
 	case r.isComplete(members):
 		return date, 0
 	}
-	return date, max(r.began+roundWait-m.now, 0)
+	return date, max(r.began+roundWait-h.Now(), 0)
 }
 
-// nextRoundAt is when to ask again whether the majority has reached a date. With 0, it is when the last round stops counting.
-func (c *wallClock) nextRoundAt(m *Machine, date int64) time.Duration {
+// NextRoundAt is when to ask again whether the majority has reached a date. With 0, it is when the last round stops counting.
+func (c *Clock) NextRoundAt(h Host, date int64) time.Duration {
 	r := &c.round
-	members := m.raft.Members()
+	members := h.Members()
 	until := func(from int64) time.Duration {
 		return time.Duration(min(date-from, clockGoodFor.Milliseconds())) * time.Millisecond
 	}
 	agreed := r.agreed(members)
 	switch {
 	case r.id == 0:
-		return m.now
+		return h.Now()
 	case agreed == 0 || date == 0:
-		return r.began + roundLife(m)
+		return r.began + c.roundLife()
 	case r.isComplete(members):
 		return r.began + max(until(agreed), minRoundGap)
 	}
 	wait := max(until(agreed), roundWait)
 	for _, a := range r.answers { // with the missing voters, this clock may be in the majority
-		wait = min(wait, max(until(min(a.date, date)), roundLife(m)))
+		wait = min(wait, max(until(min(a.date, date)), c.roundLife()))
 	}
 	return r.began + wait
 }
 
-// deposed forgets what only a leader knows. A query stays out until the shell answers it.
-func (c *wallClock) deposed() {
+// Deposed discards the state that only a leader needs. A query remains open until the shell responds to it.
+func (c *Clock) Deposed() {
 	c.leaderClock = leaderClock{}
 	c.wanted = clockNeeds{askers: c.wanted.askers}
 	c.asked = clockNeeds{askers: c.asked.askers}
 }
 
-// summary is for Machine.Hash. It is empty as long as no leader asks for the majority's date.
-func (c *wallClock) summary() string {
+// Summary describes the state for the replica's hash. It is empty unless a leader has asked for the majority's date.
+func (c *Clock) Summary() string {
 	if c.round.id == 0 && len(c.wanted.askers)+len(c.asked.askers) == 0 {
 		return ""
 	}
