@@ -1,100 +1,113 @@
-// Package replica is one server. It joins raft, the session table, the chat and the feeds to one state machine.
+// Package replica implements one Parley server as a deterministic state machine. It combines Raft, the session table,
+// the chat and the feeds.
 //
-// Step decides, and never waits. Whatever needs the disk, the clock, a password hash or the network is asked for in Output, and
-// comes back as an input. The shell may carry out all of an Output at once and in any order, because the machine produces what depends
-// on a save only after its Stored.
+// Machine.Step makes decisions and never blocks. Anything that needs the disk, a clock, a password hash or the network
+// is requested in Output, and the result returns later as an Input. The code that performs this I/O is called the
+// shell: package realnet in production, and package sim in the simulator. The shell may execute the requests of an
+// Output concurrently and in any order, because the machine withholds everything that depends on a Save until it has
+// received the corresponding Stored.
 //
-// The rest of this comment is a map of the package. The first parts are methods of Machine, and may use each other's state. The last
-// seven own theirs. The package storagetest has the tests that every store must pass.
+// The rest of this comment is a guide to the source. Package storagetest contains the tests that every store must pass.
 //
-// # The machine
+// # The state machine
 //
-//   - input.go: all that can happen to a replica, and all that it can ask for. Read it first.
+//   - input.go: every input and output. Read this file first.
 //   - machine.go, config.go: the state, New and Step.
-//   - duties.go: the work at the end of each Step, with its deadlines.
-//   - consensus.go, cluster_time.go: raft's outputs, messages from peers, and compaction.
-//   - entry.go, apply.go: the bytes of an entry, and how the log becomes state.
-//   - status.go, check.go: what shells and checkers see.
+//   - duties.go: the background work at the end of each Step, and its deadlines.
+//   - consensus.go, cluster_time.go: Raft's outputs, messages from peers and log compaction.
+//   - entry.go, apply.go: encoding log entries and applying them to the state.
+//   - status.go, check.go: status for shells and invariants for checkers.
 //
 // # Commands
 //
-// A command is admitted in stages: does this server lead, is the device known, is the password right? Then it is proposed.
-// Nothing is refused for what the state says before a read index has shown that the state is the present one.
+// Before proposing a command, the server checks that it is the leader, that the device is known and that any password
+// is correct. It rejects a command based on its state only after a read index has shown that the state is current.
 //
-//   - door.go, callers.go: admission, and who waits for which entry.
-//   - password.go, guess.go, reset.go, rate.go, broadcast.go: passwords, and the limits on guesses and floods.
-//   - proof.go, factors.go: proofs beside a password, or in its place.
-//   - evidence.go, own_count.go: what the leader reads from the store for a command.
-//   - operator.go: the commands of operators.
+//   - door.go, callers.go: admission control, and the calls that are waiting for each entry.
+//   - password.go, guess.go, reset.go, rate.go, broadcast.go: passwords and rate limits.
+//   - proof.go, factors.go: 2FA and authentication methods other than passwords.
+//   - evidence.go, own_count.go: the data that the leader reads from the store before proposing a command.
+//   - operator.go: operator commands.
 //
 // # Queries
 //
 //   - query.go: the list of queries.
-//   - read.go, stale.go: read indexes, and reads without one.
-//   - turns.go, reply_size.go, share.go, crowd.go: fair shares of the store, of the server's time and of its connections.
-//   - fetch.go, edits.go, activity.go, mentions.go: the steps that fetch messages with their edits, activities and mentions.
+//   - read.go, stale.go: linearizable reads and stale reads.
+//   - turns.go, reply_size.go, share.go, crowd.go: fair sharing of the store, CPU time and connections.
+//   - fetch.go, edits.go, activity.go, mentions.go: loading messages with their edits, activities and mentions.
 //   - history.go, history_threads.go, message_lists.go, search.go, moderation.go: queries that read the store.
-//   - rooms.go, people.go, choices.go, scheduled.go, user_groups.go, custom_emoji.go, invites.go, admin_lists.go, belongings.go: queries
-//     that are answered from memory.
+//   - rooms.go, people.go, choices.go, scheduled.go, user_groups.go, custom_emoji.go, invites.go, admin_lists.go,
+//     belongings.go: queries that are served from memory.
 //
 // # Feeds
 //
-//   - feeds.go, load.go: the numbers of core/feed become events with their messages, live or from rows.
-//   - presence.go: how the acknowledgements of devices reach the log.
-//   - typing.go: who is writing.
-//   - older_client.go: what a client gets for an event that it does not know.
+//   - feeds.go, load.go: turning the sequence numbers of core/feed into events, either live or from stored rows.
+//   - presence.go: recording devices' acknowledgements in the log.
+//   - typing.go: typing indicators.
+//   - older_client.go: substitutes for events that an older client does not support.
 //
 // # The store
 //
-// One Save is out at a time. Raft's part goes at once. Rows can be computed again from the log, so they gather for 4,096 entries
-// or half a second. Until then the overlay holds the cold ones, so a read never waits for a sync.
+// Only one Save is in progress at a time. Raft's state is saved immediately. Rows can be recomputed from the log, so
+// they are batched for up to 4,096 entries or half a second. In the meantime an in-memory overlay serves the unsaved
+// cold rows, so a read never waits for a sync.
 //
-//   - storage.go, catalogue.go: the contract of a store, and its tables.
-//   - save.go, overlay.go: writing.
-//   - store_read.go: the only way to read rows while the state moves on.
-//   - space.go, space_reserve.go, stall.go, stop.go, ending.go: a disk that fills up, stalls or fails.
-//   - overtime.go: longer waits for requests in a slow cluster.
+//   - storage.go, catalogue.go: the store's contract and tables.
+//   - save.go, overlay.go: writing to the store.
+//   - store_read.go: reading rows while the state keeps changing. All reads must use this file.
+//   - space.go, space_reserve.go, stall.go, stop.go, ending.go: handling a full, stalled or failed disk.
+//   - overtime.go: extending request timeouts in a slow cluster.
 //
 // # Snapshots
 //
-// A snapshot moves in pieces from one store to another. No machine ever holds it.
+// A snapshot is streamed from one store to another in chunks, so the state machine never holds all of it in memory.
 //
-//   - snapshot.go, held.go: its bytes.
-//   - courier.go, courier_flow.go, arriving.go: sending and receiving.
+//   - snapshot.go, held.go: the snapshot format.
+//   - courier.go, courier_flow.go, arriving.go: sending and receiving snapshots.
 //
-// # Damage and rollbacks
+// # Corruption and rollbacks
 //
-//   - digests.go, scrub.go: finding wrong rows.
+//   - digests.go, scrub.go: detecting corrupt rows.
 //   - quarantine.go, mend.go, mend_flow.go, aside.go, sound.go: repairing the rows and the log.
-//   - witness.go, rollback.go: noticing that one server, or all, were put back to an older copy.
-//   - rejoin.go, arriving_history.go: surviving a rollback that no peer can prove, and keeping the only copy after a loss.
+//   - witness.go, rollback.go: detecting that one server or the whole cluster was rolled back to an older copy.
+//   - rejoin.go, arriving_history.go: surviving a rollback that no peer can prove, and preserving the last copy of
+//     data that the other servers have lost.
 //
-// # Members and versions
+// # Membership and versions
 //
-//   - members.go, change.go: changes of members.
+//   - members.go, change.go: membership changes.
 //   - levels.go, bot_legacy.go: feature levels, and the legacy settings that depend on them.
-//   - drain.go, resign.go: moving readers away and handing over, before a stop.
-//   - lost.go, admission.go: which members are lost, and how fast their clients come to the others.
+//   - drain.go, resign.go: moving clients and transferring leadership before a shutdown.
+//   - lost.go, admission.go: tracking unreachable members, and pacing the arrival of their clients.
 //
-// # Parts in their own packages
+// # Parts in internal packages
 //
-//   - host.go: what all parts may ask of the replica.
-//   - files_host.go, files_shell.go, files_queries.go: internal/files.
-//   - notify_host.go, notify_shell.go, notify_calls.go: internal/notify.
-//   - clock_host.go: internal/wallclock.
-//   - refresh_host.go: internal/refresh.
+// The files listed so far define methods of Machine and share its state. A part, in contrast, owns its state and sees
+// the replica only through a host interface, as described in package internal/part. Write every new duty as such a
+// package. Each package comment explains the part's protocol, and these files connect the parts to the replica:
 //
-// # Parts that own their state
+//   - host.go: the host methods that several parts share.
+//   - files_host.go, files_shell.go, files_queries.go: internal/files, which replicates attachments.
+//   - notify_host.go, notify_shell.go, notify_calls.go: internal/notify, which sends push notifications.
+//   - clock_host.go: internal/wallclock, which provides dates and time zones.
+//   - refresh_host.go: internal/refresh, which renews SSO sessions.
 //
-// Each part below keeps its state in one field of Machine, and adds no method to Machine. Other files use only its entry points and its
-// exported names. A part may call the methods of Machine. Of the fields, it uses the common ones and those that its section names.
-// TestReplicaPartsOwnTheirState reads these lists, and compares them with the code.
+// This package re-exports the types that a part exchanges with the shell, mostly as aliases. An Input or a Query must
+// be a defined type instead, because input logs store type names such as "replica.FileDone". To see the fields of a
+// re-exported type, run go doc on the internal package.
+//
+// # Parts in this package
+//
+// The following three parts depend too closely on admission control and the store for a narrow host interface. Each
+// keeps its state in one field of Machine and adds no methods to Machine. Other files may use only the part's entry
+// points and exported names. A part may call any method of Machine, but may access only the common fields and the
+// fields listed in its section. TestReplicaPartsOwnTheirState checks the code against these lists.
 //
 // Common: applied, cfg, chat, now, outcome, rout.
 //
 // # Scheduled messages and reminders
 //
-//   - scheduler.go: the leader proposes what is due.
+//   - scheduler.go: the leader proposes the items that are due.
 //
 // State: scheduler.
 //
@@ -104,25 +117,25 @@
 //
 // # Erasure
 //
-//   - erase.go: the state of the next three.
-//   - erase_expire.go: the leader finds the messages that are too old.
-//   - erase_sweep.go: the leader deletes erased rows in small steps.
-//   - purge.go: each replica removes what is left in its log and its files.
-//   - erase_queries.go: previews, and the list of what was erased.
+//   - erase.go: the state shared by expiry, sweeping and purging.
+//   - erase_expire.go: the leader finds messages that are past their retention period.
+//   - erase_sweep.go: the leader deletes erased rows in small batches.
+//   - purge.go: each replica removes the remaining traces from its log and its files.
+//   - erase_queries.go: erasure previews and the list of erased messages.
 //
 // State: erasure.
 //
-// Entry points: expire, expireDeadline, sweep, sweepDeadline, purge, purgeDeadline, purged, applied, installed, status, summary,
-// readers, survey, previewFetched, pinCount, pinsFetched.
+// Entry points: expire, expireDeadline, sweep, sweepDeadline, purge, purgeDeadline, purged, applied, installed, status,
+// summary, readers, survey, previewFetched, pinCount, pinsFetched.
 //
 // Uses: clockedAt, courier, door, feeds, files, log, overlay, raft, store, turns.
 //
 // # Relayed posts
 //
-//   - relay.go: commands that come from no device go to the leader until they are applied.
-//   - hooks.go, import.go: the posts of programs, and the messages of an import.
+//   - relay.go: forwarding commands without a device to the leader until they are applied.
+//   - hooks.go, import.go: posts from webhooks and bots, and imported messages.
 //   - bot_commands.go: posts that carry a command.
-//   - bot_layout.go: where the attachments of a bot's message begin.
+//   - bot_layout.go: locating the attachments in a bot's message.
 //
 // State: relays.
 //

@@ -11,9 +11,9 @@ import (
 	"parley/core/session"
 )
 
-// The leader proposes a chat.Fire for each item that is due by the majority's date (internal/wallclock), and a chat.TellWriter for each account
-// that has to hear of one. It remembers nothing that the next leader would need: what is still in the state is still to be done, and
-// Apply ignores an entry that comes twice or too late (G23).
+// The leader proposes a chat.Fire for each item that is due by the majority's date (internal/wallclock), and a
+// chat.TellWriter for each account that has to hear of one. It remembers nothing that the next leader would need: what
+// is still in the state is still to be done, and Apply ignores an entry that comes twice or too late (G23).
 //
 // These entries stand in line with the commands of devices, so a reply gets its evidence as theirs do. Only so many are under way at a
 // time, and of one account only the next few, so a large number that are due together keeps nobody waiting.

@@ -15,7 +15,7 @@
 // all other replicas once a second, and immediately if an upload may be waiting (reports.go). When a quorum has
 // reported a copy, the leader commits that the file is stored. Only then is the upload acknowledged.
 //
-// The package never touches the bytes. It starts a FileJob, and the shell returns a FileDone when the effect is durable.
+// This package never touches the bytes. It starts a FileJob, and receives a FileDone once the effect is durable.
 //
 // # Safety
 //

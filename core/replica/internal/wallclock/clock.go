@@ -171,8 +171,8 @@ func findZone(list []ZoneOffset, name string) (ZoneOffset, bool) {
 	return ZoneOffset{Zone: name}, false
 }
 
-// LocalTime returns the date by this replica's own clock, and a zone's offset in minutes. fallback serves if the shell does not know
-// the zone. While known is false, the shell has to be asked first: see EndLocalTimes.
+// LocalTime returns the date according to this replica's own clock, and a zone's offset in minutes. The offset is
+// fallback if the shell does not know the zone. If known is false, the shell must be asked first: see EndLocalTimes.
 func (c *Clock) LocalTime(h Host, zone string, fallback int) (date int64, offset int, known bool) {
 	l := &c.local
 	if i, found := slices.BinarySearch(l.needed, zone); !found {
@@ -197,7 +197,8 @@ func (c *Clock) EndLocalTimes() {
 	c.local.outdated = false
 }
 
-// Zone returns the rules of a zone around a date, or nil if the shell does not know it. While known is false, the shell is being asked.
+// Zone returns the rules of a zone around a date, or nil if the shell does not know the zone. If known is false, the
+// next query asks for the rules.
 func (c *Clock) Zone(name string, date int64) (rules *ZoneRules, known bool) {
 	isNear := max(date-c.rulesAround, c.rulesAround-date) < dayMs
 	if z, found := findZone(c.rules, name); found && isNear {
@@ -285,8 +286,8 @@ func (r *clockRound) isComplete(members *raft.Members) bool {
 	return !slices.ContainsFunc(members.Servers, func(s raft.Server) bool { return members.Votes(s.ID) && !r.hasAnswered(s.ID) })
 }
 
-// MajorityDate returns the date of the last round. It is 0 while no quorum has answered. usableIn is how long the leader still has to
-// wait for the other voters, or part.Never if the round is too old.
+// MajorityDate returns the date of the last round, or 0 if no quorum has responded. usableIn is how long the leader
+// must still wait for the other voters, or part.Never if the round has no date or is too old.
 func (c *Clock) MajorityDate(h Host) (date int64, usableIn time.Duration) {
 	r := &c.round
 	members := h.Members()
@@ -299,7 +300,8 @@ func (c *Clock) MajorityDate(h Host) (date int64, usableIn time.Duration) {
 	return date, max(r.began+roundWait-h.Now(), 0)
 }
 
-// NextRoundAt is when to ask again whether the majority has reached a date. With 0, it is when the last round stops counting.
+// NextRoundAt returns when to ask again whether the majority has reached a date. For date 0, it returns when the last
+// round expires.
 func (c *Clock) NextRoundAt(h Host, date int64) time.Duration {
 	r := &c.round
 	members := h.Members()

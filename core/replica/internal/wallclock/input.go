@@ -6,7 +6,8 @@ type ClockQuery struct {
 	Around int64 // if it is not 0, the answer also has the zones' Rules around this date
 }
 
-// ZonesBeforeMs and ZonesAfterMs say how far ZoneRules must reach from ClockQuery.Around. That covers a monthly repetition.
+// ZonesBeforeMs and ZonesAfterMs say how far ZoneRules must reach from ClockQuery.Around.
+// That covers a monthly repetition.
 const (
 	ZonesBeforeMs int64 = 3 * dayMs
 	ZonesAfterMs  int64 = 40 * dayMs
