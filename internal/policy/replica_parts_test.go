@@ -16,7 +16,8 @@ import (
 	"testing"
 )
 
-// The parts of core/replica keep to what its map says of them, and only store_read.go reads the store.
+// The parts of core/replica that are not packages respect the boundaries listed in its doc.go, and only store_read.go
+// reads the store.
 func TestReplicaPartsOwnTheirState(t *testing.T) {
 	for _, fault := range loadReplica(t, nil).faults(mapOf(t, "core/replica")) {
 		t.Errorf("%s (see core/replica/doc.go)", fault)
@@ -26,22 +27,23 @@ func TestReplicaPartsOwnTheirState(t *testing.T) {
 // Each rule finds a violation that is planted in the real package.
 func TestReplicaPartBansBite(t *testing.T) {
 	code := loadReplica(t, map[string]string{
-		"apply.go": `func _(m *Machine) { fs := &m.files; fs.indexed = false; m.notifier.soon(0); m.relays = relays{}; _ = m.erasure.nextAt }`,
+		"apply.go": `func _(m *Machine) { s := &m.scheduler; s.lookAt = 0; s.soon(0); m.relays = relays{}; _ = m.erasure.nextAt }`,
 		"relay.go": `func (m *Machine) planted() { m.sessions = nil }`,
 		"fetch.go": `func _(in Fetched, out *Output) { out.Fetches = nil; _ = in.Rows.Sets }`,
 	})
-	got := code.faults(strings.NewReplacer("jobDone,", "jobDone, pull,", "Uses: aside,", "Uses: aside, turns,").Replace(mapOf(t, "core/replica")))
+	unused := strings.NewReplacer("ownEntry,", "ownEntry, fire,", "Uses: date,", "Uses: courier, date,")
+	got := code.faults(unused.Replace(mapOf(t, "core/replica")))
 	for _, want := range []string{
-		"apply.go uses indexed, which is no entry point of files",
-		"apply.go uses soon, which is no entry point of notifier",
+		"apply.go uses lookAt, which is no entry point of scheduler",
+		"apply.go uses soon, which is no entry point of scheduler",
 		"apply.go uses relays, which is no entry point of relays",
 		"apply.go uses nextAt, which is no entry point of erasure",
 		"relay.go declares Machine.planted: make it a method of relays",
 		"relay.go uses Machine.sessions, which is not listed for relays",
 		"fetch.go uses Fetches: read the store through store_read.go",
 		"fetch.go uses Sets: read the store through store_read.go",
-		"pull is listed for files, and not used",
-		"turns is listed for files, and not used",
+		"fire is listed for scheduler, and not used",
+		"courier is listed for scheduler, and not used",
 	} {
 		if !slices.Contains(got, want) {
 			t.Errorf("not found: %s", want)
