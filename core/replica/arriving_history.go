@@ -2,10 +2,19 @@ package replica
 
 import "parley/core/raft"
 
-// Installing a snapshot replaces all rows. If the cluster lost commits in a disk rollback while this replica was away,
-// those rows are the only copy, and Raft can't see the conflict because the sender has compacted its log. The replica
-// therefore stages a snapshot only after the sender has confirmed that its history includes the replica's own. Otherwise
-// the replica stops and keeps its data. Histories are compared by stretches: see core/chat/stretch.go.
+// The history check keeps a snapshot from overwriting the only copy of committed data.
+//
+// If the other servers lost commits in a disk rollback while this replica was away, its rows may be the only remaining
+// copy. Raft normally detects the conflict when it compares logs, but it cannot once the sender has compacted its log,
+// and installing the sender's snapshot would replace all rows.
+//
+// Before it stages a snapshot, the replica therefore sends the position and checksum of its latest stretch (see
+// core/chat/stretch.go). The sender responds once it has applied that position. If the sender's history differs there,
+// the replica stops and keeps its data for the operator. Applied entries are committed, so the histories cannot differ
+// unless commits were lost, and the check never stops a replica in a healthy cluster.
+//
+// The check is skipped if the replica has no stretch, if it is being repaired, or if the sender's version cannot
+// respond. It also passes if the sender has already dropped stretches that old.
 
 // HistoryCheck asks whether a peer's history includes an applied entry, or responds to that request.
 type HistoryCheck struct {

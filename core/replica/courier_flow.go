@@ -2,13 +2,18 @@ package replica
 
 import "time"
 
-// Flow control for snapshots, with raft.Config.Adaptive.
+// Snapshot flow control keeps a transfer from overloading a slow link. It is enabled by raft.Config.Adaptive.
 //
-// A missing acknowledgement does not mean that a chunk is lost: on a slow link it is still queued, and a second copy would only
-// delay the rest. The sender therefore probes with an empty chunk, which receivers of all versions acknowledge. Streams keep their
-// order, so the probe arrives after the data. Data is retransmitted only if that acknowledgement shows no progress, and none follows.
+// A missing acknowledgement does not mean that a chunk is lost. On a slow link the chunk is probably still queued, and
+// retransmitting it would delay the rest of the snapshot and the heartbeats that share the link.
 //
-// Chunks start small and grow while they do not queue up, so that a snapshot delays heartbeats on the same link only briefly.
+// When a transfer makes no progress, the sender therefore probes with an empty chunk, which receivers of all versions
+// acknowledge. Streams preserve order, so the probe arrives after the data. The sender retransmits only if the probe's
+// acknowledgement shows no progress and none follows within resendAfter. Chunks start small, double in size while the
+// queueing delay is short, and halve when it is long.
+//
+// These rules affect only the size and timing of chunks. The receiver still reports how many bytes it has and verifies
+// the complete snapshot before installing it (courier.go), so a wrong guess costs only time or bandwidth.
 
 // flow is the sender's knowledge of one transfer's link.
 type flow struct {

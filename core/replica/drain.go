@@ -7,8 +7,17 @@ import (
 	"parley/core/raft"
 )
 
-// A client that comes to another server costs it a handshake and several queries. If all come at once, all wait for
-// seconds. So before a planned stop, a replica sends its readers away one by one, and serves the rest meanwhile.
+// Draining moves clients to other servers gradually before a planned shutdown.
+//
+// Each client that reconnects costs its new server a handshake and several queries. If all clients moved at once, they
+// would all wait for seconds. A draining replica therefore first transfers leadership, while the other servers are
+// still idle enough for a quick election. It then rejects new feeds and closes the existing ones one connection at a
+// time, fast enough to finish within DrainWithin, and serves the remaining clients in the meantime. After the last
+// feed, it resigns (resign.go).
+//
+// The replica resigns immediately if it has few feeds, if it has no leader, or if the others appear to have no quorum
+// without it. Draining affects only timing. Clients resume their feeds from their own cursors, as they do after a
+// crash, so no events are lost even if the process is killed halfway through.
 
 // DrainWithin is how long a replica takes at most from Drain until it resigns.
 const DrainWithin = 5 * time.Second

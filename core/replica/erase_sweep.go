@@ -10,8 +10,9 @@ import (
 	"parley/core/row"
 )
 
-// sweeper is the leader's part of the sweeps (core/chat/erase.go). It reads a piece of a conversation, proposes the step for it, waits
-// until that is in its store, and rests for as long as all that took. So a sweep takes half of the time at most, on any disk.
+// sweeper runs the sweeps on the leader (see core/chat/erase.go). It reads a piece of a conversation, proposes the step
+// for that piece, and waits until the step is stored. It then pauses for as long as all this took, up to longestRest,
+// to leave disk time for other work.
 type sweeper struct {
 	piece  chat.Piece
 	places []uint64 // of the piece's messages, as far as they are known: the last ones

@@ -9,15 +9,25 @@ import (
 	"parley/core/session"
 )
 
-// Before a command with chat.Info.NeedsMessage is proposed, the leader reads its message as evidence. What it reads of that never changes,
-// but for the loss of its text, which Apply remembers for a day.
+// Evidence is stored data that the leader copies into a log entry for Apply.
 //
-// With NeedsActivity it also reads the message's activity, which does change. That evidence is right when the entry is applied, because:
+// Commands such as edits and reactions depend on a message that may be years old, but Apply never reads the store. For
+// a command with chat.Info.NeedsMessage, the leader therefore reads the message before proposing the command. Every
+// replica then applies the same bytes. The difficulty is that other entries can be applied between the read and the
+// command.
 //
-//   - The leader admits commands only once it has applied all entries of earlier terms.
-//   - It proposes a command only when its log has no unapplied one for the same message, and gives each change that it applies to
-//     the commands that wait.
-//   - If the entry is committed at all, the log before it is the one that the leader had (Raft's Log Matching Property).
+// The message's metadata never changes. The message can lose its text, but Apply remembers that for a day. With
+// NeedsActivity, the leader also reads the message's activity (its reactions, pin and thread), which does change. That
+// copy is still current when the entry is applied, for three reasons:
+//
+//   - The leader admits commands only after it has applied all entries of earlier terms.
+//   - It proposes a command only when its log contains no unapplied command that changes the same activity. Whenever it
+//     applies such a change, it updates the evidence of the commands that are waiting.
+//   - If the entry is committed at all, the entries before it are exactly those that the leader had when it proposed
+//     the entry (Raft's Log Matching Property).
+//
+// Changes to one message are therefore serialised, at one commit each. While a command waits for its evidence, later
+// commands from the same device wait too, because the session table requires them in order.
 
 // lookup is how far the leader is with reading the evidence of a command.
 type lookup struct {

@@ -12,12 +12,23 @@ import (
 	"parley/core/session"
 )
 
-// The feature level (core/chat/level.go) that is in force says what the log may hold. It is part of the replicated
-// state, so it survives whatever the rows survive, and all replicas have it from the same entry on. The leader raises it
-// when somebody needs more and all members have said that they know more. Who has said nothing knows the first level.
+// This file raises the cluster's feature level, which determines what the log may contain (see core/chat/level.go).
 //
-// A cluster that was raised cannot go back to the version before. So only the level that it was founded with (Config.Level) comes
-// by itself. Newer ones wait until an operator asks for them with Require. Up to lastOnDemand a command that needs one asks too.
+// During a rolling upgrade, servers run different versions. An entry that only some of them understand would stop the
+// others or make their state diverge. New commands are therefore rejected until their level is in effect.
+//
+// The shell tells the replica the highest level that each member supports, and a member that has not reported its level
+// counts as outdated. The leader proposes a chat.Raise only when the level is wanted and all members, including
+// learners, support it. The level is part of the replicated state, so it changes at the same entry on every replica and
+// survives restarts and snapshots.
+//
+// A report can be out of date, because a server may be downgraded just after sending it. This is safe because each
+// entry names the level that it needs. An older program stops at such an entry instead of misinterpreting it, and
+// refuses to open a store that contains one (see mayOpen).
+//
+// Raising the level rules out a downgrade, so only the level that the cluster was created with (Config.Level) takes
+// effect automatically. Higher levels wait until an operator requests them with Require. For backward compatibility, a
+// command that needs a level up to lastOnDemand also counts as a request.
 
 // lastOnDemand is the highest level that a command puts in force. Version 0.2 promised that for its own commands.
 const lastOnDemand = chat.Rooms

@@ -8,13 +8,20 @@ import (
 	"parley/core/raft"
 )
 
-// A member is lost when its connection has ended, or when the leader goes on hearing a majority but not this member.
-// Followers do not talk to each other, so the leader tells them. Any message from the member ends its loss.
+// Loss tracking is a failure detector that tells replicas and clients which members appear to be down.
 //
-// Servers announce a loss to clients, which cannot tell a frozen server from a slow line. And a server that the
-// remaining majority needs has no spare: its clients have nowhere better to go, and each commit waits for its disk.
+// A client cannot distinguish a frozen server from a slow connection, and followers do not exchange heartbeats with
+// each other. The leader is better placed: it considers a member lost when it keeps hearing from a quorum but not from
+// that member. Comparing with the quorum means that an isolated leader blames nobody. The leader sends its list to the
+// followers periodically, and servers pass it on to their clients. A replica also marks a member as lost when the
+// connection to it closes, and clears the mark on any Raft message from that member.
 //
-// All this is a guess. A lost member may be forming a majority with others, so only delays depend on it.
+// The list also shows when the cluster has no spare, which means that the remaining members form a quorum only with
+// this replica. Stepping down or disconnecting clients would then help nobody, so the replica waits longer before it
+// does either.
+//
+// The list is only a guess, since a lost member may be forming a quorum with other servers. It therefore influences
+// timing and the choice of server, but never who counts towards a vote, commit or read.
 
 // losses is what a replica believes of the other members, with Config.TrackLost. Clones share the lists of ids.
 type losses struct {

@@ -7,8 +7,16 @@ import (
 	"parley/core/raft"
 )
 
-// Log repair over slow links, with raft.Config.Adaptive. The corrupt replica asks a peer every askMissing, and starts over
-// when no peer has continued its log. On a slow link, both happen before the first response can arrive.
+// This file adapts log repair (mend.go) to slow links. It is enabled by raft.Config.Adaptive.
+//
+// A replica with a corrupt log requests the missing entries every askMissing, and starts over when no peer has
+// continued its log. On a slow link, both happen before the first response arrives. Duplicate responses would then fill
+// the link, and the replica would keep discarding its progress.
+//
+// Both sides therefore back off. The repairing replica doubles its wait whenever a response continues entries that it
+// has already discarded. The responding peer does not send the same large response again until the first copy has had
+// time to cross the slowest supported link. Only the timing changes: the hash chain still decides which entries are
+// accepted.
 
 const (
 	mostRepairBackoff = 5

@@ -10,12 +10,22 @@ import (
 	"parley/core/session"
 )
 
-// An operator gives a command to any replica, as the query Operate. That replica waits for a read index, gives the command the
-// next number (chat.ByOperator), and forwards it to the leader until it applies an entry with that number itself. It answers
+// This file delivers operators' commands, which can be submitted to any replica as the query Operate.
 //
-//   - with the result, if the entry has this command;
-//   - NotApplied, if it has another: no copy of this one can take effect any more;
-//   - Unknown, if no such entry comes in time, or a snapshot covers it.
+// Operators have no device or session, so the replica has to resend a command to the leader until it is applied.
+// Without deduplication, a delayed copy could undo a later command, for example by suspending an account again after it
+// was resumed.
+//
+// Operators' commands therefore share one cluster-wide sequence. The replica waits for a read index, assigns the next
+// number (chat.ByOperator), and forwards the command until it applies an entry with that number. Apply executes only
+// the next number in the sequence, so each number is used at most once and late copies have no effect. The response is:
+//
+//   - the result, if the entry contains this command;
+//   - NotApplied, if a different command took the number, because no copy of this command can take effect any more;
+//   - Unknown, if no such entry arrives in time or a snapshot covers it.
+//
+// An operator who retries after Unknown gets a new number, so these commands must be harmless when they are executed
+// twice in a row (see chat.OperatorMay).
 
 // Operate has the cluster decide a command of an operator: see chat.OperatorMay. Only the shell asks it, never a client.
 type Operate struct{ Command chat.Command }

@@ -6,8 +6,19 @@ import (
 	"parley/core/raft"
 )
 
-// With raft.Config.Adaptive, a request outlasts its usual timeout if the cluster is working but slow. On a server that is cut off it
-// times out as usual, so that its caller can try another server.
+// Overtime extends request timeouts while the cluster is slow but working. It is enabled by raft.Config.Adaptive.
+//
+// If a commit or a read index takes longer than a fixed timeout, every request fails just before it would have
+// succeeded, and the retries add more load. A long fixed timeout would instead keep callers waiting at an isolated
+// server when they should try another one.
+//
+// The replica therefore extends a timeout only while there is evidence of progress. Reads wait as long as recent read
+// indexes suggest, counted from the request's arrival or from the last contact with a majority if that was earlier. A
+// forwarded command gets one extension, which ends when the replica has applied the entries that it had when the usual
+// timeout expired, or when it appears to be isolated.
+//
+// Waiting longer does not weaken any guarantee. A read still needs its read index, and a command that times out is
+// reported as Unknown. The one read that starts a lease does not get a longer lease (see readUntil).
 
 // longestOvertime covers a commit behind several saves of five seconds each.
 const longestOvertime = 30 * time.Second

@@ -9,8 +9,12 @@ import (
 	"parley/core/replica/internal/logsurvey"
 )
 
-// After a start, a replica takes part in Raft only as far as a survey of its peers allows. Package logsurvey explains the
-// protocol. This file exchanges its messages and applies its decisions.
+// After a start, a replica participates in Raft only as far as a survey of its peers allows. Package logsurvey explains
+// the protocol and its limits. This file exchanges the survey's messages and enforces its decisions.
+//
+// Enforcement needs no special voting rules in core/raft. The replica drops the Raft messages that it must not act on
+// yet, which Raft treats as message loss, and suspends its own campaigns with raft.Abstain. A report must echo the ID
+// in the request, which is the Raft seed of this start, so a delayed response to an earlier survey is ignored.
 
 // DefaultSurveyWait is the Config.SurveyWait of real servers.
 const DefaultSurveyWait = 10 * time.Second

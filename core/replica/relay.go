@@ -10,9 +10,19 @@ import (
 	"parley/core/session"
 )
 
-// Posts of programs and messages of an import come without a device, to any replica. Only their first copy has an effect. So that replica
-// sends them to the leader again and again, until it applies them itself. It answers Unknown if that takes too long, and its caller
-// repeats the call, here or elsewhere.
+// Relays carry commands that have no device to the leader: posts from webhooks and bots, and imported messages.
+//
+// A device follows redirects and retries under its own command numbers. These callers cannot do that, and they may
+// contact any replica. The replica that receives the call therefore sends the command to the current leader repeatedly,
+// until it applies the entry itself and can respond with the result. The leader sends no response and stores nothing
+// that its successor would need. It limits the relays in its log, and simply drops those that it cannot accept yet.
+//
+// Resending is safe because Apply gives effect only to the first successful copy. It recognises posts by their
+// idempotency keys (core/chat/post.go) and imported messages by their numbers (core/chat/import.go). The leader also
+// skips copies that are already in its log, but that is only an optimisation.
+//
+// If the entry does not arrive in time, or may be covered by a snapshot, the replica responds with Unknown, because a
+// copy may still be applied or already have been. The caller can then retry at any replica.
 
 // Relay is what a replica wants the leader to propose: a post, or some messages.
 type Relay struct {

@@ -10,11 +10,23 @@ import (
 	"parley/core/session"
 )
 
-// If all servers are put back to an older copy, they give the numbers of lost entries to new ones. No server can know that. A device
-// can: with each answer it gets a check of the log up to there, and it shows its newest one, its anchor, with each request. A
-// request whose anchor is not of this log is refused with E_OTHER_HISTORY. core/session/epoch.go says how the device goes on.
+// This file detects that the whole cluster was rolled back.
 //
-// A device may lie. So a refusal changes nothing here, except that the operator is told.
+// If every server is reverted to an older copy of its disk, the cluster is consistent and keeps its epoch, but it
+// reuses the log positions, message numbers and event numbers of the lost entries. No server can notice this. A device
+// that has seen the lost entries would skip new events and refer to the wrong messages.
+//
+// Devices therefore keep the evidence. Responses include a check, which is a short checksum of the log up to their
+// position. A device sends its newest position and check, called its anchor, with each request. The replica compares
+// the check with the entry's hash chain or, if the entry is compacted, with its stretch (core/chat/stretch.go). It
+// rejects a mismatch with E_OTHER_HISTORY, and the device recovers as described in core/session/epoch.go.
+//
+// A replica that is merely lagging must not report a rollback. It therefore treats a checksum as a mismatch only at a
+// position that it has applied. An anchor beyond that position counts as lost only after the replica has applied a read
+// index that was obtained after the request arrived, because that index covers everything the device can have seen.
+//
+// Detection is best effort: the checksums have 20 bits, and an anchor that is too old to verify is accepted. A device
+// can also lie, so a rejection changes no state and only notifies the operator.
 
 // A check has three parts, which together stay exact as a number in JavaScript. The last two serve when the entry is compacted.
 type check struct {

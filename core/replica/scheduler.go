@@ -11,12 +11,20 @@ import (
 	"parley/core/session"
 )
 
-// The leader proposes a chat.Fire for each item that is due by the majority's date (internal/wallclock), and a
-// chat.TellWriter for each account that has to hear of one. It remembers nothing that the next leader would need: what
-// is still in the state is still to be done, and Apply ignores an entry that comes twice or too late (G23).
+// The scheduler runs on the leader and proposes scheduled messages, reminders and status expiries when they are due.
 //
-// These entries stand in line with the commands of devices, so a reply gets its evidence as theirs do. Only so many are under way at a
-// time, and of one account only the next few, so a large number that are due together keeps nobody waiting.
+// An item must not be sent early because one clock is wrong, and must be neither lost nor duplicated when the leader
+// changes (G23). Cluster time is unsuitable, because it stops during outages. The scheduler therefore uses the date
+// that the wall clocks of a majority of the voters have reached. It proposes a chat.Fire for each item that is due by
+// that date, and a chat.TellWriter for each author who must be notified of a failed, held or late item.
+//
+// The scheduler keeps nothing that the next leader needs. An item stays in the replicated state until its Fire is
+// applied, so a new leader finds all remaining work there. Apply ignores a Fire that is duplicated or out of date (see
+// core/chat/scheduled_fire.go), which makes it safe to propose one again.
+//
+// These entries share a queue with the commands of devices, so a scheduled reply gets its evidence in the same way
+// (evidence.go). The scheduler limits the entries in flight, both in total and per account, so that a large number of
+// items that are due together does not delay interactive messages.
 
 // scheduler is the leader's. None of it is stored.
 type scheduler struct {

@@ -2,11 +2,21 @@ package replica
 
 import "parley/core/chat"
 
-// Erasing frees space, but only through entries, and a full disk takes none. The only voter has nobody to hand over to. So with
-// Config.UseReserve it goes on as if its disk were only short: messages are refused, and what erases or cannot wait is taken.
+// The space reserve lets a cluster with a single voter recover from a full disk.
 //
-// The room for that is the rest of the disk, and then the shell's ballast. The replica asks for ballast only when a command needs
-// it. Otherwise another program that is filling the disk would have taken that room long before an operator comes.
+// Erasing data frees space, but erasure goes through the log, and a replica with a full disk accepts no entries
+// (space.go). A larger cluster can transfer leadership to a server that has space, but a single voter would be stuck.
+// With Config.UseReserve, it therefore behaves as if space were merely low: it rejects messages, but accepts commands
+// that erase data or cannot wait.
+//
+// Those entries use the remaining free space first, and then the ballast, which is a file that the shell keeps to
+// reserve space. The replica asks for ballast only when a command needs it. Otherwise, another program that is filling
+// the disk would consume the released space long before an operator arrives. Commands from ordinary users can release
+// only the first part of the ballast, and background commands cannot release any.
+//
+// The replica stops accepting entries when the space falls below a fraction of Config.HardSpace, which leaves room for
+// votes and for the rows of entries that it has already accepted. All of these decisions are made before a command
+// enters the log, so the result of Apply never depends on free space.
 
 // reserveFloor divides Config.HardSpace. The result stays free for votes, and for the rows of entries that were taken.
 const reserveFloor = 4

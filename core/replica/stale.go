@@ -8,9 +8,19 @@ import (
 	"parley/core/session"
 )
 
-// A stale read needs no majority, so people can read during an outage. But a replica that is cut off never hears that an account
-// was suspended, or that the replica itself was replaced. So it answers stale reads only for Config.StaleFor after its last contact
-// with a majority. Other reads need a read index, and feeds end soon after the leader is lost: see feedsEndAt.
+// This file limits how long an isolated replica serves stale reads.
+//
+// A stale read needs no quorum, which lets users read their messages during an outage. But an isolated replica never
+// learns that an account was suspended or that the replica itself was replaced, so it could grant revoked access
+// forever.
+//
+// The replica therefore records its last contact with a majority and rejects stale reads once that is longer ago than
+// Config.StaleFor. Contact means a message from the current leader or, on the leader, a follower's response. The shell
+// carries the elapsed time across restarts in Config.CutOff, so a restart does not reset the limit.
+//
+// A single message is weaker evidence than a quorum, but a leader without a quorum steps down within seconds, which is
+// negligible compared with the default limit of ten days. Other reads do not depend on this limit, because they need a
+// read index. Feeds close soon after the leader is lost (see feedsEndAt).
 
 // noteContact counts a message that raft has just taken. Knowing a leader is not enough: a process that was paused still does.
 // A leader without a majority steps down within an election timeout, so one answer counts for the majority.

@@ -6,14 +6,20 @@ import (
 	"parley/core/raft"
 )
 
-// A disk that stalls usually comes back: shared storage fails over, or a virtual machine is moved. So the replica waits for it,
-// however long that takes. Once a Save has been out for Config.StallAfter, the replica stops leading and serving:
+// This file detects a stalled disk and takes the replica out of service until the disk responds.
 //
-//   - it ends its feeds, and sends each call away at once, so that clients go to another server;
-//   - it drops the messages of peers, so that nothing piles up in its memory: see core/raft/stall.go.
+// A stalled disk usually recovers, for example after shared storage fails over or a virtual machine is migrated.
+// Exiting would not help, because a new process would block on the same disk. But the replica cannot continue normally
+// either, since its clients would wait indefinitely and unsaved entries would accumulate in memory.
 //
-// The stall ends with the Stored of that Save. Nothing is taken for saved before, and a Save that fails still ends the
-// life: see stop.go.
+// Once a Save has been pending for Config.StallAfter, the replica closes its feeds and turns calls away, so that
+// clients move to another server. It also steps down and drops messages from peers (core/raft/stall.go). Only time
+// during which the process was running counts towards the limit, so pausing a virtual machine does not look like a
+// stall.
+//
+// The stall ends when the Stored input for that Save arrives, and the replica then catches up as it would after a
+// partition. Nothing is treated as durable before then, so a stall cannot break a promise to a peer or client. A Save
+// that fails still stops the replica (stop.go).
 
 // diskWatch measures how long the Save that is out has waited, in the time in which this process ran.
 type diskWatch struct {

@@ -10,13 +10,21 @@ import (
 	"parley/core/row"
 )
 
-// The state moves on while the store answers a read. So all reads go one way: startRead asks, validate compares the answer with the
-// present state, and the reader either takes the rows or reads again. Four things can overtake a read:
+// This file is the only path by which the replica reads rows from the store.
 //
-//   - An entry changes its rows, as an edit does. The overlay keeps such changes until the answer comes, and view.current adds them.
-//   - An erasure takes its messages. Their rows may be gone, which must not count as damage, and their texts must reach nobody.
-//   - An entry deletes from a range with a limit. The overlay cannot fill the range up again, so it would seem to end early.
-//   - A snapshot replaces all rows. No answer counts any more: see restartReads.
+// Step never blocks, so the replica keeps applying entries while a read is in progress, and the rows may be out of date
+// when they arrive. Every read therefore follows the same steps: startRead issues it, validate compares the result with
+// the current state, and the reader either takes the rows or starts again. A read can be overtaken in four ways:
+//
+//   - An entry changes the rows, as an edit does. The overlay keeps such changes until the result arrives, and
+//     view.current merges them in.
+//   - An erasure covers the messages. Their rows may be missing, which must not be mistaken for corruption, and their
+//     text must not be returned. The reader is told to start again.
+//   - An entry deletes rows from a range with a limit. The overlay cannot supply the rows beyond the limit, so the
+//     range would appear to end early. The reader starts again, unless it accepts a short result.
+//   - A snapshot replaces all rows. All pending results are discarded (see restartReads).
+//
+// Validation and use happen within one Step, so no entry can be applied between them.
 
 // A reader is whoever waits for rows: a query or a feed, the notifier, the sweeper, the expirer, or a command that needs evidence.
 type reader interface {

@@ -2,29 +2,38 @@
 //
 // # The problem
 //
-// Raft assumes that a server remembers what it saved. A server restored from a disk snapshot does not, and together with
-// a lagging follower it can outvote the only server that has the latest commits. Its peers can't always prove the
+// Raft assumes that a server remembers what it saved. A server restored from a disk snapshot does not, and together
+// with a lagging follower it can outvote the only server that has the latest commits. Its peers can't always prove the
 // rollback: a leader may commit without its own disk, so a log that is too short also follows an ordinary crash.
 //
 // # The mechanism
 //
-// After every start, a server asks each peer for its term and the end of its log. It then behaves as if it had made every
-// promise that those reports allow: it adopts the highest term, does not vote in that term, and supports only candidates
-// (including itself) whose logs are as recent as each report. The survey ends once the server has caught up with a leader.
+// After every start, a server asks each peer for its term and the end of its log. It then behaves as if it had made
+// every promise that those reports allow: it adopts the highest term, does not vote in that term, and supports only
+// candidates (including itself) whose logs are as recent as each report. The survey ends once the server has caught up
+// with a leader.
 //
 // # Why it is safe
 //
 // Every commit and every election involved a quorum. Unless this server was a quorum by itself, another member of that
 // quorum still remembers it, and that member's report stands in for the lost memory. The server need not wait for peers
-// that can't form a quorum with it, because then a member of every earlier quorum has already reported.
+// that can't form a quorum with it, because then a member of every earlier quorum has already reported. The survey only
+// withholds votes and ignores messages, so it cannot harm a cluster in which no disk was rolled back.
 //
 // # Why it is live
 //
-// The server stops waiting for a peer that stays silent, so a majority can start without the rest. It doesn't wait at all
-// for a peer that refuses connections, provided that a second server confirms it: one refusal may be a broken link.
+// The server stops waiting for a peer that stays silent, so a majority can start without the rest. It doesn't wait at
+// all for a peer that refuses connections, provided that a second server confirms it or none is available to ask: one
+// refusal may be a broken link.
 //
 // A peer with a longer log may be unable to win, so entries that it doesn't know to be committed count for a limited
 // time. Committed entries count indefinitely, because without a rollback no candidate can win without them anyway.
+//
+// # Limits
+//
+// These time limits favour availability. A commit can still be lost if every server that remembers it is down, stays
+// unreachable or runs a version without the survey, or if those servers don't know that it is committed and fail to win
+// an election in time.
 package logsurvey
 
 import (
